@@ -318,8 +318,14 @@ export class FakeSwarm implements AsyncDisposable {
     await this.#term?.[Symbol.asyncDispose]();
   }
 
+  /** Lets a subclass simulate more of an agent, before its tasks advance. */
+  protected async stepAgent(_nodeId: string): Promise<void> {
+    // A plain node has no volumes.
+  }
+
   async #stepNode(node: FakeNode): Promise<void> {
     if (!node.alive || !node.connected) return;
+    await this.stepAgent(node.id);
     const { tasks } = this.store.workloads.assignments(node.id).value;
     const report = node.step(tasks, this.clock.now(), this.clock.wall());
     if (report !== undefined) await this.#reports.submit(report);

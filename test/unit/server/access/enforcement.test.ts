@@ -72,6 +72,26 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
   });
   after(() => scope[Symbol.asyncDispose]());
 
+  it("lists volumes only for operators, and lets only those with write access change them", async () => {
+    await manage("POST", "workload/apply", { volumes: [{ Name: "notes" }] });
+    const reader = await createToken("volume-reader", 'operator = "read"');
+    const tenant = await createToken(
+      "volume-tenant",
+      'kubernetes_namespace "a" { policy = "write" }',
+    );
+    assert.match((await call("GET", "volumes", reader)).text, /"name":"notes"/);
+    assert.equal(
+      (await call("GET", "volumes", tenant)).text,
+      '{"volumes":[],"incompleteNodes":[]}',
+    );
+    assert.equal((await call("GET", "volume/info/notes", tenant)).status, 404);
+    for (const token of [reader, tenant]) {
+      assert.equal((await call("DELETE", "volume/info/notes", token)).status, 403);
+      assert.equal((await call("POST", "volume/adopt?name=notes&empty", token)).status, 403);
+    }
+    assert.deepEqual(await manage("DELETE", "volume/info/notes"), { name: "notes", node: "" });
+  });
+
   it("authorizes every KV verb as Consul does in both read-only and read-write transactions", async () => {
     const tokens = {
       none: await createToken("kv-none", 'key "other" { policy = "write" }'),

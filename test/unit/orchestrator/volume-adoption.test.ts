@@ -1,0 +1,250 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { describeRestoreLosses } from "../../../src/server/endpoints/restore-losses.ts";
+import {
+  bind,
+  buildClaimContainer,
+  buildStatefulSet,
+  CLAIM_SPEC,
+  type DeployOptions,
+  VolumeSwarm,
+  volume,
+} from "./support/volume-swarm.ts";
+import { explain } from "./support/workloads.ts";
+
+const SHOP: DeployOptions = { project: "shop", mounts: [volume("data")] };
+/** Services that keep their data under the name `data` or `/srv/data`. */
+const KINDS: Readonly<Record<string, readonly [name: string, options: DeployOptions]>> = {
+  "a Swarm service's volume": ["data", { mounts: [volume("data")] }],
+  "a project's volume": ["data", SHOP],
+  "an external volume": ["data", { ...SHOP, external: ["data"] }],
+  "a project's directory": ["/srv/data", { project: "shop", mounts: [bind("/srv/data")] }],
+};
+
+async function deploy(swarm: VolumeSwarm, options: DeployOptions): Promise<string> {
+  await swarm.deploy("db", options);
+  await swarm.run(500);
+  return swarm.hosts("db");
+}
+
+const why = (swarm: VolumeSwarm): string => explain(swarm, swarm.view.idOf("services", "db") ?? "");
+const getOnlyVolumeId = (swarm: VolumeSwarm): string => listRows(swarm.view.volumes)[0]?.id ?? "";
+
+for (const [kind, [name, options]] of Object.entries(KINDS))
+  describe(kind, () => {
+    it("is adopted from the one node that has it, once that node has reported", async () => {
+      await using swarm = await VolumeSwarm.create();
+      swarm.mute.add("h3");
+      swarm.join("h3");
+      swarm.seed("h3", name);
+      assert.equal(await deploy(swarm, options), "");
+      assert.match(swarm.pending(), /waiting for h3 to report/);
+      swarm.mute.clear();
+      await swarm.run(500);
+      assert.equal(swarm.hosts("db"), "h3");
+      assert.deepEqual(swarm.ls(), [`${name} h3 in-use`]);
+    });
+
+    it("waits for the user's choice if several nodes have it", async () => {
+      await using swarm = await VolumeSwarm.create();
+      for (const host of ["h2", "h3"]) swarm.seed(host, name);
+      await swarm.run(100);
+      assert.equal(await deploy(swarm, options), "");
+      assert.match(why(swarm), /several nodes have data for \S+: h2, h3[\s\S]*volume adopt --node/);
+      await swarm.control("Volume.Adopt", { targets: [name], node: "h3" });
+      await swarm.run(500);
+      assert.equal(swarm.hosts("db"), "h3");
+    });
+
+    it("keeps its service waiting if a constraint excludes its node", async () => {
+      await using swarm = await VolumeSwarm.create();
+      swarm.seed("h3", name);
+      await swarm.run(100);
+      assert.equal(await deploy(swarm, { ...options, constraints: ["node.hostname==h1"] }), "");
+      assert.match(swarm.pending(), /data is on node h3/);
+    });
+  });
+
+describe("a volume with data", () => {
+  it("stops its tasks while it is held, and lets them start when the hold lapses", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const host = await deploy(swarm, { mounts: [volume("data")] });
+    const until = swarm.clock.wall() + 1_000;
+    swarm.setHold(getOnlyVolumeId(swarm), { id: "1", reason: "a backup", until });
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), "");
+    assert.equal(swarm.pending(), "volume data is held for a backup");
+    await swarm.run(1_000);
+    assert.equal(swarm.hosts("db"), host);
+  });
+
+  it("restarts a pod without a controller after a hold", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.apply("PersistentVolumeClaim", "data", { spec: CLAIM_SPEC });
+    const volumes = [{ name: "data", persistentVolumeClaim: { claimName: "data" } }];
+    swarm.apply("Pod", "db", { spec: { containers: [buildClaimContainer()], volumes } });
+    await swarm.run(500);
+    const until = swarm.clock.wall() + 500;
+    swarm.setHold(getOnlyVolumeId(swarm), { id: "1", reason: "a backup", until });
+    await swarm.run(400);
+    assert.equal(swarm.get("Pod", "db")?.status?.phase, "Pending");
+    await swarm.run(600);
+    assert.equal(swarm.get("Pod", "db")?.status?.phase, "Running");
+  });
+
+  it("leaves a stale copy when it moves, which only volume rm deletes", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h1", "data");
+    await swarm.run(100);
+    await deploy(swarm, SHOP);
+    assert(await swarm.move(getOnlyVolumeId(swarm), "h2"));
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), ["data h1 stale", "data h2 in-use"]);
+    await assert.rejects(
+      swarm.control("Volume.Remove", { target: "data" }),
+      /in use by service db/,
+    );
+    await swarm.control("Volume.Remove", { target: "data@h1" });
+    await swarm.run(200);
+    assert.deepEqual(swarm.ls(), ["data h2 in-use"]);
+    assert.equal(swarm.hosts("db"), "h2");
+  });
+
+  it("is not replaced by an empty one on a reinstalled node until the user says so", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const host = await deploy(swarm, SHOP);
+    swarm.disks.delete(host);
+    swarm.join(host);
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), [`data ${host} missing`]);
+    assert.match(why(swarm), /without the data, run: kvorum volume adopt --empty data/);
+    swarm.counts.clear();
+    await swarm.control("Volume.Adopt", { targets: ["data"], empty: true });
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), host);
+  });
+
+  it("may be deleted through Docker once its service is gone", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const host = await deploy(swarm, { mounts: [volume("data")] });
+    await swarm.control("Service.Remove", { target: "db" });
+    await swarm.run(300);
+    assert.deepEqual(swarm.ls(), [`data ${host} unused`]);
+    swarm.disk(host).delete("data");
+    swarm.counts.clear();
+    assert.notEqual(await deploy(swarm, { mounts: [volume("data")] }), "");
+  });
+
+  it("follows service release to the node that the user has copied it to", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await deploy(swarm, { ...SHOP, constraints: ["node.hostname==h3"] });
+    await deploy(swarm, { ...SHOP, replicas: 0 });
+    await deploy(swarm, { ...SHOP, constraints: ["node.hostname==h2"] });
+    const markers = new Map(swarm.disk("h3").get("data")?.markers);
+    swarm.disk("h2").set("data", { labels: {}, markers });
+    await swarm.control("Service.Release", { target: "db", slot: 1, node: "h2" });
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), "h2");
+    assert.deepEqual(swarm.ls(), ["data h2 in-use", "data h3 stale"]);
+  });
+
+  it("is named once when its node was removed, with a remedy that says what it gives up", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const host = await deploy(swarm, SHOP);
+    const nodeId = swarm.findNodeId(host) ?? "";
+    swarm.setPower(host, false);
+    swarm.write([{ table: "nodes", seen: undefined, delete: nodeId }]);
+    await swarm.run(500);
+    assert.match(
+      swarm.pending(),
+      new RegExp(`: volume data is on node ${host}, which was removed`),
+    );
+    assert.match(
+      why(swarm),
+      /without the data on h\d, run: kvorum volume adopt --empty --node NODE data/,
+    );
+  });
+});
+
+describe("a Compose project", () => {
+  it("runs the services that share a new directory on one node", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const options = { project: "shop", mounts: [bind("/srv/new")], replicas: 2 };
+    await swarm.deploy("web", options);
+    const hosts = await deploy(swarm, options);
+    assert.match(hosts, /^(h\d),\1$/);
+    assert.equal(swarm.hosts("web"), hosts);
+  });
+
+  it("spreads replicas whose only mounts are shared or belong to the system", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const mounts = [bind("/mnt/nfs"), bind("/etc/localtime", "/etc/localtime")];
+    const labels = { "kvorum.volumes.shared": "/mnt/nfs" };
+    const hosts = await deploy(swarm, { project: "shop", mounts, labels, replicas: 3 });
+    assert.equal(new Set(hosts.split(",")).size, 3);
+    assert.deepEqual(swarm.ls(), []);
+  });
+
+  it("never runs two tasks on an image's volume, even with start-first", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const options = { project: "shop", image: "stateful:1", order: "start-first" } as const;
+    const host = await deploy(swarm, options);
+    const node = swarm.nodes.get(swarm.findNodeId(host) ?? "");
+    await swarm.deploy("db", { ...options, image: "stateful:2" });
+    await swarm.run(600, () => assert(Number(node?.running.length) <= 1));
+    assert.deepEqual(swarm.images(swarm.view.idOf("services", "db") ?? ""), ["stateful:2"]);
+  });
+
+  it("deletes its anonymous volumes with down -v, but not directories or external volumes", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const mounts = [volume("own"), volume("", "/a"), volume("theirs", "/b"), bind("/srv/x", "/c")];
+    const host = await deploy(swarm, {
+      project: "shop",
+      image: "stateful",
+      mounts,
+      external: ["theirs"],
+    });
+    assert.equal(swarm.disk(host).size, 5);
+    await swarm.composeDown("shop", true);
+    await swarm.run(500);
+    assert.deepEqual([...swarm.disk(host).keys()], ["theirs", "/srv/x"]);
+  });
+});
+
+describe("a restore of an older snapshot", () => {
+  it("names what it stops and forgets, and a claim of the same name adopts its data", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(1_000);
+    const snapshot = swarm.save();
+    swarm.apply("StatefulSet", "set", buildStatefulSet(2));
+    await deploy(swarm, SHOP);
+    await swarm.run(500);
+    const [before, volumes] = [swarm.view, swarm.ls()];
+    swarm.restore(snapshot);
+    swarm.restartControllers();
+    const [stopped, forgotten] = describeRestoreLosses(before, swarm.view);
+    assert.match(stopped ?? "", /StatefulSet default\/set \(from 2 replicas to 1\), db$/);
+    assert.match(forgotten ?? "", /data on h\d, default\/data-set-1 on h\d\./);
+    await swarm.run(500);
+    swarm.apply("StatefulSet", "set", buildStatefulSet(2));
+    await deploy(swarm, SHOP);
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), volumes);
+  });
+
+  it("does not repeat a deletion, which would hit a newer volume of the same name", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const options = { ...SHOP, constraints: ["node.hostname==h1"] };
+    await deploy(swarm, options);
+    await swarm.composeDown("shop", true);
+    const snapshot = swarm.save();
+    await swarm.run(500);
+    swarm.counts.clear();
+    await deploy(swarm, options);
+    swarm.restore(snapshot);
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), ["data h1 unmanaged"]);
+  });
+});

@@ -104,7 +104,8 @@ export class IngressResolver {
       certificates.push(...listCertificates(view, spec, isolation));
       yield;
     }
-    const ingress = { routes, certificates };
+    const needsTls = specs.some(({ Tls = [] }) => Tls.length > 0);
+    const ingress = { routes, certificates, ...(needsTls && { needsTls }) };
     if (deepEqual(ingress, this.#ingress)) return;
     this.#ingress = ingress;
     this.#backendIds = new Set(routes.flatMap(({ backend }) => backend?.id ?? []));

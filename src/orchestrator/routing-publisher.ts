@@ -148,7 +148,9 @@ export class RoutingTablePublisher {
     return {
       seen: `${this.#epochId}/${this.#table.version}`,
       ...changes,
-      ...(ingress && { ingress: isMember ? ingress : { ...ingress, certificates: [] } }),
+      ...(ingress && {
+        ingress: isMember ? ingress : { routes: ingress.routes, certificates: [] },
+      }),
       ...(addresses && { nodes: addresses }),
     };
   }

@@ -1,4 +1,5 @@
 import type { AgentCaRequest, AgentCertificateRequest } from "./agent-certificates.ts";
+import type { KeyType } from "./self-signed.ts";
 import type {
   CaInfo,
   CertificateAuthority,
@@ -29,6 +30,14 @@ export async function issueCertificate(
   request: CertificateIssueRequest,
 ): Promise<CertificateKeyPair> {
   return (await loadX509()).issueCertificate(ca, request);
+}
+
+/** Creates a self-signed server certificate that is valid for no host and never expires. */
+export async function createSelfSigned(
+  name: string,
+  keyType: KeyType,
+): Promise<CertificateKeyPair> {
+  return (await loadX509()).createSelfSigned(name, keyType);
 }
 
 /** Generates a private key and a certificate signing request for it. */

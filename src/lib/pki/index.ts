@@ -3,6 +3,7 @@ export {
   createAgentCa,
   createCa,
   createCsr,
+  createSelfSigned,
   crossSign,
   issueAgentCertificate,
   issueCertificate,
@@ -25,4 +26,5 @@ export {
 export type {
   CertificateAuthority,
   CertificateIssueRequest,
+  CertificateKeyPair,
 } from "./types.ts";

@@ -3,4 +3,5 @@
 import "./reflection.ts";
 
 export { createAgentCa, issueAgentCertificate } from "./agent-certificates.ts";
+export { createSelfSigned } from "./self-signed.ts";
 export { createCa, createCsr, crossSign, issueCertificate, parseCaInfo, signCsr } from "./x509.ts";

@@ -53,7 +53,10 @@ export interface RouteRow extends ObjectRow {
 
 export interface RouteSpec extends Annotations {
   readonly Rules: readonly RouteRule[];
-  /** Certificates by server name. Each secret has the entries `tls.crt` and `tls.key`. */
+  /**
+   * Certificates by server name. Each secret has the entries `tls.crt` and `tls.key`. An empty
+   * `Secret` asks for HTTPS without naming a certificate.
+   */
   readonly Tls?: readonly { readonly Hosts: readonly string[]; readonly Secret: string }[];
 }
 

@@ -54,6 +54,16 @@ export interface EndpointRoutingInfo {
 export interface IngressProxyConfig {
   readonly routes: readonly IngressRoute[];
   readonly certificates: readonly IngressCertificate[];
+  /** Opens the HTTPS port even without a certificate. The proxy then uses a self-signed one. */
+  readonly needsTls?: boolean;
+  /** The pending HTTP-01 challenges, which the proxy answers before it applies any route. */
+  readonly challenges?: readonly AcmeChallenge[];
+}
+
+export interface AcmeChallenge {
+  readonly host: string;
+  readonly token: string;
+  readonly keyAuthorization: string;
 }
 
 export interface IngressRoute {

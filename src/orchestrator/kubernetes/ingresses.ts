@@ -48,8 +48,9 @@ function translateIngress(namespace: string, ingress: Ingress): RouteSpec {
       ),
       ...buildRules(defaultBackend ?? {}, { Host: "", Path: "/", Match: "default" }),
     ],
-    Tls: tls.flatMap(({ hosts = [], secretName }) =>
-      secretName === undefined ? [] : { Hosts: hosts, Secret: qualifyName(namespace, secretName) },
-    ),
+    Tls: tls.map(({ hosts = [], secretName }) => ({
+      Hosts: hosts,
+      Secret: secretName ? qualifyName(namespace, secretName) : "",
+    })),
   };
 }

@@ -127,6 +127,7 @@ describe("endpoints and routes in the routing table", () => {
       ["api"],
     );
     assert.deepEqual(changes.ingress, {
+      needsTls: true,
       routes: [
         { host: "shop.test", path: "/", match: "prefix", backend: { id: "e1", port: 80 } },
         { host: "a.test", path: "/v1", match: "prefix", backend: { id: "api", port: 90 } },

@@ -1,10 +1,6 @@
 import { createServer } from "node:http";
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
-import { createSecureContext, type SecureContext } from "node:tls";
-import type { Logger } from "../../../lib/platform/index.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type {
-  IngressCertificate,
   IngressProxyConfig,
   IngressRoute,
   ServiceRoutingInfo,
@@ -16,11 +12,13 @@ import {
   type IngressState,
   RoundRobinBalancer,
 } from "../proxy/index.ts";
+import { CertificateStore } from "./certificates.ts";
+import { findChallengeResponse } from "./challenges.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import { HttpRequestForwarder } from "./forwarder.ts";
 import { parseRequestTarget } from "./headers.ts";
 import { INGRESS_HTTP_SERVER_OPTIONS, IngressListener } from "./listener.ts";
-import { listHostPatterns, RouteMatcher } from "./route-matcher.ts";
+import { RouteMatcher } from "./route-matcher.ts";
 
 /** The tasks behind one port of a service or endpoint. */
 interface Upstream {
@@ -39,15 +37,18 @@ export class HttpIngressProxy implements IngressProxy {
   /** Upstreams by backend ID and port. They are created on first use. */
   readonly #upstreams = new Map<string, Upstream>();
   #config: IngressProxyConfig | undefined;
+  #configuring: Promise<void> | undefined;
+  #isDisposed = false;
   #matcher = new RouteMatcher([]);
-  #certificates: CertificateStore | undefined;
+  readonly #certificates: CertificateStore;
 
   constructor(options: IngressOptions) {
     this.#options = options;
     this.#forwarder = new HttpRequestForwarder(options.clock);
+    this.#certificates = new CertificateStore(options.logger);
     this.#tlsServer = createTlsServer({
       ...INGRESS_HTTP_SERVER_OPTIONS,
-      SNICallback: (name, done) => done(null, this.#certificates?.find(name)),
+      SNICallback: (name, done) => done(null, this.#certificates.find(name)),
     });
     const common = { ...options, onRequest: (exchange: HttpExchange) => this.#handle(exchange) };
     const { http, https } = options.ports;
@@ -63,34 +64,37 @@ export class HttpIngressProxy implements IngressProxy {
   }
 
   async update({ config, openPorts }: IngressState): Promise<void> {
-    if (config !== this.#config) this.#configure(config);
+    if (config !== this.#config) this.#configuring = this.#configure(config);
+    await this.#configuring;
+    if (this.#isDisposed) return;
     const { http, https } = this.#options.ports;
     await Promise.all([
       this.#http.setOpen(openPorts.includes(http)),
-      this.#https.setOpen(openPorts.includes(https) && this.#certificates?.fallback !== undefined),
+      this.#https.setOpen(openPorts.includes(https)),
     ]);
   }
 
   [Symbol.dispose](): void {
+    this.#isDisposed = true;
     for (const part of [this.#http, this.#https, this.#forwarder]) part[Symbol.dispose]();
   }
 
-  #configure(config: IngressProxyConfig): void {
+  async #configure(config: IngressProxyConfig): Promise<void> {
     this.#config = config;
     this.#matcher = new RouteMatcher(config.routes);
     const used = new Set(config.routes.map(({ backend }) => backend && getUpstreamKey(backend)));
     for (const key of this.#upstreams.keys()) if (!used.has(key)) this.#upstreams.delete(key);
-    this.#certificates = new CertificateStore(config.certificates, this.#options.logger);
-    const { fallback } = this.#certificates;
-    if (fallback !== undefined)
-      this.#tlsServer.setSecureContext({ cert: fallback.certificate, key: fallback.key });
+    await this.#certificates.configure(config);
+    this.#tlsServer.setSecureContext(this.#certificates.serverOptions);
   }
 
   #handle(exchange: HttpExchange): void {
     const { request, response, isUpgrade } = exchange;
     const target = parseRequestTarget(request);
     const route = target && this.#matcher.find(target.authority, target.path);
+    const challenge = target && this.#config && findChallengeResponse(this.#config, target);
     if (target === undefined) sendStatusResponse(response, 400);
+    else if (challenge !== undefined) response.end(challenge);
     else if (route === undefined) sendStatusResponse(response, 404);
     else if (route.backend === undefined) sendStatusResponse(response, 503);
     else {
@@ -119,36 +123,4 @@ export class HttpIngressProxy implements IngressProxy {
 
 function getUpstreamKey({ id, port }: NonNullable<IngressRoute["backend"]>): string {
   return `${id}:${port}`;
-}
-
-/** Selects a certificate by server name (SNI). */
-class CertificateStore {
-  /** The certificate for clients that send no known name, or `undefined` if none is valid. */
-  readonly fallback: IngressCertificate | undefined;
-  readonly #byHost = new Map<string, SecureContext>();
-
-  /** Skips invalid certificates with a warning. */
-  constructor(certificates: readonly IngressCertificate[], logger: Logger) {
-    const valid: IngressCertificate[] = [];
-    for (const entry of certificates) {
-      try {
-        const context = createSecureContext({ cert: entry.certificate, key: entry.key });
-        for (const host of entry.hosts)
-          if (!this.#byHost.has(host)) this.#byHost.set(host, context);
-        valid.push(entry);
-      } catch (error) {
-        logger.warn("Ignoring a secret with an invalid certificate or key", {
-          secret: entry.name,
-          error: getErrorMessage(error),
-        });
-      }
-    }
-    this.fallback = valid.find(({ hosts }) => hosts.includes("")) ?? valid[0];
-  }
-
-  find(serverName: string): SecureContext | undefined {
-    return listHostPatterns(serverName.toLowerCase())
-      .map((pattern) => this.#byHost.get(pattern))
-      .find(Boolean);
-  }
 }

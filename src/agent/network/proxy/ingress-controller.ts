@@ -33,10 +33,11 @@ export class IngressController implements Disposable {
 
   /** The TCP ports that the current routes need. */
   get ports(): readonly number[] {
-    const { routes, certificates } = this.#config;
+    const { routes, certificates, needsTls } = this.#config;
     if (routes.length === 0) return [];
     const { http, https } = this.#options.ports;
-    return (certificates.length > 0 ? [http, https] : [http]).filter((port) => port > 0);
+    const hasTls = certificates.length > 0 || needsTls === true;
+    return (hasTls ? [http, https] : [http]).filter((port) => port > 0);
   }
 
   /** IDs of the networks that the node must join to reach the services behind routes. */

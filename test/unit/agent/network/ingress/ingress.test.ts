@@ -263,7 +263,6 @@ describe("the ingress proxy", () => {
     for (const [servername, pem] of [
       ["shop.test", SERVER_CERT],
       ["eu.shop.test", CLIENT_CERT],
-      ["unknown.test", SERVER_CERT],
     ] as const) {
       const options = { host, port: HTTPS_PORT, path: "/app", headers: { Host: "shop.test" } };
       const outgoing = requestTls({

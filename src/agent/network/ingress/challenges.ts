@@ -1,0 +1,18 @@
+import type { IngressProxyConfig } from "../../../model/workload/index.ts";
+import type { RequestTarget } from "./headers.ts";
+
+const CHALLENGE_PATH = "/.well-known/acme-challenge/";
+
+/**
+ * Returns the response body for one of the cluster's own HTTP-01 challenges (RFC 8555 §8.3). Other
+ * tokens are routed as usual, because a task may run its own ACME client.
+ */
+export function findChallengeResponse(
+  { challenges }: IngressProxyConfig,
+  { authority, path }: RequestTarget,
+): string | undefined {
+  if (challenges === undefined || !path.startsWith(CHALLENGE_PATH)) return undefined;
+  const name = authority.toLowerCase().replace(/:\d*$/, "");
+  return challenges.find(({ host, token }) => host === name && path === CHALLENGE_PATH + token)
+    ?.keyAuthorization;
+}

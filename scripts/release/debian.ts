@@ -96,7 +96,7 @@ Maintainer: ${maintainer()}
 Installed-Size: ${kilobytes}
 Depends: libc6 (>= ${neededLibc()}), libgcc-s1, libstdc++6, passwd
 Recommends: iproute2, iptables, conntrack
-Suggests: docker.io, wireguard-tools
+Suggests: docker.io, restic, wireguard-tools
 Section: net
 Priority: optional
 Description: replicated key-value store, service discovery and orchestrator

@@ -13,8 +13,8 @@ import {
   type BackupGrant,
   type BackupJob,
   type BackupResult,
+  ControlError,
   generateSwarmId,
-  getActiveBackupJob,
   getNextBackupAttemptTime,
   getVolumeDisplayName,
   getVolumeLocalName,
@@ -80,7 +80,8 @@ export class VolumeBackupRunner {
         continue;
       }
       if (now < (this.#idleUntil.get(row) ?? 0)) continue;
-      const job = getActiveBackupJob(row, now);
+      // The leader decides whether a job has expired, because the clocks may differ.
+      const job = row.backup?.job?.nodeId === nodeId ? row.backup.job : undefined;
       const startAt = job === undefined ? getStartTime(row) : now;
       this.#idleUntil.set(row, startAt > now ? startAt : now + JOB_RETRY_DELAY_MS);
       if (startAt > now) continue;
@@ -99,11 +100,16 @@ export class VolumeBackupRunner {
       // After a restore onto new machines, the volume waits for its data.
       if (job === undefined && (await volumes.getLabels(getVolumeLocalName(row))) === undefined)
         return;
-      await this.#run(await lease.begin(), lease);
+      const grant = await lease.begin().catch(async (error: unknown) => {
+        if (job !== undefined && error instanceof ControlError)
+          await lease.finish({ error: error.message });
+        throw error;
+      });
+      await this.#run(grant, lease);
     } catch (error) {
       crashOnBug(error);
       const fields = { volume: getVolumeDisplayName(row), error: getErrorMessage(error) };
-      const isRefused = error instanceof KvorumError && error.code === "conflict";
+      const isRefused = error instanceof ControlError;
       if (!this.#scope.closed)
         logger[isRefused ? "debug" : "warn"]("Cannot run a backup job; retrying", fields);
     } finally {
@@ -141,7 +147,7 @@ export class VolumeBackupRunner {
 
   /** Ends a job that an earlier run of the agent began, or that a restored snapshot shows. */
   async #recover(row: VolumeRow, job: BackupJob, lease: JobLease): Promise<void> {
-    if (job.kind === "restore" && job.holds === true) {
+    if (job.kind === "restore" && row.hold?.id === job.id) {
       // The assignments may be older than the end of the job.
       await lease.renew();
       await cleanUpRestore(this.#options, row, job.id, lease.signal);

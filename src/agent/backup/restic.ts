@@ -114,8 +114,10 @@ export class ResticClient {
       stdio: ["pipe", "pipe", "pipe", "pipe"],
     });
     await once(child, "spawn");
-    const secrets = Object.entries(env).flatMap(([name, value]) =>
-      value && SECRET_VARIABLE.test(name) && name !== "RESTIC_PASSWORD_FILE" ? [value] : [],
+    const secrets = Object.entries(env).flatMap(([name, value = ""]) =>
+      value.length > 3 && SECRET_VARIABLE.test(name) && name !== "RESTIC_PASSWORD_FILE"
+        ? [value]
+        : [],
     );
     // After an interrupt, restic could still see its input end and save a truncated archive.
     const stopSignal = script === RUN ? "SIGINT" : "SIGKILL";

@@ -6,6 +6,7 @@ import {
   getActiveBackupJob,
   getBackupDueTime,
   hasBackupLabels,
+  isEngineManagedVolume,
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { VolumeBackupSummary } from "../../server/index.ts";
@@ -21,8 +22,9 @@ export function* summarizeBackups(
   const problems: ClusterProblem[] = [];
   for (const [, row] of view.volumes.entries()) {
     yield;
-    // A volume that has never had a node has no data.
-    if (!hasBackupLabels(row) || row.binding === undefined || row.removing === true) continue;
+    if (!hasBackupLabels(row) || row.removing === true) continue;
+    // A local volume that has never had a node has no data.
+    if (row.binding === undefined && isEngineManagedVolume(row)) continue;
     const volume = formatVolumeReference(row);
     const reason = explainMissedBackup(view, row, now);
     const { savedAt = row.createdAt } = row.backup ?? {};
@@ -32,7 +34,7 @@ export function* summarizeBackups(
       Code: "backup-missed",
       Severity: "warning",
       Service: "",
-      Node: row.binding.hostname,
+      Node: row.binding?.hostname ?? "",
       Message: `Volume ${volume}: ${reason}`,
       Count: 1,
     });

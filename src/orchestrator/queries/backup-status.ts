@@ -7,9 +7,9 @@ import {
   type VolumeBackupStatus,
   type WorkloadQuery,
 } from "../../model/workload/index.ts";
-import { isDataMissing } from "../control/backups/presence.ts";
 import { listRows } from "../control/references.ts";
 import { findVolume } from "../control/volumes/references.ts";
+import { isAbsentFromNode } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
 
 export function* listBackupStatuses(
@@ -22,13 +22,17 @@ export function* listBackupStatuses(
     const { savedAt, outcome } = row.backup ?? {};
     if (target === "" && !hasBackupLabels(row) && savedAt === undefined) continue;
     const job = getActiveBackupJob(row, now);
+    const node = view.nodes.get(row.binding?.nodeId ?? "");
     statuses.push({
       volumeId: row.id,
       name: getVolumeDisplayName(row),
       reference: formatVolumeReference(row),
       tenant: getVolumeTenant(row),
       node: row.binding?.hostname ?? "",
-      isMissing: isDataMissing(view, row),
+      isMissing:
+        node === undefined
+          ? Boolean(row.binding?.nodeId)
+          : row.data === "required" && isAbsentFromNode(row, node),
       savedAt,
       job: job && { id: job.id, kind: job.kind },
       outcome,

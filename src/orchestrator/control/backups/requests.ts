@@ -12,13 +12,12 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { omitStoreMetadata } from "../../plan/index.ts";
+import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { checkVolumeIsIdle } from "../volumes/references.ts";
-import { holdsLocalName, isDataMissing } from "./presence.ts";
 
 export function requestBackupJob(
   tx: Transaction,
@@ -86,13 +85,14 @@ function moveForRestore(tx: Transaction, row: VolumeRow, node: NodeRow): void {
   const name = formatVolumeReference(row);
   const current = tx.view.nodes.get(row.binding?.nodeId ?? "");
   const isReachable = current !== undefined && current.status.state !== "down";
-  if (isReachable && !isDataMissing(tx.view, row))
+  if (isReachable && !isAbsentFromNode(row, current))
     throw createPreconditionError(
       `volume ${name} has its data on node ${getNodeHostname(current)}; use kvorum volume move`,
     );
-  if (holdsLocalName(node, row))
+  const localName = getVolumeLocalName(row);
+  if (node.inventory?.volumes.some((volume) => volume.localName === localName))
     throw createPreconditionError(
-      `node ${getNodeHostname(node)} already has a volume named ${getVolumeLocalName(row)}; adopt or remove it`,
+      `node ${getNodeHostname(node)} already has a volume named ${localName}; adopt or remove it`,
     );
   // A lost node cannot finish its job, so the job's hold goes with it.
   const { hold, ...released } = row;

@@ -68,6 +68,9 @@ const ROUTES = {
     GET,PUT,DELETE /v1/acl/binding-rule/*id; GET /v1/acl/auth-methods; PUT /v1/acl/auth-method;
     GET,PUT,DELETE /v1/acl/auth-method/*name; PUT /v1/acl/create; PUT /v1/acl/update;
     PUT /v1/acl/destroy/*id; GET /v1/acl/info/*id; PUT /v1/acl/clone/*id; GET /v1/acl/list;
+    POST /v1/volume/move/*name; POST /v1/volume/drain/*node; POST /v1/volume/export/*name;
+    PUT /v1/volume/import/*name; GET,DELETE /v1/volume/transfer/*name;
+    GET /v1/volumes; GET,DELETE /v1/volume/info/*name; POST /v1/volume/adopt;
     POST /v1/backup/init; GET /v1/backups; GET /v1/backup/archive/*id; GET /v1/backup/volumes;
     POST /v1/volume/backup/*id; POST /v1/volume/restore/*id;
     GET /v1/acl/templated-policies; GET /v1/acl/templated-policy/name/*name;
@@ -102,6 +105,8 @@ const METHODS = {
     Service.Promote; Service.Release; Service.Rebalance; Node.Update; Node.Remove; Secret.Create;
     Secret.Update; Secret.Remove; Config.Create; Config.Update; Config.Remove; Network.Create;
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
+    Transfer.Start; Transfer.Get; Transfer.Cancel;
+    Volume.List; Volume.Adopt; Volume.Remove;
     Backup.Authorize; Backup.Request; Backup.Status;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
@@ -114,7 +119,7 @@ const METHODS = {
     Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge;
   `,
   own: `
-    Backup.Begin; Backup.Renew; Backup.Finish;
+    Transfer.Sync; Backup.Begin; Backup.Renew; Backup.Finish;
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
     Stream.Accept; Usage.Report; Usage.Backfill;

@@ -139,6 +139,10 @@ export function buildRpcSample(
       request: { taskId: ids.task, action: { kind: "attach", stdin: false } },
       frames: [],
     }),
+    ...(method.startsWith("Backup") && {
+      ...fillFields("web", "volumeId jobId"),
+      ...{ kind: "restore", holds: false, result: {} },
+    }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Internal.Overview" && { service: "", workloads: true }),

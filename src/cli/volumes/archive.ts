@@ -54,7 +54,9 @@ Tasks keep running, so the archive of a database can be inconsistent unless you 
       }
     };
     try {
-      await (path === "-" ? pipeline(download, process.stdout) : writeFile(path, download()));
+      await (path === "-"
+        ? pipeline(download, process.stdout, { end: false })
+        : writeFile(path, download()));
     } catch (error) {
       if (interrupted.signal.aborted) return INTERRUPTED;
       const isFileError = error instanceof Error && "syscall" in error;

@@ -11,6 +11,7 @@ export { type AgentGossipState, NodePlanner } from "./nodes.ts";
 export { needsScheduling } from "./place.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
+export { RelocationChecker } from "./relocation.ts";
 export {
   applyServiceSpecUpdate,
   buildNewService,

@@ -8,18 +8,20 @@ import {
   listSlotStorage,
   type NodeRow,
   type ServiceRow,
+  type TaskRow,
   toVolumeNodeRef,
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listRows } from "../control/index.ts";
-import { isTaskTerminal } from "../plan/index.ts";
+import { isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
 
 /** Volumes on one node that must move together, because replicas mount several of them. */
 export interface VolumeGroup {
   readonly rows: readonly VolumeRow[];
-  /** The service of each replica that mounts one of the volumes. */
-  readonly replicas: readonly ServiceRow[];
+  /** The services that mount the volumes, and their tasks that run or wait to. */
+  readonly services: readonly ServiceRow[];
+  readonly tasks: readonly TaskRow[];
   /** Why the group cannot leave its node. */
   readonly obstacle: string | undefined;
 }
@@ -39,7 +41,8 @@ export function listVolumeGroups(view: WorkloadStateView, node: NodeRow): readon
     const parts = [replica, ...new Set(replica.rows.flatMap(({ id }) => groups.get(id) ?? []))];
     const merged = {
       rows: parts.slice(1).flatMap((part) => part.rows),
-      replicas: parts.flatMap((part) => part.replicas),
+      services: [...new Set(parts.flatMap((part) => part.services))],
+      tasks: parts.flatMap((part) => part.tasks),
       obstacle: parts.find((part) => part.obstacle !== undefined)?.obstacle,
     };
     for (const { id } of merged.rows) groups.set(id, merged);
@@ -51,7 +54,7 @@ function toGroup(row: VolumeRow): VolumeGroup {
   const what =
     row.spec.HostPath === undefined ? "is outside the engine's storage" : "is a bind mount";
   const obstacle = isEngineManagedVolume(row) ? undefined : `${formatVolumeReference(row)} ${what}`;
-  return { rows: [row], replicas: [], obstacle };
+  return { rows: [row], services: [], tasks: [], obstacle };
 }
 
 /** Yields, for each replica that uses any of `rows`, the ones that it uses. */
@@ -93,7 +96,11 @@ function* listReplicaGroups(
       const obstacle = isGlobal
         ? `the global ${name} mounts it`
         : untracked && `${name} also mounts ${untracked.localName}, which is not in use yet`;
-      yield { rows: used, replicas: [service], obstacle };
+      const tasks = view
+        .tasksOfService(service.id)
+        .filter((one) => one.slot === slot && shouldTaskRun(one) && !isTaskTerminal(one))
+        .slice(0, 1);
+      yield { rows: used, services: [service], tasks, obstacle };
     }
   }
 }

@@ -19,7 +19,7 @@ import {
   findVolume,
   listVolumeServices,
 } from "../control/volumes/references.ts";
-import { omitStoreMetadata } from "../plan/index.ts";
+import { omitStoreMetadata, RelocationChecker } from "../plan/index.ts";
 import { listVolumeGroups, type VolumeGroup } from "./groups.ts";
 import { drainNode } from "./steps.ts";
 import { chooseTarget, explainUnavailableNode } from "./targets.ts";
@@ -59,7 +59,7 @@ function startMove(tx: Transaction, row: VolumeRow, nodeName: string | undefined
   const candidates = listCandidates(tx, nodeName).filter(({ id }) => id !== source.id);
   if (nodeName !== undefined && candidates.length === 0)
     throw createPreconditionError(`volume ${name} is already on ${getNodeHostname(source)}`);
-  return enqueueMove(tx, group, candidates);
+  return enqueueMove(tx, group, chooseTarget(tx.view, group, candidates));
 }
 
 /**
@@ -71,14 +71,20 @@ function startDrain(tx: Transaction, node: NodeRow): ReturnType<typeof startTran
   const candidates = listRows(tx.view.nodes).filter(({ id }) => id !== node.id);
   const volumeIds: string[] = [];
   const warnings: string[] = [];
-  for (const group of listVolumeGroups(tx.view, node)) {
+  const groups = listVolumeGroups(tx.view, node);
+  const placements = new RelocationChecker(
+    tx.view,
+    groups.flatMap(({ tasks }) => tasks),
+  );
+  for (const group of groups) {
     const names = group.rows.map(formatVolumeReference).join(", ");
     if (group.obstacle !== undefined) warnings.push(`not moving ${names}: ${group.obstacle}`);
     else if (group.rows.every((row) => isKnownToBeMissing(row, node)))
       warnings.push(`not moving ${names}: the node does not have it`);
     else {
       requireAvailable(node);
-      volumeIds.push(...enqueueMove(tx, group, candidates, { drainId }));
+      const target = chooseTarget(tx.view, group, candidates, placements);
+      volumeIds.push(...enqueueMove(tx, group, target, { drainId }));
     }
   }
   if (volumeIds.length === 0) drainNode(tx, node.id);
@@ -101,7 +107,12 @@ function startImport(
 ): void {
   const transfer = { kind: "import", stopsTasks: true, keepsSetuid } as const;
   if (tx.view.nodes.get(row.binding?.nodeId ?? "") === undefined) {
-    const group = { rows: [row], replicas: listVolumeServices(tx.view, row), obstacle: undefined };
+    const group = {
+      rows: [row],
+      services: listVolumeServices(tx.view, row),
+      tasks: [],
+      obstacle: undefined,
+    };
     const target = chooseTarget(tx.view, group, listCandidates(tx, nodeName));
     return enqueue(tx, [row], { ...transfer, target: toVolumeNodeRef(target.id, target) });
   }
@@ -122,10 +133,9 @@ function listCandidates({ view }: Transaction, nodeName: string | undefined): re
 function enqueueMove(
   tx: Transaction,
   group: VolumeGroup,
-  candidates: readonly NodeRow[],
+  node: NodeRow,
   more: Pick<VolumeTransfer, "drainId"> = {},
 ): string[] {
-  const node = chooseTarget(tx.view, group, candidates);
   const target = toVolumeNodeRef(node.id, node);
   enqueue(tx, group.rows, { kind: "move", stopsTasks: true, target, ...more });
   return group.rows.map(({ id }) => id);

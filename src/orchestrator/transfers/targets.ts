@@ -1,17 +1,15 @@
 import {
   getServiceView,
-  getTaskView,
   getVolumeLocalName,
   isSameMachine,
   isTransferActive,
   type NodeRow,
-  type TaskView,
   toVolumeNodeRef,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createPreconditionError } from "../control/errors.ts";
 import { getNodeHostname, listRows } from "../control/index.ts";
-import { compilePlacement, isTaskTerminal } from "../plan/index.ts";
+import { compilePlacement, RelocationChecker } from "../plan/index.ts";
 import { listNodeVolumes, type VolumeGroup } from "./groups.ts";
 
 /** Returns why a node cannot take part in a transfer, or `undefined` if it can. */
@@ -30,6 +28,7 @@ export function chooseTarget(
   view: WorkloadStateView,
   group: VolumeGroup,
   candidates: readonly NodeRow[],
+  placements = new RelocationChecker(view, group.tasks),
 ): NodeRow {
   const counts = new Map<string | undefined, number>();
   for (const row of listRows(view.volumes)) {
@@ -39,7 +38,7 @@ export function chooseTarget(
   const byCount = candidates.toSorted((a, b) => (counts.get(a.id) ?? 0) - (counts.get(b.id) ?? 0));
   const reasons: string[] = [];
   for (const node of byCount) {
-    const reason = explainUnsuitableTarget(view, group, node);
+    const reason = explainUnsuitableTarget(view, group, node, placements);
     if (reason === undefined) return node;
     reasons.push(`${getNodeHostname(node)} ${reason}`);
   }
@@ -49,34 +48,26 @@ export function chooseTarget(
   );
 }
 
-/** Returns why a node cannot hold a group and run its replicas, or `undefined` if it can. */
+/**
+ * Returns why a node cannot hold a group and run its replicas. If it can, returns `undefined` and
+ * adds the tasks to `placements`.
+ */
 export function explainUnsuitableTarget(
   view: WorkloadStateView,
   group: VolumeGroup,
   node: NodeRow,
+  placements = new RelocationChecker(view, group.tasks),
 ): string | undefined {
   const unavailable = explainUnavailableNode(node);
   if (unavailable !== undefined) return unavailable;
   if (node.spec.Availability !== "active") return `has the availability ${node.spec.Availability}`;
-  const excluding = group.replicas.find(
+  const excluding = group.services.find(
     ({ spec }) => !compilePlacement(getServiceView(spec).task.placement)(node),
   );
   if (excluding !== undefined) return `does not meet the constraints of ${excluding.spec.Name}`;
-  if (!hasRoom(view, group, node)) return "lacks the CPUs or memory that the tasks reserve";
   const taken = findTakenName(view, group, node);
-  return taken && `already has another volume named ${taken}`;
-}
-
-function hasRoom(view: WorkloadStateView, { replicas }: VolumeGroup, node: NodeRow): boolean {
-  const arriving = replicas.map(({ spec }) => getServiceView(spec).task);
-  const running = view.tasksOfNode(node.id).filter((task) => !isTaskTerminal(task));
-  const present = running.map(({ spec }) => getTaskView(spec));
-  return (["NanoCPUs", "MemoryBytes"] as const).every((resource) => {
-    const sum = (tasks: readonly TaskView[]): number =>
-      tasks.reduce((total, { reservations }) => total + Number(reservations?.[resource] ?? 0), 0);
-    const capacity = Number(node.description?.Resources?.[resource] ?? 0);
-    return sum(arriving) === 0 || sum(arriving) + sum(present) <= capacity;
-  });
+  if (taken !== undefined) return `already has another volume named ${taken}`;
+  return placements.tryPlace(group.tasks, node.id);
 }
 
 /** A stale copy may be replaced, unless it is being deleted. The node checks its engine again. */

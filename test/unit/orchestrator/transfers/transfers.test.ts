@@ -126,6 +126,20 @@ describe("a drain with volumes", () => {
     assert.equal(world.swarm.view.nodes.get("n1")?.spec.Availability, "drain");
   });
 
+  it("chooses nodes on which the scheduler can place the tasks together", async () => {
+    const Resources = { Reservations: { NanoCPUs: 2e9, MemoryBytes: 0 } };
+    await using world = await startDatabase(1, (starting) => {
+      for (const name of ["a", "b"]) starting.addService(name, [name], { Resources });
+    });
+    world.swarm.setNode("n3", { Availability: "pause" });
+    world.addService("ballast", [], { Resources });
+    await world.run(500);
+    await assert.rejects(
+      world.transfers.start({ kind: "drain", node: "n1" }),
+      /n2 cannot run [ab]: no suitable node \(insufficient resources/,
+    );
+  });
+
   it("leaves the node active if a move fails, so that its workload runs again", async () => {
     await using world = await startDatabase(1, addOthers);
     world.machine("n2").isDiskFull = true;

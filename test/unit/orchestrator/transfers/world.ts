@@ -9,8 +9,8 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import {
   ENGINE_VOLUME_LABELS,
   type Labels,
-  type ServiceSpec,
   type TaskRow,
+  type TaskSpec,
   type VolumeRow,
 } from "../../../../src/model/workload/index.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
@@ -72,12 +72,12 @@ export class TransferWorld implements AsyncDisposable {
     await this.startAgent(name);
   }
 
-  addService(name: string, volumes: readonly string[], more: Partial<ServiceSpec> = {}): void {
+  addService(name: string, volumes: readonly string[], more: Partial<TaskSpec> = {}): void {
     const Mounts = volumes.map(
       (Source) => ({ Type: "volume", Source, Target: `/${Source}` }) as const,
     );
-    const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { Image: "db:1", Mounts } };
-    this.swarm.addService(name, { TaskTemplate, ...more });
+    const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { Image: "db:1", Mounts }, ...more };
+    this.swarm.addService(name, { TaskTemplate });
   }
 
   machine(name: string): Machine {

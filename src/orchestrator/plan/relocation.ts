@@ -1,0 +1,45 @@
+import type { TaskRow } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { findFailingFilter, formatUnschedulableError } from "./filters.ts";
+import { NodeLoadTracker } from "./node-loads.ts";
+import { isTaskTerminal } from "./states.ts";
+import { getTaskRequirements, toSchedulingState } from "./task-requirements.ts";
+
+/** Tries out placements with the scheduler's filters, without changing the store. */
+export class RelocationChecker {
+  readonly #view: WorkloadStateView;
+  readonly #nodeLoads = new NodeLoadTracker();
+
+  /** The tasks in `leaving` count as stopped. */
+  constructor(view: WorkloadStateView, leaving: readonly TaskRow[]) {
+    this.#view = view;
+    const omitted = new Set(leaving.map(({ id }) => id));
+    for (const [nodeId, node] of view.nodes.entries()) {
+      this.#nodeLoads.putNode(node);
+      for (const task of view.tasksOfNode(nodeId))
+        if (!isTaskTerminal(task) && !omitted.has(task.id)) this.#nodeLoads.change(undefined, task);
+    }
+  }
+
+  /**
+   * Places all of the tasks on a node, where they count for later calls. If one does not fit, places
+   * none and returns the reason.
+   */
+  tryPlace(tasks: readonly TaskRow[], nodeId: string): string | undefined {
+    const cluster = toSchedulingState(this.#view, this.#nodeLoads);
+    const placed: TaskRow[] = [];
+    for (const task of tasks) {
+      const host = this.#nodeLoads.host(nodeId);
+      const needs = { ...getTaskRequirements(task, cluster), busyVolume: undefined };
+      const filter = host === undefined ? "ready" : findFailingFilter(host, needs);
+      if (filter !== undefined) {
+        for (const other of placed) this.#nodeLoads.change(other, undefined);
+        return `cannot run ${task.serviceName}: ${formatUnschedulableError({ [filter]: 1 })}`;
+      }
+      const assigned = { ...task, nodeId, status: { ...task.status, state: "assigned" as const } };
+      this.#nodeLoads.change(undefined, assigned);
+      placed.push(assigned);
+    }
+    return undefined;
+  }
+}

@@ -140,6 +140,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       "Swarm.Retire",
       "Swarm.TellLogs",
       "Stream.Accept",
+      "Transfer.Sync",
       "Swarm.Attach",
       "Swarm.NameAttached",
       "Swarm.Detach",

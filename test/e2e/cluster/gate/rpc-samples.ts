@@ -135,6 +135,11 @@ export function buildRpcSample(
       },
     }),
     ...(method in CONTROL_METHODS && buildControlSample(method)),
+    ...(method.startsWith("Transfer") && {
+      ...fillFields("web", "volume reason"),
+      ...fillFields([], "reports copies"),
+      request: { kind: "export", volume: "web", stopsTasks: false },
+    }),
     ...(method.startsWith("Stream") && {
       request: { taskId: ids.task, action: { kind: "attach", stdin: false } },
       frames: [],

@@ -214,10 +214,13 @@ function chooseHolder(
     candidates.length === 1 ||
     (mayShare && candidates.length <= unboundSlots) ||
     (!hasOneVolume && candidates.every(({ row }) => row !== undefined && row.data !== "removable"));
-  if (chosen !== undefined && isClear) return toRef(chosen);
+  if (chosen !== undefined && isClear && chosen.isDoubtful !== true) return toRef(chosen);
+  const isDoubtful = candidates.length === 1;
   return block(
-    `several nodes have data for ${name}: ${listHostnames(candidates)}`,
-    `Choose one with a placement constraint, or with: kvorum volume adopt --node NODE ${name}`,
+    isDoubtful
+      ? `the data for ${name} on ${listHostnames(candidates)} may be outdated, because a volume of that name has moved`
+      : `several nodes have data for ${name}: ${listHostnames(candidates)}`,
+    `Choose a copy with${isDoubtful ? "" : " a placement constraint, or with"}: kvorum volume adopt --node NODE ${name}`,
     `If it is the same data on a shared file system, list it in the service label ${SERVICE_OPTION_LABELS.sharedMounts}`,
   );
 }

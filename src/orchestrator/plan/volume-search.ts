@@ -35,6 +35,8 @@ export interface DataHolder {
   /** The volume object of the data, if it has one. */
   readonly row?: VolumeRow | undefined;
   readonly reported?: EngineVolume | undefined;
+  /** True if this may be the old copy of a volume whose move the cluster has forgotten. */
+  readonly isDoubtful?: boolean;
 }
 
 /** Returns the data that an unbound, declared volume could adopt. */
@@ -74,15 +76,15 @@ export function listSlotHolders(
     row === undefined || row.data === "removable" || row.service === service.spec.Name;
   // Services that are constrained to different nodes often use one name for different data.
   const mayDiffer = !isCompose || storage.kind === "bind";
-  const holders = listHolders(context, storage, isCompose).filter(
-    (holder) => !mayDiffer || isOwn(holder) || isEligible(holder.node),
-  );
+  const all = markDoubtfulHolders(listHolders(context, storage, isCompose));
+  const isChosen = isCompose && all.some(({ row }) => row !== undefined);
+  const holders = all
+    .filter((holder) => !mayDiffer || isOwn(holder) || isEligible(holder.node))
+    .filter(({ isDoubtful }) => !(isDoubtful && isChosen));
   if (storage.kind === "anonymous" || storage.mount?.Source?.includes(".Task.Slot")) return holders;
   const isLabelled = ({ reported }: DataHolder): boolean => reported?.service === service.spec.Name;
-  // The copy that a move has left behind still has its slot's label.
-  const hasMoved = holders.some(({ reported }) => reported?.generation !== undefined);
   const own = holders.filter(
-    (one) => !hasMoved && isLabelled(one) && one.reported?.slot === task.slot,
+    (one) => !one.isDoubtful && isLabelled(one) && one.reported?.slot === task.slot,
   );
   const replicas = countReplicas(service);
   const unused = (own.length > 0 ? own : holders).filter((holder) => {
@@ -92,6 +94,15 @@ export function listSlotHolders(
   if (unused.length > 0 || !isCompose) return unused;
   const eligible = holders.filter(({ node }) => isEligible(node));
   return (eligible.length > 0 ? eligible : holders).slice(0, 1);
+}
+
+function markDoubtfulHolders(holders: readonly DataHolder[]): readonly DataHolder[] {
+  const newest = Math.max(0, ...holders.map(({ reported }) => reported?.generation ?? 0));
+  return holders.map((holder) =>
+    holder.row === undefined && (holder.reported?.generation ?? 0) < newest
+      ? { ...holder, isDoubtful: true }
+      : holder,
+  );
 }
 
 export function countReplicas({ spec }: ServiceRow): number {

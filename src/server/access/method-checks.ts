@@ -36,7 +36,7 @@ import {
   redactJoinTokens,
   redactTokenSecrets,
 } from "./visible.ts";
-import { filterVolumeList } from "./volumes.ts";
+import { checkVolumeListAccess, filterVolumeList } from "./volumes.ts";
 
 const OPEN = {};
 /** Requires no permission, but rejects a token that has expired and is not deleted yet. */
@@ -233,7 +233,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Workload.Explain": operatorRead,
   "Workload.ExplainPort": operatorRead,
   "Cluster.Inventory": operatorRead,
-  "Volume.List": { filter: filterVolumeList },
+  "Volume.List": { authorize: checkVolumeListAccess, filter: filterVolumeList },
   "Network.Describe": operatorRead,
   "Network.List": operatorRead,
   "Swarm.Request": {

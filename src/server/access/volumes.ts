@@ -34,6 +34,13 @@ export function checkVolumeDataAccess(authorizer: Authorizer, row: VolumeRow | u
     requirePermission(canRunHostAccessPods(authorizer));
 }
 
+/** Throws unless a token may read at least one volume, or has the `operator` rule. */
+export function checkVolumeListAccess({ authorizer, state }: AuthorizationContext): void {
+  if (authorizer.allowsGlobal("operator", "read")) return;
+  const rows = state.workloads.list("volumes").value;
+  requirePermission(rows.some(({ spec }) => canAccessVolume(authorizer, spec, "read")));
+}
+
 /** Hides the volumes that a token may not read. Unmanaged ones need the `operator` rule. */
 export function filterVolumeList(
   { authorizer }: AuthorizationContext,

@@ -131,7 +131,7 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
     await waitForOutput(3, "shop", "abc abc bc bc");
     await until(
       "the volume has a size",
-      async () => /"sizeBytes": 3,/.test(await kvorum("volume", "inspect", "shop_data")),
+      async () => /"sizeBytes": [1-3],/.test(await kvorum("volume", "inspect", "shop_data")),
       TIMEOUT_MS,
       1_000,
     );

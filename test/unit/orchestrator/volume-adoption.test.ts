@@ -212,6 +212,24 @@ describe("a Compose project", () => {
   });
 });
 
+describe("a new claim", () => {
+  it("takes over the volume of a removed Swarm service on request", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const host = await deploy(swarm, { mounts: [volume("old")] });
+    swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
+    await swarm.run(200);
+    const request = { targets: ["default/data-set-0"], from: "old" };
+    await assert.rejects(swarm.control("Volume.Adopt", request), /in use by service db/);
+    await swarm.control("Service.Remove", { target: "db" });
+    await swarm.run(300);
+    await swarm.control("Volume.Adopt", request);
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), [`default/data-set-0 ${host} in-use`]);
+    assert.equal(swarm.disk(host).get("old")?.markers.size, 2);
+  });
+});
+
 describe("a restore of an older snapshot", () => {
   it("names what it stops and forgets, and a claim of the same name adopts its data", async () => {
     await using swarm = await VolumeSwarm.create();

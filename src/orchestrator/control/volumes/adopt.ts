@@ -23,6 +23,7 @@ import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { rebindVolumes } from "./rebind.ts";
 import { checkVolumeIsIdle, findVolume, findVolumeOnNode } from "./references.ts";
+import { describeVolumeUse } from "./remove.ts";
 
 type AdoptRequest = ControlRequest<"Volume.Adopt">;
 
@@ -30,6 +31,7 @@ type AdoptRequest = ControlRequest<"Volume.Adopt">;
 export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly VolumeChange[] {
   if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
     throw createUpgradeRequiredError("volume adopt");
+  if (request.targets.length === 0) throw createBadRequestError("name the volume to adopt");
   if (request.from !== undefined && (request.targets.length !== 1 || request.empty === true))
     throw createBadRequestError("--from needs exactly one volume, and excludes --empty");
   return request.targets.map((target) => adoptVolume(tx, target, request));
@@ -53,17 +55,8 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   const adopted = from === undefined ? row : withLocalName(row, from);
   checkVolumeIsIdle(row, tx.now);
   checkCopy(adopted, node, request.empty === true);
-  const other = findVolumeOnNode(tx.view, getVolumeLocalName(adopted), node);
-  if (other !== undefined && other.id !== row.id) {
-    if (other.service === undefined || other.binding?.nodeId !== node.id || other.staleCopies)
-      throw createPreconditionError(
-        `${getVolumeLocalName(adopted)} on ${getNodeHostname(node)} belongs to volume ${formatVolumeReference(other)}`,
-      );
-    checkVolumeIsIdle(other, tx.now);
-    tx.remove("volumes", other.id);
-  }
-  if (row.binding?.nodeId && (row.binding.nodeId !== node.id || adopted !== row))
-    rebindVolumes(tx, [adopted], node);
+  removeSupersededRow(tx, adopted, node);
+  if (row.binding?.nodeId && row.binding.nodeId !== node.id) rebindVolumes(tx, [row], node);
   else {
     const binding = row.binding?.nodeId ? row.binding : { ...toRef(node), index: tx.view.index };
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
@@ -78,6 +71,21 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   const data = row.service === "" && !isChoice ? "removable" : "required";
   tx.put("volumes", request.empty === true ? bound : { ...bound, data });
   return { name: getVolumeDisplayName(adopted), node: getNodeHostname(node) };
+}
+
+/** Drops the row of an unused Swarm volume whose data another row adopts. Throws for any other. */
+function removeSupersededRow(tx: Transaction, row: VolumeRow, node: NodeRow): void {
+  const localName = getVolumeLocalName(row);
+  const other = findVolumeOnNode(tx.view, localName, node);
+  if (other === undefined || other.id === row.id) return;
+  if (other.service === undefined || other.binding?.nodeId !== node.id || other.staleCopies)
+    throw createPreconditionError(
+      `${localName} on ${getNodeHostname(node)} belongs to volume ${formatVolumeReference(other)}`,
+    );
+  const use = describeVolumeUse(tx.view, other);
+  if (use !== undefined) throw createPreconditionError(use);
+  checkVolumeIsIdle(other, tx.now);
+  tx.remove("volumes", other.id);
 }
 
 /** Returns the requested node, or else the only one that the request can mean. */
@@ -154,12 +162,11 @@ function withLocalName(row: VolumeRow, LocalName: string): VolumeRow {
     throw createBadRequestError(
       `only a claim can adopt a volume of another name; mount ${LocalName} by its name instead`,
     );
-  if (row.data !== undefined || row.staleCopies !== undefined)
+  if (row.binding !== undefined || row.staleCopies !== undefined)
     throw createPreconditionError(
-      `volume ${row.spec.Name} already has data; adopt ${LocalName} before the claim's first pod starts`,
+      `volume ${row.spec.Name} already has a node; adopt ${LocalName} before the claim's first pod starts`,
     );
-  const { binding: _binding, ...unbound } = row;
-  return { ...unbound, spec: { ...row.spec, LocalName } };
+  return { ...row, spec: { ...row.spec, LocalName } };
 }
 
 /** Checks that a node has the volume's data, or none if the volume is to start empty. */

@@ -9,6 +9,7 @@ import {
   type EngineVolume,
   getAnonymousVolumeName,
   getTaskView,
+  getVolumeDisplayName,
   getVolumeLocalName,
   isRemovedFromNode,
   type Mount,
@@ -182,7 +183,7 @@ export class VolumeSwarm extends KubeSwarm {
     );
     const canMove = isQuiet && isReachable && source !== undefined && !this.disk(host).has(name);
     if (canMove) {
-      const labels = { id, name: row.spec.Name, generation: (row.generation ?? 0) + 1 };
+      const labels = { id, name: getVolumeDisplayName(row), generation: (row.generation ?? 0) + 1 };
       this.disk(host).set(name, { labels, markers: new Map(source.markers) });
       await runTransaction(this.context, undefined, (tx) => rebindVolumes(tx, [row], node));
     }
@@ -284,7 +285,7 @@ export class VolumeSwarm extends KubeSwarm {
       const isStale = row?.staleCopies?.some(({ nodeId }) => nodeId === task.nodeId);
       if (isStale || (row?.data === "required" && !disk.has(name))) return undefined;
       const labels = {
-        ...(row && { id: row.id, name: row.spec.Name }),
+        ...(row && { id: row.id, name: getVolumeDisplayName(row) }),
         ...(row?.generation && { generation: row.generation }),
         ...(target === IMAGE_VOLUME && { target }),
         service: task.serviceName,

@@ -80,11 +80,8 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
       'kubernetes_namespace "a" { policy = "write" }',
     );
     assert.match((await call("GET", "volumes", reader)).text, /"name":"notes"/);
-    assert.equal(
-      (await call("GET", "volumes", tenant)).text,
-      '{"volumes":[],"incompleteNodes":[]}',
-    );
-    assert.equal((await call("GET", "volume/info/notes", tenant)).status, 404);
+    assert.equal((await call("GET", "volumes", tenant)).status, 403);
+    assert.equal((await call("GET", "volume/info/notes", tenant)).status, 403);
     for (const token of [reader, tenant]) {
       assert.equal((await call("DELETE", "volume/info/notes", token)).status, 403);
       assert.equal((await call("POST", "volume/adopt?name=notes&empty", token)).status, 403);

@@ -1,4 +1,4 @@
-import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
+import { KvorumError } from "../../../../lib/util/errors.ts";
 import { unwrapControlResult, type VolumeList } from "../../../../model/workload/index.ts";
 
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
@@ -51,10 +51,8 @@ export const volumeObjectRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The `name` and `node` of each volume", 409: "Nothing was changed" },
     async handle(call, context) {
-      const targets = call.query.all("name");
-      if (targets.length === 0) throw new BadRequestError('Missing "name": the volume to adopt');
       const result = await context.backend.call("Volume.Adopt", {
-        targets,
+        targets: call.query.all("name"),
         node: call.query.get("node") || undefined,
         from: call.query.get("from") || undefined,
         empty: call.query.has("empty"),

@@ -39,7 +39,7 @@ const OLD_SPARSE_SIZE: Field = [483, 12];
 const OLD_SPARSE_RANGE_BYTES = 24;
 
 /** An entry and its data. The consumer must read all of the entry's extents from `data`. */
-export interface ArchiveMember {
+interface ArchiveMember {
   readonly entry: Entry;
   readonly data: ByteReader;
 }

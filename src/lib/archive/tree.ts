@@ -38,7 +38,7 @@ export interface TreeNode {
 }
 
 /** Yields the files in sorted order, each directory before its contents. Omits staged imports. */
-export function* walkTree(root: string, path = ""): Generator<TreeNode> {
+function* walkTree(root: string, path = ""): Generator<TreeNode> {
   const file = resolvePath(root, path);
   const readStats = (): BigIntStats => lstatSync(file, { bigint: true });
   const stats = path === "" ? readStats() : unlessGone(readStats);

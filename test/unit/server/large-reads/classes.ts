@@ -115,7 +115,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/acl/templated-policy/name/*name /v1/acl/info/*id /v1/acl/replication
     /v1/acl/rules/translate/*id /v1/operator/autopilot/configuration /v1/operator/kvorum/trace
     /v1/operator/usage /v1/status/leader /v1/connect/ca/roots /v1/agent/connect/ca/roots
-    /v1/usage/node/*node /v1/usage/service/*service`),
+    /v1/usage/node/*node /v1/usage/service/*service /v1/volume/transfer/*name`),
   "has one row per server or datacenter": words(`
     /v1/catalog/datacenters /v1/coordinate/datacenters /v1/status/peers /v1/operator/keyring
     /v1/operator/raft/configuration /v1/operator/kvorum/raft /v1/operator/autopilot/health
@@ -159,6 +159,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Swarm.Active",
     "Swarm.Restricted",
     "Swarm.JoinVersion",
+    "Transfer.Get",
     "Usage.NodeHistory",
     "Usage.ServiceHistory",
   ],
@@ -171,7 +172,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.AutopilotHealth",
   ],
   "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
-  "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks"],
+  "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks", "Transfer.Sync"],
   "is computed in time slices, and has short rows": [
     "Internal.Overview",
     "Backup.Status",

@@ -125,6 +125,8 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks
     /v1/agent/check/transitions/*id /v1/agent/health/service/id/*id
     /v1/agent/health/service/name/*name /v1/event/list /debug/pprof/*profile`),
+  "has one short row per volume or backup": words(`
+    /v1/volumes /v1/volume/info/*name /v1/backups /v1/backup/volumes`),
   "is constant": words(`
     /v1/catalog/gateway-services/*name /v1/health/ingress/*name /v1/acl/templated-policies
     /v1/internal/ui/gateway-services-nodes/*name /v1/internal/federation-states
@@ -133,7 +135,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/connect/intentions/match /v1/connect/intentions/check /v1/connect/intentions/*id
     /v1/discovery-chain/*name /v1/openapi.json`),
   "is a stream of its own, with a limited backlog": words(`
-    /v1/snapshot /v1/watch /v1/agent/monitor /v1/agent/journal`),
+    /v1/snapshot /v1/watch /v1/agent/monitor /v1/agent/journal /v1/backup/archive/*id`),
   "belongs to the web UI or the orchestrator, whose tests cover its size": words(`
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
     /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster`),
@@ -171,6 +173,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.RaftConfiguration",
     "Operator.AutopilotHealth",
   ],
+  "has one short row per volume": ["Volume.List"],
   "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
   "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks", "Transfer.Sync"],
   "is computed in time slices, and has short rows": [

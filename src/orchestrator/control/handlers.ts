@@ -31,7 +31,12 @@ import { type HostPermissionCheck, runTransaction, type Transaction } from "./tr
 import { adoptVolumes } from "./volumes/adopt.ts";
 import { removeVolume } from "./volumes/remove.ts";
 
-const loadBackups = () => import("./backups/jobs.ts");
+let backups: Promise<typeof import("./backups/jobs.ts")> | undefined;
+
+function loadBackups(): NonNullable<typeof backups> {
+  backups ??= import("./backups/jobs.ts");
+  return backups;
+}
 
 const HANDLERS: {
   readonly [M in ControlMethod]: (

@@ -46,3 +46,5 @@ export const MAX_VOLUMES_RELEASED_WITH_SERVICE = 300;
 /** Bounds on what a volume's row stores about its last backup or restore. */
 export const MAX_BACKUP_MESSAGE_LENGTH = 1_000;
 export const MAX_BACKUP_WARNINGS = 5;
+/** A scheduled backup with a hook waits for this long after a change to the volume's service. */
+export const BACKUP_HOOK_DELAY_MS = 10_000;

@@ -11,6 +11,7 @@ import {
   getNextBackupAttemptTime,
   getVolumeTenant,
   isVolumeHeld,
+  type ServiceRow,
   type TaskRow,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
@@ -18,9 +19,9 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { hasTaskHostAccess } from "../host-privileges.ts";
-import { MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";
+import { BACKUP_HOOK_DELAY_MS, MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";
 import type { Transaction } from "../transaction.ts";
-import { listVolumeTasks } from "../volumes/references.ts";
+import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
 import { checkCanStartJob, requireVolume } from "./requests.ts";
 
 export { requestBackupJob } from "./requests.ts";
@@ -37,6 +38,11 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
     checkCanStartJob(row, now);
     if (getNextBackupAttemptTime(row, getNextCronTime) > now)
       throw createPreconditionError("no backup is due");
+    // The deployment that adds a hook also replaces the tasks, which would interrupt the hook.
+    const isSettling = ({ updatedAt }: ServiceRow): boolean =>
+      Math.abs(now - updatedAt) < BACKUP_HOOK_DELAY_MS;
+    if (row.spec.Labels[BACKUP_LABELS.hook] && listVolumeServices(view, row).some(isSettling))
+      throw createPreconditionError("the volume's service has just changed");
   } else if (requested.expiresAt <= now) throw createLostJobError();
   const job: BackupJob = {
     ...(requested ?? { id: jobId, kind: "backup", nodeId }),

@@ -1,0 +1,368 @@
+// The node's jobs with the real leader and planner, a repository in memory and simulated disks.
+import assert from "node:assert/strict";
+import { buffer } from "node:stream/consumers";
+import { describe, it } from "node:test";
+import { VolumeBackupRunner } from "../../../../src/agent/backup/index.ts";
+import type { JobContext } from "../../../../src/agent/backup/volume-jobs.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index.ts";
+import type { RpcBackend } from "../../../../src/model/index.ts";
+import {
+  BACKUP_LEASE_MS,
+  type ControlMethod,
+  type Labels,
+  type Mount,
+  type StoredBackup,
+  type VolumeRow,
+} from "../../../../src/model/workload/index.ts";
+import { listRows } from "../../../../src/orchestrator/control/index.ts";
+import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
+import { BACKUP_ACL_CHECKS } from "../../../../src/server/access/backups.ts";
+import {
+  bind,
+  buildStatefulSet,
+  VolumeSwarm,
+  volume,
+} from "../../orchestrator/support/volume-swarm.ts";
+
+const STOP = { "kvorum.backup": "1h", "kvorum.backup.stop": "true" };
+
+/** The service `db` with the volume `data`, and the backup runner of that volume's node. */
+class Fixture implements AsyncDisposable {
+  readonly swarm: VolumeSwarm;
+  readonly backups: (StoredBackup & { readonly data: string })[] = [];
+  /** The hosts that ran `db` during each read of the volume. */
+  readonly reads: string[] = [];
+  /** Called in the middle of each transfer, to delay it or make it fail. */
+  onTransfer = (_signal: AbortSignal): Promise<void> => Promise.resolve();
+  hookFailure: string | undefined;
+  #agent = new Scope();
+  #runner: VolumeBackupRunner | undefined;
+  #engineLabels: Labels = {};
+
+  constructor(swarm: VolumeSwarm) {
+    this.swarm = swarm;
+  }
+
+  static async create(labels: Labels, mounts: readonly Mount[] = []): Promise<Fixture> {
+    const fixture = new Fixture(await VolumeSwarm.create());
+    const { swarm } = fixture;
+    const data = { ...volume("data"), VolumeOptions: { Labels: labels } };
+    await swarm.deploy("db", { mounts: [data, ...mounts] });
+    await swarm.run(500);
+    // The first call loads the leader's code, which takes real time while virtual time runs on.
+    await swarm.control("Backup.Finish", { nodeId: "", volumeId: "", jobId: "", result: {} });
+    await fixture.startAgent();
+    return fixture;
+  }
+
+  get row(): VolumeRow {
+    return listRows(this.swarm.view.volumes)[0] ?? assert.fail("no volume");
+  }
+
+  get host(): string {
+    return this.row.binding?.hostname ?? "";
+  }
+
+  /** Starts an agent. To the cluster, the previous one has crashed. */
+  async startAgent(): Promise<void> {
+    const { swarm } = this;
+    await this.#agent[Symbol.asyncDispose]();
+    const scope = new Scope((_name, error) => assert.ifError(error));
+    this.#agent = scope;
+    const nodeId = swarm.findNodeId(this.host) ?? "";
+    const node = omitStoreMetadata(swarm.view.nodes.get(nodeId) ?? assert.fail());
+    const description = { ...(node.description ?? assert.fail()), HasBackupRepository: true };
+    swarm.write([{ table: "nodes", seen: undefined, put: { ...node, description } }]);
+    const call = async (method: ControlMethod, request: object): Promise<object> => {
+      if (scope.closed) throw new KvorumError("unavailable", "crashed");
+      return { value: await swarm.control(method, request) };
+    };
+    this.#runner = new VolumeBackupRunner(scope, {
+      ...{ nodeId, nodeName: this.host, retain: 3, logger: swarm.context.logger },
+      platform: swarm.context.platform,
+      backend: { call } as unknown as RpcBackend,
+      repository: this.#createRepository(),
+      volumes: this.#createVolumes(scope),
+      refreshInventory: async () => undefined,
+      runHook: async () => this.hookFailure,
+    });
+  }
+
+  stopAgent(): Promise<void> {
+    return this.#agent[Symbol.asyncDispose]();
+  }
+
+  run(ms: number): Promise<void> {
+    return this.swarm.run(ms, () => this.#runner?.update(listRows(this.swarm.view.volumes)));
+  }
+
+  /** Jumps ahead in time, and lets the cluster react. */
+  skip(ms: number): Promise<void> {
+    this.swarm.clock.advanceTo(this.swarm.clock.now() + ms);
+    return this.run(1_500);
+  }
+
+  /** Requests a job, and returns its error. */
+  async request(kind: "backup" | "restore", more: object = {}): Promise<string | undefined> {
+    await this.swarm.control("Backup.Request", { volumeId: this.row.id, kind, ...more });
+    await this.run(1_000);
+    return this.row.backup?.outcome?.error;
+  }
+
+  /** Restores a snapshot after the volume's machine has been replaced by an empty one. */
+  async replaceMachine(snapshot = this.swarm.save()): Promise<void> {
+    const { swarm, host } = this;
+    await this.stopAgent();
+    swarm.disk(host).clear();
+    swarm.counts.clear();
+    swarm.join(host);
+    swarm.restore(snapshot);
+    await swarm.run(500);
+    await this.startAgent();
+  }
+
+  get problems(): string {
+    const steps = summarizeBackups(this.swarm.view, this.swarm.clock.wall());
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    return step.value.problems.map(({ Message }) => Message).join();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stopAgent();
+    await this.swarm[Symbol.asyncDispose]();
+  }
+
+  #createRepository(): JobContext["repository"] {
+    const { backups, swarm } = this;
+    return {
+      isDirectory: false,
+      list: async () => backups,
+      removeStaleLocks: async () => undefined,
+      async save(description, produce) {
+        let data = "";
+        await produce(async (archive) => {
+          data = String(await buffer(archive));
+        });
+        const id = `000${backups.length}`;
+        backups.push({ ...description, id, time: swarm.clock.wall(), data });
+        return id;
+      },
+      read: ({ id }) => toStream(backups[Number(id)]?.data ?? ""),
+    };
+  }
+
+  #createVolumes(agent: Scope): JobContext["volumes"] {
+    const disk = this.swarm.disk(this.host);
+    let staged = "[]";
+    return {
+      prepare: async () => ({ Image: "", Cmd: [], Env: [] }),
+      getLabels: async (name) => (disk.has(name) ? this.#engineLabels : undefined),
+      create: async (name, labels) => {
+        this.#engineLabels = labels;
+        disk.set(name, { labels: {}, markers: new Map() });
+      },
+      remove: async (name) => void disk.delete(name),
+      findRunningUser: async () => undefined,
+      removeWorkers: async () => undefined,
+      readArchive: async (name, consume, signal) => {
+        this.reads.push(this.swarm.hosts("db"));
+        await consume(toStream(JSON.stringify([...(disk.get(name)?.markers ?? [])])));
+        await this.onTransfer(signal);
+        return [];
+      },
+      stageArchive: async (_name, archive, { signal }) => {
+        await this.onTransfer(signal);
+        staged = String(await buffer(archive));
+        return [];
+      },
+      run: async (name, { kind }, _signal, onProgress) => {
+        if (agent.closed) throw new KvorumError("unavailable", "crashed");
+        if (kind === "commit") disk.set(name, { labels: {}, markers: new Map(JSON.parse(staged)) });
+        onProgress?.({ isEmpty: disk.get(name)?.markers.size === 0 });
+        return [];
+      },
+    };
+  }
+}
+
+async function* toStream(text: string): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(text);
+}
+
+const fail = (): Promise<void> => Promise.reject(new KvorumError("unavailable", "no repository"));
+const hang = (signal: AbortSignal): Promise<void> =>
+  new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+
+describe("a volume's backup", () => {
+  it("runs when it is due, with the tasks stopped, and across a leader change", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.skip(3_500_000);
+    assert.deepEqual(fixture.reads, []);
+    fixture.onTransfer = async () => fixture.swarm.electLeader();
+    await fixture.skip(100_000);
+    assert.deepEqual(fixture.reads, [""]);
+    assert.equal(fixture.backups.length, 1);
+    assert.equal(fixture.swarm.hosts("db"), fixture.host);
+    assert.equal(fixture.problems, "");
+  });
+
+  it("is a problem after a failure, until a retry succeeds", async () => {
+    await using fixture = await Fixture.create(STOP);
+    fixture.onTransfer = fail;
+    await fixture.skip(3_600_000);
+    assert.match(fixture.problems, /no repository/);
+    assert.equal(fixture.swarm.hosts("db"), fixture.host);
+    fixture.onTransfer = async () => undefined;
+    await fixture.skip(60_000);
+    assert.equal(fixture.problems, "");
+  });
+
+  it("releases the tasks if the agent is lost, and is then reported as late", async () => {
+    await using fixture = await Fixture.create(STOP);
+    fixture.onTransfer = hang;
+    await fixture.request("backup");
+    assert.equal(fixture.swarm.hosts("db"), "");
+    await fixture.stopAgent();
+    await fixture.skip(BACKUP_LEASE_MS);
+    assert.equal(fixture.swarm.hosts("db"), fixture.host);
+    await fixture.skip(7_200_000);
+    assert.match(fixture.problems, /is late/);
+  });
+
+  it("is discarded if its hold has lapsed", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { clock } = fixture.swarm;
+    fixture.onTransfer = async () => clock.advanceTo(clock.now() + 2 * BACKUP_LEASE_MS);
+    await fixture.request("backup");
+    await fixture.run(500);
+    assert.match(fixture.problems, /the tasks resumed/);
+    assert.deepEqual(fixture.backups, []);
+  });
+
+  it("stops no task if its hook fails", async () => {
+    await using fixture = await Fixture.create({ ...STOP, "kvorum.backup.hook": "dump" });
+    const tasks = fixture.swarm.view.tasks;
+    fixture.hookFailure = "exit code 1";
+    assert.equal(await fixture.request("backup"), "the hook failed: exit code 1");
+    assert.deepEqual(listRows(fixture.swarm.view.tasks), listRows(tasks));
+    assert.deepEqual(fixture.reads, []);
+  });
+
+  it("postpones a scheduled hook while its service is being updated", async () => {
+    await using fixture = await Fixture.create({
+      "kvorum.backup": "1h",
+      "kvorum.backup.hook": "id",
+    });
+    const { swarm } = fixture;
+    await fixture.skip(3_597_000);
+    swarm.setService(swarm.view.idOf("services", "db") ?? "", { Labels: { changed: "1" } });
+    await fixture.skip(3_000);
+    assert.equal(fixture.backups.length, 0);
+    await fixture.skip(10_000);
+    assert.equal(fixture.backups.length, 1);
+  });
+
+  it("runs no hook in a container with host privileges", async () => {
+    await using fixture = await Fixture.create({ "kvorum.backup.hook": "id" }, [bind("/", "/h")]);
+    assert.match((await fixture.request("backup")) ?? "", /service db has host privileges/);
+  });
+});
+
+describe("a volume on a new machine", () => {
+  it("is not backed up or mounted until a restore has succeeded", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm } = fixture;
+    await fixture.request("backup");
+    await fixture.replaceMachine();
+    await fixture.skip(3_600_000);
+    fixture.onTransfer = fail;
+    assert.equal(await fixture.request("restore"), "no repository");
+    fixture.onTransfer = hang;
+    await fixture.request("restore");
+    await fixture.stopAgent();
+    await fixture.skip(2 * BACKUP_LEASE_MS);
+    await fixture.startAgent();
+    await fixture.run(1_000);
+    assert.equal(fixture.row.backup?.outcome?.error, "the restore was interrupted");
+    assert.match(swarm.pending(), /is missing on node/);
+    assert.deepEqual([fixture.backups.length, swarm.counts.size], [1, 0]);
+
+    fixture.onTransfer = async () => undefined;
+    for (const [writer, count] of JSON.parse(fixture.backups[0]?.data ?? ""))
+      swarm.counts.set(writer, count);
+    assert.equal(await fixture.request("restore"), undefined);
+    assert.equal(swarm.hosts("db"), fixture.host);
+  });
+
+  it("can be restored if the snapshot was taken during a backup", async () => {
+    await using fixture = await Fixture.create(STOP);
+    let snapshot: Uint8Array | undefined;
+    fixture.onTransfer = async () => {
+      snapshot = fixture.swarm.save();
+    };
+    await fixture.request("backup");
+    await fixture.skip(BACKUP_LEASE_MS);
+    await fixture.replaceMachine(snapshot ?? assert.fail("no backup ran"));
+    assert.equal(await fixture.request("restore"), undefined);
+    assert.equal(fixture.swarm.hosts("db"), fixture.host);
+  });
+
+  it("starts a new series if the user lets it start empty", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    await fixture.replaceMachine();
+    await fixture.swarm.control("Volume.Adopt", { targets: ["data"], empty: true });
+    await fixture.run(500);
+    await fixture.request("backup");
+    assert.equal(new Set(fixture.backups.map(({ series }) => series)).size, 2);
+    assert.match((await fixture.request("restore", { replaces: true })) ?? "", /started over/);
+  });
+});
+
+describe("a restore", () => {
+  it("needs consent to replace data, and never abandons data on a live node", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    assert.match((await fixture.request("restore")) ?? "", /--force/);
+    const { swarm } = fixture;
+    const other = listRows(swarm.view.nodes).find(({ agentName }) => agentName !== fixture.host);
+    const node = omitStoreMetadata(other ?? assert.fail());
+    await assert.rejects(fixture.request("restore", { node: node.id }), /set backup.repository/);
+    const description = { ...(node.description ?? assert.fail()), HasBackupRepository: true };
+    swarm.write([{ table: "nodes", seen: undefined, put: { ...node, description } }]);
+    await assert.rejects(fixture.request("restore", { node: node.id }), /kvorum volume move/);
+  });
+
+  it("is open to a tenant only for the claims of its namespace", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(500);
+    const volumeId = listRows(swarm.view.volumes)[0]?.id ?? assert.fail("no claim");
+    const options = { datacenter: "", token: "" };
+    const asTenant = (namespace: string): AuthorizationContext => {
+      const rules = parseAclRules(`kubernetes_namespace "${namespace}" { policy = "write" }`);
+      const authorizer = createAuthorizer([rules], "deny");
+      return { authorizer, state: swarm.store } as AuthorizationContext;
+    };
+    const restore = (namespace: string, node?: string) => () =>
+      BACKUP_ACL_CHECKS["Backup.Request"].authorize?.(asTenant(namespace), {
+        ...{ volumeId, node, options },
+        kind: "restore",
+      });
+    const read = (namespace: string, target: string) => () =>
+      BACKUP_ACL_CHECKS["Backup.Status"].authorize?.(asTenant(namespace), { target, options });
+    for (const allowed of [restore("default"), read("default", volumeId)]) allowed();
+    for (const denied of [
+      restore("other"),
+      restore("default", "h2"),
+      read("other", volumeId),
+      read("default", ""),
+    ])
+      assert.throws(denied, { code: "permission-denied" });
+  });
+});

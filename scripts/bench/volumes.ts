@@ -86,11 +86,11 @@ async function copyWithTar(from: Host, to: Host, directory: string): Promise<num
   const source = await findVolume(from);
   const received = shell(
     to,
-    `mkdir ${copy}; cd ${copy}; busybox nc -l -p 7000 -e tar xp; sync -f .`,
+    `mkdir ${copy}; cd ${copy}; busybox nc -l -p 7000 -e /bin/tar xp; sync -f .`,
   );
   await until("nc listens", async () => (await shell(to, "ss -ltn")).includes(":7000"));
   const startedAt = performance.now();
-  await shell(from, `cd ${source}; busybox nc ${to.address} 7000 -e tar cS .`);
+  await shell(from, `cd ${source}; busybox nc ${to.address} 7000 -e /bin/tar cS .`);
   await received;
   const seconds = (performance.now() - startedAt) / 1000;
   removeDirectory(copy);

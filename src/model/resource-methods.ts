@@ -34,6 +34,8 @@ export interface ObjectWritePrivileges {
   /** Permits pods with host access, and any port on the nodes. */
   readonly allowsHost: boolean;
   readonly isOperator: boolean;
+  /** Reports whether the token may add instances to a service of the catalog. */
+  canRegister(service: string): boolean;
 }
 
 /** The result of a write. `index` is the object's new `resourceVersion`. */

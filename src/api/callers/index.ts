@@ -4,3 +4,4 @@ export {
   isAdministrator,
   type PrivilegeLevel,
 } from "./authorize.ts";
+export { watchStreamAccess } from "./stream-access.ts";

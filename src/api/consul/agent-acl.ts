@@ -21,7 +21,10 @@ export function withAclEnforcement(
           ? volume === undefined
           : authorizer.allows("service", service, "read"));
       const { metrics } = agent;
-      return { report: () => metrics.report(), prometheus: () => metrics.prometheus(isVisible) };
+      return {
+        report: () => metrics.report(isVisible),
+        prometheus: () => metrics.prometheus(isVisible),
+      };
     },
     get profiler() {
       requirePermission(authorizer, authorizer.allowsGlobal("operator", "read"));

@@ -146,7 +146,5 @@ export const DEFAULT_UI_LIST_ROWS = 100;
 export const MAX_UI_LIST_ROWS = 1_000;
 /** Minimum time between two warnings about ignored query parameters. */
 export const IGNORED_OPTION_LOG_INTERVAL_MS = 60_000;
-/** Interval at which an open log stream checks that its ACL token still allows it. */
-export const STREAM_ACCESS_CHECK_INTERVAL_MS = 1_000;
 /** Interval at which a request that exports or imports a volume asks the leader for its state. */
 export const TRANSFER_POLL_INTERVAL_MS = 100;

@@ -1,7 +1,6 @@
 import type { Clock, LogLevel, LogLine } from "../../lib/platform/index.ts";
-import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
-import { DROPPED_LOG_REPORT_INTERVAL_MS, STREAM_ACCESS_CHECK_INTERVAL_MS } from "./limits.ts";
+import { watchStreamAccess } from "../callers/index.ts";
+import { DROPPED_LOG_REPORT_INTERVAL_MS } from "./limits.ts";
 import type { RouteContext } from "./route.ts";
 import type { EventStreamBody } from "./route-response.ts";
 
@@ -51,10 +50,7 @@ export function streamLog(
   };
 }
 
-/**
- * Ends a stream once `checkAccess` rejects with code `permission-denied`. Other errors are ignored,
- * because the log is needed most when the servers are unreachable.
- */
+/** Ends a stream once `checkAccess` rejects with code `permission-denied`. */
 export function endWhenDenied(
   body: EventStreamBody,
   clock: Clock,
@@ -62,23 +58,11 @@ export function endWhenDenied(
 ): EventStreamBody {
   return {
     listen(sink) {
-      let isOpen = true;
-      const check = async (): Promise<void> => {
-        try {
-          await checkAccess();
-        } catch (error) {
-          crashOnBug(error);
-          if (error instanceof KvorumError && error.code === "permission-denied")
-            return sink.end("");
-        }
-        if (isOpen) timer = clock.after(STREAM_ACCESS_CHECK_INTERVAL_MS, () => void check());
-      };
-      let timer = clock.after(STREAM_ACCESS_CHECK_INTERVAL_MS, () => void check());
+      const watch = watchStreamAccess(clock, checkAccess, () => sink.end(""));
       const listener = body.listen(sink);
       return {
         [Symbol.dispose]: () => {
-          isOpen = false;
-          timer[Symbol.dispose]();
+          watch[Symbol.dispose]();
           listener[Symbol.dispose]();
         },
       };

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
+import type { Writable } from "node:stream";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { authorizeCaller, type PrivilegeLevel } from "../callers/index.ts";
+import { authorizeCaller, type PrivilegeLevel, watchStreamAccess } from "../callers/index.ts";
 import { EventLog } from "./events/log.ts";
 import type { EngineApiContext } from "./system-routes.ts";
 import { parseEngineRequestTarget } from "./target.ts";
@@ -104,6 +105,29 @@ export async function restrictEventSourcesByToken(
       throw error;
     return { ...visible, events: new EventLog(context.platform.clock) };
   }
+}
+
+/** Rejects with code `permission-denied` if the token has lost a source that `visible` includes. */
+export async function authorizeEventSources(
+  context: EngineApiContext,
+  visible: EngineApiContext,
+): Promise<void> {
+  if (visible.engine !== undefined) await authorizeHostAccess(context, "GET", "/events");
+  if (visible.events === context.events) await context.port.checkSwarm?.("events");
+}
+
+/**
+ * Closes the connection of a request with a token once `checkAccess` denies it. The checks end when
+ * `stream`, which is the response or the hijacked connection, closes.
+ */
+export function closeWhenDenied(
+  { platform }: EngineApiContext,
+  { request, stream }: { readonly request: IncomingMessage; readonly stream: Writable },
+  checkAccess: () => Promise<void>,
+): void {
+  if (!request.headers[TOKEN_HEADER] || stream.destroyed) return;
+  const watch = watchStreamAccess(platform.clock, checkAccess, () => stream.destroy());
+  stream.once("close", () => watch[Symbol.dispose]());
 }
 
 /** Returns whether a request is read-only. Matches the decoded path, as the Docker daemon does. */

@@ -26,7 +26,9 @@ import { toEngineErrorResponse } from "./errors.ts";
 import { serveEvents } from "./events/serve.ts";
 import {
   authorizeEngineCaller,
+  authorizeEventSources,
   authorizeHostAccess,
+  closeWhenDenied,
   restrictEngineAccessByToken,
   restrictEventSourcesByToken,
   withRequestToken,
@@ -162,7 +164,11 @@ async function handleEngineRequest(
   // Limit the wait for the engine. Clients ping before every command, so a hung engine would
   // otherwise block cluster commands too.
   if (target.path === "/_ping") await client.ping(ENGINE_PROBE_TIMEOUT_MS);
-  else await authorizeHostAccess(context, method, target.path);
+  else {
+    const checkAccess = () => authorizeHostAccess(context, method, target.path);
+    await checkAccess();
+    closeWhenDenied(context, { request, stream: response }, checkAccess);
+  }
   if (hasTaskContainerFilter(method, target.path, target.query))
     return listContainersWithTaskFilter(client, target.query);
   if (isContainerStartRequest(method, target.path)) return startContainer(context, client, target);
@@ -192,10 +198,10 @@ async function handleInAgent(
   const method = asGet(request.method ?? "GET");
   const version = target.version ?? info.version;
   if (path === "/events") {
-    await serveEvents(await restrictEventSourcesByToken(context), response, {
-      query,
-      serverInfo: info,
-    });
+    const visible = await restrictEventSourcesByToken(context);
+    const checkAccess = () => authorizeEventSources(context, visible);
+    closeWhenDenied(context, { request, stream: response }, checkAccess);
+    await serveEvents(visible, response, { query, serverInfo: info });
     return undefined;
   }
   if (isNetworkRequest(method, path))

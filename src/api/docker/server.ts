@@ -5,7 +5,7 @@ import { validateDockerHost } from "../../lib/docker-client/index.ts";
 import { type Clock, enableTcpKeepAlive, type Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
-import { authorizeEngineCaller, authorizeHostAccess, withRequestToken } from "./host-access.ts";
+import { authorizeEngineCaller, authorizeHostAccess, closeWhenDenied, withRequestToken } from "./host-access.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 import {
   MAX_REQUEST_HEADER_BYTES,
@@ -113,11 +113,11 @@ async function handleUpgrade(
   );
   try {
     await authorizeEngineCaller(context, request);
-    await authorizeHostAccess(
-      withRequestToken(context, request),
-      request.method ?? "GET",
-      parseEngineRequestTarget(request.url ?? "/").path,
-    );
+    const { path } = parseEngineRequestTarget(request.url ?? "/");
+    const requester = withRequestToken(context, request);
+    const checkAccess = () => authorizeHostAccess(requester, request.method ?? "GET", path);
+    await checkAccess();
+    closeWhenDenied(context, { request, stream: client.socket }, checkAccess);
     if (!client.socket.destroyed) tunnelToEngine(address, request, client);
   } catch (error) {
     rejectUpgrade(client.socket, error);

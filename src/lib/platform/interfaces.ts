@@ -324,8 +324,8 @@ export interface MetricsReader {
   /**
    * Returns the last complete ten-second interval, or the current one during the first ten seconds.
    */
-  report(): MetricsReport;
-  /** Returns all series in the Prometheus text format. `isVisible` filters the collected gauges. */
+  report(isVisible?: (labels: MetricLabels) => boolean): MetricsReport;
+  /** Returns the visible series in the Prometheus text format. */
   prometheus(
     isVisible?: (labels: MetricLabels) => boolean,
   ): Promise<{ readonly contentType: string; readonly text: string }>;

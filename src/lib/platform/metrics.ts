@@ -143,11 +143,11 @@ export class MetricsRegistry implements Metrics, MetricsReader {
     this.#interval = interval;
   }
 
-  report(): MetricsReport {
+  report(isVisible: (labels: MetricLabels) => boolean = () => true): MetricsReport {
     this.refresh();
     const { prefix, hostName } = this.#options;
     const all = [...this.#series.values()]
-      .filter(({ muted }) => !muted)
+      .filter(({ muted, labels }) => !muted && isVisible(labels))
       .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
     const closed = this.#reportedInterval !== this.#interval;
     const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`;
@@ -177,20 +177,23 @@ export class MetricsRegistry implements Metrics, MetricsReader {
   ): Promise<{ readonly contentType: string; readonly text: string }> {
     // Load the library only on the first scrape.
     const { formatPrometheusText: prometheusText } = await import("./prometheus.ts");
-    const collected = await this.#collectFamilies(isVisible);
+    const collected = await this.#collectFamilies();
     this.refresh();
-    return prometheusText([...this.#families.values(), ...collected]);
+    return prometheusText(
+      [...this.#families.values(), ...collected].map((family) => ({
+        ...family,
+        series: family.series.filter(({ labels }) => isVisible(labels)),
+      })),
+    );
   }
 
   /** Registers the collected gauges in a registry that lasts for one scrape. */
-  async #collectFamilies(
-    isVisible: (labels: MetricLabels) => boolean,
-  ): Promise<Iterable<MetricFamily>> {
+  async #collectFamilies(): Promise<Iterable<MetricFamily>> {
     const scrape = new MetricsRegistry(this.#options);
     scrape.filter(this.#filter);
     for (const list of this.#collectors)
       for (const { name, help, labels, value } of await list())
-        if (isVisible(labels)) scrape.gauge(name, help, labels).set(value);
+        scrape.gauge(name, help, labels).set(value);
     return scrape.#families.values();
   }
 

@@ -141,6 +141,12 @@ export function getApiVersion(kind: Kind): string {
 }
 
 /**
+ * Marks a workload whose creator may not register its preferred name in the catalog. Only the server
+ * sets it, when the workload is created.
+ */
+export const NAME_SUFFIX_ANNOTATION = "kvorum.io/name-suffix";
+
+/**
  * Returns the preferred name for the service that runs a workload: `NAME` in the default namespace,
  * and `NAME-NAMESPACE` elsewhere.
  */

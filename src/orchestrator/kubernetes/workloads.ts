@@ -2,6 +2,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   getWorkloadServiceName,
   type KubeObject,
+  NAME_SUFFIX_ANNOTATION,
   type PodTemplateSpec,
 } from "../../model/kubernetes/index.ts";
 import {
@@ -108,13 +109,18 @@ function* buildServiceSpec(
   return { ...header, ...translated, TaskTemplate };
 }
 
-/** Returns the name for a workload's service, with a suffix if the name is taken or too long. */
+/**
+ * Returns the name for a workload's service, with a suffix if the name is taken, too long, or not
+ * its creator's to register.
+ */
 function chooseServiceName(
   { namespace, view }: ReconcileContext,
   { metadata }: KubeObject,
 ): string {
   const base = getWorkloadServiceName(namespace, metadata.name);
-  if (base.length <= MAX_LABEL_LENGTH && view.idOf("services", base) === undefined) return base;
+  const isAllowed = metadata.annotations?.[NAME_SUFFIX_ANNOTATION] === undefined;
+  const isFree = view.idOf("services", base) === undefined;
+  if (isAllowed && isFree && base.length <= MAX_LABEL_LENGTH) return base;
   const suffix = `-${hashValue(metadata.uid)}`;
   return base.slice(0, MAX_LABEL_LENGTH - suffix.length) + suffix;
 }

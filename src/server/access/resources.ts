@@ -50,6 +50,7 @@ export function getObjectWritePrivileges(authorizer: Authorizer): ObjectWritePri
   return {
     allowsHost: canRunHostAccessPods(authorizer),
     isOperator: authorizer.allowsGlobal("operator", "write"),
+    canRegister: (service) => authorizer.allows("service", service, "write"),
   };
 }
 

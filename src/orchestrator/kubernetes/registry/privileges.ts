@@ -4,10 +4,13 @@ import {
   type AnyKubeObject,
   findHostAccessSetting,
   findPodSpec,
+  getWorkloadServiceName,
   listContainers,
+  NAME_SUFFIX_ANNOTATION,
   NAMESPACE_HOSTS_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { withAnnotation, withMetadata } from "../objects.ts";
 import { isPortOpen } from "./allocate.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
 
@@ -29,6 +32,26 @@ export function findMissingPrivilege(
   if (getAssignedHosts(object) !== getAssignedHosts(before))
     return `changing ${NAMESPACE_HOSTS_ANNOTATION} requires a token with the ACL rule operator = "write"`;
   return allowsHost ? undefined : findNewNodePort(view, object, before);
+}
+
+/**
+ * Marks a new workload whose token may not register its name in the catalog, because nodes register
+ * its pods with their own tokens. An update keeps the stored mark.
+ */
+export function withNameSuffixMark(
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+  { isOperator, canRegister }: ObjectWritePrivileges,
+): AnyKubeObject {
+  if (findPodSpec(object) === undefined) return object;
+  const { namespace = "", name, annotations = {} } = object.metadata;
+  const needsMark =
+    before === undefined
+      ? !isOperator && !canRegister(getWorkloadServiceName(namespace, name))
+      : before.metadata.annotations?.[NAME_SUFFIX_ANNOTATION] !== undefined;
+  if (needsMark) return withAnnotation(object, NAME_SUFFIX_ANNOTATION, "true");
+  const { [NAME_SUFFIX_ANNOTATION]: mark, ...others } = annotations;
+  return mark === undefined ? object : withMetadata(object, { annotations: others });
 }
 
 function findNewHostAccess(

@@ -40,7 +40,7 @@ import {
   prepareStatusUpdate,
   prepareUpdate,
 } from "./prepare.ts";
-import { findMissingPrivilege } from "./privileges.ts";
+import { findMissingPrivilege, withNameSuffixMark } from "./privileges.ts";
 import { validateObject } from "./validation/index.ts";
 
 type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
@@ -82,7 +82,8 @@ function planWrite(
   if (errors.length > 0) throw createInvalidObjectError(target, errors);
   const denial = findMissingPrivilege(view, allocated, before, privileges);
   if (denial !== undefined) throw createForbiddenError(target, denial);
-  return planUpdate(bumpGenerationIfSpecChanged(allocated, before), seen, row);
+  const marked = withNameSuffixMark(allocated, before, privileges);
+  return planUpdate(bumpGenerationIfSpecChanged(marked, before), seen, row);
 }
 
 function planUpdate(object: AnyKubeObject, seen: number, row: ResourceRow | undefined): WritePlan {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import type { Writable } from "node:stream";
 import { describe, it } from "node:test";
 import { until } from "../../../support/until.ts";
 import { Door } from "./support.ts";
@@ -97,6 +98,39 @@ describe("engine API under access control", () => {
     );
     assert.match(await upgrade("runs"), /^HTTP\/1\.1 101 /);
     assert.deepEqual(passed, ["POST /v1.41/exec/1/start"]);
+  });
+
+  it("closes logs, events and terminals when their token loses access, and keeps the others", async () => {
+    const open = new Set<unknown>();
+    const track = (stream: Writable): void => {
+      open.add(stream);
+      stream.on("error", () => undefined).once("close", () => open.delete(stream));
+    };
+    await using door = await Door.open(
+      (_request, response) => {
+        response.flushHeaders();
+        track(response);
+      },
+      (_request, socket) => track(socket.resume().on("end", () => socket.end())),
+    );
+    door.swarm.tokens = { revoked: "write", kept: "write" };
+    const heads = [
+      "GET /containers/a/logs?follow=1 HTTP/1.1",
+      "GET /events HTTP/1.1",
+      "POST /exec/1/start HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: tcp",
+    ];
+    const [revoked = [], kept = []] = ["revoked", "kept"].map((token) =>
+      heads.map((head) => {
+        const socket = door.raw().resume();
+        socket.write(`${head}\r\nHost: x\r\nX-Consul-Token: ${token}\r\n\r\n`);
+        return socket;
+      }),
+    );
+    await until("the engine serves all streams", () => open.size === 6);
+    door.swarm.tokens = { kept: "write" };
+    await until("the revoked streams have ended", () => revoked.every((s) => s.readableEnded));
+    await until("the engine has lost these streams", () => open.size === 3);
+    assert(kept.every((socket) => !socket.readableEnded));
   });
 
   it("hides local networks without host:read and denies creating them without host:write", async () => {

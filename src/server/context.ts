@@ -60,10 +60,11 @@ export async function propose<T extends CommandType>(
   type: T,
   body: CommandBodies[T],
   origin: WriteOrigin = "client",
+  token?: string,
 ): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
-  const reservedBytes = context.quota.reserve(type, body, origin);
+  const reservedBytes = context.quota.reserve(type, body, origin, token);
   try {
     // The cast is safe because `CommandResults` describes what the state machine returns for each
     // command.

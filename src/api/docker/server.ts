@@ -5,7 +5,12 @@ import { validateDockerHost } from "../../lib/docker-client/index.ts";
 import { type Clock, enableTcpKeepAlive, type Platform } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
-import { authorizeEngineCaller, authorizeHostAccess, closeWhenDenied, withRequestToken } from "./host-access.ts";
+import {
+  authorizeEngineCaller,
+  authorizeHostAccess,
+  closeWhenDenied,
+  withRequestToken,
+} from "./host-access.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
 import {
   MAX_REQUEST_HEADER_BYTES,

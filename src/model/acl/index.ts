@@ -2,7 +2,7 @@ export { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL } from "./author
 export { withDenialDetail } from "./denial.ts";
 export { type AclGrants, AuthorizerFactory } from "./grants.ts";
 export { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
-export { parseAclRules } from "./rules.ts";
+export { type NamedRule, parseAclRules } from "./rules.ts";
 export {
   getTemplatedPolicyError,
   isValidIdentityName,

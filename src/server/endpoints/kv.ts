@@ -24,7 +24,7 @@ const RESULT_OVERHEAD_BYTES = 128;
 /** Applies a KV write. Returns false if its condition fails or the key is under lock-delay. */
 export async function applyKv(
   context: ServerContext,
-  { write }: MethodRequest<"KV.Apply">,
+  { write, options }: MethodRequest<"KV.Apply">,
 ): Promise<boolean> {
   if (write.verb !== "delete-tree" && write.key === "")
     throw new KvorumError("internal", "Must provide key");
@@ -38,7 +38,7 @@ export async function applyKv(
   const { clock } = context.platform;
   const startedAt = clock.now();
   const attempt = async (): Promise<boolean> =>
-    unwrapWriteOutcome(await propose(context, "kv.write", write));
+    unwrapWriteOutcome(await propose(context, "kv.write", write, "client", options.token));
   const wouldFail = (): boolean => context.state.kv.wouldFailCondition(write);
   const entryAt = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
   if (write.verb === "lock")
@@ -63,7 +63,7 @@ export async function applyTxn(
   context: ServerContext,
   request: MethodRequest<"Txn.Apply">,
 ): Promise<TxnResponse> {
-  const { ops } = request;
+  const { ops, options } = request;
   const normalized = normalizeTxn(ops);
   const errors = [
     ...normalized.errors,
@@ -82,8 +82,14 @@ export async function applyTxn(
       (op.verb === "delete" || op.verb === "delete-cas"),
   );
   const response = await (removes
-    ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() })
-    : propose(context, "txn", { ops: normalized.ops }));
+    ? propose(
+        context,
+        "txn.remove",
+        { ops: normalized.ops, at: clock.wall() },
+        "client",
+        options.token,
+      )
+    : propose(context, "txn", { ops: normalized.ops }, "client", options.token));
   context.metrics.txnApply.observe(clock.now() - startedAt);
   const isLarge =
     ops.some(isReadOnlyOp) && estimateSizeBySampling(response.results) > READ_PAGE_BYTES;

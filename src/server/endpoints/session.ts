@@ -12,7 +12,7 @@ import { generateUuid } from "../uuid.ts";
  */
 export async function createSession(
   context: ServerContext,
-  { session }: MethodRequest<"Session.Create">,
+  { session, options }: MethodRequest<"Session.Create">,
 ): Promise<string> {
   if (session.node === "") throw new KvorumError("internal", "Must provide Node");
   const behavior = parseBehavior(session.behavior);
@@ -20,7 +20,9 @@ export async function createSession(
   const created = { ...session, id: generateSessionId(context), behavior };
   const { clock } = context.platform;
   const startedAt = clock.now();
-  const id = unwrapWriteOutcome(await propose(context, "session.create", { session: created }));
+  const id = unwrapWriteOutcome(
+    await propose(context, "session.create", { session: created }, "client", options.token),
+  );
   context.metrics.sessionApply.observe(clock.now() - startedAt);
   return id;
 }

@@ -35,6 +35,15 @@ export const RESERVE_SHARES: Readonly<Record<Exclude<GrowthPriority, "data">, nu
   /** Replacement tasks and maintenance checks. */
   upkeep: 1,
 };
+/** With ACLs, the fractions of the reserve that elections divide among tokens, and give to each. */
+export const ELECTION_TOKEN_SHARES = { divided: 0.05, perToken: 0.0125 } as const;
+/**
+ * How far tenants' writes may grow all workloads, as fractions of the room that the other data
+ * leaves in the quota. The rest stays free for keys, the catalog and operators.
+ */
+export const TENANT_SHARES = { data: 0.7, generated: 0.75, upkeep: 0.85 } as const;
+/** Fraction of the quota up to which tenants' pods are replaced even if other data fills the store. */
+export const MIN_TENANT_UPKEEP_RATIO = 0.5;
 /**
  * Multiple of the reserve by which a store must exceed the reserve's start to get a new reserve.
  * Admitted writes cannot reach it; a lower quota or a leader of an older version can.

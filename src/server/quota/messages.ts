@@ -22,6 +22,14 @@ export function createQuotaError(usage: QuotaUsage): KvorumError {
   return new KvorumError("quota", `Store quota exceeded: the ${describeQuotaUsage(usage)}`);
 }
 
+export function createTenantShareError(namespace: string): KvorumError {
+  return new KvorumError(
+    "quota",
+    `Store quota exceeded: namespace "${namespace}" cannot grow, because workloads have used up ` +
+      "their share of the store. Delete objects, or ask an operator for a higher quota",
+  );
+}
+
 /** Wraps the reason that `RaftNode.getDiskShortage` gives. */
 export function createDiskShortageError(shortage: string): KvorumError {
   return new KvorumError("quota", `Not enough disk space: ${shortage}`);

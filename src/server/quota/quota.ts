@@ -18,6 +18,7 @@ import {
 } from "../state/index.ts";
 import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
+import { ElectionShare } from "./election-share.ts";
 import {
   EARLY_REAP_RATIO,
   NEARLY_FULL_RATIO,
@@ -31,6 +32,7 @@ import {
   createDiskShortageError,
   createQuotaError,
   createRestoreTooLargeError,
+  createTenantShareError,
   type QuotaUsage,
 } from "./messages.ts";
 import {
@@ -38,9 +40,10 @@ import {
   RESERVE_RECORD_LOG_VERSION,
   readReserveStart,
 } from "./reserve-record.ts";
+import { TenantShare } from "./tenant-share.ts";
 
 export interface StoreQuotaOptions {
-  readonly settings: Pick<ServerSettings, "id" | "nodeName" | "storeQuotaBytes">;
+  readonly settings: Pick<ServerSettings, "id" | "nodeName" | "storeQuotaBytes" | "access">;
   readonly platform: Pick<Platform, "log" | "metrics" | "memory" | "clock">;
   readonly raft: Pick<RaftNode, "status" | "propose" | "getDiskShortage">;
   readonly state: StateStore;
@@ -62,6 +65,8 @@ export class StoreQuota implements Disposable {
   readonly #logger: Logger;
   readonly #alarm: QuotaAlarm;
   readonly #lowDisk: LowDiskPolicy;
+  readonly #tenants: TenantShare;
+  readonly #elections = new ElectionShare();
   readonly #refusals: Counter;
   readonly #gauges: Disposable | undefined;
   /** The last capacity that each other server reported to this leader, by ID. */
@@ -90,6 +95,7 @@ export class StoreQuota implements Disposable {
     this.#logger = platform.log.logger.named("server").named("quota");
     this.#alarm = new QuotaAlarm(this.#logger);
     this.#lowDisk = new LowDiskPolicy(options.state, platform.clock);
+    this.#tenants = new TenantShare(options.state);
     this.#own = getStoreCapacity(platform.memory, 0);
     const { metrics } = platform;
     this.#refusals = metrics.counter("store.quota_refused", "Writes refused by the store quota");
@@ -157,9 +163,15 @@ export class StoreQuota implements Disposable {
 
   /**
    * Reserves room for a command and returns its size, which the caller passes to `release` when the
-   * proposal settles. Throws an error with code `quota` if the command does not fit.
+   * proposal settles. Throws an error with code `quota` if the command does not fit. `token`
+   * is the ACL token of a command that can belong to a leader election.
    */
-  reserve<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin): number {
+  reserve<T extends CommandType>(
+    type: T,
+    body: CommandBodies[T],
+    origin: WriteOrigin,
+    token?: string,
+  ): number {
     const shortage = this.#options.raft.getDiskShortage();
     const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
     if (shortage === undefined) this.#lowDisk.reset();
@@ -172,7 +184,10 @@ export class StoreQuota implements Disposable {
       return roughBytes;
     }
     const growth = this.#options.state.estimateGrowth(type, body, origin);
-    if (!this.#fits(usedBytes, growth)) throw this.#refuse();
+    if (!this.#fits(usedBytes, growth) || !this.#fitsTokenShare(usedBytes, growth, token))
+      throw this.#refuse();
+    if (type === "swarm.write" && this.#exceedsTenantShare(growth))
+      this.#checkTenants((body as CommandBodies["swarm.write"]).changes, origin);
     this.#pendingBytes += growth.bytes;
     return growth.bytes;
   }
@@ -192,8 +207,10 @@ export class StoreQuota implements Disposable {
     const growths = state.estimateChangesGrowth(changes, origin);
     const isDiskShort = this.#options.raft.getDiskShortage() !== undefined;
     let selected = sumGrowth([]);
-    return changes.filter((_, at) => {
-      const total = sumGrowth([selected, ...growths.slice(at, at + 1)]);
+    return changes.filter((change, at) => {
+      const growth = sumGrowth(growths.slice(at, at + 1));
+      const total = sumGrowth([selected, growth]);
+      if (this.#findRefusedTenant(change, growth, selected.bytes) !== undefined) return false;
       if (!this.#fits(usedBytes, total) || (isDiskShort && addsData(total))) return false;
       selected = total;
       return true;
@@ -255,6 +272,44 @@ export class StoreQuota implements Disposable {
     if (priority === "data") return totalBytes <= this.#quota.bytes;
     const shareBytes = getReserveBytes(this.#quota.bytes) * RESERVE_SHARES[priority];
     return totalBytes <= this.#reserveStartBytes + shareBytes;
+  }
+
+  #fitsTokenShare(usedBytes: number, { bytes, priority }: Growth, token?: string): boolean {
+    if (priority !== "election" || token === undefined) return true;
+    if (this.#options.settings.access?.enabled !== true) return true;
+    return this.#elections.trySpend(token, bytes, {
+      usedBytes: usedBytes - this.#reserveStartBytes,
+      reserveBytes: getReserveBytes(this.#quota.bytes),
+    });
+  }
+
+  #exceedsTenantShare(growth: Growth, earlierBytes = 0): boolean {
+    return this.#tenants.isExceeded(growth, this.#quota.bytes, this.#pendingBytes + earlierBytes);
+  }
+
+  /** Throws an error with code `quota` if a change of the batch exceeds the tenants' share. */
+  #checkTenants(changes: readonly WorkloadChange[], origin: WriteOrigin): void {
+    const growths = this.#options.state.estimateChangesGrowth(changes, origin);
+    let earlierBytes = 0;
+    for (const [at, change] of changes.entries()) {
+      const growth = sumGrowth(growths.slice(at, at + 1));
+      const tenant = this.#findRefusedTenant(change, growth, earlierBytes);
+      if (tenant !== undefined) {
+        this.#refusals.add(1);
+        throw createTenantShareError(tenant);
+      }
+      earlierBytes += growth.bytes;
+    }
+  }
+
+  #findRefusedTenant(
+    change: WorkloadChange,
+    growth: Growth,
+    earlierBytes: number,
+  ): string | undefined {
+    return this.#exceedsTenantShare(growth, earlierBytes)
+      ? this.#tenants.findTenant(change)
+      : undefined;
   }
 
   /** Takes the lowest limits among this server and the others in the Raft configuration. */

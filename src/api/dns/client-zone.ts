@@ -16,6 +16,7 @@ const SRV_WEIGHT = 100;
 type ZoneRecords =
   | { readonly kind: "missing" }
   | { readonly kind: "alias"; readonly target: string }
+  | { readonly kind: "pointer"; readonly target: string }
   | {
       readonly kind: "records";
       readonly addresses: readonly string[];
@@ -81,6 +82,8 @@ async function resolveExternal(
 }
 
 function listRecords(name: string, found: ZoneRecords): readonly DnsRecord[] {
+  if (found.kind === "pointer")
+    return [{ name, type: RECORD_TYPE.PTR, ttl: 0, data: { kind: "name", target: found.target } }];
   if (found.kind !== "records") return [];
   return [
     ...found.addresses.flatMap((address) => buildAddressRecord(name, address, 0) ?? []),

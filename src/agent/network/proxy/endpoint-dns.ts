@@ -12,10 +12,13 @@ const SERVICE_SUFFIX = `.svc.${ENDPOINT_DOMAIN}`;
  */
 const ADDRESS_NAME = /^(\d{1,3}(?:-\d{1,3}){3})\.[^.]+\.pod\./;
 
+const REVERSE_SUFFIX = ".in-addr.arpa";
+
 /** The records of one name in the cluster's domain. */
 export type EndpointDnsRecords =
   | { readonly kind: "missing" }
   | { readonly kind: "alias"; readonly target: string }
+  | { readonly kind: "pointer"; readonly target: string }
   | {
       readonly kind: "records";
       readonly addresses: readonly string[];
@@ -31,6 +34,8 @@ export class EndpointDnsResolver {
   hasClients = false;
   readonly #virtualAddresses: Pick<VirtualIpBalancer, "work"> | undefined;
   readonly #byName = new Map<string, ServiceRoutingInfo>();
+  /** Maps addresses to names. It is built by the first reverse lookup after a change. */
+  #byAddress: ReadonlyMap<string, string> | undefined;
 
   constructor(virtualAddresses?: Pick<VirtualIpBalancer, "work">) {
     this.#virtualAddresses = virtualAddresses;
@@ -41,6 +46,7 @@ export class EndpointDnsResolver {
    * Swarm services.
    */
   update(before: ServiceRoutingInfo | undefined, after: ServiceRoutingInfo | undefined): void {
+    if ((before ?? after)?.endpoint !== undefined) this.#byAddress = undefined;
     // A new endpoint may already have taken over the name.
     if (before !== undefined && this.#byName.get(before.name.toLowerCase()) === before)
       this.#byName.delete(before.name.toLowerCase());
@@ -58,6 +64,7 @@ export class EndpointDnsResolver {
 
   clear(): void {
     this.#byName.clear();
+    this.#byAddress = undefined;
   }
 
   /**
@@ -67,6 +74,7 @@ export class EndpointDnsResolver {
    */
   find(query: string): EndpointDnsRecords | undefined {
     const name = query.toLowerCase();
+    if (name.endsWith(REVERSE_SUFFIX)) return this.#findPointer(name);
     const isInUse = this.hasClients || this.#byName.size > 0;
     if (!isInUse || !`.${name}`.endsWith(`.${ENDPOINT_DOMAIN}`)) return undefined;
     if (!name.endsWith(SERVICE_SUFFIX)) {
@@ -78,6 +86,14 @@ export class EndpointDnsResolver {
     const labels = name.slice(0, -SERVICE_SUFFIX.length).split(".");
     const service = this.#byName.get(labels.slice(-2).join("."));
     return service === undefined ? MISSING : this.#findBelow(service, labels.slice(0, -2));
+  }
+
+  /** Returns the name of a virtual IP or of a headless endpoint's task, if the address is one. */
+  #findPointer(name: string): EndpointDnsRecords | undefined {
+    this.#byAddress ??= new Map([...this.#byName.values()].flatMap(listAddressNames));
+    const address = name.slice(0, -REVERSE_SUFFIX.length).split(".").reverse().join(".");
+    const target = this.#byAddress.get(address);
+    return target === undefined ? undefined : { kind: "pointer", target };
   }
 
   /** Resolves the labels that precede an endpoint's name. */
@@ -109,6 +125,19 @@ export class EndpointDnsResolver {
       listServices(service, (label) => label === wanted),
     );
   }
+}
+
+function listAddressNames({
+  name,
+  endpoint,
+  tasks,
+}: ServiceRoutingInfo): readonly (readonly [address: string, name: string])[] {
+  const domain = `${name}${SERVICE_SUFFIX}`;
+  if (endpoint?.address) return [[endpoint.address, domain]];
+  // Tasks without a network share their node's address, whose name is not a tenant's to choose.
+  return tasks
+    .filter(({ networks }) => networks.length > 0)
+    .map((task) => [task.host, `${listInstanceNames(task)[0]}.${domain}`]);
 }
 
 function toRecords(

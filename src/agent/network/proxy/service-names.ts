@@ -172,7 +172,8 @@ function listNames(
   service: ServiceRoutingInfo | undefined,
   tasks: readonly TaskRoutingInfo[],
 ): readonly string[] {
-  const names = tasks.flatMap((task) => [
+  // A tenant chooses its pods' names, which must not shadow other names for every container.
+  const names = (service?.runsPods === true ? [] : tasks).flatMap((task) => [
     task.name,
     task.hostname,
     ...task.networks.flatMap(({ aliases }) => aliases),

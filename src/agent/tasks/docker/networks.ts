@@ -4,7 +4,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
+import { type ContainerSpec, ENDPOINT_DOMAIN, getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
@@ -148,7 +148,7 @@ export class DockerNetworkManager {
     return {
       mode,
       endpoints,
-      nameServers: this.#nameServers(resolvers, getTaskView(task.spec).main.DNSConfig?.Nameservers),
+      nameServers: this.#nameServers(resolvers, getTaskView(task.spec).main.DNSConfig),
     };
   }
 
@@ -165,9 +165,12 @@ export class DockerNetworkManager {
    */
   #nameServers(
     resolvers: readonly string[],
-    own: readonly string[] = [],
+    { Nameservers: own = [], Search = [] }: ContainerSpec["DNSConfig"] = {},
   ): readonly string[] | undefined {
-    const others = own.length > 0 ? own : (this.#shared?.nameServers ?? []);
+    const ofNode = this.#shared?.nameServers ?? [];
+    // A pod's own servers follow the cluster's DNS, which includes the names that the node knows.
+    const inherited = Search.includes(ENDPOINT_DOMAIN) ? ofNode.slice(0, 1) : [];
+    const others = own.length > 0 ? [...inherited, ...own] : ofNode;
     if (resolvers.length === 0) return own.length > 0 ? own : undefined;
     return [...resolvers.slice(0, Math.max(1, MAX_NAME_SERVERS - others.length)), ...others].slice(
       0,

@@ -13,7 +13,11 @@ describe("endpoints on a node", () => {
   it("resolve under cluster.local as in Kubernetes", async () => {
     const names = new EndpointDnsResolver({ work: true });
     assert.equal(names.find("web.shop.svc.cluster.local"), undefined, "the domain is unused");
-    const tasks = [buildTask("db-0", "10.244.0.2", 5432), buildTask("db-1", "10.244.0.3", 5432)];
+    const networks = [{ networkId: "pods", addresses: [], aliases: [] }];
+    const tasks = [
+      buildTask("db-0", "10.244.0.2", 5432),
+      { ...buildTask("db-1", "10.244.0.3", 5432), networks },
+    ];
     for (const endpoint of [
       buildEndpoint("web.shop", [], { address: "10.96.0.5" }),
       buildEndpoint("db.shop", tasks),
@@ -46,6 +50,9 @@ describe("endpoints on a node", () => {
       tasks.map(({ name }) => `${full(`${name}.db.shop`)}:5432`),
     );
     assert.deepEqual(await resolver.resolveCname(full("mail.shop")), ["mail.example.com"]);
+    assert.deepEqual(await resolver.resolvePtr("3.0.244.10.in-addr.arpa"), [full("db-1.db.shop")]);
+    assert.deepEqual(await resolver.resolvePtr("5.0.96.10.in-addr.arpa"), [full("web.shop")]);
+    assert.equal(names.find("2.0.244.10.in-addr.arpa"), undefined, "a node's address");
     await assert.rejects(resolver.resolve6(full("web.shop")), { code: "ENODATA" });
     for (const name of [full("db-2.db.shop"), full("example.com.shop"), "web.cluster.local"])
       await assert.rejects(resolver.resolve4(name), { code: "ENOTFOUND" });

@@ -55,6 +55,14 @@ describe("ServiceNameResolver", () => {
     );
   });
 
+  it("does not resolve the host name that a pod has chosen", () => {
+    const names = new ServiceNameResolver();
+    const pod = { ...task("a", ["front", "10.1.0.3"]), hostname: "vault.service.consul" };
+    names.update("s1", { ...service("s1", "web-shop", pod), runsPods: true });
+    const find = (name: string) => names.find(name, "10.1.0.9");
+    assert.deepEqual([pod.hostname, "web-shop"].map(find), [undefined, ["10.1.0.3"]]);
+  });
+
   it("resolves service names, aliases and task names on networks shared with the client", () => {
     const names = new ServiceNameResolver();
     names.update(

@@ -35,3 +35,4 @@ export { isAbsentFromNode } from "./volume-inventories.ts";
 export { findSlotVolumeNode, hasPersistentVolumes, isStateful, usesVolumes } from "./volumes.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";
+export { listHostPortClaims, listHostPortConflicts } from "./published-ports.ts";

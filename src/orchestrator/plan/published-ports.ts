@@ -27,16 +27,18 @@ function getListenAddress({ HostIp = "" }: PortConfig): string {
   return ["", "0.0.0.0", "::"].includes(HostIp) ? "*" : HostIp.toLowerCase();
 }
 
-/** Tracks which service owns each ingress port, including plans that are not written yet. */
+/** Tracks which services own each ingress port, including plans that are not written yet. */
 export class IngressPortRegistry {
-  readonly #owners = new Map<string, string>();
+  /** Services can share a port number if they publish it on different addresses. */
+  readonly #owners = new Map<string, Set<string>>();
 
   change(id: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
-    for (const port of before?.endpoint.ports ?? [])
-      if (isIngressPort(port) && this.#owners.get(getPublishedPortKey(port)) === id)
-        this.#owners.delete(getPublishedPortKey(port));
-    for (const port of after?.endpoint.ports ?? [])
-      if (isIngressPort(port)) this.#owners.set(getPublishedPortKey(port), id);
+    for (const key of listIngressPortKeys(before)) {
+      const owners = this.#owners.get(key);
+      if (owners?.delete(id) === true && owners.size === 0) this.#owners.delete(key);
+    }
+    for (const key of listIngressPortKeys(after))
+      this.#owners.set(key, (this.#owners.get(key) ?? new Set<string>()).add(id));
   }
 
   /** Returns an unused port number, or `undefined` if the automatic range is exhausted. */
@@ -47,6 +49,10 @@ export class IngressPortRegistry {
     }
     return undefined;
   }
+}
+
+function listIngressPortKeys(service: ServiceRow | undefined): readonly string[] {
+  return (service?.endpoint.ports ?? []).filter(isIngressPort).map(getPublishedPortKey);
 }
 
 /** Returns whether a port is published on all nodes (ingress mode). */

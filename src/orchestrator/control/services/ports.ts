@@ -1,5 +1,6 @@
 import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { listHostPortClaims, listHostPortConflicts } from "../../plan/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
 
 const MAX_PORT = 65_535;
@@ -7,9 +8,9 @@ const MAX_PORT = 65_535;
 const portKey = ({ PublishedPort, Protocol }: PortConfig): string => `${PublishedPort}/${Protocol}`;
 
 /**
- * Rejects ports that are out of range or already published by another service. An ingress port is
- * reserved on all nodes; conflicts between two host-mode ports are left to the scheduler.
- * `serviceId` is the service being updated, which cannot conflict with itself.
+ * Rejects ports that are out of range or that another service publishes on the same address. An
+ * ingress port is reserved on all nodes; conflicts between two host-mode ports are left to the
+ * scheduler. `serviceId` is the service being updated, which cannot conflict with itself.
  */
 export function checkPorts(view: WorkloadStateView, spec: ServiceSpec, serviceId: string): void {
   for (const { TargetPort = 0, PublishedPort = 0 } of spec.EndpointSpec?.Ports ?? []) {
@@ -21,16 +22,17 @@ export function checkPorts(view: WorkloadStateView, spec: ServiceSpec, serviceId
   }
   const requested = new Map<string, PortConfig>();
   for (const port of spec.EndpointSpec?.Ports ?? [])
-    if ((port.PublishedPort ?? 0) !== 0) requested.set(portKey(port), port);
+    if ((port.PublishedPort ?? 0) !== 0)
+      for (const key of listHostPortClaims(port)) requested.set(key, port);
   if (requested.size === 0) return;
-  const holders = [...requested.values()].flatMap(({ PublishedPort = 0 }) =>
+  const holders = [...new Set(requested.values())].flatMap(({ PublishedPort = 0 }) =>
     view.servicesOfPort(PublishedPort),
   );
   for (const service of new Set(holders)) {
     const { id } = service;
     if (id === serviceId) continue;
     for (const port of listHeldPorts(service)) {
-      const mine = requested.get(portKey(port));
+      const [mine] = listHostPortConflicts(port).flatMap((key) => requested.get(key) ?? []);
       if (mine === undefined || (port.PublishMode === "host" && mine.PublishMode === "host"))
         continue;
       const how = port.PublishMode === "host" ? "a host-published" : "an ingress";

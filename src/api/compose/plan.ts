@@ -33,6 +33,9 @@ import {
 import { isDockerSocket, isLocalVolume } from "./translate/mounts.ts";
 import type { TranslatedProject, TranslatedService } from "./translate/project.ts";
 
+/** The ports of SSH, SMTP, DNS and mail submission. */
+const ADDRESS_FILTERING_PORTS = [22, 25, 53, 465, 587];
+
 /** Container label that changes whenever an image without a digest is rebuilt. */
 const IMAGE_ID_LABEL = "com.docker.stack.image-id";
 
@@ -103,6 +106,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
       ForceUpdate: getForceUpdate(row, options),
     };
     warnAboutLocalProvider(translated, options, diagnostics);
+    warnAboutClientAddress(translated, diagnostics);
     const dependencies = DependsOn.filter(({ Service }) => known.has(Service));
     return [
       {
@@ -265,18 +269,44 @@ function buildLocalPlacement(
   return { Placement: { ...Placement, Constraints: [...Constraints, `node.id==${localNode.id}`] } };
 }
 
-/** Warns about Traefik's Docker provider, which lists the containers of only one engine. */
+/**
+ * Warns about Traefik's Docker provider, which lists the containers of only one engine, and about
+ * the container labels that only this provider reads.
+ */
 function warnAboutLocalProvider(
   { service, spec }: TranslatedService,
   { nodeCount = 1 }: ComposeUpOptions,
   diagnostics: DiagnosticCollector,
 ): void {
-  const { Args = [], Mounts = [] } = spec.TaskTemplate.ContainerSpec ?? {};
+  const { Args = [], Mounts = [], Labels = {} } = spec.TaskTemplate.ContainerSpec ?? {};
   const usesProvider = Args.some((arg) => /^--providers\.docker(=true)?$/i.test(arg));
   if (nodeCount > 1 && usesProvider && Mounts.some(({ Source }) => isDockerSocket(Source)))
     diagnostics.warn(
       getKeyLocation(service, "command"),
       "--providers.docker finds only the containers on its own node; use --providers.swarm and deploy.labels",
+    );
+  const isRouted = (labels: object): boolean =>
+    Object.keys(labels).some((key) => /^traefik\.(http|tcp|udp)\./.test(key));
+  if (nodeCount > 1 && (isRouted(Labels) || Labels["traefik.enable"] === "true") && !isRouted(spec.Labels))
+    diagnostics.warn(
+      getKeyLocation(service, "labels"),
+      "Traefik sees these labels only on its own node; move them to deploy.labels and use --providers.swarm",
+    );
+}
+
+/** Warns about proxied ports of protocols whose servers commonly filter by the client's address. */
+function warnAboutClientAddress(
+  { service, spec }: TranslatedService,
+  diagnostics: DiagnosticCollector,
+): void {
+  const port = spec.EndpointSpec?.Ports?.find(
+    ({ PublishMode, TargetPort = 0 }) =>
+      PublishMode !== "host" && ADDRESS_FILTERING_PORTS.includes(TargetPort),
+  );
+  if (port !== undefined && !Object.keys(spec.Labels).some((key) => /^kvorum\.publish\.(local|proxy-protocol)$/.test(key)))
+    diagnostics.warn(
+      getKeyLocation(service, "ports"),
+      `port ${port.TargetPort} sees a node's address as the client; set mode: host to keep the client's`,
     );
 }
 

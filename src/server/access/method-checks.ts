@@ -18,6 +18,7 @@ import {
 import { BACKUP_ACL_CHECKS } from "./backups.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
+import { canDiscoverWorkloads, isDiscoveryRequest } from "./task-socket.ts";
 import { checkStreamAccess } from "./streams.ts";
 import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
 import { checkTransferAccess, checkTransferCancel, checkTransferStart } from "./transfers.ts";
@@ -44,6 +45,9 @@ const anyValidToken = { authorize: (): void => undefined };
 const operatorRead = {
   authorize: ({ authorizer }: AuthorizationContext) =>
     requirePermission(authorizer.allowsGlobal("operator", "read")),
+};
+const workloadDiscovery = {
+  authorize: (requester: AuthorizationContext) => requirePermission(canDiscoverWorkloads(requester)),
 };
 const operatorWrite = {
   authorize: ({ authorizer }: AuthorizationContext) =>
@@ -234,13 +238,15 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Workload.ExplainPort": operatorRead,
   "Cluster.Inventory": operatorRead,
   "Volume.List": { authorize: checkVolumeListAccess, filter: filterVolumeList },
-  "Network.Describe": operatorRead,
-  "Network.List": operatorRead,
+  "Network.Describe": workloadDiscovery,
+  "Network.List": workloadDiscovery,
   "Swarm.Request": {
     // The orchestrator checks the `host` rule once it has resolved the objects to write.
-    authorize: ({ authorizer }, { request }) =>
+    authorize: (requester, { request }) =>
       requirePermission(
-        authorizer.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write"),
+        isDiscoveryRequest(request)
+          ? canDiscoverWorkloads(requester)
+          : requester.authorizer.allowsGlobal("operator", isSwarmRead(request) ? "read" : "write"),
       ),
     filter: redactJoinTokens,
   },

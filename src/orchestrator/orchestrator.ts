@@ -131,7 +131,7 @@ export function createOrchestrator(
       deleteOrphanedVolumes(context, term);
       controllers.start(term);
       transfers.run(term);
-      startKubernetesControllers(context, term);
+      startKubernetesControllers(context, term, traffic);
       autoscaler.start(term);
     },
     control,

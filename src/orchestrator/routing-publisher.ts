@@ -45,6 +45,7 @@ export class RoutingTablePublisher {
    */
   readonly #nodes = new Set<() => void>();
   readonly #tasks = new Set<() => void>();
+  readonly #portListeners = new Set<(port: string) => void>();
   /**
    * A random ID that distinguishes this leader's routing table versions from those of other
    * leaders.
@@ -98,6 +99,27 @@ export class RoutingTablePublisher {
     return this.#subscribers.get(nodeId)?.closed[port] ?? "";
   }
 
+  /** Returns the ID and the error of each node on which a port such as `8080/tcp` is not open. */
+  listPortErrors(port: string): ReadonlyMap<string, string> {
+    const errors = new Map<string, string>();
+    for (const [nodeId, { closed }] of this.#subscribers)
+      if (closed[port] !== undefined) errors.set(nodeId, closed[port]);
+    return errors;
+  }
+
+  /** Calls `listener` with each port whose errors change, until the result is disposed of. */
+  watchPortErrors(listener: (port: string) => void): Disposable {
+    this.#portListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#portListeners.delete(listener) };
+  }
+
+  #setPortErrors(subscriber: Subscriber, closed: Subscriber["closed"]): void {
+    const before = subscriber.closed;
+    subscriber.closed = closed;
+    for (const port of Object.keys({ ...before, ...closed }))
+      if (before[port] !== closed[port]) for (const listener of this.#portListeners) listener(port);
+  }
+
   async changes({
     nodeId,
     seen,
@@ -121,7 +143,7 @@ export class RoutingTablePublisher {
     subscriber.gone?.[Symbol.dispose]();
     subscriber.version = known;
     subscriber.busy = new Set(busy);
-    subscriber.closed = closed;
+    this.#setPortErrors(subscriber, closed);
     subscriber.waiting += 1;
     this.#servesAddresses ||= nodesDigest !== undefined;
     wake(this.#tasks);
@@ -137,6 +159,7 @@ export class RoutingTablePublisher {
     if (subscriber.waiting === 0) {
       subscriber.gone = this.#context.platform.clock.after(ROUTING_WATCHER_IDLE_TIMEOUT_MS, () => {
         if (this.#subscribers.get(nodeId) === subscriber) this.#subscribers.delete(nodeId);
+        this.#setPortErrors(subscriber, {});
         wake(this.#tasks);
       });
     }

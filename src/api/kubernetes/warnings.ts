@@ -8,6 +8,8 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../model/kubernetes/schema/index.ts";
 
+const CLIENT_ADDRESS_WARNING =
+  "spec.externalTrafficPolicy: pods see their node's address as the client; use hostPort to keep the client's";
 const USE_ACLS = "access is controlled by ACL tokens";
 /**
  * Kinds that Kvorum stores but does not act on, each with a description of the resulting behavior.
@@ -79,9 +81,11 @@ export function listWarnings(object: AnyKubeObject): readonly string[] {
     ...(podPath === undefined ? [] : INERT_POD_FIELDS.map((field) => `${podPath}.${field}`)),
   ];
   const inert = paths.filter((path) => isSet(object, path.split("[].")));
-  return [...inert, ...listInertValues(object), ...listProxyAnnotations(object)].map(
+  const warnings = [...inert, ...listInertValues(object), ...listProxyAnnotations(object)].map(
     (path) => `${path}: Kvorum stores this field, but it has no effect`,
   );
+  const isLocal = getNestedField(object, "spec.externalTrafficPolicy") === "Local";
+  return isLocal ? [...warnings, CLIENT_ADDRESS_WARNING] : warnings;
 }
 
 function listAutoscalerWarnings({ spec }: HorizontalPodAutoscaler): readonly string[] {

@@ -11,13 +11,14 @@ const WRITE = { datacenter: "", token: "" } as const;
  * agent is bound to loopback, they listen only on loopback and need no firewall rules.
  */
 export function getPublishedPortOptions({
+  advertiseAddr,
   bindAddr,
   dataDir,
   engine,
   ports,
 }: RuntimeConfig): Pick<
   TrafficRouterOptions,
-  "file" | "hosts" | "firewall" | "ingress" | "agentPorts" | "optionalAgentPorts"
+  "file" | "hosts" | "firewall" | "ingress" | "agentPorts" | "optionalAgentPorts" | "nodeAddress"
 > {
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
   const ingress: TrafficRouterOptions["ingress"] = {
@@ -39,6 +40,7 @@ export function getPublishedPortOptions({
     ingress,
     ...reserved,
     hosts: ["::", "0.0.0.0"],
+    nodeAddress: advertiseAddr,
     firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs },
   };
 }

@@ -25,7 +25,8 @@ import { findController } from "./objects.ts";
 import { reconcileObject } from "./reconcile.ts";
 import { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
-import { StoreIndex } from "./store-index.ts";
+import { type PortErrorSource, StoreIndex } from "./store-index.ts";
+import { INDEXES } from "./topics.ts";
 import { WorkQueue } from "./work-queue.ts";
 
 /** A finished pass whose changes have not been committed yet. */
@@ -54,6 +55,7 @@ export class KubernetesController {
   constructor(
     context: OrchestratorContext,
     wallClock = new WallClockMonitor(context.platform.clock),
+    ports?: PortErrorSource,
   ) {
     this.#wallClock = wallClock;
     this.#context = context;
@@ -64,7 +66,7 @@ export class KubernetesController {
       fire: (topic) => {
         if (this.#subscriptions.hasSubscribers(topic)) this.#fired.add(topic);
       },
-    });
+    }, ports);
     this.#queue.add(CLUSTER_ID);
   }
 
@@ -73,6 +75,12 @@ export class KubernetesController {
     const { clock } = this.#context.platform;
     const wake = new InterruptibleSleeper(clock);
     signal.addEventListener("abort", wake.call);
+    using _ports = this.#index.ports?.watchPortErrors((key) => {
+      const [port, protocol = ""] = key.split("/");
+      const balancers = INDEXES.loadBalancersByPort(protocol, Number(port));
+      for (const id of this.#index.members.get(balancers)) this.#queue.add(id);
+      wake.call();
+    });
     while (!signal.aborted) {
       using _store = this.#context.onceChanged(wake.call, WORKLOAD_TABLES);
       await this.#drive(this.#refresh(), signal);

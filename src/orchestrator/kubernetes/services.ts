@@ -1,5 +1,5 @@
 import type { ResourceRow } from "../../model/index.ts";
-import type { Service, ServicePort } from "../../model/kubernetes/index.ts";
+import type { LoadBalancerStatus, Service, ServicePort } from "../../model/kubernetes/index.ts";
 import type { EndpointPort, ServiceEndpointSpec } from "../../model/workload/index.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
@@ -19,7 +19,7 @@ export function* reconcileService(pass: ReconcileContext): Steps {
   yield* syncEndpointObjects(pass, service);
   const isExternal = service.spec.type === "LoadBalancer";
   if (isExternal) yield* reportPortConflicts(pass, service);
-  const status = isExternal ? pass.getLoadBalancerStatus() : { loadBalancer: {} };
+  const status = isExternal ? reportClosedPorts(pass, service) : { loadBalancer: {} };
   pass.put({ ...service, status });
 }
 
@@ -54,6 +54,31 @@ function translatePort(service: Service, port: ServicePort): EndpointPort {
     TargetPort: port.targetPort,
     ...(published.size > 0 && { Published: [...published] }),
   };
+}
+
+/**
+ * Records an event for each port that a node cannot open, and returns the status without the nodes
+ * that have none of the ports. If no node remains, all are listed, because they have the node ports.
+ */
+function reportClosedPorts(pass: ReconcileContext, service: Service): LoadBalancerStatus {
+  const { ports = [] } = service.spec;
+  const errorsByPort = ports.map(({ port, protocol }) => {
+    const key = `${port}/${toProtocol(protocol)}`;
+    const errors = pass.index.ports?.listPortErrors(key) ?? new Map<string, string>();
+    const [first] = [...errors.keys()].sort();
+    if (first !== undefined) {
+      const others = errors.size > 1 ? " and other nodes" : "";
+      const message = `Port ${key} is closed on ${pass.getNodeName(first) ?? first}${others}: ${errors.get(first)}`;
+      recordWarning(pass, service, "PortUnavailable", message);
+    }
+    return errors;
+  });
+  const closedAddresses = [...(errorsByPort[0]?.keys() ?? [])]
+    .filter((nodeId) => errorsByPort.every((errors) => errors.has(nodeId)))
+    .map((nodeId) => pass.getNode(nodeId)?.status.address);
+  const status = pass.getLoadBalancerStatus();
+  const ingress = status.loadBalancer?.ingress?.filter(({ ip }) => !closedAddresses.includes(ip));
+  return ingress?.length ? { loadBalancer: { ingress } } : status;
 }
 
 function* reportPortConflicts(pass: ReconcileContext, service: Service): Steps {

@@ -3,12 +3,13 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { spawnOnWallClock } from "../clock-restart.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
+import type { PortErrorSource } from "./store-index.ts";
 
 /**
  * Runs the Kubernetes controllers for one leadership term. The controller code is not loaded until
  * the Kubernetes API is enabled.
  */
-export function startKubernetesControllers(context: OrchestratorContext, term: Scope): void {
+export function startKubernetesControllers(context: OrchestratorContext, term: Scope, ports: PortErrorSource): void {
   const wallClock = new WallClockMonitor(context.platform.clock);
   let loaded: typeof import("./controller.ts") | undefined;
   spawnOnWallClock(context, term, "kubernetes", async (signal) => {
@@ -20,7 +21,7 @@ export function startKubernetesControllers(context: OrchestratorContext, term: S
     }
     if (signal.aborted) return;
     loaded ??= await import("./controller.ts");
-    await new loaded.KubernetesController(context, wallClock).run(signal);
+    await new loaded.KubernetesController(context, wallClock, ports).run(signal);
   });
 }
 

@@ -9,6 +9,7 @@ import {
 import type { AnyKubeObject, LoadBalancerStatus } from "../../model/kubernetes/index.ts";
 import type { NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import type { RoutingTablePublisher } from "../routing-publisher.ts";
 import { HostIndex } from "./host-index.ts";
 import { MultiMap } from "./multi-map.ts";
 import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
@@ -25,6 +26,9 @@ export interface ChangeListener {
   fire(topic: string): void;
 }
 
+/** The ports, such as `53/udp`, that nodes have failed to open. Only the leader's memory has them. */
+export type PortErrorSource = Pick<RoutingTablePublisher, "listPortErrors" | "watchPortErrors">;
+
 /** Number of digits to which times in milliseconds are padded, so that they sort as strings. */
 const TIME_DIGITS = 16;
 
@@ -36,6 +40,7 @@ export class StoreIndex {
   /** Maps index keys to row IDs. */
   readonly members = new MultiMap();
   readonly hosts = new HostIndex((host) => this.#listener.fire(TOPICS.host(host)));
+  readonly ports: PortErrorSource | undefined;
   loadBalancerStatus: LoadBalancerStatus = { loadBalancer: { ingress: [] } };
   #nodeNames: ReadonlyMap<string, string> = new Map();
   #nodeIds: ReadonlyMap<string, string> = new Map();
@@ -45,7 +50,8 @@ export class StoreIndex {
   readonly #listener: ChangeListener;
   #view: WorkloadStateView | undefined;
 
-  constructor(listener: ChangeListener) {
+  constructor(listener: ChangeListener, ports?: PortErrorSource) {
+    this.ports = ports;
     this.#listener = listener;
   }
 

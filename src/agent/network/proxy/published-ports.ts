@@ -30,6 +30,8 @@ export interface PublishedPortManagerOptions {
   readonly agentPorts?: readonly number[];
   /** Ports of features that may never be used. A service may publish them, but no endpoint. */
   readonly optionalAgentPorts?: readonly number[];
+  /** The address on which an endpoint's port listens if it is taken on all of `hosts`. */
+  readonly nodeAddress?: string;
   /** Called after a port is opened. */
   readonly onOpen: () => void;
 }
@@ -260,7 +262,10 @@ export class PublishedPortManager implements AsyncDisposable {
     if (isReserved)
       throw new KvorumError("conflict", `port ${PublishedPort} is reserved for the agent`);
     let firstError: unknown;
-    for (const host of only === undefined ? this.#options.hosts : [only]) {
+    // A stub resolver on a loopback address, for example, makes the wildcard unavailable.
+    const { hosts, nodeAddress } = this.#options;
+    const fallback = isEndpoint && nodeAddress !== undefined ? [nodeAddress] : [];
+    for (const host of only === undefined ? [...hosts, ...fallback] : [only]) {
       try {
         return await (Protocol === "udp" ? UdpPortProxy : TcpPortProxy).open(
           { host, port: PublishedPort },

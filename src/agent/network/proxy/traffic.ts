@@ -56,6 +56,8 @@ export interface TrafficRouterOptions {
   readonly agentPorts?: readonly number[];
   /** Ports of features that may never be used. A service may publish them, but no endpoint. */
   readonly optionalAgentPorts?: readonly number[];
+  /** The address on which an endpoint's port listens if it is taken on all of `hosts`. */
+  readonly nodeAddress?: string;
   /**
    * If `undefined`, the agent never reads or changes the host's firewall and proxies every port
    * itself.

@@ -277,6 +277,22 @@ describe("objects that depend on nodes and ports", () => {
     assert.equal(swarm.view.routes.size, 0);
   });
 
+  it("warns a load balancer and omits a node's address while the node cannot open its port", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.addNode("n3");
+    swarm.setMemberStatus("n3", "alive", { address: "10.0.0.3:8301" });
+    swarm.apply("Service", "dns", { spec: { type: "LoadBalancer", ports: [{ port: 53 }] } });
+    await swarm.run(500);
+    const report = async (closed: Record<string, string>) => {
+      const poll = swarm.ports.changes({ nodeId: "n3", seen: "", busy: [], closed, waitMs: 0 });
+      await Promise.all([poll, swarm.run(200)]);
+      return swarm.get("Service", "dns")?.status?.loadBalancer?.ingress?.map(({ ip }) => ip);
+    };
+    assert.deepEqual(await report({ "53/tcp": "address in use" }), ["10.0.0.1"]);
+    assert.match(swarm.list("Event")[0]?.message ?? "", /53\/tcp is closed on .*: address in use/);
+    assert.deepEqual(await report({}), ["10.0.0.1", "10.0.0.3"]);
+  });
+
   it("warns a load balancer once the first Ingress takes its port", async () => {
     await using swarm = await KubeSwarm.start();
     swarm.apply("Service", "web", { spec: { type: "LoadBalancer", ports: [{ port: 80 }] } });

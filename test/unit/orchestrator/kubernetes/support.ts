@@ -14,6 +14,7 @@ import {
 } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createDefaultNetworks } from "../../../../src/orchestrator/control/networks/defaults.ts";
 import { KubernetesController } from "../../../../src/orchestrator/kubernetes/controller.ts";
+import { RoutingTablePublisher } from "../../../../src/orchestrator/routing-publisher.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import { FakeSwarm, type FakeSwarmOptions } from "../support/fake-swarm.ts";
 
@@ -25,6 +26,8 @@ export class KubeSwarm extends FakeSwarm {
   namespace = "default";
   /** Replaces parts of the context of the Kubernetes controllers that start from now on. */
   overrides: Partial<OrchestratorContext> = {};
+  /** Receives the nodes' reports of closed ports. */
+  readonly ports = new RoutingTablePublisher(this.context);
 
   static async start(options: FakeSwarmOptions = {}): Promise<KubeSwarm> {
     const swarm = new KubeSwarm(options);
@@ -47,7 +50,7 @@ export class KubeSwarm extends FakeSwarm {
     });
     const logger = { ...this.context.logger, warn: fail };
     const context = { ...this.context, logger, ...this.overrides };
-    this.#term.spawn("kubernetes", (signal) => new KubernetesController(context).run(signal));
+    this.#term.spawn("kubernetes", (signal) => new KubernetesController(context, undefined, this.ports).run(signal));
   }
 
   /** Creates an object. If the object exists, replaces the given top-level fields. */

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
 import { describe, it } from "node:test";
 import { EndpointDnsResolver } from "../../../../../src/agent/network/proxy/endpoint-dns.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
@@ -86,6 +88,20 @@ it("an endpoint does not get a port of the agent, even while it is free", async 
   await node.waitForLog("port 8500 is reserved for the agent");
   await node.waitForLog("Opened a published port: port=8501/tcp");
   assert(!node.log.some((line) => /Opened.*8500/.test(line)));
+});
+
+it("an endpoint listens on the node's address if its port is taken on the usual one", async () => {
+  await using scope = new Scope();
+  const prefix = await freeLoopback();
+  const stub = createServer().listen(5353, `${prefix}.1`);
+  scope.defer(() => void stub.close());
+  await once(stub, "listening");
+  const node = new TestRouter(scope, `${prefix}.1`, { nodeAddress: `${prefix}.2` });
+  await node.set([buildEndpoint("dns", [], { published: [5353] })]);
+  await node.waitForLog("Opened a published port: port=5353/tcp");
+  const client = connect(5353, `${prefix}.2`);
+  await once(client, "connect");
+  client.destroy();
 });
 
 it("a service gets the port of an optional listener, but no other port of the agent", async () => {

@@ -287,7 +287,11 @@ function warnAboutLocalProvider(
     );
   const isRouted = (labels: object): boolean =>
     Object.keys(labels).some((key) => /^traefik\.(http|tcp|udp)\./.test(key));
-  if (nodeCount > 1 && (isRouted(Labels) || Labels["traefik.enable"] === "true") && !isRouted(spec.Labels))
+  if (
+    nodeCount > 1 &&
+    (isRouted(Labels) || Labels["traefik.enable"] === "true") &&
+    !isRouted(spec.Labels)
+  )
     diagnostics.warn(
       getKeyLocation(service, "labels"),
       "Traefik sees these labels only on its own node; move them to deploy.labels and use --providers.swarm",
@@ -303,7 +307,10 @@ function warnAboutClientAddress(
     ({ PublishMode, TargetPort = 0 }) =>
       PublishMode !== "host" && ADDRESS_FILTERING_PORTS.includes(TargetPort),
   );
-  if (port !== undefined && !Object.keys(spec.Labels).some((key) => /^kvorum\.publish\.(local|proxy-protocol)$/.test(key)))
+  if (
+    port !== undefined &&
+    !Object.keys(spec.Labels).some((key) => /^kvorum\.publish\.(local|proxy-protocol)$/.test(key))
+  )
     diagnostics.warn(
       getKeyLocation(service, "ports"),
       `port ${port.TargetPort} sees a node's address as the client; set mode: host to keep the client's`,

@@ -61,12 +61,15 @@ export class KubernetesController {
     this.#context = context;
     this.#view = context.view();
     this.#queue = new WorkQueue(context.platform.clock, (id) => getFlow(this.#view, id));
-    this.#index = new StoreIndex({
-      enqueue: (id) => this.#queue.add(id),
-      fire: (topic) => {
-        if (this.#subscriptions.hasSubscribers(topic)) this.#fired.add(topic);
+    this.#index = new StoreIndex(
+      {
+        enqueue: (id) => this.#queue.add(id),
+        fire: (topic) => {
+          if (this.#subscriptions.hasSubscribers(topic)) this.#fired.add(topic);
+        },
       },
-    }, ports);
+      ports,
+    );
     this.#queue.add(CLUSTER_ID);
   }
 

@@ -9,7 +9,11 @@ import type { PortErrorSource } from "./store-index.ts";
  * Runs the Kubernetes controllers for one leadership term. The controller code is not loaded until
  * the Kubernetes API is enabled.
  */
-export function startKubernetesControllers(context: OrchestratorContext, term: Scope, ports: PortErrorSource): void {
+export function startKubernetesControllers(
+  context: OrchestratorContext,
+  term: Scope,
+  ports: PortErrorSource,
+): void {
   const wallClock = new WallClockMonitor(context.platform.clock);
   let loaded: typeof import("./controller.ts") | undefined;
   spawnOnWallClock(context, term, "kubernetes", async (signal) => {

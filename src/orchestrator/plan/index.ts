@@ -11,6 +11,7 @@ export { type AgentGossipState, NodePlanner } from "./nodes.ts";
 export { needsScheduling } from "./place.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
+export { listHostPortClaims, listHostPortConflicts } from "./published-ports.ts";
 export { RelocationChecker } from "./relocation.ts";
 export {
   applyServiceSpecUpdate,
@@ -35,4 +36,3 @@ export { isAbsentFromNode } from "./volume-inventories.ts";
 export { findSlotVolumeNode, hasPersistentVolumes, isStateful, usesVolumes } from "./volumes.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";
-export { listHostPortClaims, listHostPortConflicts } from "./published-ports.ts";

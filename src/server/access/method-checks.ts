@@ -18,8 +18,8 @@ import {
 import { BACKUP_ACL_CHECKS } from "./backups.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { RESOURCE_ACL_CHECKS } from "./resources.ts";
-import { canDiscoverWorkloads, isDiscoveryRequest } from "./task-socket.ts";
 import { checkStreamAccess } from "./streams.ts";
+import { canDiscoverWorkloads, isDiscoveryRequest } from "./task-socket.ts";
 import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
 import { checkTransferAccess, checkTransferCancel, checkTransferStart } from "./transfers.ts";
 import { USAGE_ACL_CHECKS } from "./usage.ts";
@@ -47,7 +47,8 @@ const operatorRead = {
     requirePermission(authorizer.allowsGlobal("operator", "read")),
 };
 const workloadDiscovery = {
-  authorize: (requester: AuthorizationContext) => requirePermission(canDiscoverWorkloads(requester)),
+  authorize: (requester: AuthorizationContext) =>
+    requirePermission(canDiscoverWorkloads(requester)),
 };
 const operatorWrite = {
   authorize: ({ authorizer }: AuthorizationContext) =>

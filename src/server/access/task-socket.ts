@@ -17,7 +17,7 @@ export function canDiscoverWorkloads({ authorizer, state }: AuthorizationContext
   if (authorizer.allowsGlobal("operator", "read")) return true;
   const nodeId = state.acl.get("aclTokens", authorizer.accessorId).value?.swarmNode ?? "";
   const view = state.workloads.view();
-  if (view.nodes.get(nodeId)?.role !== "manager") return false;
+  if (view.nodes.get(nodeId)?.observedRole !== "manager") return false;
   return view
     .tasksOfNode(nodeId)
     .flatMap(({ spec, desiredState }) => (desiredState === "running" ? listContainers(spec) : []))

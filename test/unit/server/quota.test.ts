@@ -7,6 +7,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServerStats } from "../../../src/model/index.ts";
 import { TASK_ID_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
 import type { WorkloadChange } from "../../../src/model/workload/index.ts";
+import { ACL_DISABLED_SETTINGS } from "../../../src/server/access/tokens.ts";
 import { getDefaultQuotaBytes } from "../../../src/server/quota/capacity.ts";
 import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/quota.ts";
 import {
@@ -54,7 +55,12 @@ class Bench implements AsyncDisposable {
       propose: async (entry: Uint8Array) => harness.store.apply(++harness.index, entry),
     };
     this.quota = new StoreQuota({
-      settings: { id: asNodeId("self"), nodeName: "s1", storeQuotaBytes: QUOTA_BYTES },
+      settings: {
+        id: asNodeId("self"),
+        nodeName: "s1",
+        storeQuotaBytes: QUOTA_BYTES,
+        access: { ...ACL_DISABLED_SETTINGS, enabled: true },
+      },
       platform: { ...platform, memory },
       raft: raft as unknown as StoreQuotaOptions["raft"],
       state: harness.store,
@@ -344,6 +350,44 @@ describe("the store quota", () => {
     const changes = [task("of a huge service", { serviceId: "huge" }), ...wanted];
     assert.deepEqual(bench.quota.selectChanges(changes, "leader"), wanted);
     assert.equal(bench.admits("catalog.sync", sync({ service: service("t1") })), true);
+  });
+
+  it("leaves room for keys and other namespaces when a tenant and its controllers fill their share", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    const rules = 'kubernetes_namespace_prefix "team-" { policy = "write" }';
+    const put = { id: "p", name: "p", description: "", rules, datacenters: [] };
+    bench.harness.run("acl.write", batch({ table: "aclPolicies" as const, seen: undefined, put }));
+    const data = { text: "x".repeat(20_000) };
+    const add = (namespace: string, name: string) =>
+      resource("ConfigMap", name, { metadata: { name, namespace }, data });
+    const spec = { ...PLACED.spec, Namespace: "team-a", Instance: {}, Labels: data } as never;
+    const addPod = (at: number) => task(`pod-${at}`, { slot: 2, spec });
+    for (let at = 0; bench.submit("swarm.write", batch(add("team-a", `a${at}`))); at++);
+    assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES * 0.6);
+    for (let at = 0; bench.submit("swarm.write", batch(addPod(at)), "leader"); at++);
+    assert.ok(bench.harness.store.sizeBytes < QUOTA_BYTES * 0.9);
+    const other = add("default", "b");
+    assert.deepEqual(bench.quota.selectChanges([addPod(-1), other], "leader"), [other]);
+    assert.ok(bench.admits("swarm.write", batch(other)));
+    assert.ok(bench.admits("kv.write", set("new", "x".repeat(QUOTA_BYTES / 10))));
+  });
+
+  it("keeps a part of the election reserve from a token that floods it", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    bench.fill(QUOTA_BYTES);
+    const create = (token: string, at: number): void => {
+      const id = `00000000-0000-4000-8000-${String(at).padStart(12, "0")}`;
+      const lock = { ...set(`lock/${at}`, "x".repeat(3000)), verb: "lock", session: id } as const;
+      bench.quota.release(bench.quota.reserve("kv.write", lock, "client", token));
+      bench.harness.set(`lock/${at}`, "x".repeat(3000));
+    };
+    assert.throws(() => {
+      for (let at = 0; ; at++) create("flood", at);
+    }, isQuotaError);
+    assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES + RESERVE_BYTES * 0.65);
+    assert.doesNotThrow(() => create("other", 1e6));
   });
 
   it("keeps a reserve for upkeep in a store that is already larger", async () => {

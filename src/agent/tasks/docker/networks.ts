@@ -4,15 +4,12 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { type ContainerSpec, ENDPOINT_DOMAIN, getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
+import { getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
-import {
-  ATTACHABLE_NETWORK_CHECK_INTERVAL_MS,
-  ATTACHABLE_NETWORK_RETRY_MS,
-  MAX_NAME_SERVERS,
-} from "../limits.ts";
+import { ATTACHABLE_NETWORK_CHECK_INTERVAL_MS, ATTACHABLE_NETWORK_RETRY_MS } from "../limits.ts";
+import { chooseNameServers } from "./name-servers.ts";
 import { buildNetworkDriverSettings } from "./network-settings.ts";
 
 /**
@@ -148,7 +145,11 @@ export class DockerNetworkManager {
     return {
       mode,
       endpoints,
-      nameServers: this.#nameServers(resolvers, getTaskView(task.spec).main.DNSConfig),
+      nameServers: chooseNameServers(
+        resolvers,
+        this.#shared?.nameServers ?? [],
+        getTaskView(task.spec).main.DNSConfig,
+      ),
     };
   }
 
@@ -156,25 +157,6 @@ export class DockerNetworkManager {
     if (this.#shared?.nameServers === undefined || spec.Driver !== "overlay") return [];
     return ipam.Config.flatMap(({ Gateway = "" }) =>
       Gateway === "" || Gateway.includes(":") ? [] : [Gateway.split("/")[0] ?? ""],
-    );
-  }
-
-  /**
-   * Returns a container's DNS servers. The engine tries the next one if a server times out or
-   * refuses the query.
-   */
-  #nameServers(
-    resolvers: readonly string[],
-    { Nameservers: own = [], Search = [] }: ContainerSpec["DNSConfig"] = {},
-  ): readonly string[] | undefined {
-    const ofNode = this.#shared?.nameServers ?? [];
-    // A pod's own servers follow the cluster's DNS, which includes the names that the node knows.
-    const inherited = Search.includes(ENDPOINT_DOMAIN) ? ofNode.slice(0, 1) : [];
-    const others = own.length > 0 ? [...inherited, ...own] : ofNode;
-    if (resolvers.length === 0) return own.length > 0 ? own : undefined;
-    return [...resolvers.slice(0, Math.max(1, MAX_NAME_SERVERS - others.length)), ...others].slice(
-      0,
-      MAX_NAME_SERVERS,
     );
   }
 
@@ -347,7 +329,10 @@ export class DockerNetworkManager {
   async #create(network: NetworkRow): Promise<LocalNetwork> {
     const { id, spec } = network;
     await this.#checkNameReleased(spec.Name);
-    const resolvers = this.#nameServers(this.#getResolvers(network));
+    const resolvers = chooseNameServers(
+      this.#getResolvers(network),
+      this.#shared?.nameServers ?? [],
+    );
     const body = {
       Name: spec.Name,
       CheckDuplicate: true,

@@ -1,5 +1,6 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getResourceId, type ObjectWritePrivileges } from "../../../model/index.ts";
+import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getResourceId, listResources, type ObjectWritePrivileges } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
   findHostAccessSetting,
@@ -8,12 +9,20 @@ import {
   listContainers,
   NAME_SUFFIX_ANNOTATION,
   NAMESPACE_HOSTS_ANNOTATION,
+  toLabelRequirements,
 } from "../../../model/kubernetes/index.ts";
+import {
+  getNestedField,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+} from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
 import { isPortOpen } from "./allocate.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
 
+const NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name";
+const OPERATOR_RULE = 'a token with the ACL rule operator = "write"';
 const HOST_RULE = 'a token with the ACL rule host = "write"';
 
 /**
@@ -30,7 +39,10 @@ export function findMissingPrivilege(
   if (setting !== undefined) return `${setting} requires ${HOST_RULE}`;
   if (isOperator) return undefined;
   if (getAssignedHosts(object) !== getAssignedHosts(before))
-    return `changing ${NAMESPACE_HOSTS_ANNOTATION} requires a token with the ACL rule operator = "write"`;
+    return `changing ${NAMESPACE_HOSTS_ANNOTATION} requires ${OPERATOR_RULE}`;
+  const label = object.kind === "Namespace" ? findSelectedLabel(view, object, before) : undefined;
+  if (label !== undefined)
+    return `changing the label ${label} requires ${OPERATOR_RULE}, because a NetworkPolicy of another namespace selects by it`;
   return allowsHost ? undefined : findNewNodePort(view, object, before);
 }
 
@@ -71,6 +83,28 @@ function findNewHostAccess(
 function getAssignedHosts(object: AnyKubeObject | undefined): string | undefined {
   if (object?.kind !== "Namespace") return undefined;
   return object.metadata.annotations?.[NAMESPACE_HOSTS_ANNOTATION];
+}
+
+/** Returns a changed label of a namespace by which another namespace admits or blocks traffic. */
+function findSelectedLabel(
+  view: WorkloadStateView,
+  { metadata: { name, labels } }: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): string | undefined {
+  const previous = before?.metadata.labels ?? { [NAMESPACE_NAME_LABEL]: name };
+  const isChanged = (key: string) => getOwnEntry(labels, key) !== getOwnEntry(previous, key);
+  if (!Object.keys({ ...labels, ...previous }).some(isChanged)) return undefined;
+  const listField = (parent: unknown, path: string) => toArrayOrEmpty(getNestedField(parent, path));
+  return listResources(view.resources, "NetworkPolicy")
+    .filter(({ object }) => object.metadata.namespace !== name)
+    .flatMap(({ object }) => [
+      ...listField(object, "spec.ingress").flatMap((rule) => listField(rule, "from")),
+      ...listField(object, "spec.egress").flatMap((rule) => listField(rule, "to")),
+    ])
+    .flatMap((peer) =>
+      toLabelRequirements(toObjectOrEmpty(getNestedField(peer, "namespaceSelector"))),
+    )
+    .find(({ Key }) => isChanged(Key))?.Key;
 }
 
 /** Returns why a tenant may not open a port that the object adds, if there is such a port. */

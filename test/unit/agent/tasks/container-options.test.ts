@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildContainerConfig } from "../../../../src/agent/tasks/docker/container.ts";
+import { chooseNameServers } from "../../../../src/agent/tasks/docker/name-servers.ts";
 import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
 import {
   capCpuLimit,
@@ -216,4 +217,14 @@ describe("variable expansion", () => {
     const EnvSources = Array.from({ length: 40 }, () => ({ Name: "A", Value: "$(A)$(A)" }));
     assert.throws(() => expand({ Expansion: "variables", EnvSources }), /exceeds \d+ characters/);
   });
+});
+
+it("a task's name servers replace the node's, but a pod's follow them", () => {
+  const choose = (Search: readonly string[]) =>
+    chooseNameServers(["10.244.0.1"], ["192.0.2.1", "192.0.2.2"], {
+      Nameservers: ["192.0.2.9"],
+      Search,
+    });
+  assert.deepEqual(choose([]), ["10.244.0.1", "192.0.2.9"]);
+  assert.deepEqual(choose(["cluster.local"]), ["10.244.0.1", "192.0.2.1", "192.0.2.9"]);
 });

@@ -108,6 +108,16 @@ describe("planComposeUp", () => {
     assert.deepEqual(planComposeUp(workload, { current }).request.services, [spec]);
   });
 
+  it("warns about Traefik's container labels and a DNS port that hides the client's address", async () => {
+    const warn = async (line: string) =>
+      getWarnings(planComposeUp(await readCompose(app(line)), CLUSTER));
+    const labels = "labels: { traefik.http.routers.a.rule: x }";
+    assert.match(await warn(labels), /move them to deploy.labels/);
+    assert.equal(await warn(`deploy: { ${labels} }`), "");
+    assert.match(await warn("ports: ['53:53/udp']"), /sees a node's address/);
+    assert.equal(await warn("ports: [{ target: 53, published: 53, mode: host }]"), "");
+  });
+
   it("keeps the driver of an existing volume, with a warning", async () => {
     const spec = { Name: "shop_v", LocalName: "shop_v", Labels: {} };
     const row = { id: "v1", spec, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };

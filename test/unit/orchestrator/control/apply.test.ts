@@ -257,3 +257,23 @@ describe("Docker API access to objects created through Compose or Kubernetes", (
     assert.deepEqual(await apply(swarm, { services }), ["create a"]);
   });
 });
+
+it("lets services publish one port only on different addresses", async () => {
+  await using swarm = await createSwarm();
+  const publish = (...addresses: readonly string[]) =>
+    apply(swarm, {
+      services: addresses.map((HostIp, at) =>
+        service(
+          `dns${at}`,
+          {},
+          {},
+          { EndpointSpec: { Ports: [{ TargetPort: 53, PublishedPort: 53, HostIp }] } },
+        ),
+      ),
+    });
+  for (const other of ["10.0.0.1", "0.0.0.0"]) {
+    await assert.rejects(publish("10.0.0.1", other), /already in use/);
+    await assert.rejects(publish(other, "10.0.0.1"), /already in use/);
+  }
+  assert.equal((await publish("10.0.0.1", "10.0.0.2")).length, 2);
+});

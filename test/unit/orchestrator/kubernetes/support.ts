@@ -50,7 +50,9 @@ export class KubeSwarm extends FakeSwarm {
     });
     const logger = { ...this.context.logger, warn: fail };
     const context = { ...this.context, logger, ...this.overrides };
-    this.#term.spawn("kubernetes", (signal) => new KubernetesController(context, undefined, this.ports).run(signal));
+    this.#term.spawn("kubernetes", (signal) =>
+      new KubernetesController(context, undefined, this.ports).run(signal),
+    );
   }
 
   /** Creates an object. If the object exists, replaces the given top-level fields. */

@@ -9,6 +9,7 @@ import {
   type MethodRequest,
   type TableChange,
 } from "../../../../src/model/index.ts";
+import type { EngineRequest } from "../../../../src/model/workload/index.ts";
 import { AclEnforcer } from "../../../../src/server/access/access.ts";
 import type { ServerAclSettings } from "../../../../src/server/access/tokens.ts";
 import { redactTokenSecrets } from "../../../../src/server/access/visible.ts";
@@ -20,6 +21,7 @@ import {
   StateStore,
 } from "../../../../src/server/state/index.ts";
 import { READ, WRITE } from "../cluster.ts";
+import { PLACED } from "../state/swarm-fixture.ts";
 
 const key = utf8ToByteString;
 const GRANTS = { policies: [], serviceIdentities: [], nodeIdentities: [] };
@@ -364,6 +366,38 @@ describe("server ACL enforcement", () => {
       );
     await call("web-1");
     await assert.rejects(call("DB-1"), denied);
+  });
+
+  it("lets a manager's token list workloads only while one of its tasks mounts the Docker socket", async () => {
+    const fixture = new Fixture();
+    fixture.token("secret", { swarmNode: "id1" });
+    const isAllowed = (observedRole: string, Source: string, path: string): Promise<boolean> => {
+      const node = { id: "id1", spec: {}, status: { state: "ready" }, observedRole };
+      const task = {
+        ...PLACED,
+        id: "t1",
+        nodeId: "id1",
+        desiredState: "running",
+        spec: { ContainerSpec: { Mounts: [{ Source, Target: "/a" }] } },
+      };
+      const changes = [
+        { table: "nodes", seen: undefined, put: node },
+        { table: "tasks", seen: undefined, put: task },
+      ] as unknown as CommandBodies["swarm.write"]["changes"];
+      fixture.apply("swarm.write", { changes, whole: true, at: 0 });
+      const request = { method: "GET", path } as EngineRequest;
+      const options = { ...WRITE, token: "secret" };
+      return fixture.access
+        .call("Swarm.Request", { request, options }, () => ({ status: 200, body: [] }))
+        .then(
+          () => true,
+          () => false,
+        );
+    };
+    assert.equal(await isAllowed("manager", "/run/docker.sock", "/services"), true);
+    assert.equal(await isAllowed("manager", "/run/docker.sock", "/configs"), false);
+    assert.equal(await isAllowed("manager", "/srv", "/services"), false);
+    assert.equal(await isAllowed("worker", "/run/docker.sock", "/services"), false);
   });
 
   it("lets a node identity register the node's tasks, and marks the token as orphaned when the node is removed", async () => {

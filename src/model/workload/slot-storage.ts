@@ -5,6 +5,7 @@ import { getServiceOptions } from "./service-options.ts";
 import type { Mount, TaskSpec, VolumeSpec } from "./spec.ts";
 import { getServiceView } from "./view/service.ts";
 import { getTaskView } from "./view/task.ts";
+import { ENGINE_VOLUME_LABELS } from "./volumes.ts";
 
 /**
  * Data that a task finds by its name on whichever node it runs. In contrast, a persistent task
@@ -16,6 +17,8 @@ export interface SlotStorage {
   readonly localName: string;
   /** Absent for a volume that the image declares. */
   readonly mount?: Mount;
+  /** For a volume that the image declares, its path in the container. */
+  readonly imagePath?: string;
 }
 
 export type StorageService = Pick<ServiceRow, "spec" | "imageVolumes">;
@@ -92,22 +95,24 @@ export function listSlotStorageTemplates(
   });
   const declared = listUncoveredTargets(task.spec, isCompose ? (service.imageVolumes ?? []) : [])
     .filter((Target) => !isMountExempt(Labels, { Target }))
-    .map(toAnonymous);
+    .map((imagePath) => ({ ...toAnonymous(imagePath), imagePath }));
   return [...new Map([...mounted, ...declared].map((one) => [one.localName, one])).values()];
 }
 
 /** Returns the spec of the row that records a slot's volume or directory. */
 export function buildSlotVolumeSpec(
   id: string,
-  { kind, localName, mount }: SlotStorage,
-  { Namespace, Owner }: Pick<ServiceRow["spec"], "Namespace" | "Owner"> = {},
+  { kind, localName, mount, imagePath }: SlotStorage,
+  { Name = "", Namespace, Owner }: Partial<ServiceRow["spec"]> = {},
 ): VolumeSpec {
   const { Labels = {}, DriverConfig } = mount?.VolumeOptions ?? {};
   // A project does not own its external volumes, so `down --volumes` leaves them alone.
   const isOwned = kind !== "named" && Owner !== undefined && Namespace !== undefined;
+  // A recreated service learns of its image's volumes from these labels, so every copy needs them.
+  const { service, target } = ENGINE_VOLUME_LABELS;
   return {
     Name: `${localName}@${id}`,
-    Labels,
+    Labels: imagePath === undefined ? Labels : { [service]: Name, [target]: imagePath },
     ...(kind === "bind" ? { HostPath: localName } : { LocalName: localName }),
     ...(DriverConfig && { Driver: DriverConfig }),
     ...(isOwned && { Namespace, Owner }),

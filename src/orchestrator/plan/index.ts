@@ -33,6 +33,6 @@ export {
 } from "./states.ts";
 export { omitStoreMetadata } from "./store-metadata.ts";
 export { isAbsentFromNode } from "./volume-inventories.ts";
-export { findSlotVolumeNode, hasPersistentVolumes, isStateful, usesVolumes } from "./volumes.ts";
+export { findSlotVolumeNode, isStateful, usesVolumes } from "./volumes.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";

@@ -45,7 +45,7 @@ export function describeVolumeNodeConflict(a: VolumeNodeRef, b: VolumeNodeRef): 
 }
 
 /** Identifies a machine, even after it has rejoined the cluster as a new node. */
-export function getMachineKey({ nodeId, agentId }: VolumeNodeRef): string {
+function getMachineKey({ nodeId, agentId }: VolumeNodeRef): string {
   return agentId || nodeId;
 }
 

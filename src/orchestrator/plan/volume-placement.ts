@@ -47,7 +47,7 @@ export type DataLocation =
   | { readonly kind: "node"; readonly node: VolumeNodeRef }
   | DataObstacle;
 
-export interface DataObstacle {
+interface DataObstacle {
   readonly kind: "blocked";
   readonly error: string;
   readonly remedies: readonly string[];

@@ -3,6 +3,7 @@ import { BugError } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   buildSlotVolumeSpec,
+  ENGINE_VOLUME_LABELS,
   getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
@@ -229,7 +230,18 @@ export function recordImageVolumes(draft: ServiceDraft): void {
   const reported = planState.volumes.inventories
     .list("service", service.spec.Name)
     .flatMap(({ volume }) => volume.target ?? []);
-  const imageVolumes = [...new Set([...stored, ...reported])].slice(0, MAX_IMAGE_VOLUMES);
+  // The rows also cover data that is missing. Only a service that is starting up can need them.
+  const rows =
+    draft.settled === 0 && service.volumeBindings === undefined
+      ? [...planState.volumes.rows()]
+      : [];
+  const recorded = rows
+    .filter((row) => row.service === service.spec.Name)
+    .flatMap(({ spec }) => spec.Labels[ENGINE_VOLUME_LABELS.target] ?? []);
+  const imageVolumes = [...new Set([...stored, ...reported, ...recorded])].slice(
+    0,
+    MAX_IMAGE_VOLUMES,
+  );
   if (imageVolumes.length > stored.length) draft.changeService({ imageVolumes });
 }
 

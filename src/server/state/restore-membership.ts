@@ -5,9 +5,11 @@ import {
   getVolumeLocalName,
   hasTransferEnded,
   interruptTransfer,
+  isSameMachine,
   isTransferActive,
   type NodeRow,
   TASK_STATES,
+  toVolumeNodeRef,
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
@@ -177,10 +179,27 @@ function* keepVolumeLocations(transfer: PreserveMembershipOptions): Steps {
     for (const { agentId } of row.staleCopies ?? [])
       moved.set(`${agentId} ${getVolumeLocalName(row)}`, row);
   }
+  // An earlier restore may have forgotten a move, of which only the labels on the nodes remain.
+  const reported = new Map<string, { readonly node: NodeRow; readonly generation: number }>();
+  for (const node of listRows(transfer.current, "nodes")) {
+    yield 1;
+    for (const { id = "", generation = 0 } of node.inventory?.volumes ?? [])
+      if (generation > (reported.get(id)?.generation ?? 0)) reported.set(id, { node, generation });
+  }
+  const findReported = (backup: VolumeRow): VolumeRow | undefined => {
+    const { node, generation = 0 } = reported.get(backup.id) ?? {};
+    if (node === undefined || generation <= (backup.generation ?? 0)) return undefined;
+    const binding = { ...toVolumeNodeRef(node.id, node), index: transfer.index };
+    const staleCopies = backup.staleCopies?.filter((copy) => !isSameMachine(copy, binding)) ?? [];
+    return { ...backup, binding, generation, staleCopies };
+  };
   for (const backup of listRows(transfer.restored, "volumes")) {
     yield 1;
     const place = `${backup.binding?.agentId} ${getVolumeLocalName(backup)}`;
-    const current = transfer.current.objects.rows.volumes.get(backup.id) ?? moved.get(place);
+    const current =
+      transfer.current.objects.rows.volumes.get(backup.id) ??
+      moved.get(place) ??
+      findReported(backup);
     if (current?.binding === undefined || backup.removing === true) continue;
     const { binding, generation = 0, staleCopies = [], updatedAt: since } = current;
     if (generation === 0 || (current.id === backup.id && generation < (backup.generation ?? 0)))

@@ -1,10 +1,11 @@
 import {
+  listSlotStorage,
   listSlotStorageTemplates,
+  type NodeRow,
   type RetainedVolumeBindings,
   type ServiceRow,
   type ServiceSpec,
   type VolumeBinding,
-  type VolumeInventory,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { compileConstraints, isStateful, omitStoreMetadata } from "../../plan/index.ts";
@@ -53,12 +54,11 @@ export function inheritVolumeBindings(
     return { row: {}, warnings: [] };
   const meetsConstraints = compileConstraints(spec.TaskTemplate.Placement?.Constraints);
   const volumeBindings: Record<string, VolumeBinding> = {};
-  const names = listNamedVolumes(spec);
   const skipped = new Set<string>();
   for (const [slot, binding] of Object.entries(retained.bindings)) {
     const node = view.nodes.get(binding.nodeId);
     // If the data has since left the node, the planner looks for it.
-    if (node?.inventory !== undefined && !mayHoldAny(node.inventory, names)) continue;
+    if (node !== undefined && !mayHoldSlotData(node, spec, Number(slot))) continue;
     const isEligible =
       node?.status.state === "ready" &&
       node.spec.Availability === "active" &&
@@ -79,7 +79,10 @@ function listNamedVolumes(spec: ServiceSpec): readonly string[] {
   );
 }
 
-function mayHoldAny({ volumes, isPartial }: VolumeInventory, names: readonly string[]): boolean {
-  if (isPartial === true || names.some((name) => name.includes("{{"))) return true;
-  return volumes.some(({ localName }) => names.includes(localName));
+function mayHoldSlotData(node: NodeRow, spec: ServiceSpec, slot: number): boolean {
+  const { inventory } = node;
+  if (inventory === undefined || inventory.isPartial === true) return true;
+  return listSlotStorage({ spec }, { slot, spec: spec.TaskTemplate }, node).some(({ localName }) =>
+    inventory.volumes.some((volume) => volume.localName === localName),
+  );
 }

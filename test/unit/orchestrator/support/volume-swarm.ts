@@ -6,6 +6,7 @@ import {
   type ControlMethod,
   type ControlRequest,
   type ControlResponseValue,
+  ENGINE_VOLUME_LABELS,
   type EngineVolume,
   getAnonymousVolumeName,
   getTaskView,
@@ -183,7 +184,15 @@ export class VolumeSwarm extends KubeSwarm {
     );
     const canMove = isQuiet && isReachable && source !== undefined && !this.disk(host).has(name);
     if (canMove) {
-      const labels = { id, name: getVolumeDisplayName(row), generation: (row.generation ?? 0) + 1 };
+      const { [ENGINE_VOLUME_LABELS.service]: service, [ENGINE_VOLUME_LABELS.target]: target } =
+        row.spec.Labels;
+      const generation = (row.generation ?? 0) + 1;
+      const labels = {
+        id,
+        name: getVolumeDisplayName(row),
+        generation,
+        ...(service && target && { service, target }),
+      };
       this.disk(host).set(name, { labels, markers: new Map(source.markers) });
       await runTransaction(this.context, undefined, (tx) => rebindVolumes(tx, [row], node));
     }

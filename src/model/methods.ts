@@ -559,6 +559,7 @@ export const RPC_METHODS = {
       closed: optional(pairs),
       partial: optional(booleanSchema),
       extended: optional(booleanSchema),
+      routeOptions: optional(booleanSchema),
       nodesDigest: optional(stringSchema),
       waitMs: finiteNumberSchema,
     },

@@ -67,6 +67,7 @@ export type ProblemCode =
   | "update-rolled-back"
   | "rollback-paused"
   | "job-failed"
+  | "route-closed"
   | "workload-invalid";
 
 /** A health problem in the cluster. A service has at most one problem with each problem code. */
@@ -107,7 +108,7 @@ export interface ClusterProblem {
   readonly Desired?: number;
   /** The check's name, for `check-failing`. */
   readonly Check?: string;
-  /** The Kubernetes object as `Kind namespace/name`, for `workload-invalid`. */
+  /** The Kubernetes object as `Kind namespace/name`, for `workload-invalid` and `route-closed`. */
   readonly Resource?: string;
 }
 

@@ -2,11 +2,15 @@ import { diffTrees, type TreeDiffEntry } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import {
+  type BasicAuthOptions,
+  getPasswordFileId,
   type IngressCertificate,
   type IngressProxyConfig,
   type IngressRoute,
+  type PasswordFile,
   type RouteRule,
   type RouteSpec,
+  readPasswordFile,
   type SecretSpec,
   type ServiceRow,
   toRouteSpec,
@@ -74,6 +78,27 @@ export class IngressResolver {
     );
   }
 
+  /** Returns the valid password files that routes name. */
+  *#readPasswordFiles(
+    view: WorkloadStateView,
+    routes: readonly IngressRoute[],
+  ): Generator<void, readonly PasswordFile[]> {
+    const wanted = new Map<string, BasicAuthOptions>();
+    for (const { options } of routes)
+      if (options?.BasicAuth) wanted.set(getPasswordFileId(options.BasicAuth), options.BasicAuth);
+    const files: PasswordFile[] = [];
+    for (const auth of wanted.values()) {
+      this.#references.add(getReferenceKey("secret", auth.Secret));
+      const file = readPasswordFile(
+        auth,
+        view.secrets.get(view.idOf("secrets", auth.Secret) ?? "")?.spec,
+      );
+      if (!("error" in file)) files.push(file);
+      yield;
+    }
+    return files;
+  }
+
   *#resolve(view: WorkloadStateView): Generator<void, void> {
     const sources: RouteSource[] = [];
     for (const [, row] of view.routes.entries()) {
@@ -104,8 +129,16 @@ export class IngressResolver {
       certificates.push(...listCertificates(view, spec, isolation));
       yield;
     }
-    const needsTls = specs.some(({ Tls = [] }) => Tls.length > 0);
-    const ingress = { routes, certificates, ...(needsTls && { needsTls }) };
+    const needsTls =
+      specs.some(({ Tls = [] }) => Tls.length > 0) ||
+      routes.some(({ options }) => options?.RedirectToHttps === true);
+    const passwordFiles = yield* this.#readPasswordFiles(view, routes);
+    const ingress = {
+      routes,
+      certificates,
+      ...(needsTls && { needsTls }),
+      ...(passwordFiles.length > 0 && { passwordFiles }),
+    };
     if (deepEqual(ingress, this.#ingress)) return;
     this.#ingress = ingress;
     this.#backendIds = new Set(routes.flatMap(({ backend }) => backend?.id ?? []));
@@ -124,10 +157,16 @@ function hasSameBackend({ before, after }: TreeDiffEntry<ServiceRow>): boolean {
 
 function resolveRule(
   view: WorkloadStateView,
-  { Host, Path, Match, Backend }: RouteRule,
+  { Host, Path, Match, Backend, Options }: RouteRule,
 ): IngressRoute {
   const backend = resolveBackend(view, Backend);
-  return { host: Host.toLowerCase(), path: Path, match: Match, ...(backend && { backend }) };
+  return {
+    host: Host.toLowerCase(),
+    path: Path,
+    match: Match,
+    ...(backend && { backend }),
+    ...(Options && { options: Options }),
+  };
 }
 
 function resolveBackend(

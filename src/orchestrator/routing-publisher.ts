@@ -11,6 +11,7 @@ import {
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
+import { closeRoutesWithOptions } from "./legacy-routes.ts";
 import {
   ROUTING_ACK_TIMEOUT_MS,
   ROUTING_FIRST_POLL_GRACE_MS,
@@ -127,6 +128,7 @@ export class RoutingTablePublisher {
     closed = {},
     partial = false,
     extended = false,
+    routeOptions = false,
     nodesDigest,
     waitMs,
   }: RoutingUpdateRequest): Promise<RoutingTableUpdate> {
@@ -165,7 +167,8 @@ export class RoutingTablePublisher {
     }
     while (this.#update !== undefined) await this.#update;
     const addresses = nodes();
-    const { ingress, ...changes } = this.#table.since(known, { partial, extended });
+    const { ingress: full, ...changes } = this.#table.since(known, { partial, extended });
+    const ingress = routeOptions ? full : full && closeRoutesWithOptions(full);
     // Only current members of the cluster receive private keys.
     const isMember = this.#context.view().nodes.get(nodeId) !== undefined;
     return {

@@ -7,6 +7,7 @@ import {
   type Kind,
 } from "../../model/kubernetes/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../model/kubernetes/schema/index.ts";
+import { readIngressAnnotations } from "../../model/workload/index.ts";
 
 const CLIENT_ADDRESS_WARNING =
   "spec.externalTrafficPolicy: pods see their node's address as the client; use hostPort to keep the client's";
@@ -66,24 +67,20 @@ const INERT_POD_FIELDS = [
   ]),
 ];
 
-const PROXY_ANNOTATION =
-  /(^|\.)(ingress\.kubernetes\.io|cert-manager\.io|haproxy\.org|nginx\.org)\//;
-
 /** Returns a warning for each part of an object that Kvorum stores but does not act on. */
 export function listWarnings(object: AnyKubeObject): readonly string[] {
   const consequence = INERT_KINDS[object.kind];
   if (consequence !== undefined)
     return [`Kvorum stores this ${object.kind}, but it has no effect: ${consequence}`];
   if (object.kind === "HorizontalPodAutoscaler") return listAutoscalerWarnings(object);
+  if (object.kind === "Ingress") return listIngressWarnings(object);
   const podPath = findPodSpec(object)?.path;
   const paths = [
     ...(INERT_FIELDS[object.kind] ?? []).map((field) => `spec.${field}`),
     ...(podPath === undefined ? [] : INERT_POD_FIELDS.map((field) => `${podPath}.${field}`)),
   ];
   const inert = paths.filter((path) => isSet(object, path.split("[].")));
-  const warnings = [...inert, ...listInertValues(object), ...listProxyAnnotations(object)].map(
-    (path) => `${path}: Kvorum stores this field, but it has no effect`,
-  );
+  const warnings = [...inert, ...listInertValues(object)].map(describeInertField);
   const isLocal = getNestedField(object, "spec.externalTrafficPolicy") === "Local";
   return isLocal ? [...warnings, CLIENT_ADDRESS_WARNING] : warnings;
 }
@@ -120,12 +117,19 @@ function listInertValues(object: AnyKubeObject): readonly string[] {
   ];
 }
 
-/** Returns the paths of the annotations that configure other ingress controllers. */
-function listProxyAnnotations({ kind, metadata }: AnyKubeObject): readonly string[] {
-  const keys = kind === "Ingress" ? Object.keys(metadata.annotations ?? {}) : [];
-  return keys
-    .filter((key) => PROXY_ANNOTATION.test(key))
-    .map((key) => `metadata.annotations[${key}]`);
+function listIngressWarnings({ metadata }: AnyKubeObject): readonly string[] {
+  const { unenforced, inert } = readIngressAnnotations(metadata.annotations);
+  return [
+    ...unenforced.map(
+      ({ key, reason }) =>
+        `metadata.annotations[${key}]: ${reason}, so Kvorum's proxy keeps this Ingress closed`,
+    ),
+    ...inert.map((key) => describeInertField(`metadata.annotations[${key}]`)),
+  ];
+}
+
+function describeInertField(path: string): string {
+  return `${path}: Kvorum stores this field, but it has no effect`;
 }
 
 function isSet(value: unknown, [path = "", ...rest]: readonly string[]): boolean {

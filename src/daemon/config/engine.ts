@@ -16,20 +16,25 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
   if (path !== "auto" && path !== "agent" && path !== "kernel")
     reader.errors.push(`publish_path must be auto, agent or kernel, not ${JSON.stringify(path)}`);
   const none = reader.string("engine").trim() === NO_ENGINE;
-  const taskPortAllowedCidrs = reader.strings("task_port_allowed_cidrs").map((cidr) => cidr.trim());
-  for (const cidr of taskPortAllowedCidrs)
-    if (parseCidr(cidr) === undefined)
-      reader.errors.push(
-        `task_port_allowed_cidrs must list networks such as 10.0.0.0/8, not ${JSON.stringify(cidr)}`,
-      );
   return {
-    taskPortAllowedCidrs,
+    taskPortAllowedCidrs: readCidrs(reader, "task_port_allowed_cidrs"),
+    ingressTrustedProxies: readCidrs(reader, "ingress_trusted_proxies"),
     host: none ? NO_ENGINE : readAddress(reader, "engine"),
     api: readAddress(reader, "engine_api"),
     processes,
     ingressPorts: readIngressPorts(reader),
     publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };
+}
+
+function readCidrs(reader: ConfigReader, key: string): readonly string[] {
+  const cidrs = reader.strings(key).map((cidr) => cidr.trim());
+  for (const cidr of cidrs)
+    if (parseCidr(cidr) === undefined)
+      reader.errors.push(
+        `${key} must list networks such as 10.0.0.0/8, not ${JSON.stringify(cidr)}`,
+      );
+  return cidrs;
 }
 
 function readIngressPorts(reader: ConfigReader): EngineSettings["ingressPorts"] {

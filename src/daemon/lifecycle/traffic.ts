@@ -23,6 +23,7 @@ export function getPublishedPortOptions({
   const file = dataDir === "" ? "" : join(dataDir, "traffic");
   const ingress: TrafficRouterOptions["ingress"] = {
     ports: engine.ingressPorts,
+    trustedProxies: engine.ingressTrustedProxies,
     load: async (options) => {
       const { HttpIngressProxy: Ingress } = await import("../../agent/network/ingress/index.ts");
       return new Ingress(options);

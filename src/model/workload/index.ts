@@ -29,17 +29,20 @@ export type {
   WorkloadExplainResponse,
 } from "./explanation.ts";
 export { generateSwarmId, isSwarmId } from "./ids.ts";
+export * from "./ingress-annotations.ts";
 export * from "./instances.ts";
 export type * from "./logs.ts";
 export * from "./network-options.ts";
 export * from "./nfs.ts";
 export * from "./node-labels.ts";
 export type * from "./ownership.ts";
+export * from "./password-file.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";
 export * from "./queries.ts";
 export * from "./query-calls.ts";
 export * from "./route-hosts.ts";
 export * from "./route-label.ts";
+export * from "./route-options.ts";
 export * from "./routing.ts";
 export * from "./rows.ts";
 export { applyRequestSchema } from "./schemas/objects.ts";

@@ -1,3 +1,11 @@
+import { mapParsed, type ParsedLabel, parseBooleanLabel } from "./common.ts";
+import {
+  parseBackendProtocol,
+  parseBodySize,
+  parseRewriteTarget,
+  parseSourceRanges,
+  type RouteOptions,
+} from "./route-options.ts";
 import type { RouteSpec } from "./routing.ts";
 import type { ServiceRow, TaskRow } from "./rows.ts";
 import type { Labels, PortConfig } from "./spec.ts";
@@ -9,6 +17,26 @@ export const ROUTE_TLS_LABEL = "kvorum.route.tls";
 
 const ROUTE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)?(\/[^\s?#]*)?:(\d{1,5})$/;
 const MAX_PORT = 65_535;
+
+/** The parsers of the labels `kvorum.route.NAME`, which apply to all routes of a service. */
+const OPTION_PARSERS = new Map<string, (text: string) => ParsedLabel<RouteOptions>>([
+  ["allow", (text) => mapParsed(parseSourceRanges(text), (Allow) => ({ Allow }))],
+  ["deny", (text) => mapParsed(parseSourceRanges(text), (Deny) => ({ Deny }))],
+  ["redirect", (text) => mapParsed(parseBooleanLabel(text), (on) => ({ RedirectToHttps: on }))],
+  [
+    "basic-auth",
+    (text) =>
+      text.trim() === ""
+        ? { error: "expected the name of a secret" }
+        : { value: { BasicAuth: { Secret: text.trim() } } },
+  ],
+  [
+    "max-body",
+    (text) => mapParsed(parseBodySize(text), (size) => (size > 0 ? { MaxBodyBytes: size } : {})),
+  ],
+  ["rewrite", (text) => mapParsed(parseRewriteTarget(text), (path) => ({ RewritePrefix: path }))],
+  ["protocol", (text) => mapParsed(parseBackendProtocol(text), (Protocol) => ({ Protocol }))],
+]);
 
 export interface LabelDefinedRoute {
   readonly host: string;
@@ -28,6 +56,17 @@ export function getRouteLabelError(labels: Labels): string | undefined {
   return invalid === undefined
     ? undefined
     : `expected [HOST][/PATH]:PORT, such as example.com/api:8080, not "${invalid}"`;
+}
+
+/** Parses one label. Returns `undefined` if it does not set a route option. */
+export function parseRouteOptionLabel(
+  label: string,
+  text: string,
+): ParsedLabel<RouteOptions> | undefined {
+  const prefix = `${ROUTE_LABEL}.`;
+  return label.startsWith(prefix)
+    ? OPTION_PARSERS.get(label.slice(prefix.length))?.(text)
+    : undefined;
 }
 
 /**
@@ -54,6 +93,7 @@ export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined
   const routes = parseRoutesFromLabels(labels);
   if (routes.length === 0) return undefined;
   const secret = labels[ROUTE_TLS_LABEL]?.trim();
+  const Options = readRouteOptions(labels);
   return {
     Name: name,
     Labels: {},
@@ -62,6 +102,7 @@ export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined
       Path: path,
       Match: "prefix",
       Backend: { Kind: "service", Name: name, Port: port },
+      ...(Object.keys(Options).length > 0 && { Options }),
     })),
     ...(secret && { Tls: [{ Hosts: routes.map(({ host }) => host), Secret: secret }] }),
   };
@@ -76,6 +117,18 @@ export function mayReceiveTraffic(task: Pick<TaskRow, "spec" | "ports" | "networ
     task.spec.Namespace !== undefined ||
     task.ports.some(({ PublishMode }) => PublishMode !== "host")
   );
+}
+
+/** An invalid value, which an earlier release may have stored, closes the routes. */
+function readRouteOptions(labels: Labels): RouteOptions {
+  const options: RouteOptions = {};
+  for (const [label, text] of Object.entries(labels)) {
+    const parsed = parseRouteOptionLabel(label, text);
+    if (parsed === undefined) continue;
+    if ("error" in parsed) return { Closed: `label ${label}: ${parsed.error}` };
+    Object.assign(options, parsed.value);
+  }
+  return options;
 }
 
 function splitRoutes(labels: Labels): readonly string[] {

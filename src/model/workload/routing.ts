@@ -1,5 +1,6 @@
 import type { ObjectRow } from "../changes.ts";
 import type { PortReference } from "./container.ts";
+import type { RouteOptions } from "./route-options.ts";
 import type { Annotations, Labels } from "./spec.ts";
 
 /** Name of the overlay network on which the endpoints' virtual IPs are reachable. */
@@ -78,4 +79,5 @@ export interface RouteRule {
     readonly Name: string;
     readonly Port: PortReference;
   };
+  readonly Options?: RouteOptions;
 }

@@ -1,8 +1,13 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { type AutoscalingTargetValue, parseCpuTarget, parseMemoryTarget } from "./autoscaling.ts";
-import type { ParsedLabel } from "./common.ts";
-import { getRouteLabelError, ROUTE_LABEL, ROUTE_TLS_LABEL } from "./route-label.ts";
+import { type ParsedLabel, parseBooleanLabel, parseWord } from "./common.ts";
+import {
+  getRouteLabelError,
+  parseRouteOptionLabel,
+  ROUTE_LABEL,
+  ROUTE_TLS_LABEL,
+} from "./route-label.ts";
 import type { Labels } from "./spec.ts";
 
 /**
@@ -113,10 +118,7 @@ const PARSERS: {
     return error === undefined ? { value } : { error };
   },
   routeSecret: (value) => ({ value }),
-  publishLocally: (text) => {
-    const word = parseWord(text, "true", "false");
-    return "error" in word ? word : { value: word.value === "true" };
-  },
+  publishLocally: parseBooleanLabel,
   autoscaleMin: parseReplicaBound,
   autoscaleMax: parseReplicaBound,
   autoscaleCpu: parseCpuTarget,
@@ -143,7 +145,7 @@ export const getServiceOptions = memoizeByObject((labels: Labels): ServiceOption
 /** Parses one label. Returns `undefined` if it does not set an option. */
 export function parseOptionLabel(label: string, text: string): ParsedLabel<unknown> | undefined {
   const option = OPTIONS.find((name) => SERVICE_OPTION_LABELS[name] === label);
-  return option && PARSERS[option](text);
+  return option === undefined ? parseRouteOptionLabel(label, text) : PARSERS[option](text);
 }
 
 /** Parses a non-negative duration, and returns it in milliseconds. */
@@ -160,9 +162,4 @@ export function parseDurationLabel(text: string): ParsedLabel<number> {
 function parseReplicaBound(text: string): ParsedLabel<number> {
   const value = /^\s*\d{1,9}\s*$/.test(text) ? Number(text) : 0;
   return value > 0 ? { value } : { error: "expected a number of replicas, at least 1" };
-}
-
-function parseWord<W extends string>(text: string, ...words: readonly W[]): ParsedLabel<W> {
-  const value = words.find((word) => word === text.trim().toLowerCase());
-  return value === undefined ? { error: `expected ${words.join(" or ")}` } : { value };
 }

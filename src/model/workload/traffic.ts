@@ -1,3 +1,5 @@
+import type { PasswordFile } from "./password-file.ts";
+import type { RouteOptions } from "./route-options.ts";
 import type { EndpointPort, RouteRule } from "./routing.ts";
 import type { TaskNetwork } from "./rows.ts";
 import type { Labels, PortConfig } from "./spec.ts";
@@ -54,6 +56,8 @@ export interface EndpointRoutingInfo {
 export interface IngressProxyConfig {
   readonly routes: readonly IngressRoute[];
   readonly certificates: readonly IngressCertificate[];
+  /** A route whose file is missing here is closed. Like keys, the files never reach the disk. */
+  readonly passwordFiles?: readonly PasswordFile[];
   /** Opens the HTTPS port even without a certificate. The proxy then uses a self-signed one. */
   readonly needsTls?: boolean;
   /** The pending HTTP-01 challenges, which the proxy answers before it applies any route. */
@@ -77,6 +81,7 @@ export interface IngressRoute {
   readonly backend?: { readonly id: string; readonly port: number };
   /** Treats matching requests as having no route, so that no less specific route gets them. */
   readonly isUnrouted?: boolean;
+  readonly options?: RouteOptions;
 }
 
 export interface IngressCertificate {
@@ -122,6 +127,8 @@ export interface RoutingUpdateRequest {
   readonly partial?: boolean | undefined;
   /** True if the node supports endpoints, routes and `PortConfig.HostIp`. */
   readonly extended?: boolean | undefined;
+  /** True if the node enforces `IngressRoute.options`. Otherwise, such routes arrive closed. */
+  readonly routeOptions?: boolean | undefined;
   /**
    * Digest of the node address list that the caller has cached, or empty if it has none. Setting
    * this field requests the list.

@@ -2,6 +2,7 @@ import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
 import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model/workload/index.ts";
 import { createNetworkRow } from "../control/networks/create.ts";
+import { INGRESS_CONTROLLER } from "./ingress-classes.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES } from "./topics.ts";
 
@@ -37,7 +38,7 @@ export function reconcileCluster(pass: ReconcileContext): void {
   if ([...pass.list(INDEXES.kind("IngressClass", ""))].length === 0)
     pass.put({
       ...pass.getOrCreate("IngressClass", "kvorum"),
-      spec: { controller: "kvorum.io/ingress" },
+      spec: { controller: INGRESS_CONTROLLER },
     });
 }
 

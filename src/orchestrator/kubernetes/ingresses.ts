@@ -1,39 +1,85 @@
 import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
-import type { RouteRule, RouteSpec } from "../../model/workload/index.ts";
+import {
+  type Labels,
+  needsEnforcement,
+  type RouteRule,
+  type RouteSpec,
+  restrictsAccess,
+} from "../../model/workload/index.ts";
+import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
+import { recordWarning } from "./events.ts";
+import { admitIngressClass } from "./ingress-classes.ts";
 import { claimHosts } from "./ingress-hosts.ts";
+import { getRedirectOption, inspectBackend, readIngressOptions } from "./ingress-options.ts";
+import { translatePath } from "./ingress-paths.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { getEndpointName } from "./services.ts";
+import { TOPICS } from "./topics.ts";
 
 /**
- * Translates an Ingress to a route, regardless of its ingress class, and writes the load balancer
- * addresses to the Ingress status.
+ * Translates an Ingress to a route, and writes the load balancer addresses to its status. An
+ * Ingress of a class that Kvorum does not serve is left alone.
  */
 export function reconcileIngress(pass: ReconcileContext): void {
   const ingress = pass.get("Ingress", pass.name);
-  const spec = ingress && translateIngress(pass.namespace, ingress);
-  pass.syncRow("routes", ingress && spec && claimHosts(pass, ingress, spec));
-  if (ingress !== undefined) pass.put({ ...ingress, status: pass.getLoadBalancerStatus() });
+  const labels = ingress && admitIngressClass(pass, ingress);
+  if (ingress === undefined || labels === undefined) {
+    // Withdraw the addresses only once, because the status now belongs to another controller.
+    if (ingress !== undefined && pass.listOwned("routes").length > 0)
+      pass.put({ ...ingress, status: { loadBalancer: {} } });
+    pass.syncRow("routes", undefined);
+    return;
+  }
+  const spec = claimHosts(pass, ingress, translateIngress(pass, ingress, labels));
+  pass.syncRow("routes", spec);
+  reportClosedRules(pass, ingress, spec);
+  pass.put({ ...ingress, status: pass.getLoadBalancerStatus() });
 }
 
-function translateIngress(namespace: string, ingress: Ingress): RouteSpec {
+function reportClosedRules(pass: ReconcileContext, ingress: Ingress, { Rules }: RouteSpec): void {
+  for (const reason of new Set(Rules.flatMap(({ Options }) => Options?.Closed ?? [])))
+    recordWarning(pass, ingress, "RouteClosed", `Requests get status 503: ${reason}`);
+  if (!Rules.some(({ Options }) => Options?.Closed === undefined && needsEnforcement(Options)))
+    return;
+  pass.subscribe(TOPICS.nodeStates);
+  if (listNodesWithoutRouteOptions(pass.view.nodes).length === 0) return;
+  const message =
+    "Requests get status 503 on nodes that run an older release, because they cannot enforce the annotations. Upgrade those nodes";
+  recordWarning(pass, ingress, "RouteClosed", message);
+}
+
+function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labels): RouteSpec {
+  const { namespace } = pass;
   const { rules = [], tls = [], defaultBackend } = ingress.spec;
+  const { settings, shared } = readIngressOptions(pass, ingress);
   const buildRules = (
     { service }: IngressBackend,
-    rule: Omit<RouteRule, "Backend">,
+    rule: Pick<RouteRule, "Host" | "Path" | "Match">,
   ): readonly RouteRule[] => {
     const port = service?.port?.name ?? service?.port?.number;
     if (service === undefined || port === undefined) return [];
+    const { Options: rewriting, ...path } = translatePath(rule, settings, restrictsAccess(shared));
+    const declared = inspectBackend(pass, ingress, service.name, port);
+    const Protocol = settings.Protocol ?? declared;
+    const Options = {
+      ...rewriting,
+      ...shared,
+      ...getRedirectOption(ingress, settings, rule.Host),
+      ...(Protocol && { Protocol }),
+    };
     return [
       {
-        ...rule,
+        Host: rule.Host,
+        ...path,
         Backend: { Kind: "endpoint", Name: getEndpointName(namespace, service.name), Port: port },
+        ...(Object.keys(Options).length > 0 && { Options }),
       },
     ];
   };
   return {
     Name: qualifyName(namespace, ingress.metadata.name),
-    Labels: {},
+    Labels: labels,
     Namespace: namespace,
     Owner: toObjectOwner(ingress),
     Rules: [

@@ -11,6 +11,7 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster, isTaskScheduled, isTaskTerminal } from "../plan/index.ts";
 import { summarizeBackups } from "./backups.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
+import { listRouteProblems } from "./routes.ts";
 import { getRollout, listServiceProblems } from "./service.ts";
 import { getNodeName, getServiceState } from "./service-state.ts";
 
@@ -19,7 +20,7 @@ export function* summarizeWorkloads(
   view: WorkloadStateView,
   now: number,
 ): Generator<void, WorkloadSummary> {
-  const problems = yield* listKubernetesProblems(view);
+  const problems = [...(yield* listKubernetesProblems(view)), ...(yield* listRouteProblems(view))];
   const rollouts: Rollout[] = [];
   const tasksByNode = new Map<string, TaskRow[]>();
   let runningTasks = 0;

@@ -198,6 +198,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "spec"],
   ),
   ...declareRequired(3, ["volumes/"], ["binding", "removing"]),
+  "routes/spec.Rules.Options": [4, "keep"],
   "volumes/spec.Exclusive": [4, "keep"],
   "volumes/spec.Dedicated": [4, "keep"],
   ...declareRequired(

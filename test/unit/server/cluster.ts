@@ -67,6 +67,7 @@ export function createServerConfig(
       ingressPorts: { http: 80, https: 443 },
       publishPath: "agent",
       taskPortAllowedCidrs: [],
+      ingressTrustedProxies: [],
     },
     access: {
       enabled: false,

@@ -1,5 +1,5 @@
 import type { IngressProxyConfig } from "../../../model/workload/index.ts";
-import type { RequestTarget } from "./headers.ts";
+import type { RequestTarget } from "./paths.ts";
 
 const CHALLENGE_PATH = "/.well-known/acme-challenge/";
 

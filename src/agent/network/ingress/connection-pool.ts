@@ -1,11 +1,10 @@
-import { connect, type Socket } from "node:net";
-import { type Clock, enableTcpKeepAlive } from "../../../lib/platform/index.ts";
+import type { Socket } from "node:net";
+import type { Clock } from "../../../lib/platform/index.ts";
 import type { ProxyBackend } from "../proxy/index.ts";
-import {
-  BACKEND_IDLE_TIMEOUT_MS,
-  CONNECT_TIMEOUT_MS,
-  MAX_IDLE_BACKEND_CONNECTIONS,
-} from "./limits.ts";
+import { BACKEND_IDLE_TIMEOUT_MS, MAX_IDLE_BACKEND_CONNECTIONS } from "./limits.ts";
+import { connectToTask } from "./task-socket.ts";
+
+type Http1Protocol = "http" | "https";
 
 /** Event handlers of the request that is currently using a pooled connection. */
 export interface ConnectionUser {
@@ -22,22 +21,25 @@ export interface ConnectionUser {
  */
 export class TaskConnection {
   readonly socket: Socket;
-  /** The task's host and port. */
+  /** The protocol and the task's host and port. */
   readonly address: string;
   user: ConnectionUser | undefined;
+  isConnected = false;
   /**
    * The time at which the connection was last returned to the pool, or `undefined` for a new
    * connection.
    */
   releasedAt: number | undefined;
 
-  constructor(socket: Socket, address: string) {
+  constructor(clock: Clock, backend: ProxyBackend, protocol: Http1Protocol) {
+    const socket = connectToTask(clock, backend, protocol, () => {
+      this.isConnected = true;
+      this.user?.onConnect();
+    });
     this.socket = socket;
-    this.address = address;
-    socket.on("connect", () => this.user?.onConnect());
+    this.address = formatAddress(backend, protocol);
     socket.on("data", this.#onData);
     socket.on("end", () => this.user?.onEndOfData());
-    socket.on("error", () => undefined); // handled by the close event
     socket.on("close", () => this.user?.onClose());
   }
 
@@ -66,24 +68,16 @@ export class ConnectionPool implements Disposable {
   }
 
   /** Returns an idle connection, or a new one that is still connecting. */
-  acquire({ host, port }: ProxyBackend): TaskConnection {
-    const address = `${host}:${port}`;
-    const idle = this.#idle.get(address) ?? [];
+  acquire(backend: ProxyBackend, protocol: Http1Protocol): TaskConnection {
+    const idle = this.#idle.get(formatAddress(backend, protocol)) ?? [];
     for (let connection = idle.pop(); connection !== undefined; connection = idle.pop())
       if (this.#checkUsable(connection)) return connection;
 
-    const socket = connect({ host, port, noDelay: true });
-    const timeout = this.#clock.after(CONNECT_TIMEOUT_MS, () => socket.destroy());
+    const connection = new TaskConnection(this.#clock, backend, protocol);
+    const { socket } = connection;
     this.#sockets.add(socket);
-    socket.once("connect", () => {
-      timeout[Symbol.dispose]();
-      enableTcpKeepAlive(socket);
-    });
-    socket.once("close", () => {
-      timeout[Symbol.dispose]();
-      this.#sockets.delete(socket);
-    });
-    return new TaskConnection(socket, address);
+    socket.once("close", () => this.#sockets.delete(socket));
+    return connection;
   }
 
   /** Takes back a connection that can carry another request. */
@@ -124,4 +118,8 @@ export class ConnectionPool implements Disposable {
     }
     if (this.#idle.size > 0) this.#scheduleSweep();
   }
+}
+
+function formatAddress({ host, port }: ProxyBackend, protocol: Http1Protocol): string {
+  return `${protocol} ${host}:${port}`;
 }

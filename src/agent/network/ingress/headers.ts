@@ -1,77 +1,86 @@
-import type { IncomingMessage } from "node:http";
-import { TLSSocket } from "node:tls";
+import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
+import type { Client } from "./client.ts";
 import type { HttpExchange } from "./exchange.ts";
-import type { ResponseHead } from "./response-parser.ts";
+
+// Lists of headers alternate between names and values.
 
 /** Hop-by-hop headers (RFC 9110 §7.6.1). */
-const HOP_HEADERS = new Set([
+const HOP_HEADERS = [
   "connection",
+  "http2-settings",
   "keep-alive",
   "proxy-connection",
   "proxy-authorization",
+  "te",
   "transfer-encoding",
   "upgrade",
-]);
-/**
- * Client headers that are not forwarded. The proxy sets its own values where needed, which prevents
- * address spoofing and request smuggling.
- */
-const REQUEST_OMITTED = new Set([
-  ...HOP_HEADERS,
-  "content-length",
-  "expect",
-  "forwarded",
-  "host",
+];
+/** Forwarding headers that the proxy sets on every request. */
+const REPLACED_HEADERS = [
   "x-forwarded-for",
   "x-forwarded-host",
   "x-forwarded-port",
   "x-forwarded-proto",
+  "x-forwarded-prefix",
   "x-real-ip",
-]);
-
-/**
- * Task headers that are not copied. Trailers are discarded, and Node.js rejects a Trailer header in
- * a response that is not chunked.
- */
+];
+/** Forwarding headers that only a trusted proxy may send. */
+const TRUSTED_HEADERS = [
+  "forwarded",
+  "x-forwarded-method",
+  "x-forwarded-scheme",
+  "x-forwarded-server",
+  "x-forwarded-ssl",
+  "x-forwarded-tls-client-cert",
+  "x-forwarded-tls-client-cert-info",
+  "x-forwarded-uri",
+];
+/** The proxy sets its own values where needed, which prevents spoofing and request smuggling. */
+const PROXY_OMITTED = new Set([...HOP_HEADERS, ...REPLACED_HEADERS, "content-length", "host"]);
+const CLIENT_OMITTED = new Set([...PROXY_OMITTED, ...TRUSTED_HEADERS]);
+/** Node.js rejects a Trailer header in a response that is not chunked. */
 const RESPONSE_OMITTED = new Set([...HOP_HEADERS, "content-length", "trailer"]);
 
-/** The target of a request: its host, and its path including the query string. */
-export interface RequestTarget {
+export interface ForwardingDetails {
+  readonly client: Client;
   readonly authority: string;
-  readonly path: string;
+  /** The part of the path that was removed, or an empty string. */
+  readonly prefix: string;
+  /** Whether the Authorization header was meant for the proxy. */
+  readonly omitsCredentials: boolean;
 }
 
-/**
- * Returns a request's target, or `undefined` if it is invalid. Dot segments are resolved, so that a
- * task never receives a path outside its route.
- */
-export function parseRequestTarget({
-  url = "",
-  headers,
-}: IncomingMessage): RequestTarget | undefined {
-  const authority = headers.host ?? "";
-  const isPath = url.startsWith("/");
-  if (isPath && !/[/\\](\.|%2e)/i.test(url)) return { authority, path: url };
-  const absolute = isPath ? `http://host${url}` : url;
-  if (!/^https?:/i.test(absolute) || !URL.canParse(absolute)) return undefined;
-  const { host, pathname, search } = new URL(absolute);
-  return { authority: isPath ? authority : host, path: pathname + search };
+/** Returns the headers to send to a task, without those for the host, framing and connection. */
+export function buildRequestHeaders(
+  { socket, rawHeaders, headers }: HttpExchange,
+  { client, authority, prefix, omitsCredentials }: ForwardingDetails,
+): readonly string[] {
+  const omitted = client.isProxied ? PROXY_OMITTED : CLIENT_OMITTED;
+  const named = `${headers.connection ?? ""}${omitsCredentials ? ",authorization" : ""}`;
+  const copied = copyHeaders(rawHeaders, named, omitted);
+  const trusted: IncomingHttpHeaders | undefined = client.isProxied ? headers : undefined;
+  const hops = trusted?.["x-forwarded-for"];
+  copied.push("X-Forwarded-For", hops ? `${hops}, ${client.peer}` : client.peer);
+  copied.push("X-Real-Ip", client.address || client.peer);
+  copied.push("X-Forwarded-Host", String(trusted?.["x-forwarded-host"] ?? authority));
+  copied.push("X-Forwarded-Port", String(trusted?.["x-forwarded-port"] ?? socket.localPort));
+  copied.push("X-Forwarded-Proto", client.usesTls ? "https" : "http");
+  const prefixes = `${trusted?.["x-forwarded-prefix"] ?? ""}${prefix}`;
+  if (prefixes !== "") copied.push("X-Forwarded-Prefix", prefixes);
+  return copied;
 }
 
-/** Returns the request line and the headers to send to a task, in Latin-1. */
-export function buildRequestHead(
-  { request, isUpgrade }: HttpExchange,
-  { authority, path }: RequestTarget,
-): string {
-  const { socket, method, rawHeaders, headers } = request;
-  const client = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
-  const copied = copyHeaders(rawHeaders, headers.connection ?? "", REQUEST_OMITTED);
-  let head = `${method} ${path} HTTP/1.1\r\nHost: ${authority}\r\n${formatHeaders(copied)}`;
-  head += `X-Forwarded-For: ${client}\r\nX-Real-Ip: ${client}\r\n`;
-  head += `X-Forwarded-Host: ${authority}\r\nX-Forwarded-Port: ${socket.localPort}\r\n`;
-  head += `X-Forwarded-Proto: ${socket instanceof TLSSocket ? "https" : "http"}\r\n`;
-  const connection = isUpgrade ? `Upgrade\r\nUpgrade: ${headers.upgrade ?? ""}` : "keep-alive";
-  return `${head}${buildFramingHeader(request)}Connection: ${connection}\r\n\r\n`;
+/** Returns the headers to send to the client. `connection` is the task's Connection header. */
+export function buildResponseHeaders(
+  rawHeaders: readonly string[],
+  connection = "",
+  contentLength?: number,
+): string[] {
+  const headers = copyHeaders(rawHeaders, connection, RESPONSE_OMITTED);
+  // Content-Length comes last, because Node.js corrupts or rejects a Content-Disposition header
+  // that follows it and is not ASCII.
+  if (contentLength !== undefined) headers.push("Content-Length", String(contentLength));
+  return headers;
 }
 
 /** Returns a client's request line and headers without the Upgrade header, in Latin-1. */
@@ -81,38 +90,42 @@ export function buildHeadWithoutUpgrade(request: IncomingMessage): string {
   return `${method} ${url} HTTP/${httpVersion}\r\n${formatHeaders(copied)}\r\n`;
 }
 
-/** Formats alternating names and values as header lines. */
-export function formatHeaders(rawHeaders: readonly string[]): string {
+export function formatHeaders(headers: readonly string[]): string {
   let lines = "";
-  for (let at = 0; at < rawHeaders.length; at += 2)
-    lines += `${rawHeaders[at]}: ${rawHeaders[at + 1]}\r\n`;
+  for (let at = 0; at < headers.length; at += 2) lines += `${headers[at]}: ${headers[at + 1]}\r\n`;
   return lines;
 }
 
-/** Returns the headers to send to the client, as alternating names and values. */
-export function buildResponseHeaders(head: ResponseHead): string[] {
-  const headers = copyHeaders(head.rawHeaders, head.connection, RESPONSE_OMITTED);
-  // Content-Length comes last, because Node.js corrupts or rejects a Content-Disposition header
-  // that follows it and is not ASCII.
-  if (head.contentLength !== undefined) headers.push("Content-Length", String(head.contentLength));
+/** Converts headers for `node:http2`, which rejects repetitions of most. They are joined. */
+export function toHeaderObject(headers: readonly string[]): Record<string, string | string[]> {
+  const fields: Record<string, string | string[]> = Object.create(null);
+  for (let at = 0; at < headers.length; at += 2) {
+    const name = (headers[at] ?? "").toLowerCase();
+    const value = (headers[at + 1] ?? "").replace(/(?<![ \t])[ \t]+$/, "");
+    const previous = fields[name];
+    if (previous === undefined) fields[name] = name === "set-cookie" ? [value] : value;
+    else if (typeof previous !== "string") previous.push(value);
+    else fields[name] = `${previous}${name === "cookie" ? ";" : ","} ${value}`;
+  }
+  return fields;
+}
+
+/** Converts headers from `node:http2` to a list without pseudo-headers. */
+export function toHeaderList(fields: IncomingHttpHeaders): string[] {
+  const headers: string[] = [];
+  for (const name in fields) {
+    const value = fields[name] ?? [];
+    if (name.startsWith(":")) continue;
+    if (typeof value === "string") headers.push(name, value);
+    else for (const one of value) headers.push(name, one);
+  }
   return headers;
 }
 
-export function hasBody(request: IncomingMessage): boolean {
-  return isChunked(request) || Number(request.headers["content-length"] ?? 0) > 0;
-}
-
-export function isChunked({ headers }: IncomingMessage): boolean {
-  return headers["transfer-encoding"]?.toLowerCase().endsWith("chunked") ?? false;
-}
-
-/** Returns the `Content-Length` or `Transfer-Encoding` line of a request, or an empty string. */
-function buildFramingHeader(request: IncomingMessage): string {
-  const { method, headers } = request;
-  if (isChunked(request)) return `Transfer-Encoding: ${headers["transfer-encoding"]}\r\n`;
-  const length = headers["content-length"];
-  if (length === undefined && (method === "GET" || method === "HEAD")) return "";
-  return `Content-Length: ${length ?? 0}\r\n`;
+/** Reports whether an HTTP/1 request has a body. */
+export function hasBody(headers: IncomingHttpHeaders): boolean {
+  const isChunked = headers["transfer-encoding"]?.toLowerCase().endsWith("chunked") ?? false;
+  return isChunked || Number(headers["content-length"] ?? 0) > 0;
 }
 
 /** Copies headers, except those in `omitted` and those that the Connection header names. */
@@ -127,7 +140,9 @@ function copyHeaders(
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at] ?? "";
     const key = name.toLowerCase();
-    if (!omitted.has(key) && !named.includes(key)) copy.push(name, rawHeaders[at + 1] ?? "");
+    // CGI and WSGI applications cannot tell X_Real_Ip from X-Real-Ip.
+    const isOmitted = omitted.has(key.startsWith("x") ? key.replaceAll("_", "-") : key);
+    if (!isOmitted && !named.includes(key)) copy.push(name, rawHeaders[at + 1] ?? "");
   }
   return copy;
 }

@@ -1,9 +1,12 @@
 import { createServer } from "node:http";
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
-import type {
-  IngressProxyConfig,
-  IngressRoute,
-  ServiceRoutingInfo,
+import { runInBackground } from "../../../lib/util/background.ts";
+import { parseCidrs, type Subnet } from "../../../lib/util/subnet.ts";
+import {
+  type IngressProxyConfig,
+  type IngressRoute,
+  restrictsAccess,
+  type ServiceRoutingInfo,
 } from "../../../model/workload/index.ts";
 import {
   getRouteBackends,
@@ -14,10 +17,20 @@ import {
 } from "../proxy/index.ts";
 import { CertificateStore } from "./certificates.ts";
 import { findChallengeResponse } from "./challenges.ts";
-import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
+import { type Client, identifyClient } from "./client.ts";
+import { type HttpExchange, sendStatusResponse, sendTextResponse } from "./exchange.ts";
 import { HttpRequestForwarder } from "./forwarder.ts";
-import { parseRequestTarget } from "./headers.ts";
+import { buildRequestHeaders } from "./headers.ts";
 import { INGRESS_HTTP_SERVER_OPTIONS, IngressListener } from "./listener.ts";
+import {
+  hasDotSegment,
+  listLenientPaths,
+  parseRequestTarget,
+  type RequestTarget,
+  rewritePath,
+  toCanonicalPath,
+} from "./paths.ts";
+import { RouteGuard } from "./route-guard.ts";
 import { RouteMatcher } from "./route-matcher.ts";
 
 /** The tasks behind one port of a service or endpoint. */
@@ -31,6 +44,8 @@ interface Upstream {
 export class HttpIngressProxy implements IngressProxy {
   readonly #options: IngressOptions;
   readonly #forwarder: HttpRequestForwarder;
+  readonly #guard: RouteGuard;
+  readonly #trustedProxies: readonly Subnet[];
   readonly #tlsServer: TlsServer;
   readonly #http: IngressListener;
   readonly #https: IngressListener;
@@ -45,9 +60,12 @@ export class HttpIngressProxy implements IngressProxy {
   constructor(options: IngressOptions) {
     this.#options = options;
     this.#forwarder = new HttpRequestForwarder(options.clock);
+    this.#guard = new RouteGuard(options.ports.https, options.logger);
+    this.#trustedProxies = parseCidrs(options.trustedProxies);
     this.#certificates = new CertificateStore(options.logger);
     this.#tlsServer = createTlsServer({
       ...INGRESS_HTTP_SERVER_OPTIONS,
+      ALPNProtocols: ["h2", "http/1.1"],
       SNICallback: (name, done) => done(null, this.#certificates.find(name)),
     });
     const common = { ...options, onRequest: (exchange: HttpExchange) => this.#handle(exchange) };
@@ -76,12 +94,14 @@ export class HttpIngressProxy implements IngressProxy {
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
-    for (const part of [this.#http, this.#https, this.#forwarder]) part[Symbol.dispose]();
+    for (const part of [this.#http, this.#https, this.#forwarder, this.#guard])
+      part[Symbol.dispose]();
   }
 
   async #configure(config: IngressProxyConfig): Promise<void> {
     this.#config = config;
     this.#matcher = new RouteMatcher(config.routes);
+    this.#guard.setPasswordFiles(config.passwordFiles ?? []);
     const used = new Set(config.routes.map(({ backend }) => backend && getUpstreamKey(backend)));
     for (const key of this.#upstreams.keys()) if (!used.has(key)) this.#upstreams.delete(key);
     await this.#certificates.configure(config);
@@ -89,18 +109,60 @@ export class HttpIngressProxy implements IngressProxy {
   }
 
   #handle(exchange: HttpExchange): void {
-    const { request, response, isUpgrade } = exchange;
-    const target = parseRequestTarget(request);
-    const route = target && this.#matcher.find(target.authority, target.path);
-    const challenge = target && this.#config && findChallengeResponse(this.#config, target);
-    if (target === undefined) sendStatusResponse(response, 400);
-    else if (challenge !== undefined) response.end(challenge);
-    else if (route === undefined) sendStatusResponse(response, 404);
-    else if (route.backend === undefined) sendStatusResponse(response, 503);
-    else {
-      const balancer = this.#getBalancer(route.backend);
-      this.#forwarder.forward({ request, response, isUpgrade, target, balancer });
-    }
+    const target = parseRequestTarget(exchange);
+    if (target === undefined) return sendStatusResponse(exchange, 400);
+    const challenge = this.#config && findChallengeResponse(this.#config, target);
+    if (challenge !== undefined) return sendTextResponse(exchange, 200, challenge);
+    const path = toCanonicalPath(target.path);
+    const route = this.#matcher.find(target.authority, path);
+    if (route === undefined) return sendStatusResponse(exchange, 404);
+    if (this.#isAmbiguous(route, target.authority, path)) return sendStatusResponse(exchange, 400);
+    const client = identifyClient(exchange, this.#trustedProxies);
+    const { options } = route;
+    const refusal = options && this.#guard.check(exchange, target, client, options);
+    if (refusal !== undefined) return sendStatusResponse(exchange, refusal.status, refusal.headers);
+    if (options?.BasicAuth === undefined) return this.#forward(exchange, target, client, route);
+    const serving = this.#guard.authenticate(exchange, client, options.BasicAuth).then((denial) => {
+      if (exchange.isClosed) return;
+      if (denial === undefined) this.#forward(exchange, target, client, route);
+      else sendStatusResponse(exchange, denial.status, denial.headers);
+    });
+    runInBackground(serving, () => exchange.abort());
+  }
+
+  /**
+   * Reports whether a task might read a path as one that another route restricts, or as one
+   * outside the prefix that its own route adds.
+   */
+  #isAmbiguous(route: IngressRoute, authority: string, path: string): boolean {
+    return listLenientPaths(path).some((lenient) => {
+      if (route.options?.RewritePrefix !== undefined && hasDotSegment(lenient)) return true;
+      const other = this.#matcher.find(authority, lenient);
+      return other !== route && restrictsAccess(other?.options);
+    });
+  }
+
+  #forward(
+    exchange: HttpExchange,
+    target: RequestTarget,
+    client: Client,
+    route: IngressRoute,
+  ): void {
+    const { backend, options } = route;
+    if (backend === undefined) return sendStatusResponse(exchange, 503);
+    const { authority, query } = target;
+    const { path, prefix } = rewritePath(route, target.path);
+    const omitsCredentials = options?.BasicAuth !== undefined;
+    const request = {
+      exchange,
+      clientAddress: client.address,
+      authority,
+      url: path + query,
+      headers: buildRequestHeaders(exchange, { client, authority, prefix, omitsCredentials }),
+      protocol: options?.Protocol ?? "http",
+      maxBodyBytes: options?.MaxBodyBytes ?? Number.POSITIVE_INFINITY,
+    };
+    this.#forwarder.forward(request, this.#getBalancer(backend));
   }
 
   /** Returns a backend's balancer, with the tasks that the routing table lists now. */

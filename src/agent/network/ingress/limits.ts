@@ -7,12 +7,18 @@ export const BACKEND_IDLE_TIMEOUT_MS = 1_500;
 export const MAX_IDLE_BACKEND_CONNECTIONS = 256;
 /** Timeout for connecting to a task before trying another one. */
 export const CONNECT_TIMEOUT_MS = 1_500;
+/** Timeout for the TLS handshake with a task that has accepted the connection. */
+export const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Maximum number of tasks to try for one request. */
 export const MAX_BACKEND_ATTEMPTS = 4;
 /** How long an idle client connection stays open. Cloud load balancers reuse theirs for 60 s. */
 export const CLIENT_IDLE_TIMEOUT_MS = 75_000;
 /** Time limit for receiving a request's headers. Bodies may stream for any length of time. */
 export const HEADERS_TIMEOUT_MS = 60_000;
+/** How long a client may pause in a request's body before the task has responded. */
+export const BODY_IDLE_TIMEOUT_MS = 60_000;
+/** How long a task may take to answer `Expect: 100-continue` before the proxy does. */
+export const CONTINUE_TIMEOUT_MS = 1_000;
 /** Maximum size of the headers of a request or a response. */
 export const MAX_HEADER_BYTES = 64 * 1024;
 /** Maximum number of concurrent client connections per port. */
@@ -21,3 +27,19 @@ export const MAX_CLIENT_CONNECTIONS = 16_384;
 export const MAX_WAITING_CLIENT_REQUESTS = 1_024;
 /** Retry interval for listening on a port that another program is using. */
 export const LISTEN_RETRY_MS = 1_000;
+/** Maximum number of concurrent requests on a client's HTTP/2 connection. */
+export const MAX_CLIENT_STREAMS = 250;
+/** Maximum number of concurrent requests on one HTTP/2 connection to a task. */
+export const MAX_BACKEND_STREAMS = 100;
+/** Data that a peer may send ahead on an HTTP/2 stream. The default of 64 KiB slows uploads. */
+export const HTTP2_STREAM_WINDOW_BYTES = 256 * 1024;
+/** Data that may be in transit on all streams of an HTTP/2 connection together. */
+export const HTTP2_CONNECTION_WINDOW_BYTES = 1024 * 1024;
+/** Maximum length of an Authorization header. The cost of some hashes grows with the password. */
+export const MAX_CREDENTIALS_LENGTH = 1_024;
+/** Maximum number of passwords that wait to be hashed. Further requests get status 429. */
+export const MAX_PENDING_PASSWORDS = 256;
+/** The share of one client address, so that a client that guesses cannot lock out the others. */
+export const MAX_PENDING_PASSWORDS_PER_CLIENT = 8;
+/** Number of correct passwords that are remembered, so that each is hashed only once. */
+export const MAX_CACHED_PASSWORDS = 4_096;

@@ -1,11 +1,12 @@
 import { once } from "node:events";
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
-import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import { type Clock, enableTcpKeepAlive, type Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { HttpExchange } from "./exchange.ts";
 import { buildHeadWithoutUpgrade, hasBody } from "./headers.ts";
+import { Http1Exchange } from "./http1-exchange.ts";
+import { Http2Acceptor } from "./http2-acceptor.ts";
 import {
   CLIENT_IDLE_TIMEOUT_MS,
   HEADERS_TIMEOUT_MS,
@@ -38,6 +39,7 @@ export interface IngressListenerOptions {
 export class IngressListener implements Disposable {
   readonly #server: Server;
   readonly #options: IngressListenerOptions;
+  readonly #acceptor: Http2Acceptor;
   readonly #sockets = new Set<Socket>();
   /** Number of pipelined requests that are waiting, by client connection. */
   readonly #waiting = new WeakMap<Socket, number>();
@@ -53,18 +55,21 @@ export class IngressListener implements Disposable {
   constructor(server: Server, options: IngressListenerOptions) {
     this.#server = server;
     this.#options = options;
+    this.#acceptor = new Http2Acceptor(server, options.clock, options.onRequest);
     server.maxConnections = MAX_CLIENT_CONNECTIONS;
     server.on("error", () => undefined); // a failed accept affects only that client
     server.on("connection", (socket: Socket) => {
-      if (this.#sockets.has(socket)) return;
+      enableTcpKeepAlive(socket);
       this.#sockets.add(socket);
       socket.once("close", () => this.#sockets.delete(socket));
     });
-    server.on("request", (request, response) => {
-      const exchange = { request, response, isUpgrade: false };
+    const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+      const exchange = new Http1Exchange(request, response, false);
       if (response.socket === null) this.#deferPipelined(exchange);
       else options.onRequest(exchange);
-    });
+    };
+    // Without the second listener, Node.js would send `100 Continue` before the task has agreed.
+    server.on("request", onRequest).on("checkContinue", onRequest);
     server.on("upgrade", (request, _socket, head) => this.#handleUpgrade(request, head));
   }
 
@@ -86,7 +91,7 @@ export class IngressListener implements Disposable {
    * emits no event if the client disconnects, so a connection to a task would never be released.
    */
   #deferPipelined(exchange: HttpExchange): void {
-    const { socket } = exchange.request;
+    const { socket } = exchange;
     const waiting = (this.#waiting.get(socket) ?? 0) + 1;
     this.#waiting.set(socket, waiting);
     if (waiting > MAX_WAITING_CLIENT_REQUESTS) socket.destroy();
@@ -99,17 +104,17 @@ export class IngressListener implements Disposable {
   #handleUpgrade(request: IncomingMessage, rest: Buffer): void {
     const { socket } = request;
     socket.unshift(rest);
-    if (hasBody(request)) {
+    if (hasBody(request.headers)) {
       // Node.js does not parse the body of an upgrade request. Decline the upgrade (RFC 9110 §7.8)
       // and have the server parse the request again as an ordinary one.
       socket.unshift(buildHeadWithoutUpgrade(request), "latin1");
-      this.#server.emit(socket instanceof TLSSocket ? "secureConnection" : "connection", socket);
+      this.#acceptor.serveHttp1(socket);
       return;
     }
     socket.on("error", () => undefined); // handled by the close event
     const response = createUpgradeResponse(request);
     if (response === undefined) socket.destroy();
-    else this.#options.onRequest({ request, response, isUpgrade: true });
+    else this.#options.onRequest(new Http1Exchange(request, response, true));
   }
 
   #enqueue(): Promise<void> {
@@ -123,6 +128,7 @@ export class IngressListener implements Disposable {
     if (this.#isWanted === this.#server.listening) return;
     if (!this.#isWanted) {
       this.#server.close();
+      this.#acceptor.drain();
       return;
     }
     try {

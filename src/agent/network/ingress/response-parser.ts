@@ -23,6 +23,8 @@ export interface ResponseHead {
 }
 
 export interface ResponseListener {
+  /** Called for each 1xx response other than 101. */
+  onInterim?(head: Readonly<ResponseHead>): void;
   onHead(head: Readonly<ResponseHead>): void;
   onBody(chunk: Buffer): void;
   /** `isReusable` is true if the connection can carry another request. */
@@ -38,8 +40,8 @@ type LineState = "status" | "header" | "chunk-size" | "chunk-end" | "trailer";
 type State = LineState | "body" | "chunk" | "until-close" | "complete" | "upgraded" | "invalid";
 
 /**
- * Parses one HTTP/1.1 response (RFC 9112) from chunks of any size. Interim responses and trailers
- * are discarded. A response whose length is ambiguous is invalid.
+ * Parses one HTTP/1.1 response (RFC 9112) from chunks of any size. Trailers are discarded.
+ * A response whose length is ambiguous is invalid.
  */
 export class ResponseParser {
   readonly #listener: ResponseListener;
@@ -160,6 +162,7 @@ export class ResponseParser {
     const { status, contentLength, isChunked } = this.#head;
     if (status === 101) return "upgraded";
     if (status < 200) {
+      this.#listener.onInterim?.(this.#head);
       this.#head = createHead();
       return "status";
     }

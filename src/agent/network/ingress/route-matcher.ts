@@ -1,4 +1,5 @@
 import type { IngressRoute } from "../../../model/workload/index.ts";
+import { toCanonicalPath } from "./paths.ts";
 
 /** Lists the host patterns that match a host name, from the most specific to the least. */
 export function listHostPatterns(host: string): readonly string[] {
@@ -8,32 +9,32 @@ export function listHostPatterns(host: string): readonly string[] {
 
 /**
  * Selects the route for a request, with the precedence of Kubernetes: the most specific host, then
- * the longest path, then an exact path over a prefix, and default routes last.
+ * the longest path, then an exact path over a prefix, and default routes last. Among equal routes,
+ * a closed one wins.
  */
 export class RouteMatcher {
-  /** Routes by host pattern, in order of precedence. Prefixes have no trailing slash. */
+  /** Routes by host pattern, in order of precedence, with canonical paths. */
   readonly #byHost = new Map<string, IngressRoute[]>();
   readonly #defaults = new Map<string, IngressRoute>();
 
   constructor(routes: readonly IngressRoute[]) {
     for (const route of routes) {
-      const { host, path, match } = route;
+      const { host, match } = route;
       if (match === "default") {
         if (!this.#defaults.has(host)) this.#defaults.set(host, route);
         continue;
       }
       const siblings = this.#byHost.get(host) ?? [];
-      siblings.push(match === "prefix" ? { ...route, path: path.replace(/\/$/, "") } : route);
+      const path = toCanonicalPath(Buffer.from(route.path).toString("latin1"));
+      siblings.push({ ...route, path: match === "prefix" ? path.replace(/\/$/, "") : path });
       this.#byHost.set(host, siblings);
     }
     for (const siblings of this.#byHost.values()) siblings.sort(comparePrecedence);
   }
 
-  /** `authority` is the Host header, and `target` is the path with its query. */
-  find(authority: string, target: string): IngressRoute | undefined {
+  /** `authority` is the Host header, and `path` is a result of `toCanonicalPath`. */
+  find(authority: string, path: string): IngressRoute | undefined {
     const patterns = listHostPatterns(authority.toLowerCase().replace(/\.?(:\d*)?$/, ""));
-    const queryStart = target.indexOf("?");
-    const path = queryStart < 0 ? target : target.slice(0, queryStart);
     for (const pattern of patterns) {
       const route = this.#byHost.get(pattern)?.find((one) => matchesPath(one, path));
       if (route !== undefined) return route.isUnrouted === true ? undefined : route;
@@ -43,7 +44,11 @@ export class RouteMatcher {
 }
 
 function comparePrecedence(a: IngressRoute, b: IngressRoute): number {
-  return b.path.length - a.path.length || Number(b.match === "exact") - Number(a.match === "exact");
+  return (
+    b.path.length - a.path.length ||
+    Number(b.match === "exact") - Number(a.match === "exact") ||
+    Number(b.options?.Closed !== undefined) - Number(a.options?.Closed !== undefined)
+  );
 }
 
 function matchesPath(route: IngressRoute, path: string): boolean {

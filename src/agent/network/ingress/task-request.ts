@@ -1,65 +1,60 @@
 import type { Socket } from "node:net";
-import { enableTcpKeepAlive } from "../../../lib/platform/index.ts";
+import type { Readable } from "node:stream";
+import { type Clock, enableTcpKeepAlive } from "../../../lib/platform/index.ts";
 import type { ConnectionUser, TaskConnection } from "./connection-pool.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
-import { buildResponseHeaders, formatHeaders, hasBody, isChunked } from "./headers.ts";
+import { type ForwardedRequest, type RequestOutcome, rejectBody } from "./forwarded-request.ts";
+import { buildResponseHeaders, formatHeaders } from "./headers.ts";
+import { RequestBodyRelay } from "./request-body.ts";
 import { type ResponseHead, type ResponseListener, ResponseParser } from "./response-parser.ts";
 
-export type RequestOutcome =
-  /** The response is complete, and the connection can carry another request. */
-  | "reusable"
-  /**
-   * The request is over and must not be retried. The connection was closed or upgraded to a tunnel.
-   */
-  | "finished"
-  /** The task did not accept the connection. The request's body is still unread. */
-  | "unsent"
-  /** The task may have received the request, but sent no valid response. */
-  | "unanswered";
-
-/** Sends a client's request over one connection, and relays the task's response. */
+/** Sends a client's request over one HTTP/1.1 connection, and relays the task's response. */
 export class TaskRequest implements ConnectionUser, ResponseListener {
+  readonly #clock: Clock;
+  readonly #request: ForwardedRequest;
   readonly #exchange: HttpExchange;
   readonly #connection: TaskConnection;
   readonly #onOutcome: (outcome: RequestOutcome) => void;
   readonly #parser: ResponseParser;
-  #head = "";
+  #bodyRelay: RequestBodyRelay | undefined;
   #progress: "connecting" | "sending" | "sent" = "connecting";
   #isSettled = false;
 
   /** `onOutcome` is called exactly once. */
   constructor(
-    exchange: HttpExchange,
+    clock: Clock,
+    request: ForwardedRequest,
     connection: TaskConnection,
     onOutcome: (outcome: RequestOutcome) => void,
   ) {
-    this.#exchange = exchange;
+    this.#clock = clock;
+    this.#request = request;
+    this.#exchange = request.exchange;
     this.#connection = connection;
     this.#onOutcome = onOutcome;
-    this.#parser = new ResponseParser(exchange.request.method ?? "", this);
+    this.#parser = new ResponseParser(request.exchange.method, this);
   }
 
-  /** Sends `head` and the request's body, but only once the task has accepted the connection. */
-  start(head: string): void {
-    this.#head = head;
+  /** Sends the request, but only once the task has accepted the connection. */
+  start(): void {
     this.#connection.user = this;
     this.#exchange.response.on("close", () => this.#close("finished"));
-    if (!this.#connection.socket.connecting) this.onConnect();
+    if (this.#connection.isConnected) this.onConnect();
   }
 
   onConnect(): void {
-    this.#connection.socket.write(this.#head, "latin1");
-    this.#progress = hasBody(this.#exchange.request) ? "sending" : "sent";
-    if (this.#progress === "sending") this.#sendBody();
+    const { body } = this.#exchange;
+    this.#connection.socket.write(buildRequestHead(this.#request), "latin1");
+    this.#progress = body === undefined ? "sent" : "sending";
+    if (body !== undefined) this.#sendBody(body);
   }
 
   onData(data: Buffer): void {
-    // Cork the client socket, so that everything parsed from this chunk is sent with one system
-    // call.
-    const client = this.#exchange.request.socket;
-    client.cork();
+    // Cork the response, so that everything parsed from this chunk is sent with one system call.
+    const { output } = this.#exchange;
+    output.cork();
     const isValid = this.#parser.push(data);
-    client.uncork();
+    output.uncork();
     if (!isValid) this.#fail();
   }
 
@@ -71,19 +66,19 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
     this.#fail();
   }
 
-  onHead(head: ResponseHead): void {
-    const { response } = this.#exchange;
-    try {
-      response.writeHead(head.status, buildResponseHeaders(head));
-    } catch {
-      // `writeHead` has its own validation, which may be stricter than the parser's.
-      this.#close("finished");
-      sendStatusResponse(response, 502);
-      return;
-    }
-    // A streaming response may not send its first data until much later. An empty write sends the
-    // headers unchanged, whereas `flushHeaders` would encode them as UTF-8 a second time.
-    if (head.contentLength === undefined) response.write("", "latin1");
+  onInterim({ status, rawHeaders, connection }: ResponseHead): void {
+    if (status === 100) this.#bodyRelay?.sendContinue();
+    else this.#exchange.sendInterim(status, buildResponseHeaders(rawHeaders, connection));
+  }
+
+  onHead({ status, rawHeaders, connection, contentLength }: ResponseHead): void {
+    this.#bodyRelay?.stopTimers();
+    const headers = buildResponseHeaders(rawHeaders, connection, contentLength);
+    const framing = contentLength === undefined ? "streamed" : "sized";
+    // Node.js has its own validation, which may be stricter than the parser's.
+    if (this.#exchange.sendHead(status, headers, framing)) return;
+    this.#close("finished");
+    sendStatusResponse(this.#exchange, 502);
   }
 
   onBody(chunk: Buffer): void {
@@ -96,43 +91,43 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
 
   onEnd(isReusable: boolean): void {
     if (this.#isSettled) return;
-    const { response, isUpgrade } = this.#exchange;
-    response.end();
-    if (isReusable && this.#progress === "sent" && !isUpgrade) {
+    this.#exchange.end();
+    if (isReusable && this.#progress === "sent" && !this.#exchange.isUpgrade) {
       this.#connection.socket.resume();
       this.#settle("reusable");
     } else this.#close("finished");
   }
 
   onUpgrade(head: ResponseHead, rest: Buffer): void {
-    const { request, isUpgrade } = this.#exchange;
+    const { socket, isUpgrade } = this.#exchange;
     if (isUpgrade) {
-      tunnel(request.socket, this.#connection.detach(), head, rest);
+      tunnel(socket, this.#connection.detach(), head, rest);
       this.#settle("finished");
     } else this.#fail();
   }
 
-  #sendBody(): void {
-    const { request } = this.#exchange;
+  #sendBody(body: Readable): void {
     const { socket } = this.#connection;
-    const write = isChunked(request) ? writeChunk : writeData;
-    request.on("data", (data: Buffer) => {
-      if (this.#isSettled || write(socket, data)) return;
-      request.pause();
-      socket.once("drain", () => request.resume());
-    });
-    request.on("end", () => {
-      if (this.#isSettled) return;
-      if (isChunked(request)) socket.write("0\r\n\r\n");
-      this.#progress = "sent";
+    const isChunked = this.#exchange.headers["content-length"] === undefined;
+    this.#bodyRelay = new RequestBodyRelay(this.#clock, this.#request, body, {
+      stream: socket,
+      write: (data) => (isChunked ? writeChunk(socket, data) : socket.write(data)),
+      end: () => {
+        if (isChunked) socket.write("0\r\n\r\n");
+        this.#progress = "sent";
+      },
+      reject: (status) => {
+        this.#close("finished");
+        rejectBody(this.#exchange, status);
+      },
     });
   }
 
   #fail(): void {
-    const { request, response } = this.#exchange;
-    if (response.headersSent || request.socket.destroyed) {
+    if (this.#isSettled) return;
+    if (this.#exchange.hasSentHead || this.#exchange.isClosed) {
       this.#close("finished");
-      response.destroy();
+      this.#exchange.abort();
     } else this.#close(this.#progress === "connecting" ? "unsent" : "unanswered");
   }
 
@@ -145,14 +140,26 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
   #settle(outcome: RequestOutcome): void {
     this.#isSettled = true;
     this.#connection.user = undefined;
-    // Discard the rest of the body, so that the client can finish sending and read the response.
-    if (this.#progress === "sending") this.#exchange.request.resume();
+    this.#bodyRelay?.stop();
     this.#onOutcome(outcome);
   }
 }
 
-function writeData(socket: Socket, data: Buffer): boolean {
-  return socket.write(data);
+/** Returns the request line and the headers to send to a task, in Latin-1. */
+function buildRequestHead({ exchange, url, authority, headers }: ForwardedRequest): string {
+  const { method, isUpgrade } = exchange;
+  const head = `${method} ${url} HTTP/1.1\r\nHost: ${authority}\r\n${formatHeaders(headers)}`;
+  const connection = isUpgrade ? `Upgrade\r\nUpgrade: ${exchange.headers.upgrade}` : "keep-alive";
+  return `${head}${buildFramingHeader(exchange)}Connection: ${connection}\r\n\r\n`;
+}
+
+/** Returns the `Content-Length` or `Transfer-Encoding` line of a request, or an empty string. */
+function buildFramingHeader({ method, headers, body }: HttpExchange): string {
+  const length = headers["content-length"];
+  if (length !== undefined) return `Content-Length: ${length}\r\n`;
+  if (body !== undefined)
+    return `Transfer-Encoding: ${headers["transfer-encoding"] ?? "chunked"}\r\n`;
+  return method === "GET" || method === "HEAD" ? "" : "Content-Length: 0\r\n";
 }
 
 /** Writes data with chunked encoding. Returns false if the socket's buffer is full. */

@@ -44,6 +44,8 @@ export interface IngressOptions {
   /** Candidate listen addresses. The first one that can be bound is used. */
   readonly hosts: readonly string[];
   readonly ports: IngressPorts;
+  /** The networks (CIDRs) of the proxies whose forwarding headers are believed. */
+  readonly trustedProxies: readonly string[];
   /** Returns the current routing table entry of a service or endpoint. */
   findService(id: string): ServiceRoutingInfo | undefined;
 }

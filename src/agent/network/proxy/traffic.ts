@@ -72,6 +72,7 @@ export interface TrafficRouterOptions {
   /** If absent, this node serves no HTTP routes. */
   readonly ingress?: {
     readonly ports: IngressPorts;
+    readonly trustedProxies?: readonly string[];
     /** Called when the first route appears. */
     readonly load: (options: IngressOptions) => Promise<IngressProxy>;
   };
@@ -111,9 +112,9 @@ export class TrafficRouter implements AsyncDisposable {
     this.#table = new RoutingTable(options.virtualAddresses);
     const onOpen = (): void => runInBackground(this.#updateKernelRoutes(), this.#logError);
     this.#ports = new PublishedPortManager({ ...options, relays: this.#relays, onOpen });
-    const { ports = { http: 0, https: 0 }, load } = options.ingress ?? {};
+    const { ports = { http: 0, https: 0 }, load, trustedProxies = [] } = options.ingress ?? {};
     const findService = (id: string) => this.#table.get(id);
-    this.#ingress = new IngressController({ ...options, ports, findService }, load);
+    this.#ingress = new IngressController({ ...options, ports, trustedProxies, findService }, load);
     this.#saved = new RoutingTableStore(options);
     const saved = this.#saved.read();
     // Without a data directory, tasks stop when the agent stops, so the firewall rules are removed
@@ -218,6 +219,7 @@ export class TrafficRouter implements AsyncDisposable {
           closed,
           partial: true,
           extended: true,
+          routeOptions: true,
           nodesDigest,
           waitMs: pauseMs,
         });

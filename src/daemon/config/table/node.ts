@@ -200,6 +200,11 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
     { default: 443, own: true },
   ),
   stringListSetting(
+    "ingress_trusted_proxies",
+    "Network (CIDR) of a load balancer whose `X-Forwarded-` headers the [HTTP routes](networking.md#http-routes) believe.",
+    { own: true },
+  ),
+  stringListSetting(
     "task_port_allowed_cidrs",
     "Network (CIDR) that may connect to the ports of tasks behind published ports, in addition to the cluster's nodes. See [networking](networking.md#task-ports).",
     { own: true },

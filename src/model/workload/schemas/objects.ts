@@ -9,7 +9,7 @@ import {
   stringSchema,
 } from "../../../lib/util/schema.ts";
 import { type ApplyRequest, OBJECT_KINDS } from "../apply.ts";
-import type { RouteSpec } from "../routing.ts";
+import type { RouteRule, RouteSpec } from "../routing.ts";
 import type { EngineVolume, NetworkIpam, NetworkSpec, VolumeInventory } from "../rows.ts";
 import type { ConfigSpec, Labels, SecretSpec, VolumeSpec } from "../spec.ts";
 import {
@@ -94,7 +94,7 @@ export const volumeInventorySchema = record<VolumeInventory>({
 const routeSpec = record<RouteSpec>({
   ...annotationFieldSchemas,
   Rules: list(
-    record({
+    record<Omit<RouteRule, "Options">>({
       Host: stringSchema,
       Path: stringSchema,
       Match: oneOf("exact", "prefix", "default"),

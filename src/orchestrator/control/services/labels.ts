@@ -29,8 +29,8 @@ export function checkLabels(
     const error = "error" in parsed ? parsed.error : findScheduleError(name, spec.Labels);
     if (error !== undefined)
       throw createBadRequestError(`invalid value "${value}" of label ${name}: ${error}`);
-    const { routes, routeSecret } = SERVICE_OPTION_LABELS;
-    if (name === routeSecret && !(routes in spec.Labels))
+    const { routes } = SERVICE_OPTION_LABELS;
+    if (name.startsWith(`${routes}.`) && !(routes in spec.Labels))
       return [`Label ${name} has no effect without ${routes}`];
     if (name !== SERVICE_OPTION_LABELS.schedule) return [];
     if (!getServiceView(spec).isJob)

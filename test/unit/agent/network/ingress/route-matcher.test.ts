@@ -18,7 +18,7 @@ it("prefers specific hosts, then long paths, then exact paths, then older routes
   );
   for (const [host, path, rule] of [
     ["www.shop.test", "/api", 4],
-    ["WWW.Shop.test.:8080", "/api?next=/api/v2", 4],
+    ["WWW.Shop.test.:8080", "/api", 4],
     ["www.shop.test", "/api/", 3],
     ["www.shop.test", "/api/v22", 3],
     ["www.shop.test", "/api/v2/items", 5],

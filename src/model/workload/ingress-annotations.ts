@@ -1,0 +1,117 @@
+import { mapParsed, type ParsedLabel, parseBooleanLabel } from "./common.ts";
+import {
+  type BackendProtocol,
+  parseBodySize,
+  parseSourceRanges,
+  type RouteOptions,
+} from "./route-options.ts";
+import type { Labels } from "./spec.ts";
+
+/** The annotations of an Ingress that the proxy acts on. */
+export interface IngressSettings
+  extends Pick<RouteOptions, "Allow" | "Deny" | "MaxBodyBytes" | "Protocol"> {
+  /** Whether to redirect the hosts that `spec.tls` lists. */
+  readonly redirectsTlsHosts?: boolean;
+  readonly requiresHttps?: boolean;
+  readonly hasBasicAuth?: boolean;
+  readonly authSecret?: string;
+  readonly isAuthMap?: boolean;
+  readonly authRealm?: string;
+  readonly rewriteTarget?: string;
+  readonly usesRegex?: boolean;
+}
+
+export interface IngressAnnotations {
+  readonly settings: IngressSettings;
+  /** The annotations that keep the Ingress closed, each with the reason. */
+  readonly unenforced: readonly { readonly key: string; readonly reason: string }[];
+  /** The annotations for other proxies that restrict nothing and have no effect. */
+  readonly inert: readonly string[];
+}
+
+type Parser = (text: string) => ParsedLabel<IngressSettings>;
+
+const NGINX_PREFIX = /^(nginx\.)?ingress\.kubernetes\.io\//;
+const PROXY_ANNOTATION =
+  /(^|\.)(ingress\.kubernetes\.io|cert-manager\.io|haproxy\.(org|com)|haproxy-ingress\.github\.io|nginx\.(org|com)|konghq\.com)\//;
+/** Matches the names under which other proxies limit who or what reaches a backend. */
+const RESTRICTION_NAME =
+  /(^|[-.])(o?auth|jwt|oidc|snippets?|middlewares|plugins|(allow|white|deny|black)-?list|modsecurity|owasp|waf(v2)?|passthrough)($|[-.])|^(limit-|(global-)?rate-limit|(permanent|temporal)-redirect$|proxy-ssl-(verify|secret)$|router\.tls\.options$|inbound-cidrs$)/;
+const DISABLED_VALUE = /^(|0|false|off|none)$/i;
+const NGINX_PROTOCOLS = new Map<string, BackendProtocol>([
+  ["HTTP", "http"],
+  ["AUTO_HTTP", "http"],
+  ["HTTPS", "https"],
+  ["GRPC", "h2c"],
+  ["GRPCS", "h2"],
+]);
+
+function defineParser<T>(
+  parse: (text: string) => ParsedLabel<T>,
+  toSettings: (value: T) => IngressSettings,
+): Parser {
+  return (text) => mapParsed(parse(text), toSettings);
+}
+
+const parseAllowList = defineParser(parseSourceRanges, (Allow) => ({ Allow }));
+const parseHttpsOnly = defineParser(parseBooleanLabel, (on) => (on ? { requiresHttps: true } : {}));
+
+/** Parsers by annotation. Those of ingress-nginx are listed without their prefix. */
+const PARSERS = new Map<string, Parser>([
+  ["ssl-redirect", defineParser(parseBooleanLabel, (on) => ({ redirectsTlsHosts: on }))],
+  ["force-ssl-redirect", parseHttpsOnly],
+  ["whitelist-source-range", parseAllowList],
+  ["allowlist-source-range", parseAllowList],
+  ["denylist-source-range", defineParser(parseSourceRanges, (Deny) => ({ Deny }))],
+  ["proxy-body-size", defineParser(parseBodySize, (size) => (size ? { MaxBodyBytes: size } : {}))],
+  ["auth-type", parseAuthType],
+  ["auth-secret", (authSecret) => ({ value: { authSecret } })],
+  ["auth-secret-type", (type) => ({ value: { isAuthMap: type === "auth-map" } })],
+  ["auth-realm", (authRealm) => ({ value: { authRealm } })],
+  ["rewrite-target", (rewriteTarget) => ({ value: { rewriteTarget } })],
+  ["use-regex", defineParser(parseBooleanLabel, (usesRegex) => ({ usesRegex }))],
+  ["backend-protocol", parseProtocol],
+  ["kubernetes.io/ingress.allow-http", (on) => parseHttpsOnly(String(on === "false"))],
+  ["traefik.ingress.kubernetes.io/router.tls", parseHttpsOnly],
+  ["traefik.ingress.kubernetes.io/router.entrypoints", parseEntryPoints],
+]);
+
+/** Sorts the annotations of an Ingress by their effect. Empty values count as absent. */
+export function readIngressAnnotations(annotations: Labels = {}): IngressAnnotations {
+  const settings: IngressSettings = {};
+  const unenforced: { key: string; reason: string }[] = [];
+  const inert: string[] = [];
+  for (const key of Object.keys(annotations).sort()) {
+    const text = annotations[key]?.trim() ?? "";
+    const parse = key.includes("/") ? PARSERS.get(key.replace(NGINX_PREFIX, "")) : undefined;
+    if (parse === undefined) {
+      if (!PROXY_ANNOTATION.test(key)) continue;
+      if (DISABLED_VALUE.test(text) || !RESTRICTION_NAME.test(key.slice(key.indexOf("/") + 1)))
+        inert.push(key);
+      else unenforced.push({ key, reason: "Kvorum cannot enforce it" });
+    } else if (text !== "") {
+      const parsed = parse(text);
+      if ("error" in parsed) unenforced.push({ key, reason: parsed.error });
+      else Object.assign(settings, parsed.value);
+    }
+  }
+  return { settings, unenforced, inert };
+}
+
+function parseAuthType(type: string): ParsedLabel<IngressSettings> {
+  return type === "basic" ? { value: { hasBasicAuth: true } } : { error: "expected basic" };
+}
+
+function parseProtocol(text: string): ParsedLabel<IngressSettings> {
+  const Protocol = NGINX_PROTOCOLS.get(text.toUpperCase());
+  return Protocol ? { value: { Protocol } } : { error: "expected HTTP, HTTPS, GRPC or GRPCS" };
+}
+
+/** Accepts the usual names of ports 80 and 443. Any other entry point may be a private one. */
+function parseEntryPoints(text: string): ParsedLabel<IngressSettings> {
+  const names = text.split(/[\s,]+/);
+  if (names.includes("web") || names.includes("http")) return { value: {} };
+  return names.includes("websecure") || names.includes("https")
+    ? { value: { requiresHttps: true } }
+    : { error: "expected web or websecure" };
+}

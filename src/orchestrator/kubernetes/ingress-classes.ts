@@ -1,0 +1,56 @@
+import type { Ingress, IngressClass } from "../../model/kubernetes/index.ts";
+import type { Labels } from "../../model/workload/index.ts";
+import { recordWarning } from "./events.ts";
+import type { ReconcileContext } from "./reconcile-context.ts";
+import { validateDnsSubdomain } from "./registry/validation/names.ts";
+import { INDEXES } from "./topics.ts";
+
+export const INGRESS_CONTROLLER = "kvorum.io/ingress";
+/** The classes that Kvorum serves unless an IngressClass gives them to another controller. */
+const BUILT_IN_CLASSES = ["kvorum", "nginx", "traefik"];
+const CLASS_ANNOTATION = "kubernetes.io/ingress.class";
+const DEFAULT_CLASS_ANNOTATION = "ingressclass.kubernetes.io/is-default-class";
+/** Marks the routes whose class was checked. Earlier releases served every class. */
+const CLASS_LABEL = "kvorum.io/ingress-class";
+
+/**
+ * Returns the labels of an Ingress's route, or `undefined` if Kvorum does not serve its class. An
+ * unknown class gets an event. A class that an earlier release has served gets an IngressClass.
+ */
+export function admitIngressClass(pass: ReconcileContext, ingress: Ingress): Labels | undefined {
+  const name =
+    ingress.spec.ingressClassName ||
+    ingress.metadata.annotations?.[CLASS_ANNOTATION] ||
+    findDefaultClass(pass, ingress)?.metadata.name;
+  const labels = { [CLASS_LABEL]: name ?? "" };
+  if (name === undefined) return labels;
+  const found = pass.get("IngressClass", name);
+  if (found !== undefined && found.spec?.controller !== INGRESS_CONTROLLER) return undefined;
+  if (found === undefined ? BUILT_IN_CLASSES.includes(name) : pass.isStored(found)) return labels;
+  const [route] = pass.listOwned("routes");
+  if (route !== undefined && !(CLASS_LABEL in route.spec.Labels)) {
+    if (found === undefined && validateDnsSubdomain(name) === undefined)
+      pass.put({
+        ...pass.buildHeader("IngressClass", name),
+        spec: { controller: INGRESS_CONTROLLER },
+      });
+    // The route stays unmarked until the class is stored, because that write can still fail.
+    return {};
+  }
+  if (found !== undefined) return labels;
+  const message = `This Ingress is not served, because no IngressClass is named ${name}. To serve the class on every node, an operator can create one with the controller ${INGRESS_CONTROLLER}`;
+  recordWarning(pass, ingress, "UnknownClass", message);
+  return undefined;
+}
+
+/** Returns the default class that Kubernetes would have assigned when the Ingress was created. */
+function findDefaultClass(pass: ReconcileContext, ingress: Ingress): IngressClass | undefined {
+  const getCreateIndex = (kind: "Ingress" | "IngressClass", name: string): number =>
+    pass.view.resources.get(pass.getId(kind, name))?.createIndex ?? Number.POSITIVE_INFINITY;
+  const ingressIndex = getCreateIndex("Ingress", ingress.metadata.name);
+  return [...pass.listSpecs(INDEXES.kind("IngressClass", ""))].find(
+    ({ metadata }) =>
+      metadata.annotations?.[DEFAULT_CLASS_ANNOTATION] === "true" &&
+      getCreateIndex("IngressClass", metadata.name) <= ingressIndex,
+  );
+}

@@ -1,0 +1,219 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { RouteMatcher } from "../../../../src/agent/network/ingress/route-matcher.ts";
+import {
+  type IngressRoute,
+  readIngressAnnotations,
+  toRouteSpec,
+} from "../../../../src/model/workload/index.ts";
+import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
+import { translatePath } from "../../../../src/orchestrator/kubernetes/ingress-paths.ts";
+import { closeRoutesWithOptions } from "../../../../src/orchestrator/legacy-routes.ts";
+import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
+import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { KubeSwarm } from "./support.ts";
+
+const NGINX = "nginx.ingress.kubernetes.io/";
+const USERS = btoa(`ann:{SHA}${"A".repeat(27)}=\n`);
+
+async function start(): Promise<KubeSwarm> {
+  const swarm = await KubeSwarm.start();
+  const ports = [
+    { name: "a", port: 80 },
+    { name: "b", port: 443, appProtocol: "https" },
+  ];
+  swarm.apply("Service", "web", { spec: { ports } });
+  await swarm.run(200);
+  return swarm;
+}
+
+/** Applies an Ingress for the host NAME.test, with annotations of ingress-nginx. */
+async function applyIngress(swarm: KubeSwarm, name: string, nginx = {}, spec = {}, port = 80) {
+  const backend = { service: { name: "web", port: { number: port } } };
+  const rules = [
+    { host: `${name}.test`, http: { paths: [{ path: "/", pathType: "Prefix", backend }] } },
+  ];
+  const entries = Object.entries(nginx).map(([key, value]) => [NGINX + key, value]);
+  const metadata = { annotations: Object.fromEntries(entries) };
+  swarm.apply("Ingress", name, { spec: { rules, ...spec } }, metadata);
+  await swarm.run(200);
+}
+
+function resolve({ view }: KubeSwarm) {
+  const resolver = new IngressResolver();
+  for (const _ of resolver.applyView(undefined, view));
+  return resolver.ingress;
+}
+
+function listProblems({ view }: KubeSwarm): readonly string[] {
+  const steps = listRouteProblems(view);
+  for (let step = steps.next(); ; step = steps.next())
+    if (step.done) return step.value.map(({ Resource, Message }) => `${Resource}: ${Message}`);
+}
+
+const findRoute = (swarm: KubeSwarm, name: string) =>
+  new RouteMatcher(resolve(swarm).routes).find(`${name}.test`, "/");
+const listEvents = (swarm: KubeSwarm) =>
+  swarm
+    .list("Event")
+    .map(({ reason, message }) => `${reason}: ${message}`)
+    .join("\n");
+
+describe("the annotations of an Ingress", () => {
+  it("become options, and keep the route closed until its password file exists", async () => {
+    await using swarm = await start();
+    const annotations = {
+      "auth-type": "basic",
+      "auth-secret": "users",
+      "whitelist-source-range": "192.0.2.0/24, ::1",
+      "proxy-body-size": "8m",
+      "ssl-redirect": "true",
+    };
+    await applyIngress(swarm, "a", annotations, { tls: [{ hosts: ["a.test"] }] }, 443);
+    assert.match(findRoute(swarm, "a")?.options?.Closed ?? "", /default\/users does not exist/);
+    assert.match(listEvents(swarm), /RouteClosed: .*default\/users does not exist/);
+    assert.deepEqual(listProblems(swarm), [
+      "Ingress default/a: secret default/users does not exist",
+    ]);
+    swarm.apply("Secret", "users", { data: { auth: USERS } });
+    await swarm.run(200);
+    assert.deepEqual(findRoute(swarm, "a")?.options, {
+      Allow: ["192.0.2.0/24", "::1"],
+      BasicAuth: { Secret: "default/users" },
+      MaxBodyBytes: 8 * 1024 * 1024,
+      Protocol: "https",
+      RedirectToHttps: true,
+    });
+    assert.equal(resolve(swarm).passwordFiles?.[0]?.users[0]?.name, "ann");
+    await applyIngress(swarm, "a", { ...annotations, "auth-secret": "other/users" });
+    assert.match(findRoute(swarm, "a")?.options?.Closed ?? "", /not in namespace default/);
+  });
+
+  it("close the route if they restrict it in a way that the proxy cannot enforce", () => {
+    const closes = (key: string, value: string) =>
+      readIngressAnnotations({ [key]: value }).unenforced.length > 0;
+    for (const [key, value, expected] of [
+      [`${NGINX}auth-url`, "http://sso", true],
+      [`${NGINX}auth-type`, "digest", true],
+      [`${NGINX}auth-tls-secret`, "ca", true],
+      [`${NGINX}configuration-snippet`, "deny all;", true],
+      [`${NGINX}limit-rps`, "5", true],
+      [`${NGINX}whitelist-source-range`, "office", true],
+      ["traefik.ingress.kubernetes.io/router.middlewares", "auth@file", true],
+      ["traefik.ingress.kubernetes.io/router.entrypoints", "internal", true],
+      ["haproxy.org/allow-list", "10.0.0.0/8", true],
+      ["traefik.ingress.kubernetes.io/router.entrypoints", "websecure", false],
+      [`${NGINX}ssl-passthrough`, "false", false],
+      [`${NGINX}proxy-read-timeout`, "600", false],
+      ["cert-manager.io/cluster-issuer", "letsencrypt", false],
+    ] as const)
+      assert.equal(closes(key, value), expected, `${key}=${value}`);
+  });
+
+  it("translate the usual rewrites, and close everything that a restricted pattern may match", () => {
+    for (const [Path, rewriteTarget, isRestricted, expected] of [
+      ["/api(/|$)(.*)", "/$2", true, "/api RewritePrefix /"],
+      ["/api/(.*)", "/v1/$1", false, "/api RewritePrefix /v1/"],
+      ["/?(.*)", "/$1", true, "/ RewritePrefix /"],
+      ["/api", "/", false, "/api RewritePath /"],
+      ["/", "/", false, "/"],
+      ["/api/(.*)", "/index.php?p=$1", false, "/api Closed"],
+      ["/a/[0-9]+", "/", false, "/a/[0-9]+ Closed"],
+      ["/a/[0-9]+", "/", true, "/a Closed"],
+      ["/a/b/?x", "/", true, "/a Closed"],
+      ["/a/b|/c", "/", true, "/ Closed"],
+      ["/admin(.*)", "$1", true, "/ Closed"],
+    ] as const) {
+      const rule = translatePath({ Path, Match: "prefix" }, { rewriteTarget }, isRestricted);
+      const summary = [rule.Path, ...Object.entries(rule.Options).flat()].join(" ");
+      assert.equal(summary.replace(/Closed.*/, "Closed"), expected, Path);
+    }
+  });
+});
+
+describe("the class of an Ingress", () => {
+  it("is served only if it is built in or an IngressClass names Kvorum", async () => {
+    await using swarm = await start();
+    await applyIngress(swarm, "a", {}, { ingressClassName: "internal" });
+    await applyIngress(swarm, "b", {}, { ingressClassName: "traefik" });
+    await applyIngress(swarm, "c");
+    const listHosts = () =>
+      resolve(swarm)
+        .routes.map(({ host }) => host)
+        .sort();
+    assert.deepEqual(listHosts(), ["b.test", "c.test"]);
+    assert.match(listEvents(swarm), /UnknownClass: .*internal/);
+    swarm.apply("IngressClass", "internal", { spec: { controller: "kvorum.io/ingress" } });
+    const annotations = { "ingressclass.kubernetes.io/is-default-class": "true" };
+    const spec = { controller: "traefik.io/ingress-controller" };
+    swarm.apply("IngressClass", "traefik", { spec }, { annotations });
+    await applyIngress(swarm, "d");
+    assert.deepEqual(listHosts(), ["a.test", "c.test"]);
+  });
+
+  it("decides who writes the status", async () => {
+    await using swarm = await start();
+    swarm.apply("IngressClass", "other", { spec: { controller: "example.com/other" } });
+    await applyIngress(swarm, "a", {}, { ingressClassName: "other" });
+    const row = swarm.view.resources.get("Ingress/default/a");
+    assert.ok(row?.object.kind === "Ingress");
+    const status = { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } };
+    const put = { id: row.id, object: { ...row.object, status } };
+    swarm.write([{ table: "resources", seen: row.modifyIndex, put }]);
+    await swarm.run(200);
+    assert.deepEqual(swarm.list("Ingress")[0]?.status, status);
+  });
+
+  it("gets an IngressClass if an earlier release has served it", async () => {
+    await using swarm = await start();
+    await applyIngress(swarm, "a");
+    const [[, row] = []] = swarm.view.routes.entries();
+    const ingress = swarm.view.resources.get("Ingress/default/a");
+    assert.ok(row !== undefined && ingress?.object.kind === "Ingress");
+    const object = { ...ingress.object, spec: { ...ingress.object.spec, ingressClassName: "old" } };
+    const unmarked = { ...omitStoreMetadata(row), spec: { ...row.spec, Labels: {} } };
+    swarm.write([
+      { table: "routes", seen: row.modifyIndex, put: unmarked },
+      { table: "resources", seen: ingress.modifyIndex, put: { id: ingress.id, object } },
+    ]);
+    await swarm.run(200);
+    await applyIngress(swarm, "b", {}, { ingressClassName: "old" });
+    assert.ok(findRoute(swarm, "a")?.backend && findRoute(swarm, "b")?.backend);
+  });
+});
+
+describe("route options", () => {
+  it("come from labels, and an invalid label closes the route", () => {
+    const read = (labels: object) =>
+      toRouteSpec("web", { "kvorum.route": ":80", ...labels })?.Rules[0]?.Options;
+    assert.equal(read({}), undefined);
+    assert.deepEqual(read({ "kvorum.route.basic-auth": "users", "kvorum.route.rewrite": "/" }), {
+      BasicAuth: { Secret: "users" },
+      RewritePrefix: "/",
+    });
+    assert.match(read({ "kvorum.route.allow": "" })?.Closed ?? "", /kvorum.route.allow/);
+  });
+
+  it("close a route, and broader ones to its backend, on a node of an older release", () => {
+    const route = (host: string, path: string, id: string, options = {}): IngressRoute => ({
+      host,
+      path,
+      match: "prefix",
+      backend: { id, port: 80 },
+      options,
+    });
+    const routes = [
+      route("a.test", "/admin/users", "web", { Allow: ["::1"] }),
+      route("a.test", "/", "web"),
+      route("", "/admin/", "web"),
+      route("b.test", "/", "web", { RedirectToHttps: true }),
+      route("a.test", "/shop", "web", { Protocol: "h2c", RedirectToHttps: false }),
+      route("a.test", "/admin", "other"),
+    ];
+    const closed = closeRoutesWithOptions({ routes, certificates: [] }).routes;
+    assert.deepEqual(
+      closed.map(({ backend }) => backend?.id ?? ""),
+      ["", "", "", "", "web", "other"],
+    );
+  });
+});

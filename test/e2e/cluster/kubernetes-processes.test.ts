@@ -80,7 +80,10 @@ describe("a Deployment of processes on three servers with ACLs", { timeout: 600_
   const kubectl = (user: User, command: string): Promise<string> =>
     run(KUBECTL ?? "", buildArgs(user, command));
 
-  async function put(path: string, body: object): Promise<{ readonly SecretID: string }> {
+  async function put(
+    path: string,
+    body: object,
+  ): Promise<Record<"AccessorID" | "SecretID", string>> {
     const response = await entry.api.request("PUT", path, { body: JSON.stringify(body) });
     assert.equal(response.status, 200, response.body.toString());
     return JSON.parse(response.body.toString());
@@ -153,6 +156,27 @@ describe("a Deployment of processes on three servers with ACLs", { timeout: 600_
       () => /Forwarding from (\S+)/.exec(readFileSync(logFile, "utf8"))?.[1],
     );
     assert.equal(await (await fetch(`http://${address}`)).text(), "blue");
+  });
+
+  defineTest("ends logs, exec and watches when their token is deleted", async () => {
+    const token = await put("/v1/acl/token", { Policies: [{ Name: "shop" }] });
+    const commands = [
+      ["logs -f deployment/web"],
+      ["exec deployment/web --", "sh", "-c", "echo serving; exec sleep 600"],
+      ["get pods --watch"],
+    ];
+    const streams = commands.map(([command = "", ...rest], at) => {
+      const args = [`--token=${token.SecretID}`, ...buildArgs("shop", command), ...rest];
+      const logFile = join(directory, `stream-${at}.log`);
+      return { logFile, program: new RunningProgram({ command: KUBECTL ?? "", args, logFile }) };
+    });
+    after(() => Promise.all(streams.map(({ program }) => program.kill())));
+    await until("every stream has output", () =>
+      streams.every(({ logFile }) => /serving|Running/.test(readFileSync(logFile, "utf8"))),
+    );
+    assert(streams.every(({ program }) => program.running));
+    await entry.api.request("DELETE", `/v1/acl/token/${token.AccessorID}`);
+    await until("every stream has ended", () => streams.every(({ program }) => !program.running));
   });
 
   defineTest("refuses streams to a token for another namespace", async () => {

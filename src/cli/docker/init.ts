@@ -79,6 +79,10 @@ To add a server, run this command on another machine with a running agent:
 To add a worker:
 
     ${worker}
+
+Traffic between tasks on different nodes is not encrypted. To encrypt all overlay networks, install WireGuard on every node and run:
+
+    kvorum swarm update --encrypt-overlays
 `;
 }
 

@@ -2,7 +2,7 @@ import { isConnectionRefused, sleepUnlessAborted, TransportError } from "../../a
 import { formatDuration } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { EngineSwarm, SwarmSpec } from "../../model/workload/index.ts";
+import { ENCRYPT_OVERLAYS_LABEL, type EngineSwarm, type SwarmSpec } from "../../model/workload/index.ts";
 import type { FlagSet } from "../flags.ts";
 import { readSecretArgument, readStdinText } from "../input.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
@@ -56,6 +56,11 @@ const SETTINGS: readonly DockerFlag[] = [
     name: "dispatcher-heartbeat",
     kind: "duration",
     help: "Dispatcher heartbeat period (ns|us|ms|s|m|h) (default 5s)",
+  },
+  {
+    name: "encrypt-overlays",
+    kind: "bool",
+    help: "Encrypt the traffic of all overlay networks with WireGuard (true|false)",
   },
   { name: "max-snapshots", kind: "uint", help: "Number of additional Raft snapshots to retain" },
   {
@@ -387,7 +392,12 @@ function withSettings(spec: Partial<SwarmSpec>, flags: FlagSet): Partial<SwarmSp
     ],
   ];
   const grace = flags.big("restart-grace");
-  const labels = grace === undefined ? {} : { "kvorum.restart-grace": formatDuration(grace) };
+  const labels = {
+    ...(grace !== undefined && { "kvorum.restart-grace": formatDuration(grace) }),
+    ...(flags.has("encrypt-overlays") && {
+      [ENCRYPT_OVERLAYS_LABEL]: String(flags.bool("encrypt-overlays")),
+    }),
+  };
   const labelled = editSpecMap(spec, "Labels", { add: labels, remove: [] });
   return settings.reduce(
     (all, [path, value]) => (value === undefined ? all : setValueAtPath(all, path, value)),

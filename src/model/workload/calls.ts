@@ -105,6 +105,8 @@ interface AssignmentDelta {
 export interface NodeNetworks {
   /** UDP port for overlay traffic between nodes. */
   readonly dataPathPort: number;
+  /** Whether all overlay networks are encrypted. Absent if the server is too old to tell. */
+  readonly encryptsAll?: boolean;
   /** The nodes referenced in `networks`, keyed by ID. */
   readonly nodes: Readonly<
     Record<string, { readonly address: string; readonly tunnelKey: string }>

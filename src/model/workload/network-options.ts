@@ -1,3 +1,4 @@
+import type { NetworkSpec } from "./rows.ts";
 import type { Labels } from "./spec.ts";
 
 /** The options of Docker's overlay driver on Linux. */
@@ -32,4 +33,20 @@ export function isPredefinedNetwork({
   readonly spec: { readonly Labels: Labels };
 }): boolean {
   return spec.Labels["com.docker.swarm.predefined"] === "true";
+}
+
+/** The log version at which every server obeys the cluster's network isolation settings. */
+export const ISOLATION_LOG_VERSION = 4;
+
+/** The cluster label that encrypts all overlay networks if it is `true`. */
+export const ENCRYPT_OVERLAYS_LABEL = "kvorum.encrypt-overlays";
+
+/** Reports whether the cluster's spec asks to encrypt all overlay networks. */
+export function encryptsAllOverlays(spec: { readonly Labels: Labels } | undefined): boolean {
+  return spec?.Labels[ENCRYPT_OVERLAYS_LABEL] === "true";
+}
+
+/** Reports whether a network carries traffic between nodes. Containers never join `ingress`. */
+export function isMultiHostNetwork({ spec }: { readonly spec: NetworkSpec }): boolean {
+  return spec.Driver === "overlay" && !spec.Ingress;
 }

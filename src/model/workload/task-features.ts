@@ -5,6 +5,8 @@ import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
 export const TASK_FEATURE_LEVEL = 2;
+/** The feature level at which an agent obeys the cluster's network isolation settings. */
+export const ISOLATION_FEATURE_LEVEL = 2;
 
 const LEVEL_1_TASK_FIELDS = [
   "Instance",

@@ -9,6 +9,7 @@ import {
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import { createOutOfSequenceError } from "./errors.ts";
+import { checkOverlayEncryption } from "./overlay-encryption.ts";
 import { checkSwarmSpec, listIgnoredSwarmSettings } from "./swarm-spec.ts";
 import type { Transaction } from "./transaction.ts";
 
@@ -30,6 +31,7 @@ export async function updateCluster(
   const current = requireCluster(tx.view);
   checkSwarmSpec(spec);
   if (version !== current.modifyIndex) throw createOutOfSequenceError();
+  checkOverlayEncryption(tx, spec);
   // Log the warnings, because the response to `swarm init` cannot include them.
   for (const warning of listIgnoredSwarmSettings(spec)) tx.context.logger.warn(warning);
   const { random } = tx.context.platform;

@@ -1,6 +1,9 @@
 import {
   type ContainerSpec,
+  encryptsAllOverlays,
   getDriverCapability,
+  ISOLATION_FEATURE_LEVEL,
+  isMultiHostNetwork,
   getRequiredFeatureLevel,
   getTaskView,
   isEncryptedNetwork,
@@ -9,6 +12,7 @@ import {
   type NodeRow,
   type TaskRow,
 } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 
 /** A capability that a task needs. `value` is matched against `MissingCapability.except`. */
 export interface CapabilityRequirement {
@@ -24,6 +28,8 @@ const OLDER_AGENT = "the agent is too old to apply all options of the task; upgr
 export interface CapabilityClusterState {
   readonly networks: { get(id: string): NetworkRow | undefined };
   readonly nodeLoads: { readonly size: number };
+  /** The source of the cluster's isolation settings. */
+  readonly view: Pick<WorkloadStateView, "cluster"> | undefined;
 }
 
 /** Lists the capabilities that a node needs to run a task, starting with the driver. */
@@ -80,14 +86,16 @@ function processRequirements(
 
 function networkRequirements(
   task: Pick<TaskRow, "networks">,
-  { networks, nodeLoads }: CapabilityClusterState,
+  { networks, nodeLoads, view }: CapabilityClusterState,
 ): readonly CapabilityRequirement[] {
   const attached = task.networks.flatMap(({ networkId }) => networks.get(networkId) ?? []);
-  const overlays = attached.filter(({ spec }) => spec.Driver === "overlay" && !spec.Ingress);
+  const overlays = attached.filter(isMultiHostNetwork);
   const requirements: CapabilityRequirement[] = [];
   // A single-node cluster needs no overlay support, because a local bridge connects all containers
   // on the network.
   if (overlays.length > 0 && nodeLoads.size > 1) requirements.push({ capability: "overlay" });
   if (overlays.some(isEncryptedNetwork)) requirements.push({ capability: "encrypted-overlay" });
+  if (overlays.length > 0 && encryptsAllOverlays(view?.cluster?.spec))
+    requirements.push({ capability: "encrypted-overlay", level: ISOLATION_FEATURE_LEVEL });
   return requirements;
 }

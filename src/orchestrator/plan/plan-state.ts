@@ -4,6 +4,7 @@ import type {
   TaskDecisionSource,
   TaskRow,
 } from "../../model/workload/index.ts";
+import type { CapabilityClusterState } from "./capabilities.ts";
 import {
   FAILOVER_BACKLOG_THRESHOLD,
   MAX_CONCURRENT_FAILOVERS_PER_NODE,
@@ -24,6 +25,8 @@ export class PlanState {
   readonly networks = new NetworkAllocator();
   readonly ports = new IngressPortRegistry();
   readonly volumes = new VolumeRegistry();
+  /** The latest view of the store. */
+  view: CapabilityClusterState["view"];
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();

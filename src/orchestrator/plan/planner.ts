@@ -107,6 +107,8 @@ export class Planner {
     const changed = new Set<string>();
     /** The groups of services to replan. Each is queued once, however many changes affect it. */
     const woken = new Set<ReadonlySet<string>>();
+    this.#planState.view = view;
+    if (before?.cluster?.spec !== view.cluster?.spec) woken.add(this.#waiting);
     for (const { key, before: old, after } of diffTrees(
       before?.volumes ?? new CowTree<VolumeRow>().freeze(),
       view.volumes,

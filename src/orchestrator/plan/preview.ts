@@ -15,6 +15,7 @@ export function* previewRebalancing(
   serviceIds: readonly string[],
 ): Generator<void, RebalancePlan> {
   const planState = new PlanState();
+  planState.view = view;
   for (const [id, network] of view.networks.entries()) planState.networks.put(id, network);
   for (const [, node] of view.nodes.entries()) {
     planState.putNode(node);

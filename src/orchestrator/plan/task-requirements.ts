@@ -50,12 +50,12 @@ export type SchedulingClusterState = CapabilityClusterState & {
 
 /** Returns the state for evaluating requirements against the store, outside of a plan. */
 export function toSchedulingState(
-  view: Pick<WorkloadStateView, "networks" | "volumes" | "idOf">,
+  view: WorkloadStateView,
   nodeLoads: NodeLoadTracker,
 ): SchedulingClusterState {
   const find = (name: string): VolumeRow | undefined =>
     view.volumes.get(view.idOf("volumes", name) ?? "");
-  return { networks: view.networks, nodeLoads, volumes: { find } };
+  return { view, networks: view.networks, nodeLoads, volumes: { find } };
 }
 
 /** Volume drivers that every engine has built in. */

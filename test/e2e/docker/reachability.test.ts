@@ -15,6 +15,7 @@ import {
 
 const CLUSTER_IP = "10.96.0.50";
 const AS_NOBODY = ["--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c"];
+const PLAINTEXT_MATCH = ["--algo", "bm", "--string", "plaintext"];
 const FLUSH = "for table in filter nat mangle raw; do iptables -w -t $table -F; done";
 
 describe("reachability across real hosts", { timeout: 400_000 }, () => {
@@ -138,6 +139,29 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
     await cluster.manager.stopEngine();
     await cluster.manager.startEngine();
     await checkDeclaredMatrix();
+  });
+
+  clusterTest("stays the same when the cluster encrypts its existing networks", async () => {
+    const { manager, worker } = cluster;
+    const keys = await cluster.findTask(manager, "keys", "vault");
+    await keys.run("yes plaintext | head -c 300000 > /tmp/large");
+    await worker.command("iptables", "-w", "-A", "INPUT", "-m", "string", ...PLAINTEXT_MATCH);
+    /** Downloads full-sized packets from the other node, and reports whether any was readable. */
+    const sendsPlaintext = async (): Promise<boolean> => {
+      await worker.command("iptables", "-w", "-Z", "INPUT");
+      for (const name of ["keys", keys.address]) {
+        const size = await getSource("member")(`timeout 10 wget -qO- http://${name}/large | wc -c`);
+        assert.equal(size, "300000");
+      }
+      return /^\s*[1-9].*plaintext/m.test(await worker.command("iptables", "-w", "-vxnL", "INPUT"));
+    };
+    assert.equal(await sendsPlaintext(), true);
+    await cluster.kvorum("swarm", "update", "--encrypt-overlays");
+    await until("the traffic is encrypted", async () => !(await sendsPlaintext()));
+    await checkDeclaredMatrix();
+    await cluster.kvorum("swarm", "update", "--encrypt-overlays=false");
+    await until("the traffic is readable again", sendsPlaintext);
+    assert.equal((await cluster.findTask(manager, "keys", "vault")).id, keys.id);
   });
 
   clusterTest("does not grow after a firewall flush that the agent cannot repair", async () => {

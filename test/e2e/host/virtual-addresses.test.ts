@@ -60,6 +60,7 @@ it("virtual IPs are disabled when kernel setup fails, and setup is retried until
       clock,
       processId: 1,
       findNetwork: () => undefined,
+      encryptsAll: () => false,
     }),
     clock,
     logger,
@@ -145,6 +146,7 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
       clock,
       processId: host.pid,
       findNetwork: () => NETWORK,
+      encryptsAll: () => false,
     });
     const networks = () =>
       devices.networks.length > 0

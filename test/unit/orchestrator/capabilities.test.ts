@@ -80,6 +80,38 @@ async function why(swarm: ApiSwarm, name: string): Promise<WorkloadExplainRespon
   )) as unknown as WorkloadExplainResponse;
 }
 
+describe("the encryption of all overlay networks", () => {
+  const NO_WIREGUARD = { MissingCapabilities: { "encrypted-overlay": { reason: "No wg" } } };
+  const setEncryption = (swarm: ApiSwarm, value: string): Promise<string> => {
+    const { modifyIndex, spec } = swarm.view.cluster ?? assert.fail("no cluster");
+    const body = { ...spec, Labels: { "kvorum.encrypt-overlays": value } };
+    return swarm.requestError(`POST /swarm/update?version=${modifyIndex}`, body);
+  };
+
+  it("is refused while a node that cannot encrypt has a task on one", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    await createService(swarm, TEMPLATES.overlay);
+    await swarm.run(1_000);
+    await report(swarm, "n1", NO_WIREGUARD);
+    assert.match(await setEncryption(swarm, "true"), /^400 .*n1 \(No wg\)/);
+    await report(swarm, "n1", { FeatureLevel: 1 });
+    assert.match(await setEncryption(swarm, "true"), /n1 \(upgrade its agent\)/);
+    assert.match(await setEncryption(swarm, "yes"), /^400 .*use true or false/);
+  });
+
+  it("keeps tasks off the nodes that cannot encrypt, until it is turned off", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    await report(swarm, "n1", NO_WIREGUARD);
+    assert.match(await setEncryption(swarm, "true"), /^200/);
+    const id = await createService(swarm, TEMPLATES.overlay);
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running(id), []);
+    await setEncryption(swarm, "false");
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running(id), ["1@n1"]);
+  });
+});
+
 describe("scheduling by node capabilities", () => {
   for (const [capability, template] of Object.entries(TEMPLATES)) {
     it(`keeps a task pending and reports the reason until a node has the "${capability}" capability`, async () => {

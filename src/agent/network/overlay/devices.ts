@@ -35,6 +35,8 @@ export interface OverlayDeviceManagerOptions {
    * Finds a network by VXLAN ID. Used to adopt devices that a previous run of the agent created.
    */
   findNetwork(vxlanId: number): EngineNetwork | undefined;
+  /** Reports whether the cluster encrypts all networks, or returns `undefined` if unknown. */
+  encryptsAll(): boolean | undefined;
 }
 
 /** The desired state of a network that has containers on this node. */
@@ -51,6 +53,8 @@ interface LocalNetwork {
 }
 
 const EMPTY_FORWARDING_TABLE: ForwardingTable = new Map();
+/** The alias of a VXLAN device that uses the tunnel only because of the cluster's setting. */
+const TUNNEL_ALIAS = "tunnel";
 
 /**
  * Manages a bridge and a VXLAN device for each network with containers on this node, and a veth
@@ -214,12 +218,18 @@ export class OverlayDeviceManager {
           (await this.#adopt(vxlanId, links.get(getBridgeName(vxlanId)), forwarding));
         local.ports = inUse;
         local.network ??= this.#options.findNetwork(vxlanId);
+        const vxlan = getVxlanName(vxlanId);
+        if (this.#usesWrongPath(local.network, links.get(vxlan))) {
+          await this.#kernel.runBatch("ip", [`link del ${vxlan}`]);
+          links.delete(vxlan);
+        }
         if (
           local.network !== undefined &&
           (await this.#converge({ ...local, network: local.network }, links))
         )
           changed = true;
-        if (await this.#writeForwardingTable(vxlanId, forwarding, local.forwarding)) changed = true;
+        const present = links.has(vxlan) ? forwarding : EMPTY_FORWARDING_TABLE;
+        if (await this.#writeForwardingTable(vxlanId, present, local.forwarding)) changed = true;
       } catch (error) {
         errors.push(error);
       }
@@ -227,6 +237,13 @@ export class OverlayDeviceManager {
     if (errors.length > 0) throw errors[0];
     this.#isUnused = ports.size === 0;
     return changed;
+  }
+
+  /** Reports whether a VXLAN device was created before the encryption setting changed. */
+  #usesWrongPath(network: EngineNetwork | undefined, vxlan: NetworkLink | undefined): boolean {
+    const encryptsAll = this.#options.encryptsAll();
+    if (network === undefined || vxlan === undefined || encryptsAll === undefined) return false;
+    return !network.encrypted && encryptsAll !== (vxlan.alias === TUNNEL_ALIAS);
   }
 
   /** Returns the bridge ports that are connected to a container, by VXLAN ID. */
@@ -283,8 +300,9 @@ export class OverlayDeviceManager {
 
   async #createVxlan({ vxlanId, port, local, encrypted }: EngineNetwork): Promise<void> {
     // A VXLAN device sends its packets through the namespace in which it was created.
-    if (encrypted) await this.#kernel.ensureNamespace(TUNNEL_NAMESPACE);
-    const from = encrypted ? ["-n", TUNNEL_NAMESPACE] : [];
+    const usesTunnel = encrypted || this.#options.encryptsAll() === true;
+    if (usesTunnel) await this.#kernel.ensureNamespace(TUNNEL_NAMESPACE);
+    const from = usesTunnel ? ["-n", TUNNEL_NAMESPACE] : [];
     const options = [
       "id",
       String(vxlanId),
@@ -306,6 +324,8 @@ export class OverlayDeviceManager {
       "vxlan",
       ...options,
     );
+    if (usesTunnel && !encrypted)
+      await this.#kernel.runBatch("ip", [`link set ${getVxlanName(vxlanId)} alias ${TUNNEL_ALIAS}`]);
   }
 
   async #setForwardingTable(

@@ -6,6 +6,8 @@ import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
 import { MAX_QUEUED_DEVICE_CHANGES } from "./limits.ts";
 
 const FILE = "overlay.json";
+/** The file's key for the cluster's encryption setting. All other keys are network IDs. */
+const ENCRYPTS_ALL_KEY = "encryptsAll";
 
 /**
  * Stores the networks that Docker Engine has created with this driver. The networks are persisted
@@ -15,6 +17,7 @@ export class OverlayNetworkStore {
   readonly #files: FileSystem;
   readonly #directory: string;
   readonly #networks: Map<string, EngineNetwork>;
+  #encryptsAll: boolean | undefined;
   readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
 
   private constructor(files: FileSystem, directory: string, networks: Map<string, EngineNetwork>) {
@@ -34,10 +37,13 @@ export class OverlayNetworkStore {
   ): Promise<OverlayNetworkStore> {
     const path = `${directory}/${FILE}`;
     const networks = new Map<string, EngineNetwork>();
+    const store = new OverlayNetworkStore(files, directory, networks);
     try {
       const saved: object = JSON.parse((await files.read(path))?.toString("utf8") ?? "{}");
-      for (const [engineId, network] of Object.entries(saved))
-        if (isEngineNetwork(network)) networks.set(engineId, network);
+      for (const [key, value] of Object.entries(saved)) {
+        if (isEngineNetwork(value)) networks.set(key, value);
+        else if (key === ENCRYPTS_ALL_KEY) store.#encryptsAll = value === true;
+      }
     } catch (error) {
       crashOnBug(error);
       logger.warn("Failed to read the saved overlay networks; recovering them from the engine", {
@@ -45,7 +51,19 @@ export class OverlayNetworkStore {
         error: getErrorMessage(error),
       });
     }
-    return new OverlayNetworkStore(files, directory, networks);
+    return store;
+  }
+
+  /** Whether the cluster encrypts all networks, or `undefined` if no server has said so yet. */
+  get encryptsAll(): boolean | undefined {
+    return this.#encryptsAll;
+  }
+
+  /** Saves the setting, so that it also holds after a restart during an outage of the servers. */
+  async setEncryptsAll(encryptsAll: boolean): Promise<void> {
+    this.#encryptsAll = encryptsAll;
+    // Adding the first network writes the file.
+    if (this.#networks.size > 0) await this.#write();
   }
 
   has(engineId: string): boolean {
@@ -85,7 +103,7 @@ export class OverlayNetworkStore {
       await this.#files.makeDirectory(this.#directory);
       await this.#files.replace(
         `${this.#directory}/${FILE}`,
-        Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))),
+        Buffer.from(JSON.stringify({ ...Object.fromEntries(this.#networks), [ENCRYPTS_ALL_KEY]: this.#encryptsAll })),
       );
     });
   }

@@ -15,6 +15,7 @@ import type { Scope } from "../../../lib/util/scope.ts";
 import type { ReadResponse } from "../../../model/index.ts";
 import {
   isEncryptedNetwork,
+  isMultiHostNetwork,
   type KernelNetworkState,
   type MissingCapabilities,
   type NetworkRow,
@@ -139,6 +140,7 @@ export class OverlayNetworkManager {
       clock,
       processId,
       findNetwork,
+      encryptsAll: () => known.encryptsAll,
     });
     this.#tunnel = new WireGuardTunnel(this.#kernel, clock);
     this.#addresses = new ContainerAddressTracker({
@@ -398,6 +400,7 @@ export class OverlayNetworkManager {
     this.#latest = latest;
     this.#port = latest.dataPathPort;
     this.#forwardingTables = buildForwardingTables(latest, source.nodeId);
+    await this.#setEncryptsAll(latest.encryptsAll);
     await this.#updateForwardingTables();
     this.#resolveFirstUpdate();
     this.#onAttachable(latest.attachable);
@@ -408,12 +411,21 @@ export class OverlayNetworkManager {
     await this.#syncTunnel(latest, source);
   }
 
+  /**
+   * Moves the networks into or out of the tunnel. They keep their MTU, which running containers
+   * cannot change, and path MTU discovery makes room for the tunnel's headers.
+   */
+  async #setEncryptsAll(encryptsAll: boolean | undefined): Promise<void> {
+    if (encryptsAll === undefined || encryptsAll === this.#known.encryptsAll) return;
+    await Promise.all([this.#known.setEncryptsAll(encryptsAll), this.#deviceReconciler.request()]);
+  }
+
   /** Keeps the tunnel open and its peers current for as long as a local task needs it. */
   async #syncTunnel(
     { networks, nodes }: NodeNetworks,
     { nodeId, publish }: OverlayClusterClient,
   ): Promise<void> {
-    const encrypted = networks.filter(({ network }) => isEncryptedNetwork(network));
+    const encrypted = networks.filter(({ network }) => isEncryptedNetwork(network) || (this.#known.encryptsAll && isMultiHostNetwork(network)));
     if (encrypted.length === 0) return this.#tunnel.close();
     try {
       await this.#openTunnel();
@@ -442,7 +454,7 @@ export class OverlayNetworkManager {
     network: EngineNetwork,
     endpointId: string,
   ): Promise<{ readonly device: string; readonly subnets: readonly string[] }> {
-    if (network.encrypted) await this.#openTunnel();
+    if (network.encrypted || this.#known.encryptsAll) await this.#openTunnel();
     const device = await this.#devices.attach(
       network,
       endpointId,

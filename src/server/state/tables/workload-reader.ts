@@ -9,6 +9,7 @@ import {
   getTaskDependencyIds,
   type NetworkRow,
   type NodeAssignments,
+  encryptsAllOverlays,
   type NodeNetworks,
   type NodeRow,
   type RouteRow,
@@ -260,6 +261,7 @@ export class WorkloadReader {
     const nodes = new Set(networks.flatMap(({ members }) => Object.keys(members)));
     return createIndexedResult(Math.max(...topics.map((topic) => indexes.rows.get(topic) ?? 0)), {
       dataPathPort: getCluster(this.#source.tables)?.dataPathPort ?? 0,
+      encryptsAll: encryptsAllOverlays(getCluster(this.#source.tables)?.spec),
       nodes: Object.fromEntries(
         [...nodes].map((id) => {
           const node = rows.nodes.get(id);

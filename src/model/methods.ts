@@ -95,6 +95,7 @@ import type {
 } from "./workload/calls.ts";
 import { CONTROL_METHODS } from "./workload/control-methods.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
+import type { PolicyUpdate } from "./workload/network-policy.ts";
 import { QUERY_METHODS } from "./workload/queries.ts";
 import type {
   MissingCapabilities,
@@ -564,6 +565,11 @@ export const RPC_METHODS = {
       waitMs: finiteNumberSchema,
     },
     declareResponseType<RoutingTableUpdate>(),
+  ),
+  /** Long-polls for changes to the network policies and to the pods that they can select. */
+  "Swarm.Policies": defineWriteMethod(
+    { nodeId: stringSchema, since: stringSchema, waitMs: finiteNumberSchema },
+    declareResponseType<PolicyUpdate>(),
   ),
   /**
    * Drains all traffic from a task on this node. Returns false if some node may still send traffic

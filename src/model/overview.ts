@@ -68,6 +68,7 @@ export type ProblemCode =
   | "rollback-paused"
   | "job-failed"
   | "route-closed"
+  | "policy-unenforced"
   | "workload-invalid";
 
 /** A health problem in the cluster. A service has at most one problem with each problem code. */

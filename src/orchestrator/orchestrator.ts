@@ -1,4 +1,5 @@
 import { TimeSlicer } from "../lib/platform/index.ts";
+import { assert } from "../lib/util/assert.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { SerialQueue } from "../lib/util/serial-queue.ts";
@@ -13,6 +14,7 @@ import { ControllerManager } from "./controllers.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
 import { TaskLogBroker } from "./log-broker.ts";
+import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
 import type { WorkloadSummaryCache } from "./overview/cache.ts";
 import type { LeaderQuerySources } from "./queries/context.ts";
 import { handleQuery } from "./queries/handlers.ts";
@@ -67,6 +69,7 @@ export function createOrchestrator(
     volumeSizes,
     taskCounts: new ServiceTaskCounter(),
   };
+  let policies: NetworkPolicyPublisher | undefined;
   let summaries: WorkloadSummaryCache | undefined;
   /**
    * The latest leadership term in which this server became ready. The server is ready once it has
@@ -117,6 +120,10 @@ export function createOrchestrator(
     nameAttached: onceReady((request) => attachments.name(request)),
     detach: onceReady((request) => attachments.detach(request)),
     traffic: (request) => traffic.changes(request),
+    policies: onceReady((request) => {
+      assert(policies !== undefined, "a ready leader has a publisher");
+      return policies.changes(request);
+    }),
     retire: (request) => traffic.retire(request),
     async start(term: Scope) {
       traffic.open();
@@ -126,6 +133,7 @@ export function createOrchestrator(
       await bootstrapSwarm(context, options);
       if (term.closed) return;
       readyTerm = term;
+      policies = new NetworkPolicyPublisher(context, term);
       syncNodeRoles(context, term);
       watchCaRotation(context, term);
       deleteOrphanedVolumes(context, term);

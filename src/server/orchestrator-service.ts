@@ -23,6 +23,8 @@ import type {
   NodeReport,
   NodeReportResult,
   PendingTaskStream,
+  PolicyUpdate,
+  PolicyUpdateRequest,
   ReceivedFrames,
   RoutingTableUpdate,
   RoutingUpdateRequest,
@@ -131,6 +133,8 @@ export interface OrchestratorService {
    * node has, or when the wait times out.
    */
   traffic(request: RoutingUpdateRequest): Promise<RoutingTableUpdate>;
+  /** Long-polls for changes to the network policies and to the pods that they can select. */
+  policies(request: PolicyUpdateRequest): Promise<PolicyUpdate>;
   /**
    * Drains traffic from a task. Resolves with `true` when no node routes to it, or `false` after
    * `waitMs`.

@@ -87,6 +87,11 @@ export interface OverlayNetworkProvider {
    */
   expect(networkId: string, address: string): void;
   /**
+   * Resolves once the network policies of a pod apply. Rejects with code `unavailable` if they
+   * cannot be enforced now.
+   */
+  admitPod(task: TaskRow): Promise<void>;
+  /**
    * Releases this node's addresses on a network, except for those in `addresses`, which local
    * containers still use. The addresses have no prefix lengths. Called at agent startup.
    */

@@ -1,8 +1,10 @@
 import {
   type AnyKubeObject,
+  explainInactivePolicy,
   findPodSpec,
   findSupportedMetric,
   type HorizontalPodAutoscaler,
+  isPolicyEnforced,
   isScalableKind,
   type Kind,
 } from "../../model/kubernetes/index.ts";
@@ -21,7 +23,6 @@ const INERT_KINDS: Partial<Record<Kind, string>> = {
   Endpoints: "services route only to the pods that they select",
   EndpointSlice: "services route only to the pods that they select",
   LimitRange: "limits are neither set nor checked",
-  NetworkPolicy: "traffic between pods is not restricted",
   PriorityClass: "pods are not preempted",
   ResourceQuota: "the quota is not enforced",
   Role: USE_ACLS,
@@ -72,6 +73,8 @@ export function listWarnings(object: AnyKubeObject): readonly string[] {
   const consequence = INERT_KINDS[object.kind];
   if (consequence !== undefined)
     return [`Kvorum stores this ${object.kind}, but it has no effect: ${consequence}`];
+  if (object.kind === "NetworkPolicy")
+    return isPolicyEnforced(object) ? [] : [explainInactivePolicy(object)];
   if (object.kind === "HorizontalPodAutoscaler") return listAutoscalerWarnings(object);
   if (object.kind === "Ingress") return listIngressWarnings(object);
   const podPath = findPodSpec(object)?.path;

@@ -2,7 +2,11 @@ import { isConnectionRefused, sleepUnlessAborted, TransportError } from "../../a
 import { formatDuration } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import { ENCRYPT_OVERLAYS_LABEL, type EngineSwarm, type SwarmSpec } from "../../model/workload/index.ts";
+import {
+  ENCRYPT_OVERLAYS_LABEL,
+  type EngineSwarm,
+  type SwarmSpec,
+} from "../../model/workload/index.ts";
 import type { FlagSet } from "../flags.ts";
 import { readSecretArgument, readStdinText } from "../input.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";

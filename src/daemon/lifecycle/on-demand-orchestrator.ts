@@ -111,6 +111,7 @@ export function createOnDemandOrchestrator(
     nameAttached: async (request) => (await get()).nameAttached(request),
     detach: async (request) => (await get()).detach(request),
     traffic: async (request) => (await get()).traffic(request),
+    policies: async (request) => (await get()).policies(request),
     retire: async (request) => (await get()).retire(request),
     transfers: {
       "Transfer.Start": async (request) => (await get()).transfers["Transfer.Start"](request),

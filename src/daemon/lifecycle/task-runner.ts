@@ -4,7 +4,11 @@ import type { PortForwardingMode, TrafficRouter } from "../../agent/network/prox
 import { startTaskRunner, type TaskRunner } from "../../agent/tasks/index.ts";
 import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
-import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
+import {
+  DEFAULT_DOCKER_HOST,
+  DockerClient,
+  parseDockerHost,
+} from "../../lib/docker-client/index.ts";
 import { type Logger, type RealPlatform, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -91,29 +95,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
     .catch(crashOnBug);
   const registrations = new TaskServiceRegistrar(agent, { clock: platform.clock, logger });
-  overlay?.follow(scope, {
-    nodeId,
-    address: config.advertiseAddr,
-    networks: async (minIndex, signal) => {
-      const response = await fetchNodeNetworks(backend, { nodeId, minIndex, signal });
-      traffic.names.networks = response.value.networks.map(({ network }) => network);
-      return response;
-    },
-    attach: async (networkId, address) =>
-      (await backend.call("Swarm.Attach", { nodeId, networkId, address, options: WRITE })).address,
-    attachNode: async (networkId) =>
-      backend.call("Swarm.Attach", {
-        nodeId,
-        networkId,
-        address: "",
-        isNode: true,
-        options: WRITE,
-      }),
-    detach: async (networkId, address) =>
-      backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
-    publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),
-  });
-  const nameServers = await options.nameServers;
+  const nameServers = await followNetworks(scope, options);
   const socket = new TaskDockerSocketServer(scope, {
     ...options,
     directory,
@@ -181,6 +163,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       getDriverSettings: (network) => overlay.getEngineSettings(network),
       adopt: (listed) => overlay.adopt(listed),
       expect: (networkId, address) => overlay.expect(networkId, address),
+      admitPod: (task) => overlay.admitPod(task),
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
       nameAttached: async (networkId, address, names) =>
         backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),
@@ -223,6 +206,50 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       await platform.files.remove(directory);
     },
   };
+}
+
+/**
+ * Keeps the overlay networks and their policies in sync with the cluster until the scope closes.
+ * Resolves with the value of `options.nameServers`.
+ */
+async function followNetworks(
+  scope: Scope,
+  options: RunTasksOptions,
+): Promise<readonly string[] | undefined> {
+  const { agent, nodeId, platform, engine, overlay, traffic } = options;
+  const { config, ownBackend: backend } = agent;
+  overlay?.follow(scope, {
+    nodeId,
+    address: config.advertiseAddr,
+    networks: async (minIndex, signal) => {
+      const response = await fetchNodeNetworks(backend, { nodeId, minIndex, signal });
+      traffic.names.networks = response.value.networks.map(({ network }) => network);
+      return response;
+    },
+    attach: async (networkId, address) =>
+      (await backend.call("Swarm.Attach", { nodeId, networkId, address, options: WRITE })).address,
+    attachNode: async (networkId) =>
+      backend.call("Swarm.Attach", {
+        nodeId,
+        networkId,
+        address: "",
+        isNode: true,
+        options: WRITE,
+      }),
+    detach: async (networkId, address) =>
+      backend.call("Swarm.Detach", { nodeId, networkId, address, options: WRITE }),
+    publish: (tunnelKey) => sendNodeReport(backend, { nodeId, statuses: [], tunnelKey }),
+  });
+  const nameServers = await options.nameServers;
+  if (engine !== undefined)
+    overlay?.enforcePolicies(scope, {
+      nodeId,
+      engine: scope.use(new DockerClient(parseDockerHost(engine), platform.clock)),
+      nameServers: nameServers ?? [],
+      fetch: async (request) =>
+        backend.call("Swarm.Policies", { ...request, nodeId, options: WRITE }),
+    });
+  return nameServers;
 }
 
 /**

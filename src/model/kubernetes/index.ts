@@ -4,6 +4,7 @@ export type * from "./failure.ts";
 export * from "./host-access.ts";
 export * from "./kinds.ts";
 export * from "./meta.ts";
+export * from "./network-policy.ts";
 export * from "./networking.ts";
 export * from "./pod.ts";
 export * from "./quantity.ts";

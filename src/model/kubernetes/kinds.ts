@@ -12,6 +12,7 @@ import type {
   StorageClass,
 } from "./cluster.ts";
 import type { KubeObject } from "./meta.ts";
+import type { NetworkPolicy } from "./network-policy.ts";
 import type { EndpointSlice, Endpoints, Ingress, IngressClass, Service } from "./networking.ts";
 import type { Pod } from "./pod.ts";
 import type {
@@ -106,6 +107,7 @@ type TypedObject =
   | Job
   | Lease
   | Namespace
+  | NetworkPolicy
   | Node
   | PersistentVolume
   | PersistentVolumeClaim

@@ -9,6 +9,7 @@ export const CAPABILITY_DISPLAY_NAMES: Readonly<Record<NodeCapability, string>> 
   "process-user": "processes of other users",
   overlay: "overlay networks",
   "encrypted-overlay": "encrypted overlay networks",
+  "network-policy": "network policies",
   "task-options": "newer task options",
 };
 

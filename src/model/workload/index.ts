@@ -33,6 +33,7 @@ export * from "./ingress-annotations.ts";
 export * from "./instances.ts";
 export type * from "./logs.ts";
 export * from "./network-options.ts";
+export * from "./network-policy.ts";
 export * from "./nfs.ts";
 export * from "./node-labels.ts";
 export type * from "./ownership.ts";

@@ -130,6 +130,7 @@ export type NodeCapability =
   | "process-user"
   | "overlay"
   | "encrypted-overlay"
+  | "network-policy"
   | "task-options";
 
 export interface MissingCapability {

@@ -12,6 +12,7 @@ import { collectGarbage } from "./garbage.ts";
 import { reconcileIngress } from "./ingresses.ts";
 import { reconcileJob } from "./jobs.ts";
 import { reconcileNamespace } from "./namespaces.ts";
+import { reconcileNetworkPolicy } from "./network-policies.ts";
 import { reconcileNode } from "./nodes.ts";
 import { isTerminating } from "./objects.ts";
 import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
@@ -38,6 +39,8 @@ export function* reconcileObject(pass: ReconcileContext): Steps {
       return reconcileIngress(pass);
     case "Namespace":
       return reconcileNamespace(pass);
+    case "NetworkPolicy":
+      return reconcileNetworkPolicy(pass);
     case "Node":
       return reconcileNode(pass);
     case "PersistentVolume":

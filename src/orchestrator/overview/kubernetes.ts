@@ -1,6 +1,8 @@
 import { type ClusterProblem, getResource, iterateResources } from "../../model/index.ts";
 import {
   type Deployment,
+  explainInactivePolicy,
+  isPolicyEnforced,
   isResourceKind,
   type KubeObject,
   parseTime,
@@ -9,6 +11,7 @@ import type { ServiceRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { getTaskRevision } from "../kubernetes/translate/task.ts";
 import { getTemplateRevision } from "../kubernetes/workloads.ts";
+import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 
 /** Services by the UID of the object that owns them. */
 type OwnedServices = ReadonlyMap<string | undefined, ServiceRow>;
@@ -31,6 +34,39 @@ export function* listKubernetesProblems(
     const stalled = findStalledUpdate(object, services);
     if (stalled !== undefined) problems.push(stalled);
     yield;
+  }
+  return [...problems, ...(yield* listUnenforcedPolicies(view))];
+}
+
+/** Finds the policies of earlier versions, and the nodes whose pods' policies have no effect. */
+function* listUnenforcedPolicies(view: WorkloadStateView): Generator<void, ClusterProblem[]> {
+  const problems: ClusterProblem[] = [];
+  const common = { Code: "policy-unenforced", Severity: "warning" } as const;
+  let hasEnforced = false;
+  for (const { object, updatedAt: At } of iterateResources(view.resources, "NetworkPolicy")) {
+    yield;
+    hasEnforced ||= isPolicyEnforced(object);
+    if (isPolicyEnforced(object)) continue;
+    const Message = explainInactivePolicy(object);
+    problems.push({ ...describeObject(object, undefined), ...common, Message, At });
+  }
+  for (const [id, node] of hasEnforced ? view.nodes.entries() : []) {
+    yield;
+    const missing = findMissingCapability(node, POLICY_REQUIREMENTS);
+    if (missing === undefined) continue;
+    const { length: Count } = view
+      .tasksOfNode(id)
+      .filter((task) => !isTaskTerminal(task) && view.isSelectedByPolicy(task));
+    if (Count === 0) continue;
+    const Message = `The node runs pods whose network policies it cannot enforce: ${missing.reason}`;
+    problems.push({
+      ...common,
+      Service: "",
+      Node: node.agentName,
+      Count,
+      Message,
+      At: node.updatedAt,
+    });
   }
   return problems;
 }

@@ -2,11 +2,11 @@ import {
   type ContainerSpec,
   encryptsAllOverlays,
   getDriverCapability,
-  ISOLATION_FEATURE_LEVEL,
-  isMultiHostNetwork,
   getRequiredFeatureLevel,
   getTaskView,
+  ISOLATION_FEATURE_LEVEL,
   isEncryptedNetwork,
+  isMultiHostNetwork,
   type NetworkRow,
   type NodeCapability,
   type NodeRow,
@@ -24,17 +24,23 @@ export interface CapabilityRequirement {
 
 const OLDER_AGENT = "the agent is too old to apply all options of the task; upgrade it";
 
+/** What a node needs to enforce network policies. A local bridge is not enough. */
+export const POLICY_REQUIREMENTS: readonly CapabilityRequirement[] = [
+  { capability: "overlay" },
+  { capability: "network-policy", level: ISOLATION_FEATURE_LEVEL },
+];
+
 /** The cluster state that the requirements of a task depend on. */
 export interface CapabilityClusterState {
   readonly networks: { get(id: string): NetworkRow | undefined };
   readonly nodeLoads: { readonly size: number };
   /** The source of the cluster's isolation settings. */
-  readonly view: Pick<WorkloadStateView, "cluster"> | undefined;
+  readonly view: Pick<WorkloadStateView, "cluster" | "isSelectedByPolicy"> | undefined;
 }
 
 /** Lists the capabilities that a node needs to run a task, starting with the driver. */
 export function listRequiredCapabilities(
-  task: Pick<TaskRow, "spec" | "networks" | "ports">,
+  task: Pick<TaskRow, "spec" | "labels" | "networks" | "ports">,
   cluster: CapabilityClusterState,
 ): readonly CapabilityRequirement[] {
   const capability = getDriverCapability(task);
@@ -85,7 +91,7 @@ function processRequirements(
 }
 
 function networkRequirements(
-  task: Pick<TaskRow, "networks">,
+  task: Pick<TaskRow, "spec" | "labels" | "networks">,
   { networks, nodeLoads, view }: CapabilityClusterState,
 ): readonly CapabilityRequirement[] {
   const attached = task.networks.flatMap(({ networkId }) => networks.get(networkId) ?? []);
@@ -97,5 +103,6 @@ function networkRequirements(
   if (overlays.some(isEncryptedNetwork)) requirements.push({ capability: "encrypted-overlay" });
   if (overlays.length > 0 && encryptsAllOverlays(view?.cluster?.spec))
     requirements.push({ capability: "encrypted-overlay", level: ISOLATION_FEATURE_LEVEL });
+  if (view?.isSelectedByPolicy(task) === true) requirements.push(...POLICY_REQUIREMENTS);
   return requirements;
 }

@@ -1,4 +1,5 @@
 export { allocateNetwork } from "./allocate-network.ts";
+export { findMissingCapability, POLICY_REQUIREMENTS } from "./capabilities.ts";
 export { parseConstraint } from "./constraint.ts";
 export { compileConstraints, compilePlacement } from "./constraint-match.ts";
 export { findUnmetDependency } from "./dependencies.ts";

@@ -109,3 +109,9 @@ export const MAX_MISSED_HEARTBEATS = 3;
 
 /** Maximum number of image volumes that a service records. Images declare one or two. */
 export const MAX_IMAGE_VOLUMES = 32;
+
+/**
+ * Interval at which a pod is planned again while no node can enforce its network policies. The
+ * planner does not watch Kubernetes objects, so it would miss the removal of a policy.
+ */
+export const POLICY_RECHECK_INTERVAL_MS = 5_000;

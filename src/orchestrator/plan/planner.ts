@@ -23,6 +23,7 @@ import {
   DEFAULT_TASK_HISTORY_LIMIT,
   LOST_TASK_SHUTDOWN_DELAY_MS,
   MAX_LOST_TASK_SHUTDOWN_DELAY_MS,
+  POLICY_RECHECK_INTERVAL_MS,
 } from "./limits.ts";
 import type { NetworkAllocator } from "./networks.ts";
 import { isTaskScheduled } from "./node-loads.ts";
@@ -357,11 +358,14 @@ export class Planner {
     );
     yield* planService(draft);
     this.#queue.addAt(id, draft.replanAt);
-    this.#recordWaits(draft);
+    const pending = this.#recordWaits(draft);
+    if (pending.some((task) => lacksCapability(task) && view.isSelectedByPolicy(task)))
+      this.#queue.addBy(id, now + POLICY_RECHECK_INTERVAL_MS);
     return draft.changes();
   }
 
-  #recordWaits(draft: ServiceDraft): void {
+  /** Records what a service waits for, and returns its unscheduled tasks. */
+  #recordWaits(draft: ServiceDraft): readonly TaskRow[] {
     const { service } = draft;
     const slots = draft.openSlots().map(([, slot]) => slot);
     const handovers = slots
@@ -392,6 +396,7 @@ export class Planner {
           older.every((task) => draft.getFitness(task).kind === "lost"),
         ),
     );
+    return pending;
   }
 
   /** Requeues the objects whose changes were rejected because of a concurrent write. */
@@ -427,6 +432,10 @@ function mayFitWhenTaskEnds({ status, reason }: TaskRow): boolean {
 
 function affectsRunningTasks(before: VolumeRow | undefined, after: VolumeRow | undefined): boolean {
   return after?.hold !== undefined || after?.binding?.index !== before?.binding?.index;
+}
+
+function lacksCapability({ reason }: TaskRow): boolean {
+  return reason?.excluded?.["capabilities"] !== undefined;
 }
 
 function isBalanced({ spec, rebalanceAt }: ServiceRow): boolean {

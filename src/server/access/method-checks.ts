@@ -286,6 +286,9 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Transfer.Cancel": { authorize: checkTransferCancel },
   "Transfer.Sync": { authorize: checkKnownNode },
   "Swarm.Traffic": { authorize: checkKnownNode },
+  "Swarm.Policies": {
+    authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
+  },
   "Swarm.Retire": { authorize: checkTaskOwner },
   "Swarm.Services": operatorRead,
   "Swarm.Tasks": operatorRead,

@@ -97,6 +97,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/description.EngineOutage": [2, "keep"],
   "nodes/description.MissingCapabilities.task-options": [3, "keep"],
   "nodes/description.DiskPressure": [4, "keep"],
+  "nodes/description.MissingCapabilities.network-policy": [4, "keep"],
   "nodes/description.FeatureLevel": [3, "keep"],
   "nodes/description.ReportsVolumes": [4, "keep"],
   "nodes/description.HasBackupRepository": [4, "keep"],
@@ -216,6 +217,10 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["mountOptions", "nfs", "volumeClaimTemplates.spec.selector"],
   ),
   ...declareKept(4, POD_SPECS, ["securityContext.fsGroupChangePolicy", "volumes.nfs"]),
+  "resources/object.spec.podSelector": [4, "keep"],
+  "resources/object.spec.policyTypes": [4, "keep"],
+  "resources/object.spec.ingress": [4, "keep"],
+  "resources/object.spec.egress": [4, "keep"],
   "swarm.write/changes.table=resources": [3, "reject"],
   ...declareRequired(
     3,

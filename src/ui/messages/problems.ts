@@ -41,5 +41,6 @@ export const PROBLEM_MESSAGES = {
   "rollback-paused": { en: "Rollback paused", ru: "Откат приостановлен", zh: "回滚已暂停" },
   "job-failed": { en: "Job failed", ru: "Сбой задания", zh: "作业失败" },
   "route-closed": { en: "Route closed", ru: "Маршрут закрыт", zh: "路由已关闭" },
+  "policy-unenforced": { en: "Policy not enforced", ru: "Политика не действует", zh: "策略未生效" },
   "workload-invalid": { en: "Invalid workload", ru: "Ошибка в описании", zh: "工作负载无效" },
 } as const satisfies Record<ProblemCode, LocalizedMessage>;

@@ -194,6 +194,10 @@ export class Host implements AsyncDisposable {
     if (signal === "SIGCONT") program?.signal(signal);
   }
 
+  readAgentLog(): string {
+    return readFileSync(join(this.#options.directory, "agent.log"), "utf8");
+  }
+
   stopAgent(): Promise<void> {
     return terminate(this.#agent);
   }

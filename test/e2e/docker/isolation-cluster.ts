@@ -9,12 +9,15 @@ import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
 import { FAST_ELECTION_HCL, Host } from "./host.ts";
 
+const DNSMASQ = "/usr/sbin/dnsmasq";
 const KUBECTL = findCurrentProgram("kubectl");
 /** The program that these tests need and this machine lacks, if any. */
 export const missingForIsolation: string | undefined =
   missingForEngine() ??
   (KUBECTL === undefined ? "kubectl" : undefined) ??
-  ["/usr/bin/curl", "/usr/bin/wg", "/usr/bin/wireguard-go"].find((path) => !existsSync(path));
+  [DNSMASQ, "/usr/bin/curl", "/usr/bin/wg", "/usr/bin/wireguard-go"].find(
+    (path) => !existsSync(path),
+  );
 
 /** Serves HTTP on the ports 80, 81 and 90. */
 export const SERVE =
@@ -53,9 +56,9 @@ export async function assertReaches(
 export class IsolationCluster implements AsyncDisposable {
   readonly #directory = createTempDirectory("r");
   readonly #network = new Network(3, { isolated: true });
-  /** A worker, which proxies published ports in user space. */
+  /** A worker, which proxies published ports in user space and checks reverse paths strictly. */
   readonly worker: Host = this.#createHost(1, "agent");
-  /** The manager, whose kernel forwards published ports. */
+  /** The manager, whose kernel forwards published ports. Its name server knows `external.test`. */
   readonly manager: Host = this.#createHost(2, "kernel");
   /** A machine without an agent, which serves HTTP on port 80. */
   readonly outside: Host = this.#createHost(3, "agent");
@@ -72,6 +75,11 @@ export class IsolationCluster implements AsyncDisposable {
     await Promise.all([manager, worker].map((host) => host.engine("import", image, "busybox:1")));
     writeFileSync(join(this.#directory, "index.html"), "ok");
     outside.spawn("httpd", ["/bin/busybox", "httpd", "-f", "-h", this.#directory]);
+    manager.spawn("dnsmasq", [
+      ...[DNSMASQ, "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"],
+      "--host-record=external.test,192.0.2.1",
+    ]);
+    await worker.command("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=1");
     await manager.docker("swarm", "init", "--listen-addr", manager.address);
     const token = await manager.docker("swarm", "join-token", "-q", "worker");
     const flags = ["--listen-addr", worker.address, "--token", token];
@@ -111,15 +119,17 @@ export class IsolationCluster implements AsyncDisposable {
     service: string,
     network: string,
   ): Promise<{ readonly id: string; readonly address: string; readonly run: Source }> {
-    const filter = `label=com.docker.swarm.service.name=${service}`;
+    const list = ["ps", "-q", "--filter", `label=com.docker.swarm.service.name=${service}`];
     const id = await until(
       `${service} runs`,
-      async () => (await host.engine("ps", "-q", "--filter", filter)) || undefined,
+      async () => (await host.engine(...list, "--filter", "ancestor=busybox:1")) || undefined,
       undefined,
       500,
     );
-    const format = `{{(index .NetworkSettings.Networks "${network}").IPAddress}}`;
-    const address = await host.engine("inspect", "-f", format, id);
+    // The address of a pod may belong to its sandbox.
+    const format = `{{with index .NetworkSettings.Networks "${network}"}}{{.IPAddress}}{{end}}`;
+    const ids = (await host.engine(...list)).split("\n");
+    const address = (await host.engine("inspect", "-f", format, ...ids)).trim();
     return { id, address, run: (script) => host.engine("exec", id, "sh", "-c", script) };
   }
 

@@ -16,7 +16,9 @@ const CONTAINER = { ContainerSpec: { Image: "web" } };
 const PROCESS = { ContainerSpec: { Image: "process", Args: ["true"] } };
 
 /** Maps each capability to a task template that requires it. */
-const TEMPLATES: Readonly<Record<Exclude<NodeCapability, "task-options">, object>> = {
+const TEMPLATES: Readonly<
+  Record<Exclude<NodeCapability, "task-options" | "network-policy">, object>
+> = {
   containers: CONTAINER,
   processes: PROCESS,
   "process-limits": { ...PROCESS, Resources: { Limits: { MemoryBytes: 2 ** 25 } } },

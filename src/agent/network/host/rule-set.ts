@@ -22,6 +22,11 @@ export interface IptablesHook {
 export interface IptablesRuleSet {
   readonly chains: IptablesTables;
   readonly hooks: readonly IptablesHook[];
+  /**
+   * Selects the chains whose rules are distinct and may be in any order. Such a chain is updated by
+   * adding and deleting single rules.
+   */
+  isUnordered?(chain: string): boolean;
 }
 
 export const EMPTY_IPTABLES_RULE_SET: IptablesRuleSet = { chains: {}, hooks: [] };
@@ -70,7 +75,10 @@ export function planIptablesChanges(
     const present: IptablesChains = actual[table] ?? new Map();
     const wanted: IptablesChains = desired.chains[table] ?? new Map();
     const hooks = desired.hooks.filter((hook) => hook.table === table);
-    const changed = [...wanted].filter(([chain, rules]) => !sameRules(present.get(chain), rules));
+    const differing = [...wanted].filter(([chain, rules]) => !sameRules(present.get(chain), rules));
+    const isEdited = (chain: string): boolean =>
+      present.has(chain) && desired.isUnordered?.(chain) === true;
+    const changed = differing.filter(([chain]) => !isEdited(chain));
     const obsolete = [...present.keys()].filter((chain) => owns(chain) && !wanted.has(chain));
     const foreign = new Set(
       [...present.keys(), ...hooks.map(({ chain }) => chain)].filter((chain) => !owns(chain)),
@@ -79,6 +87,9 @@ export function planIptablesChanges(
       // Declaring a chain creates or flushes it.
       ...[...changed.map(([chain]) => chain), ...obsolete].map((chain) => `:${chain} - [0:0]`),
       ...changed.flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
+      ...differing
+        .filter(([chain]) => isEdited(chain))
+        .flatMap(([chain, rules]) => planRuleEdits(chain, present.get(chain) ?? [], rules)),
       ...[...foreign].flatMap((chain) =>
         planHooks(chain, { rules: present.get(chain) ?? [], hooks, owns }),
       ),
@@ -86,6 +97,19 @@ export function planIptablesChanges(
     ];
     return lines.length === 0 ? [] : [`*${table}`, ...lines, "COMMIT"];
   });
+}
+
+function planRuleEdits(
+  chain: string,
+  actual: readonly string[],
+  desired: readonly string[],
+): readonly string[] {
+  const missing = new Set(desired);
+  const surplus = actual.filter((rule) => !missing.delete(rule));
+  return [
+    ...surplus.map((rule) => `-D ${chain} ${rule}`),
+    ...[...missing].map((rule) => `-A ${chain} ${rule}`),
+  ];
 }
 
 interface HookContext {

@@ -84,6 +84,12 @@ export class OverlayDeviceManager {
     return [...this.#networks.values()].flatMap(({ network }) => network ?? []);
   }
 
+  /** Reports whether a container's veth pair exists. */
+  isAttached(endpointId: string): boolean {
+    const port = getBridgePortName(endpointId);
+    return [...this.#networks.values()].some(({ ports }) => ports.has(port));
+  }
+
   /**
    * Adopts devices that are in use, repairs them, and deletes those that no container uses.
    * Resolves with whether anything had to change.
@@ -325,7 +331,9 @@ export class OverlayDeviceManager {
       ...options,
     );
     if (usesTunnel && !encrypted)
-      await this.#kernel.runBatch("ip", [`link set ${getVxlanName(vxlanId)} alias ${TUNNEL_ALIAS}`]);
+      await this.#kernel.runBatch("ip", [
+        `link set ${getVxlanName(vxlanId)} alias ${TUNNEL_ALIAS}`,
+      ]);
   }
 
   async #setForwardingTable(

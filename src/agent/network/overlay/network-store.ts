@@ -70,6 +70,11 @@ export class OverlayNetworkStore {
     return this.#networks.has(engineId);
   }
 
+  /** Returns Docker Engine's IDs of the networks with this cluster-wide ID. */
+  listEngineIds(id: string): readonly string[] {
+    return [...this.#networks].flatMap(([engineId, one]) => (one.id === id ? engineId : []));
+  }
+
   all(): readonly EngineNetwork[] {
     return [...this.#networks.values()];
   }
@@ -103,7 +108,12 @@ export class OverlayNetworkStore {
       await this.#files.makeDirectory(this.#directory);
       await this.#files.replace(
         `${this.#directory}/${FILE}`,
-        Buffer.from(JSON.stringify({ ...Object.fromEntries(this.#networks), [ENCRYPTS_ALL_KEY]: this.#encryptsAll })),
+        Buffer.from(
+          JSON.stringify({
+            ...Object.fromEntries(this.#networks),
+            [ENCRYPTS_ALL_KEY]: this.#encryptsAll,
+          }),
+        ),
       );
     });
   }

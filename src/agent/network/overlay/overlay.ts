@@ -14,6 +14,8 @@ import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { ReadResponse } from "../../../model/index.ts";
 import {
+  ENDPOINT_NETWORK,
+  ENDPOINT_SUBNET,
   isEncryptedNetwork,
   isMultiHostNetwork,
   type KernelNetworkState,
@@ -22,8 +24,10 @@ import {
   type NodeNetworks,
   OVERLAY_OPTIONS,
   parseMtuOption,
+  type TaskRow,
 } from "../../../model/workload/index.ts";
 import { Reconciler } from "../host/index.ts";
+import { NetworkPolicyEnforcer, type PolicySource } from "../policy/index.ts";
 import { OverlayDeviceManager } from "./devices.ts";
 import {
   buildDockerNetworkSettings,
@@ -47,7 +51,7 @@ import { type ClusterAddressAllocator, ContainerAddressTracker } from "./local-a
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
 import { OverlayNetworkStore } from "./network-store.ts";
 import { createIpamDriver } from "./plugin/ipam-driver.ts";
-import { createNetworkDriver } from "./plugin/network-driver.ts";
+import { createNetworkDriver, type NetworkDriverBackend } from "./plugin/network-driver.ts";
 import { buildPluginError, servePlugin } from "./plugin/server.ts";
 import type { LocalOverlayNetwork } from "./service-rules.ts";
 import { isWireGuardKey, WireGuardTunnel } from "./tunnel.ts";
@@ -115,6 +119,7 @@ export class OverlayNetworkManager {
   #forwardingTables: ReadonlyMap<string, ForwardingTable> = new Map();
   #source: OverlayClusterClient | undefined;
   #latest: NodeNetworks | undefined;
+  #policies: NetworkPolicyEnforcer | undefined;
   readonly #addresses: ContainerAddressTracker;
   readonly #deviceReconciler: Reconciler;
   readonly #tunnelReconciler: Reconciler;
@@ -211,7 +216,8 @@ export class OverlayNetworkManager {
       ...createNetworkDriver({
         created: (id, network) => overlay.#known.add(id, network),
         deleted: (id) => overlay.#known.remove(id),
-        joins: (networkId, endpointId) => overlay.#join(overlay.#known.get(networkId), endpointId),
+        joins: (networkId, endpointId, addresses) =>
+          overlay.#joinContainer(overlay.#known.get(networkId), endpointId, addresses),
         leaves: (endpointId) => overlay.#leave(endpointId),
       }),
       ...createIpamDriver(overlay.#addresses),
@@ -235,6 +241,31 @@ export class OverlayNetworkManager {
     this.#address = source.address;
     this.#source = source;
     scope.spawn("overlay networks", (signal) => this.#watch(source, signal));
+  }
+
+  /** Enforces the cluster's network policies until the scope closes. */
+  enforcePolicies(scope: Scope, source: PolicySource): void {
+    const { platform, logger } = this.#options;
+    const endpoints = {
+      listNetworks: () => this.#devices.networks.flatMap(({ id }) => this.#known.listEngineIds(id)),
+      isAttached: (endpointId: string) => this.#devices.isAttached(endpointId),
+    };
+    const filtersBridges = (): boolean => this.virtualAddresses.path === "kernel";
+    this.#policies = new NetworkPolicyEnforcer(
+      scope,
+      { ...platform, logger, namespace: OVERLAY_NAMESPACE, endpoints, filtersBridges },
+      source,
+    );
+    this.#syncPolicies();
+  }
+
+  /**
+   * Resolves once a pod's network policies apply, so that its containers may start. Rejects with
+   * code `unavailable` if they cannot be enforced now.
+   */
+  async admitPod(task: TaskRow): Promise<void> {
+    assert(this.#policies !== undefined, "policies are enforced before tasks start");
+    await this.#policies.admit(task);
   }
 
   /** Whether any container on this node is attached to an overlay network. */
@@ -268,14 +299,16 @@ export class OverlayNetworkManager {
     });
   }
 
-  /** Returns the capabilities that this node lacks for encrypted networks, if any. */
+  /** Returns the capabilities that this node lacks for encryption and policies, if any. */
   async missingCapabilities(): Promise<MissingCapabilities> {
+    const reason = "Network policies need iptables and the kernel module br_netfilter";
+    const missing = this.virtualAddresses.path === "kernel" ? {} : { "network-policy": { reason } };
     try {
       await this.#tunnel.check();
-      return {};
+      return missing;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      return { "encrypted-overlay": { reason: error.message } };
+      return { ...missing, "encrypted-overlay": { reason: error.message } };
     }
   }
 
@@ -404,6 +437,7 @@ export class OverlayNetworkManager {
     await this.#updateForwardingTables();
     this.#resolveFirstUpdate();
     this.#onAttachable(latest.attachable);
+    this.#syncPolicies();
     // Do not await the reconciliation, because it may block until a server is reachable. It handles
     // its own errors.
     void this.hostLinks.renew();
@@ -420,12 +454,23 @@ export class OverlayNetworkManager {
     await Promise.all([this.#known.setEncryptsAll(encryptsAll), this.#deviceReconciler.request()]);
   }
 
+  #syncPolicies(): void {
+    const usesPodNetwork = this.#latest?.networks.some(
+      ({ network }) => network.spec.Name === ENDPOINT_NETWORK,
+    );
+    if (usesPodNetwork === true) this.#policies?.watch();
+    else if (usesPodNetwork === false) this.#policies?.removeLeftovers();
+  }
+
   /** Keeps the tunnel open and its peers current for as long as a local task needs it. */
   async #syncTunnel(
     { networks, nodes }: NodeNetworks,
     { nodeId, publish }: OverlayClusterClient,
   ): Promise<void> {
-    const encrypted = networks.filter(({ network }) => isEncryptedNetwork(network) || (this.#known.encryptsAll && isMultiHostNetwork(network)));
+    const encrypted = networks.filter(
+      ({ network }) =>
+        isEncryptedNetwork(network) || (this.#known.encryptsAll && isMultiHostNetwork(network)),
+    );
     if (encrypted.length === 0) return this.#tunnel.close();
     try {
       await this.#openTunnel();
@@ -454,7 +499,9 @@ export class OverlayNetworkManager {
     network: EngineNetwork,
     endpointId: string,
   ): Promise<{ readonly device: string; readonly subnets: readonly string[] }> {
-    if (network.encrypted || this.#known.encryptsAll) await this.#openTunnel();
+    // The tunnel's port is unknown before the first update. A previous run's tunnel still works.
+    const usesTunnel = network.encrypted || this.#known.encryptsAll === true;
+    if (usesTunnel && this.#latest !== undefined) await this.#openTunnel();
     const device = await this.#devices.attach(
       network,
       endpointId,
@@ -467,8 +514,21 @@ export class OverlayNetworkManager {
     return { device, subnets: [...(subnets.length > 1 ? subnets : []), ...routes] };
   }
 
+  async #joinContainer(
+    network: EngineNetwork,
+    endpointId: string,
+    [address = ""]: readonly string[],
+  ): ReturnType<NetworkDriverBackend["joins"]> {
+    const joined = await this.#join(network, endpointId);
+    const isPodNetwork = network.routes?.includes(ENDPOINT_SUBNET) === true;
+    // A container on an internal network gets no gateway address.
+    if (isPodNetwork && !network.internal) await this.#policies?.join(endpointId, address);
+    return joined;
+  }
+
   async #leave(endpointId: string): Promise<void> {
     await this.#devices.detach(endpointId);
+    await this.#policies?.leave();
     await this.virtualAddresses.renew();
   }
 

@@ -12,6 +12,7 @@ import type {
   IptablesTables,
 } from "../host/index.ts";
 import { canonicalizeCidr } from "../host/index.ts";
+import { isPolicyChain } from "../policy/index.ts";
 import { getBridgePortName, HOST_ENDPOINT_PREFIX } from "./names.ts";
 
 /** A network that has containers on this node. */
@@ -57,7 +58,7 @@ const HOOKS: readonly IptablesHook[] = [
 ];
 
 export function isServiceChain(chain: string): boolean {
-  return chain.startsWith("KVORUM-");
+  return chain.startsWith("KVORUM-") && !isPolicyChain(chain);
 }
 
 /** Returns a rule set that keeps the chains in `actual` and adds any missing base chains. */

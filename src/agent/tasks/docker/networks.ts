@@ -4,7 +4,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
+import { ENDPOINT_NETWORK, getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
@@ -122,6 +122,8 @@ export class DockerNetworkManager {
         continue;
       }
       const { name, isShared } = await this.#ensure(network);
+      if (network.spec.Name === ENDPOINT_NETWORK && task.spec.Namespace !== undefined)
+        await this.#shared?.admitPod(task);
       mode ??= name;
       const bare = addresses.map((one) => one.slice(0, one.indexOf("/")));
       for (const one of bare) this.#shared?.expect(networkId, one);

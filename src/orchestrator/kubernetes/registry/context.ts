@@ -6,7 +6,10 @@ import type { OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
 
-export type RegistryContext = Pick<OrchestratorContext, "platform" | "view" | "write">;
+export type RegistryContext = Pick<
+  OrchestratorContext,
+  "platform" | "view" | "write" | "logVersion"
+>;
 
 /**
  * The changes to commit for a request. If `changes` is empty, nothing is written and the object

@@ -8,6 +8,7 @@ import {
   type Job,
   type Kind,
   type PersistentVolumeClaim,
+  POLICY_ENFORCED_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
 import {
   decodeObject,
@@ -15,6 +16,7 @@ import {
   getSchemaForKind,
   omitFields,
 } from "../../../model/kubernetes/schema/index.ts";
+import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import type { RegistryContext } from "./context.ts";
@@ -98,6 +100,14 @@ export function bumpGenerationIfSpecChanged(
     return object;
   const generation = (before?.metadata.generation ?? 0) + 1;
   return { ...object, metadata: { ...object.metadata, generation } };
+}
+
+/** Marks a NetworkPolicy as enforced, unless a server that would ignore it could become leader. */
+export function markPolicyEnforced(context: RegistryContext, object: AnyKubeObject): AnyKubeObject {
+  if (object.kind !== "NetworkPolicy" || context.logVersion() < ISOLATION_LOG_VERSION)
+    return object;
+  const annotations = { ...object.metadata.annotations, [POLICY_ENFORCED_ANNOTATION]: "true" };
+  return { ...object, metadata: { ...object.metadata, annotations } };
 }
 
 function withStatus(object: object, status: unknown): AnyKubeObject {

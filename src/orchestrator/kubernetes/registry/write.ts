@@ -36,6 +36,7 @@ import { canDeleteImmediately } from "./delete.ts";
 import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
 import {
   bumpGenerationIfSpecChanged,
+  markPolicyEnforced,
   prepareCreate,
   prepareStatusUpdate,
   prepareUpdate,
@@ -82,7 +83,7 @@ function planWrite(
   if (errors.length > 0) throw createInvalidObjectError(target, errors);
   const denial = findMissingPrivilege(view, allocated, before, privileges);
   if (denial !== undefined) throw createForbiddenError(target, denial);
-  const marked = withNameSuffixMark(allocated, before, privileges);
+  const marked = markPolicyEnforced(context, withNameSuffixMark(allocated, before, privileges));
   return planUpdate(bumpGenerationIfSpecChanged(marked, before), seen, row);
 }
 

@@ -5,11 +5,12 @@ import {
   type ClusterRow,
   type ConfigRow,
   diffAssignments,
+  ENDPOINT_NETWORK,
   type EndpointRow,
+  encryptsAllOverlays,
   getTaskDependencyIds,
   type NetworkRow,
   type NodeAssignments,
-  encryptsAllOverlays,
   type NodeNetworks,
   type NodeRow,
   type RouteRow,
@@ -26,6 +27,7 @@ import { isTaskAssigned, isTaskNetworkReachable } from "../objects/workloads.ts"
 import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
+import { isSelectedByPolicy } from "./network-policies.ts";
 import type { StateTables } from "./tables.ts";
 
 /**
@@ -66,6 +68,8 @@ export interface WorkloadStateView {
     table: Exclude<WorkloadTable, "clusters" | "nodes" | "tasks">,
     name: string,
   ): string | undefined;
+  /** Reports whether an enforced network policy isolates a task. */
+  isSelectedByPolicy(task: Pick<TaskRow, "spec" | "labels" | "networks">): boolean;
 }
 
 const NOTHING = { tasks: [], secrets: [], configs: [], networks: [] } as const;
@@ -127,6 +131,12 @@ export class WorkloadReader {
       resourcesOfPort: (port) =>
         listRowsByIndexGroup({ ...byGroup, rows: resources }, "resources", "port", String(port)),
       idOf: (table, name) => byName.get(buildNameIndexKey(table, name.toLowerCase())),
+      isSelectedByPolicy: (task) =>
+        isSelectedByPolicy(
+          resources,
+          byName.get(buildNameIndexKey("networks", ENDPOINT_NETWORK)),
+          task,
+        ),
     };
   }
 

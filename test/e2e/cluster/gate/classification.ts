@@ -122,7 +122,7 @@ const METHODS = {
     Transfer.Sync; Backup.Begin; Backup.Renew; Backup.Finish;
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
-    Stream.Accept; Usage.Report; Usage.Backfill;
+    Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill;
   `,
 };
 

@@ -64,6 +64,7 @@ describe("container tasks", () => {
       adopt: async () => undefined,
       expect: () => undefined,
       nameAttached: async () => undefined,
+      admitPod: async () => undefined,
       keepAddresses: async (id, addresses) => void retained.push([id, ...addresses]),
       onAttachable: (listener) =>
         void setTimeout(listener, 50, [
@@ -108,6 +109,7 @@ describe("container tasks", () => {
       getDriverSettings: () => assert.fail("the network already exists"),
       adopt: async () => undefined,
       expect: () => undefined,
+      admitPod: async () => undefined,
       keepAddresses: async () => undefined,
       nameAttached: async (...what) => {
         if (isUnavailable) throw new KvorumError("unavailable", "no leader");

@@ -102,10 +102,24 @@ describe("Kubernetes API", () => {
     }
   });
 
+  it("marks a valid NetworkPolicy as enforced, and rejects an invalid one", async () => {
+    const path = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies";
+    const created = await api.create(path, { metadata: { name: "deny" } });
+    assert.doesNotMatch(created.warnings, /not restricted/);
+    const from = [{}, { ipBlock: { cidr: "10.0.0.0/8", except: ["192.0.2.0/24"] } }];
+    const spec = { ingress: [{ from, ports: [{ port: "http", endPort: 90 }] }] };
+    const reply = await api.send("POST", path, { metadata: { name: "bad" }, spec });
+    assert.deepEqual(
+      listInvalidFields(reply).toSorted(),
+      ["from[0]", "from[1].ipBlock.except[0]", "ports[0].endPort"].map(
+        (field) => `spec.ingress[0].${field}`,
+      ),
+    );
+  });
+
   it("warns about kinds and fields that have no effect, and about unknown fields", async () => {
-    const policies = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies";
-    const policy = await api.create(policies, { metadata: { name: "deny" }, spek: {} });
-    assert.match(policy.warnings, /unknown field \\"spek\\".*not restricted/);
+    const quota = await api.create(`${CORE}/resourcequotas`, { metadata: { name: "q" }, spek: {} });
+    assert.match(quota.warnings, /unknown field \\"spek\\".*not enforced/);
     const spec = buildPodSpec({}, { priorityClassName: "high" });
     const deployment = await api.create(`${APPS}/deployments`, buildDeployment("warned", spec));
     assert.match(deployment.warnings, /spec\.template\.spec\.priorityClassName/);

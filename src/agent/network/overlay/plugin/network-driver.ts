@@ -12,11 +12,12 @@ export interface NetworkDriverBackend {
   deleted(networkId: string): Promise<void>;
   /**
    * Returns the name of the device to move into the container, and the subnets reachable through
-   * it.
+   * it. `addresses` are the container's, without prefix lengths.
    */
   joins(
     networkId: string,
     endpointId: string,
+    addresses: readonly string[],
   ): Promise<{ readonly device: string; readonly subnets: readonly string[] }>;
   leaves(endpointId: string): Promise<void>;
 }
@@ -62,6 +63,7 @@ export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers 
       const { device, subnets } = await host.joins(
         getStringField(request, "NetworkID"),
         endpointId,
+        endpoints.get(endpointId) ?? [],
       );
       // Omit the container's own subnets. Docker Engine adds those routes itself, and fails if a
       // route already exists.

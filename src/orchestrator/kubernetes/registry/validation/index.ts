@@ -13,6 +13,7 @@ import {
   validatePersistentVolume,
   validateSecret,
 } from "./data.ts";
+import { validateNetworkPolicy } from "./network-policy.ts";
 import { validateIngress, validateService } from "./networking.ts";
 import { validatePod } from "./pod.ts";
 import {
@@ -52,6 +53,7 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   Ingress: validateIngress,
   IngressClass: withImmutable("spec.controller"),
   Job: validateJob,
+  NetworkPolicy: validateNetworkPolicy,
   PersistentVolume: validatePersistentVolume,
   PersistentVolumeClaim: validateClaim,
   Pod: validatePod,

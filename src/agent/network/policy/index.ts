@@ -1,0 +1,2 @@
+export { isPolicyChain } from "./chains.ts";
+export { NetworkPolicyEnforcer, type PolicySource } from "./enforcer.ts";

@@ -1,0 +1,32 @@
+import type { Firewall, IptablesRuleSet, IptablesTables } from "../host/index.ts";
+
+/** Writes rule sets to a firewall, and reads the kernel's rules only when asked to verify them. */
+export class PolicyFirewall {
+  readonly #firewall: Pick<Firewall, "apply">;
+  /** The rules as last written; `undefined` before the first write and after a failed one. */
+  #written: IptablesTables | undefined;
+  /** Whether this run of the agent has written rules that it has not removed since. */
+  #hasRules = false;
+
+  constructor(firewall: Pick<Firewall, "apply">) {
+    this.#firewall = firewall;
+  }
+
+  /** Resolves with whether anything changed. Rejects with code `unavailable`. */
+  async apply(desired: IptablesRuleSet, verify: boolean): Promise<boolean> {
+    const isEmpty = desired.hooks.length === 0;
+    const assumed = verify && !isEmpty ? undefined : this.#written;
+    this.#written = undefined;
+    let changed = false;
+    try {
+      changed = await this.#firewall.apply(desired, assumed);
+    } catch (error) {
+      // An agent without access to the firewall cannot have left rules there.
+      if (!isEmpty || this.#hasRules) throw error;
+    }
+    this.#hasRules = !isEmpty;
+    const hooks = desired.hooks.map(({ chain, rule }) => [chain, [rule]] as const);
+    this.#written = { mangle: new Map([...(desired.chains["mangle"] ?? []), ...hooks]) };
+    return changed;
+  }
+}

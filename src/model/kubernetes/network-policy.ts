@@ -1,0 +1,44 @@
+import type { IntOrString, KubeObject, LabelSelector } from "./meta.ts";
+import type { Protocol } from "./pod.ts";
+
+/**
+ * The annotation that the leader adds to every NetworkPolicy that is written. Earlier versions
+ * stored policies without effect, and an upgrade must not cut off the pods that those select.
+ */
+export const POLICY_ENFORCED_ANNOTATION = "kvorum.io/enforced";
+
+export interface NetworkPolicyPeer {
+  readonly podSelector?: LabelSelector;
+  readonly namespaceSelector?: LabelSelector;
+  readonly ipBlock?: { readonly cidr?: string; readonly except?: readonly string[] };
+}
+
+export interface NetworkPolicyPort {
+  readonly protocol: Protocol;
+  readonly port?: IntOrString;
+  readonly endPort?: number;
+}
+
+export interface NetworkPolicy extends KubeObject<"NetworkPolicy"> {
+  readonly spec?: {
+    readonly podSelector?: LabelSelector;
+    readonly policyTypes: readonly ("Ingress" | "Egress")[];
+    readonly ingress?: readonly {
+      readonly from?: readonly NetworkPolicyPeer[];
+      readonly ports?: readonly NetworkPolicyPort[];
+    }[];
+    readonly egress?: readonly {
+      readonly to?: readonly NetworkPolicyPeer[];
+      readonly ports?: readonly NetworkPolicyPort[];
+    }[];
+  };
+}
+
+export function isPolicyEnforced({ metadata }: NetworkPolicy): boolean {
+  return metadata.annotations?.[POLICY_ENFORCED_ANNOTATION] === "true";
+}
+
+/** Says why a policy is not enforced, and how to change that. */
+export function explainInactivePolicy({ metadata: { name, namespace } }: NetworkPolicy): string {
+  return `NetworkPolicy ${namespace}/${name} was stored before all servers were upgraded, so traffic is not restricted. To enforce it, write it again or run: kubectl annotate -n ${namespace} networkpolicy ${name} ${POLICY_ENFORCED_ANNOTATION}=true`;
+}

@@ -1,0 +1,195 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { cannotRun } from "../../support/missing.ts";
+import { until } from "../../support/until.ts";
+import {
+  assertReaches,
+  buildPod,
+  buildService,
+  fetchFrom,
+  IsolationCluster,
+  missingForIsolation as missing,
+  SERVE,
+  type Source,
+} from "./isolation-cluster.ts";
+
+const CLUSTER_IP = "10.96.0.50";
+const selectApp = (app: string): object => ({ podSelector: { matchLabels: { app } } });
+const selectSystem = (app: string): object => ({
+  namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "kube-system" } },
+  podSelector: { matchLabels: { "k8s-app": app } },
+});
+const buildPolicy = (name: string, spec: object): object => ({
+  apiVersion: "networking.k8s.io/v1",
+  kind: "NetworkPolicy",
+  metadata: { namespace: "default", name },
+  spec,
+});
+const INGRESS = {
+  apiVersion: "networking.k8s.io/v1",
+  kind: "Ingress",
+  metadata: { namespace: "default", name: "db" },
+  spec: { defaultBackend: { service: { name: "db", port: { number: 80 } } } },
+};
+
+describe("network policies across real hosts", { timeout: 400_000 }, () => {
+  let cluster: IsolationCluster;
+  type Pod = Awaited<ReturnType<IsolationCluster["findTask"]>>;
+  /** `db` and `stranger` run on the worker, and `web` on the manager. */
+  let pods: Readonly<Record<"db" | "web" | "stranger", Pod>>;
+  let dbPorts: Readonly<Record<string, string>>;
+  let entrances: Readonly<Record<string, string>>;
+
+  const clusterTest = (name: string, run: () => Promise<void>): void => {
+    it(name, async (t) =>
+      missing === undefined ? run() : cannotRun(t, `${missing} (network policies)`),
+    );
+  };
+  const outsider: Source = (script) => cluster.outside.command("sh", "-c", script);
+  const checkDb = (from: "web" | "stranger", expected: string, settles = true): Promise<void> =>
+    assertReaches(pods[from].run, dbPorts, { from, expected, settles });
+  const checkEntrances = (expected: string): Promise<void> =>
+    assertReaches(outsider, entrances, { from: "outsider", expected, settles: true });
+
+  before(async () => {
+    if (missing !== undefined) return;
+    cluster = new IsolationCluster();
+    await cluster.start();
+    const { manager, worker } = cluster;
+    await cluster.apply(
+      { apiVersion: "v1", kind: "Namespace", metadata: { name: "other" } },
+      buildPod("default/db", worker, {
+        ports: [{ name: "sql", containerPort: 80, hostPort: 7000 }],
+        livenessProbe: { httpGet: { port: 90 }, periodSeconds: 1, timeoutSeconds: 5 },
+      }),
+      buildPod("default/web", manager),
+      buildPod("other/stranger", worker),
+      buildService("default/db", { clusterIP: CLUSTER_IP }),
+      INGRESS,
+    );
+    pods = {
+      db: await cluster.findTask(worker, "db", "kubernetes"),
+      web: await cluster.findTask(manager, "web", "kubernetes"),
+      stranger: await cluster.findTask(worker, "stranger-other", "kubernetes"),
+    };
+    const { address } = pods.db;
+    dbPorts = {
+      80: fetchFrom(address),
+      81: fetchFrom(`${address}:81`),
+      90: fetchFrom(`${address}:90`),
+      service: fetchFrom(CLUSTER_IP),
+    };
+    entrances = {
+      sameNode: fetchFrom(worker.address),
+      otherNode: fetchFrom(manager.address),
+      hostPort: fetchFrom(`${worker.address}:7000`),
+    };
+    await Promise.all([
+      checkDb("web", "80 81 90 service"),
+      checkDb("stranger", "80 81 90 service"),
+      checkEntrances("sameNode otherNode hostPort"),
+    ]);
+  });
+  after(() => cluster?.[Symbol.asyncDispose]());
+
+  clusterTest("admit only the selected pods on a named port, also through a Service", async () => {
+    const ingress = [{ from: [selectApp("web")], ports: [{ port: "sql" }] }];
+    await cluster.apply(buildPolicy("db", { ...selectApp("db"), ingress }));
+    await Promise.all([checkDb("web", "80 service"), checkDb("stranger", ""), checkEntrances("")]);
+    await assertReaches(pods.db.run, dbPorts, { from: "db", expected: "80 81 90 service" });
+  });
+
+  clusterTest("admit a namespace by its labels, the proxy, and an address block", async () => {
+    const team = { namespaceSelector: { matchLabels: { team: "data" } } };
+    const ingress = [
+      { from: [team], ports: [{ port: 81, endPort: 89 }] },
+      {
+        from: [
+          selectSystem("kvorum-proxy"),
+          { ipBlock: { cidr: `${cluster.outside.address}/32` } },
+        ],
+      },
+    ];
+    await cluster.apply(buildPolicy("more", { ...selectApp("db"), ingress }));
+    await checkEntrances("sameNode otherNode hostPort");
+    await checkDb("stranger", "", false);
+    await cluster.kubectl("label", "namespace", "other", "team=data");
+    await checkDb("stranger", "81");
+  });
+
+  clusterTest("limit egress to pods, DNS and the outside", async () => {
+    const { outside, worker } = cluster;
+    const targets = {
+      ...dbPorts,
+      stranger: fetchFrom(pods.stranger.address),
+      outside: fetchFrom(outside.address),
+      node: fetchFrom(worker.address),
+      dns: "nslookup -type=a db.default.svc.cluster.local",
+      externalDns: "nslookup -type=a external.test.",
+    };
+    const check = (expected: string): Promise<void> =>
+      assertReaches(pods.web.run, targets, { from: "web", expected, settles: true });
+    await check("80 service stranger outside node dns externalDns");
+    const web = { ...selectApp("web"), policyTypes: ["Egress"] };
+    await cluster.apply(buildPolicy("web", web));
+    await check("");
+    const except = [`${worker.address}/32`, `${cluster.manager.address}/32`, "10.0.0.0/8"];
+    const egress = [
+      { to: [selectSystem("kube-dns")], ports: [{ protocol: "UDP", port: 53 }] },
+      { to: [{ namespaceSelector: {} }], ports: [{ port: "sql" }] },
+      { to: [{ ipBlock: { cidr: "0.0.0.0/0", except } }] },
+    ];
+    await cluster.apply(buildPolicy("web", { ...web, egress }));
+    await check("80 service outside dns externalDns");
+  });
+
+  clusterTest(
+    "apply to the first packets of a new pod and of its restarted container",
+    async () => {
+      const { outside, worker } = cluster;
+      const egress = [{ to: [{ ipBlock: { cidr: `${worker.address}/32` } }] }];
+      const attempts = [outside.address, pods.stranger.address].map(
+        (address) => `(timeout 2 ${fetchFrom(address)} && echo LEAK) &`,
+      );
+      const allowed = `until timeout 2 ${fetchFrom(worker.address)}; do sleep 0.2; done`;
+      const command = ["sh", "-c", `${attempts.join(" ")} wait; ${allowed}; echo done; ${SERVE}`];
+      await cluster.apply(
+        buildPolicy("new", { ...selectApp("new"), egress }),
+        buildPod("default/new", worker, { command }),
+      );
+      const readLog = (): Promise<string> =>
+        until("the pod has made its attempts", async () => {
+          const { id } = await cluster.findTask(worker, "new", "kubernetes");
+          const log = await worker.engine("logs", id);
+          return log.includes("done") && log;
+        });
+      assert.equal(await readLog(), "ok\ndone");
+      await worker.engine("kill", (await cluster.findTask(worker, "new", "kubernetes")).id);
+      assert.doesNotMatch(await readLog(), /LEAK/);
+    },
+  );
+
+  clusterTest(
+    "hold while the agent is down and the firewall is flushed, and end when deleted",
+    async () => {
+      const { worker } = cluster;
+      assert.doesNotMatch(worker.readAgentLog(), /Repaired the rules of network policies/);
+      await worker.stopAgent();
+      await worker.command("iptables", "-w", "-t", "mangle", "-F");
+      await checkDb("stranger", "81", false);
+      await worker.startAgent();
+      await until("the host's rules are back", async () =>
+        /-A FORWARD .* -j KVORUM-NP-IN/.test(await worker.command("iptables-save")),
+      );
+      const restarts = "jsonpath={.status.containerStatuses[0].restartCount}";
+      assert.equal(await cluster.kubectl("get", "pod", "db", "-o", restarts), "0", "probes pass");
+      await cluster.kubectl("delete", "networkpolicies", "--all");
+      await checkDb("stranger", "80 81 90 service");
+      const save = "iptables-save; ip netns exec kvorum iptables-save";
+      await until(
+        "no rule is left",
+        async () => !/-NP-/.test(await worker.command("sh", "-c", save)),
+      );
+    },
+  );
+});

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { POLICY_ENFORCED_ANNOTATION } from "../../../../src/model/kubernetes/index.ts";
+import { NetworkPolicyPublisher } from "../../../../src/orchestrator/network-policy/publisher.ts";
+import { summarizeWorkloads } from "../../../../src/orchestrator/overview/summary.ts";
+import { StatusReportBatcher } from "../../../../src/orchestrator/reports.ts";
+import { buildWorkload, KubeSwarm } from "./support.ts";
+
+const ENFORCED = { annotations: { [POLICY_ENFORCED_ANNOTATION]: "true" } };
+const DENY_WEB = { spec: { podSelector: { matchLabels: { app: "web" } } } };
+
+function listPolicyProblems(swarm: KubeSwarm): readonly string[] {
+  const steps = summarizeWorkloads(swarm.view, swarm.clock.wall());
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value.problems.flatMap(({ Code, Node, Resource }) =>
+    Code === "policy-unenforced" ? (Resource ?? Node) : [],
+  );
+}
+
+async function downgradeAgent(swarm: KubeSwarm, nodeId: string): Promise<void> {
+  const stored = swarm.view.nodes.get(nodeId)?.description ?? assert.fail(`no node ${nodeId}`);
+  const description = { ...stored, FeatureLevel: 1 };
+  await new StatusReportBatcher(swarm.context).submit({ nodeId, description, statuses: [] });
+}
+
+describe("a NetworkPolicy", () => {
+  it("of an earlier version is reported, and reaches the nodes only once it is marked", async () => {
+    await using swarm = await KubeSwarm.start();
+    await using term = new Scope();
+    const publisher = new NetworkPolicyPublisher(swarm.context, term);
+    let since = "";
+    const poll = async (): Promise<readonly string[]> => {
+      const polling = publisher.changes({ since, waitMs: 2_000 });
+      await swarm.run(3_000);
+      const { version, entries, removed } = await polling;
+      since = version;
+      return [...entries.map(({ kind }) => kind), ...removed.map(() => "removed")].sort();
+    };
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
+    swarm.apply("NetworkPolicy", "deny", DENY_WEB);
+    assert.deepEqual(await poll(), []);
+    const event = swarm.list("Event").find(({ reason }) => reason === "NotEnforced");
+    assert.match(event?.message ?? "", /default\/deny .*kubectl annotate/);
+    assert.deepEqual(listPolicyProblems(swarm), ["NetworkPolicy default/deny"]);
+
+    swarm.apply("NetworkPolicy", "deny", {}, ENFORCED);
+    const members = Array(3).fill("member");
+    assert.deepEqual(await poll(), [...members, ...Array(3).fill("namespace"), "policy"]);
+    assert.deepEqual(listPolicyProblems(swarm), []);
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 3 }));
+    assert.deepEqual(await poll(), ["member"]);
+    assert.deepEqual(await poll(), []);
+    swarm.delete("NetworkPolicy", "deny");
+    assert.deepEqual(await poll(), Array(8).fill("removed"));
+  });
+
+  it("keeps its pods off the nodes that cannot enforce it, until it is deleted", async () => {
+    await using swarm = await KubeSwarm.start();
+    const listNodes = (): readonly string[] =>
+      swarm
+        .list("Pod")
+        .map(({ spec }) => spec.nodeName ?? "none")
+        .sort();
+    await downgradeAgent(swarm, "n1");
+    swarm.apply("NetworkPolicy", "deny", DENY_WEB, ENFORCED);
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 2 }));
+    await swarm.run(2_000);
+    assert.deepEqual(listNodes(), ["n2", "n2"]);
+    await downgradeAgent(swarm, "n2");
+    assert.deepEqual(listPolicyProblems(swarm), ["n2"]);
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 3 }));
+    await swarm.run(2_000);
+    assert.deepEqual(listNodes(), ["n2", "n2", "none"]);
+    swarm.delete("NetworkPolicy", "deny");
+    await swarm.run(7_000);
+    assert.deepEqual(listNodes(), ["n1", "n2", "n2"]);
+  });
+});

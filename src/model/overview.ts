@@ -69,6 +69,8 @@ export type ProblemCode =
   | "job-failed"
   | "route-closed"
   | "policy-unenforced"
+  | "certificate-invalid"
+  | "certificate-not-issued"
   | "workload-invalid";
 
 /** A health problem in the cluster. A service has at most one problem with each problem code. */
@@ -109,7 +111,7 @@ export interface ClusterProblem {
   readonly Desired?: number;
   /** The check's name, for `check-failing`. */
   readonly Check?: string;
-  /** The Kubernetes object as `Kind namespace/name`, for `workload-invalid` and `route-closed`. */
+  /** The Kubernetes object as `Kind namespace/name`, if the problem is about one. */
   readonly Resource?: string;
 }
 

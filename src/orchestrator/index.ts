@@ -4,6 +4,7 @@ export * from "./control/index.ts";
 export {
   createOrchestrator,
   type EngineAdapterFactory,
+  type OrchestratorOptions,
 } from "./orchestrator.ts";
 export { handleQuery } from "./queries/handlers.ts";
 export { getServiceModeName } from "./queries/service-details.ts";

@@ -11,12 +11,17 @@ import {
   type RouteRule,
   type RouteSpec,
   readPasswordFile,
-  type SecretSpec,
   type ServiceRow,
   toRouteSpec,
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { IngressIsolation } from "./ingress-isolation.ts";
+import {
+  affectsProxy,
+  findHostsWithoutSecret,
+  listAcmeEntries,
+  readKeyPair,
+} from "./route-certificates.ts";
 
 interface RouteSource {
   readonly createIndex: number;
@@ -35,6 +40,7 @@ export class IngressResolver {
   readonly #references = new Set<string>();
   #ingress: IngressProxyConfig = { routes: [], certificates: [] };
   #backendIds: ReadonlySet<string> = new Set();
+  #hostsWithoutSecret: ReadonlyMap<string, string> = new Map();
 
   /** The current configuration. Its identity changes only if its content does. */
   get ingress(): IngressProxyConfig {
@@ -44,6 +50,11 @@ export class IngressResolver {
   /** IDs of the services and endpoints that routes refer to. */
   get backendIds(): ReadonlySet<string> {
     return this.#backendIds;
+  }
+
+  /** Maps each host that needs an ACME certificate to its tenant. */
+  get hostsWithoutSecret(): ReadonlyMap<string, string> {
+    return this.#hostsWithoutSecret;
   }
 
   /** Applies the changes since the previous view, yielding after each one. */
@@ -68,6 +79,8 @@ export class IngressResolver {
         isStale ||= this.#isReferenced("endpoint", change);
       for (const change of diffTrees(before.secrets, view.secrets))
         isStale ||= this.#isReferenced("secret", change);
+      for (const change of diffTrees(before.certificates, view.certificates))
+        isStale ||= affectsProxy(change);
     }
     if (isStale) yield* this.#resolve(view);
   }
@@ -133,11 +146,15 @@ export class IngressResolver {
       specs.some(({ Tls = [] }) => Tls.length > 0) ||
       routes.some(({ options }) => options?.RedirectToHttps === true);
     const passwordFiles = yield* this.#readPasswordFiles(view, routes);
+    this.#hostsWithoutSecret = yield* findHostsWithoutSecret(specs, certificates);
+    const { issued, challenges } = listAcmeEntries(view, this.#hostsWithoutSecret.keys());
     const ingress = {
       routes,
-      certificates,
+      certificates: [...certificates, ...issued],
       ...(needsTls && { needsTls }),
       ...(passwordFiles.length > 0 && { passwordFiles }),
+      ...(issued.length > 0 && { httpsHosts: issued.flatMap(({ hosts }) => hosts) }),
+      ...(challenges.length > 0 && { challenges }),
     };
     if (deepEqual(ingress, this.#ingress)) return;
     this.#ingress = ingress;
@@ -195,22 +212,4 @@ function listCertificates(
     const hosts = isolation.listCertificateHosts(spec, Hosts);
     return pair === undefined || hosts.length === 0 ? [] : [{ name: Secret, hosts, ...pair }];
   });
-}
-
-/**
- * Extracts only the PEM certificates and key from a secret, so that the rest of the secret is not
- * sent to nodes. A Swarm secret stores the certificates and the key in a single value.
- */
-function readKeyPair({
-  Data = "",
-  Entries,
-}: SecretSpec): Pick<IngressCertificate, "certificate" | "key"> | undefined {
-  const certificate = extractPemBlocks(Entries?.["tls.crt"] ?? Data, "CERTIFICATE");
-  const key = extractPemBlocks(Entries?.["tls.key"] ?? Data, "PRIVATE KEY");
-  return certificate === "" || key === "" ? undefined : { certificate, key };
-}
-
-function extractPemBlocks(base64: string, type: string): string {
-  const pattern = new RegExp(`-----BEGIN (\\w+ )?${type}-----[^-]+-----END \\1${type}-----`, "g");
-  return (Buffer.from(base64, "base64").toString("utf8").match(pattern) ?? []).join("\n");
 }

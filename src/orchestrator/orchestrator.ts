@@ -3,6 +3,7 @@ import { assert } from "../lib/util/assert.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { SerialQueue } from "../lib/util/serial-queue.ts";
+import type { AcmeSettings } from "../model/workload/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../server/index.ts";
 import { NodeAdmissionQueue } from "./admissions.ts";
 import { NetworkAttachmentManager } from "./attachments.ts";
@@ -23,6 +24,7 @@ import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
+import { startAcme } from "./start-acme.ts";
 import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
 import { VolumeTransferManager } from "./transfers/manager.ts";
@@ -37,6 +39,10 @@ export type EngineAdapterFactory = (
   leader: LeaderQuerySources & Pick<OrchestratorService, "control">,
 ) => OrchestratorService["request"];
 
+export interface OrchestratorOptions extends ClusterOptions {
+  readonly acme?: AcmeSettings;
+}
+
 function rejectEngineRequest(): never {
   throw new KvorumError("internal", "This server does not serve the Docker API");
 }
@@ -47,7 +53,7 @@ function rejectEngineRequest(): never {
  */
 export function createOrchestrator(
   context: OrchestratorContext,
-  options: ClusterOptions = {},
+  options: OrchestratorOptions = {},
   createEngineAdapter: EngineAdapterFactory = () => rejectEngineRequest,
 ): OrchestratorService {
   // Serialize write requests, so that no other request writes between validation and commit.
@@ -141,6 +147,7 @@ export function createOrchestrator(
       transfers.run(term);
       startKubernetesControllers(context, term, traffic);
       autoscaler.start(term);
+      if (options.acme) startAcme(context, term, { settings: options.acme, nodes: traffic });
     },
     control,
     async writeObject(request, privileges) {

@@ -196,26 +196,35 @@ export class RoutingTablePublisher {
     while (this.#update !== undefined) await this.#update;
     const version = this.#table.retire(taskId);
     wake(this.#nodes);
-    const all = (condition: (subscriber: Subscriber) => boolean): boolean =>
-      [...this.#subscribers].every(
-        ([nodeId, subscriber]) => condition(subscriber) || this.#isDown(nodeId),
-      );
+    await this.#waitForFirstPolls(waitMs);
+    const isAcknowledged = await this.#waitForAll(
+      ({ version: known }) => known >= version,
+      Math.min(waitMs, ROUTING_ACK_TIMEOUT_MS),
+    );
+    return (await this.#waitForAll(({ busy }) => !busy.has(taskId), waitMs)) && isAcknowledged;
+  }
+
+  /** Waits until every node has applied the store's current state, or for about `waitMs`. */
+  async waitForNodes(waitMs: number): Promise<void> {
+    await this.#waitForFirstPolls(waitMs);
+    await this.#refresh();
+    const { version } = this.#table;
+    await this.#waitForAll(({ version: known }) => known >= version, waitMs);
+  }
+
+  async #waitForFirstPolls(waitMs: number): Promise<void> {
     const { clock } = this.#context.platform;
     if (clock.now() < this.#knownAt)
       await sleepUnlessAborted(clock, Math.min(waitMs, this.#knownAt - clock.now()));
-    const isAcknowledged = await this.#waitUntil(
-      () => all(({ version: known }) => known >= version),
-      {
-        waitMs: Math.min(waitMs, ROUTING_ACK_TIMEOUT_MS),
-        waiters: this.#tasks,
-      },
-    );
-    return (
-      (await this.#waitUntil(() => all(({ busy }) => !busy.has(taskId)), {
-        waitMs,
-        waiters: this.#tasks,
-      })) && isAcknowledged
-    );
+  }
+
+  /** Waits like `#waitUntil`, for a condition to hold on every node that is not down. */
+  #waitForAll(condition: (subscriber: Subscriber) => boolean, waitMs: number): Promise<boolean> {
+    const holds = (): boolean =>
+      [...this.#subscribers].every(
+        ([nodeId, subscriber]) => condition(subscriber) || this.#isDown(nodeId),
+      );
+    return this.#waitUntil(holds, { waitMs, waiters: this.#tasks });
   }
 
   #isDown(nodeId: string): boolean {

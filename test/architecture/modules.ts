@@ -77,7 +77,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "lib/docker-client",
   ],
   "agent/network/host": ["lib/platform"],
-  "agent/network/ingress": ["lib/platform", "model", "agent/network/proxy"],
+  "agent/network/ingress": ["lib/platform", "lib/pki", "model", "agent/network/proxy"],
   "agent/network/overlay": ["lib/platform", "model", "agent/network/host", "agent/network/policy"],
   "agent/network/policy": ["lib/platform", "model", "lib/docker-client", "agent/network/host"],
   "agent/network/proxy": ["lib/platform", "model", "agent/network/host"],

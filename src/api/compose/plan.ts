@@ -9,6 +9,7 @@ import {
   type NamespaceContents,
   type ObjectOwner,
   type ObjectRemovalRequest,
+  ROUTE_SECRET_LABELS,
   SERVICE_OPTION_LABELS,
   type ServiceRow,
   type ServiceSpec,
@@ -335,9 +336,11 @@ function getForceUpdate(
  * that a service's previous spec refers to are retained, so that the service can be rolled back.
  */
 export function planCleanup(name: string, current: NamespaceContents): ApplyRequest {
-  const tasks = current.services
-    .flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec])
-    .map(({ TaskTemplate }) => TaskTemplate);
+  const specs = current.services.flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec]);
+  const tasks = specs.map(({ TaskTemplate }) => TaskTemplate);
+  const labeled = new Set(
+    specs.flatMap(({ Labels }) => ROUTE_SECRET_LABELS.map((label) => Labels[label])),
+  );
   const used = new Set(
     tasks.flatMap(({ ContainerSpec: { Secrets = [], Configs = [] } = {}, Networks = [] }) => [
       ...Secrets.map(({ SecretID }) => SecretID),
@@ -349,7 +352,7 @@ export function planCleanup(name: string, current: NamespaceContents): ApplyRequ
     name,
     current,
     ["secret", "config", "network"],
-    ({ id }) => !used.has(id),
+    ({ id, spec }) => !used.has(id) && !labeled.has(spec.Name),
   );
   return { namespace: name, owner: getProjectOwner(name), remove };
 }

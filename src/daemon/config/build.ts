@@ -1,5 +1,6 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
 import { readAclConfig } from "./acl.ts";
+import { readAcmeSettings } from "./acme.ts";
 import { expandAddressLists } from "./address-lists.ts";
 import { type HostNetworkInfo, readAddresses, readPorts } from "./addresses.ts";
 import { readAgentSettings } from "./agent.ts";
@@ -171,6 +172,7 @@ function assemble(
     dns: readDnsConfig(reader, addresses.dnsListen),
     log: logSettings(reader),
     backup: readBackupSettings(reader),
+    acme: readAcmeSettings(reader),
     bootstrapConfigEntries: readBootstrapConfigEntries(reader),
     audit: readAuditSinks(reader),
     telemetry: readSettings(reader, TELEMETRY_SETTINGS),

@@ -1,5 +1,6 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
 import type { ConfigEntryInput } from "../../model/index.ts";
+import type { AcmeSettings } from "../../model/workload/index.ts";
 import type { AclConfig } from "./acl.ts";
 import type { AgentSettings } from "./agent.ts";
 import type { AuditSink } from "./audit.ts";
@@ -168,6 +169,7 @@ export interface RuntimeConfig
   readonly gossip: GossipSettings;
 
   readonly backup: BackupSettings;
+  readonly acme: AcmeSettings;
   readonly bootstrapConfigEntries: readonly ConfigEntryInput[];
   readonly raft: RaftSettings;
   readonly autopilot: AutopilotSettings;

@@ -1,11 +1,11 @@
 import { createEngineAdapter } from "../../api/docker/swarm/index.ts";
-import { type ClusterOptions, createOrchestrator } from "../../orchestrator/index.ts";
+import { createOrchestrator, type OrchestratorOptions } from "../../orchestrator/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../server/index.ts";
 
 /** Creates the orchestrator with its Docker API. Imported dynamically, when first needed. */
 export function createDockerOrchestrator(
   context: OrchestratorContext,
-  options: ClusterOptions,
+  options: OrchestratorOptions,
 ): OrchestratorService {
   return createOrchestrator(context, options, createEngineAdapter);
 }

@@ -210,17 +210,21 @@ async function startWithMembership(
   const { identity = autoConfig?.identity, founding: cluster = {} } =
     typeof state === "object" ? state : {};
   const swarmState = typeof state === "object" ? "member" : state === "locked" ? state : undefined;
+  const config = await readConfig();
   return startAgent({
     ...options,
     identity,
     swarmState,
-    config: await readConfig(),
+    config,
     readConfig,
     orchestrator: (context) =>
       createOnDemandOrchestrator(context, {
         cluster,
         load: async () =>
-          (await import("./orchestrator.ts")).createDockerOrchestrator(context, cluster),
+          (await import("./orchestrator.ts")).createDockerOrchestrator(context, {
+            ...cluster,
+            acme: config.acme,
+          }),
         startNode: options.startNode,
       }),
   });

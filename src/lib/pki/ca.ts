@@ -40,9 +40,14 @@ export async function createSelfSigned(
   return (await loadX509()).createSelfSigned(name, keyType);
 }
 
-/** Generates a private key and a certificate signing request for it. */
-export async function createCsr(): Promise<CertificateRequest> {
-  return (await loadX509()).createCsr();
+/** Generates a private key in PEM format. */
+export async function createPrivateKey(): Promise<string> {
+  return (await loadX509()).createPrivateKey();
+}
+
+/** Generates a private key and a certificate signing request for it and for any DNS names. */
+export async function createCsr(hosts: readonly string[] = []): Promise<CertificateRequest> {
+  return (await loadX509()).createCsr(hosts);
 }
 
 /**

@@ -3,6 +3,7 @@ export {
   createAgentCa,
   createCa,
   createCsr,
+  createPrivateKey,
   createSelfSigned,
   crossSign,
   issueAgentCertificate,
@@ -20,6 +21,7 @@ export { CERTIFICATE_BACKDATE_MS } from "./limits.ts";
 export {
   getCertificateIssueTime,
   getCertificateLifetimeMs,
+  getValidityPeriod,
   isCertificateExpired,
   isRenewalDue,
 } from "./renewal.ts";

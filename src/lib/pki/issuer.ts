@@ -4,4 +4,12 @@ import "./reflection.ts";
 
 export { createAgentCa, issueAgentCertificate } from "./agent-certificates.ts";
 export { createSelfSigned } from "./self-signed.ts";
-export { createCa, createCsr, crossSign, issueCertificate, parseCaInfo, signCsr } from "./x509.ts";
+export {
+  createCa,
+  createCsr,
+  createPrivateKey,
+  crossSign,
+  issueCertificate,
+  parseCaInfo,
+  signCsr,
+} from "./x509.ts";

@@ -26,3 +26,11 @@ export function isRenewalDue(certificate: string, now: number): boolean {
 export function isCertificateExpired(certificate: string, now: number): boolean {
   return now >= Date.parse(new X509Certificate(certificate).validTo);
 }
+
+/** Returns the start and the end of a certificate's validity as Unix times in milliseconds. */
+export function getValidityPeriod({ validFrom, validTo }: X509Certificate): {
+  readonly from: number;
+  readonly to: number;
+} {
+  return { from: Date.parse(validFrom), to: Date.parse(validTo) };
+}

@@ -90,12 +90,18 @@ export async function issueCertificate(
   return { certificate: await certify(ca, keys.publicKey, request), key: await keyPem(keys) };
 }
 
-export async function createCsr(): Promise<CertificateRequest> {
+export async function createPrivateKey(): Promise<string> {
+  return keyPem(await generateKeyPair());
+}
+
+export async function createCsr(hosts: readonly string[]): Promise<CertificateRequest> {
+  const names = hosts.map((value) => ({ type: "dns", value }) as const);
   const keys = await generateKeyPair();
   const request = await Pkcs10CertificateRequestGenerator.create({
     name: "",
     keys,
     signingAlgorithm: ALGORITHM,
+    extensions: names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)],
   });
   return { request: request.toString("pem"), key: await keyPem(keys) };
 }

@@ -4,3 +4,8 @@ import type { UnixMs } from "./interfaces.ts";
 export function formatHttpDate(at: UnixMs): string {
   return new Date(at).toUTCString();
 }
+
+/** Parses a time in an HTTP header. Returns `NaN` if it is invalid. */
+export function parseHttpDate(text: string): number {
+  return Date.parse(text);
+}

@@ -34,7 +34,7 @@ export {
   parseRfc3339Time,
 } from "./go-time.ts";
 export type * from "./host-interfaces.ts";
-export { formatHttpDate } from "./http-date.ts";
+export { formatHttpDate, parseHttpDate } from "./http-date.ts";
 export { paceHttpsHandshakes } from "./https-handshakes.ts";
 export { InputQueue, inputQueue } from "./input-queue.ts";
 export type * from "./interfaces.ts";

@@ -12,6 +12,7 @@ export * from "./backup-methods.ts";
 export * from "./backups.ts";
 export * from "./calls.ts";
 export * from "./capabilities.ts";
+export * from "./certificates.ts";
 export type * from "./container.ts";
 export * from "./control.ts";
 export * from "./control-methods.ts";

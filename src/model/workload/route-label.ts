@@ -14,6 +14,11 @@ import type { Labels, PortConfig } from "./spec.ts";
 export const ROUTE_LABEL = "kvorum.route";
 /** A service label that names the secret with the certificate and key for the routes' hosts. */
 export const ROUTE_TLS_LABEL = "kvorum.route.tls";
+/** The route labels whose value is the name of a secret. */
+export const ROUTE_SECRET_LABELS: readonly string[] = [
+  ROUTE_TLS_LABEL,
+  `${ROUTE_LABEL}.basic-auth`,
+];
 
 const ROUTE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)?(\/[^\s?#]*)?:(\d{1,5})$/;
 const MAX_PORT = 65_535;

@@ -1,6 +1,7 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
+import type { CertificateRow } from "./certificates.ts";
 import type { ContainerStatus } from "./container.ts";
 import type { OwnershipMetadata } from "./ownership.ts";
 import type { EndpointRow, RouteRow } from "./routing.ts";
@@ -59,6 +60,8 @@ export interface ClusterRow extends Row {
    * Set once the Kubernetes API has been turned on. `token` is its administrator's bearer token.
    */
   readonly kubernetes?: { readonly token: string };
+  /** The private key (PEM) of the ACME account. It is created for the first order. */
+  readonly acmeAccountKey?: string;
 }
 
 export interface CaRotationState {
@@ -688,6 +691,7 @@ export interface WorkloadRows {
   readonly endpoints: EndpointRow;
   readonly routes: RouteRow;
   readonly resources: ResourceRow;
+  readonly certificates: CertificateRow;
 }
 export type WorkloadTable = keyof WorkloadRows;
 export const WORKLOAD_TABLES = [
@@ -702,6 +706,7 @@ export const WORKLOAD_TABLES = [
   "endpoints",
   "routes",
   "resources",
+  "certificates",
 ] as const satisfies readonly WorkloadTable[];
 
 /** A change to an orchestrator object. */

@@ -60,6 +60,11 @@ export interface IngressProxyConfig {
   readonly passwordFiles?: readonly PasswordFile[];
   /** Opens the HTTPS port even without a certificate. The proxy then uses a self-signed one. */
   readonly needsTls?: boolean;
+  /**
+   * The hosts whose routes redirect to HTTPS by default. Unlike a route option, this does not close
+   * the routes on a node of an older release.
+   */
+  readonly httpsHosts?: readonly string[];
   /** The pending HTTP-01 challenges, which the proxy answers before it applies any route. */
   readonly challenges?: readonly AcmeChallenge[];
 }

@@ -10,7 +10,7 @@ import { createBadRequestError, createOutOfSequenceError } from "./errors.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_SPEC_BYTES, MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
 
-type Row = WorkloadRows[Exclude<WorkloadTable, "resources">];
+type Row = WorkloadRows[Exclude<WorkloadTable, "resources" | "certificates">];
 
 /** Throws an error with code `permission-denied` unless the caller has the `host` ACL rule. */
 export type HostPermissionCheck = () => void;
@@ -139,7 +139,8 @@ export class Transaction {
   }
 
   #applyToView(change: WorkloadChange): void {
-    if (change.table === "tasks" || change.table === "resources") return;
+    if (change.table === "tasks" || change.table === "resources" || change.table === "certificates")
+      return;
     const metadata = { createIndex: 0, modifyIndex: change.seen ?? 0, createdAt: 0, updatedAt: 0 };
     if (change.table === "clusters") {
       if ("put" in change) this.#view = { ...this.#view, cluster: { ...metadata, ...change.put } };
@@ -183,7 +184,7 @@ function nameKey(table: WorkloadTable, name = ""): string {
  */
 function checkMetadataSize(view: WorkloadStateView, change: WorkloadChange): void {
   if (!("put" in change) || change.table === "services" || change.table === "tasks") return;
-  if (change.table === "resources") return;
+  if (change.table === "resources" || change.table === "certificates") return;
   const { id, spec } = change.put;
   const stored = change.table === "clusters" ? view.cluster : view[change.table].get(id);
   if (deepEqual(stored?.spec, spec)) return;

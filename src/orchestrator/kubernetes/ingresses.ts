@@ -34,6 +34,7 @@ export function reconcileIngress(pass: ReconcileContext): void {
   const spec = claimHosts(pass, ingress, translateIngress(pass, ingress, labels));
   pass.syncRow("routes", spec);
   reportClosedRules(pass, ingress, spec);
+  reportMissingSecrets(pass, ingress);
   pass.put({ ...ingress, status: pass.getLoadBalancerStatus() });
 }
 
@@ -47,6 +48,14 @@ function reportClosedRules(pass: ReconcileContext, ingress: Ingress, { Rules }: 
   const message =
     "Requests get status 503 on nodes that run an older release, because they cannot enforce the annotations. Upgrade those nodes";
   recordWarning(pass, ingress, "RouteClosed", message);
+}
+
+function reportMissingSecrets(pass: ReconcileContext, ingress: Ingress): void {
+  for (const { secretName } of ingress.spec.tls ?? []) {
+    if (!secretName || pass.getSpec("Secret", secretName) !== undefined) continue;
+    const message = `Secret ${secretName} does not exist. Its hosts get a certificate from ACME if the cluster uses that, and otherwise a self-signed one`;
+    recordWarning(pass, ingress, "SecretNotFound", message);
+  }
 }
 
 function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labels): RouteSpec {

@@ -8,7 +8,15 @@ import {
 } from "./limits.ts";
 import { summarizeWorkloads } from "./summary.ts";
 
-const SUMMARIZED_TABLES = ["nodes", "services", "tasks", "resources"] as const;
+const SUMMARIZED_TABLES = [
+  "nodes",
+  "services",
+  "tasks",
+  "resources",
+  "routes",
+  "secrets",
+  "certificates",
+] as const;
 
 interface CachedSummary {
   readonly summary: WorkloadSummary;

@@ -10,6 +10,7 @@ import type { WorkloadSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster, isTaskScheduled, isTaskTerminal } from "../plan/index.ts";
 import { summarizeBackups } from "./backups.ts";
+import { listCertificateProblems } from "./certificates.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { listRouteProblems } from "./routes.ts";
 import { getRollout, listServiceProblems } from "./service.ts";
@@ -20,7 +21,11 @@ export function* summarizeWorkloads(
   view: WorkloadStateView,
   now: number,
 ): Generator<void, WorkloadSummary> {
-  const problems = [...(yield* listKubernetesProblems(view)), ...(yield* listRouteProblems(view))];
+  const problems = [
+    ...(yield* listKubernetesProblems(view)),
+    ...(yield* listRouteProblems(view)),
+    ...(yield* listCertificateProblems(view, now)),
+  ];
   const rollouts: Rollout[] = [];
   const tasksByNode = new Map<string, TaskRow[]>();
   let runningTasks = 0;

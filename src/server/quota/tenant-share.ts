@@ -67,6 +67,7 @@ export class TenantShare {
 function findNamespace(change: WorkloadChange): string | undefined {
   if (!("put" in change) || change.table === "clusters" || change.table === "nodes")
     return undefined;
+  if (change.table === "certificates") return undefined;
   if (change.table === "resources") {
     const { kind, metadata } = change.put.object;
     return kind === "Namespace" ? metadata.name : metadata.namespace;

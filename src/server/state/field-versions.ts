@@ -228,6 +228,10 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "object"],
   ),
 
+  // ACME
+  "clusters/acmeAccountKey": [4, "reject"],
+  "swarm.write/changes.table=certificates": [4, "reject"],
+
   // ACLs
   "aclTokens/imported": [3, "keep"],
   "aclPolicies/imported": [3, "keep"],

@@ -42,5 +42,15 @@ export const PROBLEM_MESSAGES = {
   "job-failed": { en: "Job failed", ru: "Сбой задания", zh: "作业失败" },
   "route-closed": { en: "Route closed", ru: "Маршрут закрыт", zh: "路由已关闭" },
   "policy-unenforced": { en: "Policy not enforced", ru: "Политика не действует", zh: "策略未生效" },
+  "certificate-invalid": {
+    en: "No valid certificate",
+    ru: "Нет действующего сертификата",
+    zh: "没有有效证书",
+  },
+  "certificate-not-issued": {
+    en: "Certificate not issued",
+    ru: "Сертификат не выпущен",
+    zh: "证书未签发",
+  },
   "workload-invalid": { en: "Invalid workload", ru: "Ошибка в описании", zh: "工作负载无效" },
 } as const satisfies Record<ProblemCode, LocalizedMessage>;

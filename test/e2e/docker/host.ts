@@ -182,11 +182,11 @@ export class Host implements AsyncDisposable {
     this.#signal(this.#engine, signal);
   }
 
-  signalAgent(signal: "SIGSTOP" | "SIGCONT"): void {
+  signalAgent(signal: NodeJS.Signals): void {
     this.#signal(this.#agent, signal);
   }
 
-  #signal(program: RunningProgram | undefined, signal: "SIGSTOP" | "SIGCONT"): void {
+  #signal(program: RunningProgram | undefined, signal: NodeJS.Signals): void {
     const pid = getChildPid(program?.pid ?? 0);
     if (pid === 0) throw new Error(`The program to signal on ${this.name} is not running`);
     process.kill(pid, signal);

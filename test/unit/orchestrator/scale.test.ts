@@ -57,6 +57,12 @@ const LOCAL_CHANGES: Readonly<Record<string, Change>> = {
 /** Changes that can affect every pending task or every route. */
 const GLOBAL_CHANGES: Readonly<Record<string, Change>> = {
   "routes: an edit": relabel("routes"),
+  "certificates: a new challenge": ({ swarm }) => {
+    const order = { url: "", challenge: { token: "t", keyAuthorization: "t.k" } };
+    const attempt = { isAttempting: true, failures: 1, retryAt: 0, attempts: [] };
+    const put = { id: "a.test", directory: "", isRefused: false, problem: "", order, ...attempt };
+    swarm.write([{ table: "certificates", seen: undefined, put }]);
+  },
   "networks: a new one": (metered) =>
     metered.request("POST /networks/create", { Name: "net", Driver: "overlay" }),
   "nodes: a label": ({ swarm }) => swarm.setNode("n1", { Labels: { zone: "a" } }),
@@ -74,6 +80,7 @@ const TABLES: Readonly<Record<Exclude<WorkloadTable, "resources">, true>> = {
   volumes: true,
   endpoints: true,
   routes: true,
+  certificates: true,
 };
 
 const QUERIES: Readonly<Record<string, readonly string[]>> = {

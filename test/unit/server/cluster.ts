@@ -52,6 +52,7 @@ export function createServerConfig(
     bootstrap: false,
     bootstrapExpect: 0,
     bootstrapConfigEntries: [],
+    acme: { email: "", directory: "", isLetsEncrypt: false, caFile: "", domains: [] },
     backup: {
       directory: "",
       repository: "",

@@ -15,8 +15,8 @@ import {
   type IngressState,
   RoundRobinBalancer,
 } from "../proxy/index.ts";
+import { addDefaultRedirects, findChallengeResponse } from "./acme.ts";
 import { CertificateStore } from "./certificates.ts";
-import { findChallengeResponse } from "./challenges.ts";
 import { type Client, identifyClient } from "./client.ts";
 import { type HttpExchange, sendStatusResponse, sendTextResponse } from "./exchange.ts";
 import { HttpRequestForwarder } from "./forwarder.ts";
@@ -100,7 +100,7 @@ export class HttpIngressProxy implements IngressProxy {
 
   async #configure(config: IngressProxyConfig): Promise<void> {
     this.#config = config;
-    this.#matcher = new RouteMatcher(config.routes);
+    this.#matcher = new RouteMatcher(addDefaultRedirects(config));
     this.#guard.setPasswordFiles(config.passwordFiles ?? []);
     const used = new Set(config.routes.map(({ backend }) => backend && getUpstreamKey(backend)));
     for (const key of this.#upstreams.keys()) if (!used.has(key)) this.#upstreams.delete(key);

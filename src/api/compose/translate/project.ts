@@ -12,7 +12,11 @@ import {
   getNetworkName,
   PREDEFINED_NETWORKS,
 } from "./networks.ts";
-import { buildSecretOrConfigSpec, type SecretOrConfigSection } from "./secrets-configs.ts";
+import {
+  buildSecretOrConfigSpec,
+  listRouteSecrets,
+  type SecretOrConfigSection,
+} from "./secrets-configs.ts";
 import { buildServiceSpec } from "./service.ts";
 
 /** An object to deploy, with its location in the Compose files. */
@@ -112,7 +116,10 @@ async function translateData(
   diagnostics: DiagnosticCollector,
 ): Promise<Map<string, SpecWithLocation<SecretSpec>>> {
   const used = new Set(
-    contexts.flatMap(({ service }) => (service[section] ?? []).map(({ source }) => source)),
+    contexts.flatMap(({ service }) => [
+      ...(service[section] ?? []).map(({ source }) => source),
+      ...(section === "secrets" ? listRouteSecrets(service) : []),
+    ]),
   );
   const createsAll = project.dialect === "stack" && contexts.length > 0;
   const translated = new Map<string, SpecWithLocation<SecretSpec>>();

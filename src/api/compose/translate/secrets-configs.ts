@@ -2,10 +2,16 @@
 import { scrypt } from "node:crypto";
 import { promisify } from "node:util";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
-import type { ContainerSpec, SecretSpec } from "../../../model/workload/index.ts";
+import {
+  type ContainerSpec,
+  type Labels,
+  ROUTE_SECRET_LABELS,
+  type SecretSpec,
+} from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeFileSource } from "../schema/file.ts";
+import type { ComposeService } from "../schema/service.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
@@ -110,4 +116,24 @@ export function buildSecretAndConfigRefs(
     Secrets: list("secrets").map(({ name, File }) => ({ File, SecretID: "", SecretName: name })),
     Configs: list("configs").map(({ name, File }) => ({ File, ConfigID: "", ConfigName: name })),
   });
+}
+
+/** Returns the secrets that a service's route labels name. */
+export function listRouteSecrets({ deploy }: ComposeService): readonly string[] {
+  return ROUTE_SECRET_LABELS.flatMap((label) => deploy?.labels?.[label]?.trim() || []);
+}
+
+/** Returns the route labels that name a secret of the project, with its name in the cluster. */
+export function resolveRouteSecrets(
+  { project, service }: ServiceTranslationContext,
+  names: SecretAndConfigNames,
+): Labels {
+  return Object.fromEntries(
+    ROUTE_SECRET_LABELS.flatMap((label) => {
+      const key = service.deploy?.labels?.[label]?.trim() ?? "";
+      const source = getOwnEntry(project.document.secrets, key);
+      if (source === undefined) return [];
+      return [[label, names.secrets.get(key) ?? getResourceName(project, key, source)]];
+    }),
+  );
 }

@@ -25,7 +25,7 @@ import {
   buildTaskResources,
   buildUpdateConfig,
 } from "./policies.ts";
-import type { SecretAndConfigNames } from "./secrets-configs.ts";
+import { resolveRouteSecrets, type SecretAndConfigNames } from "./secrets-configs.ts";
 
 const CONDITIONS = {
   service_started: "started",
@@ -51,6 +51,7 @@ export async function buildServiceSpec(
     Name: getServiceName(project, key),
     Labels: {
       ...withProjectLabel(project, deploy.labels),
+      ...resolveRouteSecrets(context, names),
       [STACK_IMAGE_LABEL]: getImageName(project, key, service),
       ...(isCompose ? { [STACK_SERVICE_LABEL]: key } : {}),
     },

@@ -1,4 +1,5 @@
 import { ACL_DATACENTER_SETTING, ACL_SETTINGS, ACL_TOKEN_SETTINGS } from "./acl.ts";
+import { ACME_SETTINGS } from "./acme.ts";
 import { ADDRESS_SETTINGS } from "./addresses.ts";
 import { AUDIT_SETTINGS } from "./audit.ts";
 import {
@@ -43,6 +44,7 @@ const GROUPS: readonly { readonly [name: string]: SettingDefinition }[] = [
   HTTP_CONNECTION_SETTINGS,
   AGENT_SETTINGS,
   BACKUP_SETTINGS,
+  ACME_SETTINGS,
   JOIN_SETTINGS,
   RAFT_SETTINGS,
   AUTOPILOT_SETTINGS,

@@ -69,6 +69,7 @@ const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> }
   volumes: DATA,
   endpoints: DATA,
   routes: DATA,
+  certificates: DATA,
   resources: { create: classifyNewResource, update: classifyResourceEdit },
   aclTokens: {
     // A node needs its token to join, and an operator may need a management token to delete data.

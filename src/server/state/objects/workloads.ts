@@ -71,6 +71,7 @@ export const WORKLOAD_TABLE_DEFINITIONS: {
   endpoints: byName,
   routes: byName,
   resources: RESOURCE_TABLE,
+  certificates: { since: 4, schema: expectObject },
 };
 
 /** Returns the IDs of the nodes whose assignments include a volume. */

@@ -2,6 +2,7 @@ import { type CowTree, type FrozenTree, getPrefixRangeEnd } from "../../../lib/u
 import type { ResourceRow } from "../../../model/index.ts";
 import {
   type AssignedNode,
+  type CertificateRow,
   type ClusterRow,
   type ConfigRow,
   diffAssignments,
@@ -48,6 +49,7 @@ export interface WorkloadStateView {
   readonly volumes: FrozenTree<VolumeRow>;
   readonly endpoints: FrozenTree<EndpointRow>;
   readonly routes: FrozenTree<RouteRow>;
+  readonly certificates: FrozenTree<CertificateRow>;
   /** Kubernetes objects. Read them with `getResource` and `listResources`. */
   readonly resources: FrozenTree<ResourceRow>;
   /** Returns a service's tasks, ordered by ID. */
@@ -65,7 +67,7 @@ export interface WorkloadStateView {
    * Kubernetes service with this cluster IP.
    */
   idOf(
-    table: Exclude<WorkloadTable, "clusters" | "nodes" | "tasks">,
+    table: Exclude<WorkloadTable, "clusters" | "nodes" | "tasks" | "certificates">,
     name: string,
   ): string | undefined;
   /** Reports whether an enforced network policy isolates a task. */
@@ -117,6 +119,7 @@ export class WorkloadReader {
       volumes,
       endpoints: rows.endpoints.freeze(),
       routes: rows.routes.freeze(),
+      certificates: rows.certificates.freeze(),
       resources,
       tasksOfService: (serviceId) => listRowsByIndexGroup(byGroup, "tasks", "service", serviceId),
       tasksOfNode: (nodeId) => listRowsByIndexGroup(byGroup, "tasks", "node", nodeId),

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planComposeUp } from "../../../../src/api/compose/index.ts";
+import { planCleanup } from "../../../../src/api/compose/plan.ts";
 import type { ServiceRow } from "../../../../src/model/workload/index.ts";
 import { app, getContainer, getSpec, getWarnings, readCompose, readStack } from "./support.ts";
 
@@ -16,6 +17,28 @@ const EMPTY = {
 const CLUSTER = { current: EMPTY, localNode: { id: "n1", name: "h1" }, nodeCount: 3 };
 
 describe("translation", () => {
+  it("creates the project's secret that a route label names, and keeps it while in use", async () => {
+    const yaml = `${app("deploy: { labels: { kvorum.route: 'a.test:80', kvorum.route.tls: tls } }")}secrets: { tls: { file: tls.pem } }`;
+    const read = (pem: string) => readCompose({ "compose.yaml": yaml, "tls.pem": pem });
+    const [old, renewed] = [await read("old"), await read("renewed")];
+    const spec = getSpec(renewed);
+    assert.equal(spec.Labels["kvorum.route.tls"], renewed.secrets[0]?.spec.Name);
+    const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
+    const secrets = [...old.secrets, ...renewed.secrets].map((secret, at) => ({
+      ...{ id: `s${at}`, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 },
+      spec: { ...secret.spec, Namespace: "shop", Owner },
+    }));
+    const { remove } = planCleanup("shop", {
+      ...EMPTY,
+      secrets,
+      services: [{ spec } as ServiceRow],
+    });
+    assert.deepEqual(
+      remove?.map(({ name }) => name),
+      [old.secrets[0]?.spec.Name],
+    );
+  });
+
   for (const [line, order] of [
     ["ports: ['80:80']", "start-first"],
     ["volumes: ['/var/run/docker.sock:/s', '/etc:/e:ro', /anonymous]", "start-first"],

@@ -62,9 +62,16 @@ describe("certificates of the ingress proxy", () => {
     await assertServed({ ...own, "": "rsa.test" });
   });
 
-  it("answers its own HTTP-01 challenges and routes other tokens", async () => {
+  it("answers its own HTTP-01 challenges before it redirects a host to HTTPS by default", async () => {
     const challenges = [{ host: "bare.test", token: "t1", keyAuthorization: "t1.key" }];
-    await node.set([], { routes, challenges });
+    const exempt = {
+      host: "rsa.test",
+      path: "/",
+      match: "prefix",
+      options: { RedirectToHttps: false },
+    } as const;
+    const httpsHosts = ["bare.test", "rsa.test"];
+    await node.set([], { routes: [exempt, ...routes], challenges, httpsHosts });
     const ask = async (Host: string, token: string): Promise<string> => {
       const path = `/.well-known/acme-challenge/${token}`;
       const request = get({ host, port: HTTP_PORT, path, headers: { Host }, agent: false });
@@ -72,7 +79,8 @@ describe("certificates of the ingress proxy", () => {
       return text(response);
     };
     assert.equal(await ask("Bare.test:80", "t1"), "t1.key");
-    assert.match(await ask("bare.test", "t2"), /^503/);
+    assert.match(await ask("bare.test", "t2"), /^30[18]/);
+    assert.match(await ask("rsa.test", "t2"), /^503/);
     assert.match(await ask("ec.test", "t1"), /^503/);
   });
 });

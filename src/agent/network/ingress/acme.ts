@@ -1,4 +1,4 @@
-import type { IngressProxyConfig } from "../../../model/workload/index.ts";
+import type { IngressProxyConfig, IngressRoute } from "../../../model/workload/index.ts";
 import type { RequestTarget } from "./paths.ts";
 
 const CHALLENGE_PATH = "/.well-known/acme-challenge/";
@@ -15,4 +15,17 @@ export function findChallengeResponse(
   const name = authority.toLowerCase().replace(/:\d*$/, "");
   return challenges.find(({ host, token }) => host === name && path === CHALLENGE_PATH + token)
     ?.keyAuthorization;
+}
+
+/** Returns the routes, with a redirect for those of `httpsHosts` that do not turn it off. */
+export function addDefaultRedirects({
+  routes,
+  httpsHosts,
+}: IngressProxyConfig): readonly IngressRoute[] {
+  const hosts = new Set(httpsHosts);
+  return routes.map((route) =>
+    hosts.has(route.host)
+      ? { ...route, options: { RedirectToHttps: true, ...route.options } }
+      : route,
+  );
 }

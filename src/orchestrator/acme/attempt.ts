@@ -1,0 +1,186 @@
+import { createPrivateKey, X509Certificate } from "node:crypto";
+import { createCsr, getValidityPeriod } from "../../lib/pki/index.ts";
+import { Deadline, parseHttpDate, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { Backoff, getBackoffMs } from "../../lib/util/backoff.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import type { AcmeOrder, IssuedCertificate } from "../../model/workload/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
+import { AcmeError, type AcmeSession } from "./authority.ts";
+import {
+  ATTEMPT_TIMEOUT_MS,
+  DOMAIN_WINDOW_MS,
+  MAX_POLL_INTERVAL_MS,
+  MAX_PROBLEM_LENGTH,
+  MAX_RETRY_DELAY_MS,
+  MIN_POLL_INTERVAL_MS,
+  MIN_RETRY_DELAY_MS,
+  ORDER_WINDOW_MS,
+  RENEWAL_FRACTION,
+} from "./limits.ts";
+import { type Candidate, type HostState, isResumable } from "./plan.ts";
+
+const REFUSAL_CODES = ["rejectedIdentifier", "unsupportedIdentifier"];
+const VALIDATION_CODES = ["connection", "dns", "incorrectResponse", "unauthorized"];
+/** Failures that leave an order usable. */
+const TRANSIENT_CODES = ["rateLimited", "serverInternal"];
+
+export interface AttemptOptions {
+  readonly context: OrchestratorContext;
+  readonly openSession: (signal: AbortSignal) => Promise<AcmeSession>;
+  /** Resolves when the nodes have the stored challenges. */
+  readonly waitForNodes: () => Promise<void>;
+  /** Aborts when this server's leadership ends. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * One attempt to obtain a host's certificate. Each step is stored before the CA learns of it, so
+ * that a new leader keeps the backoff and resumes the same order.
+ */
+export class CertificateAttempt {
+  readonly #options: AttemptOptions;
+  readonly #tenant: string;
+  #state: HostState;
+  #modifyIndex: number;
+
+  constructor({ state, tenant }: Candidate, modifyIndex: number, options: AttemptOptions) {
+    this.#options = options;
+    this.#tenant = tenant;
+    this.#state = state;
+    this.#modifyIndex = modifyIndex;
+  }
+
+  /** Stores the certificate or the failure. Rejects with a `KvorumError` if the store fails. */
+  async run(): Promise<void> {
+    const { context, signal } = this.#options;
+    if (!isResumable(this.#state)) await this.#begin();
+    using deadline = new Deadline(context.platform.clock, ATTEMPT_TIMEOUT_MS, signal);
+    try {
+      await this.#succeed(await this.#obtain(deadline.signal));
+    } catch (error) {
+      if (signal.aborted) return;
+      if (error instanceof KvorumError) throw error;
+      await this.#fail(deadline.hasExpired ? new Error("the CA did not finish in time") : error);
+    }
+  }
+
+  get #now(): number {
+    return Math.round(this.#options.context.platform.clock.wall());
+  }
+
+  /** Counts the attempt as a failure until it has succeeded. */
+  #begin(): Promise<void> {
+    const { failures, attempts } = this.#state;
+    const now = this.#now;
+    const recent = attempts.filter(({ at }) => at + ORDER_WINDOW_MS > now);
+    return this.#save({
+      ...this.#state,
+      isAttempting: true,
+      failures: failures + 1,
+      retryAt: now + getBackoffMs(failures, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS),
+      attempts: [...recent, { at: now, tenant: this.#tenant }],
+    });
+  }
+
+  async #obtain(signal: AbortSignal): Promise<IssuedCertificate> {
+    const { context, openSession, waitForNodes } = this.#options;
+    const host = this.#state.id;
+    const session = await openSession(signal);
+    let order =
+      this.#state.order ?? (await this.#saveOrder({ url: await session.createOrder(host) }));
+    const { url } = order;
+    const polls = new Backoff(MIN_POLL_INTERVAL_MS, MAX_POLL_INTERVAL_MS);
+    for (;;) {
+      signal.throwIfAborted();
+      const progress = await session.getProgress(url);
+      if (progress.status === "valid") return toIssued(host, progress.certificate, order.key);
+      if (progress.status === "ready") {
+        const { request, key } = await createCsr([host]);
+        order = await this.#saveOrder({ url, key });
+        await session.finalize(url, request);
+        polls.reset();
+      } else if (progress.status === "pending" && progress.challenge !== undefined) {
+        const { token, keyAuthorization } = progress.challenge;
+        if (order.challenge?.token !== token)
+          order = await this.#saveOrder({ url, challenge: { token, keyAuthorization } });
+        await waitForNodes();
+        await session.requestValidation(progress.challenge);
+      }
+      await sleepUnlessAborted(context.platform.clock, polls.nextMs(), signal);
+    }
+  }
+
+  async #succeed(issued: IssuedCertificate): Promise<void> {
+    const { order: _, ...state } = this.#state;
+    const now = this.#now;
+    // With a wrong clock, each new certificate is due at once. Keep the backoff in that case.
+    const outcome =
+      issued.renewAt > now
+        ? { failures: 0, retryAt: 0, problem: "" }
+        : { problem: "The new certificate is already due for renewal. Check the leader's clock" };
+    const firstIssue = state.firstIssue ?? { at: now, tenant: this.#tenant };
+    await this.#save({ ...state, ...outcome, isAttempting: false, issued, firstIssue });
+    this.#options.context.logger.info("Obtained a certificate", { host: state.id });
+  }
+
+  async #fail(error: unknown): Promise<void> {
+    const { order, ...state } = this.#state;
+    const reported = error instanceof AcmeError ? error : undefined;
+    const code = reported?.code ?? "";
+    const isRefused = REFUSAL_CODES.includes(code);
+    const keepsOrder = reported === undefined || TRANSIENT_CODES.includes(code);
+    const problem = describeFailure(code, getErrorMessage(error).slice(0, MAX_PROBLEM_LENGTH));
+    const retryAt = Math.max(state.retryAt, parseRetryAfter(reported?.retryAfter ?? "", this.#now));
+    await this.#save({
+      ...state,
+      ...(keepsOrder && order && { order }),
+      isAttempting: false,
+      retryAt,
+      isRefused,
+      problem,
+    });
+    this.#options.context.logger.warn("Failed to obtain a certificate", {
+      host: state.id,
+      error: problem,
+    });
+  }
+
+  async #saveOrder(order: AcmeOrder): Promise<AcmeOrder> {
+    await this.#save({ ...this.#state, order });
+    return order;
+  }
+
+  async #save(put: HostState): Promise<void> {
+    const { context } = this.#options;
+    const change = { table: "certificates", seen: this.#modifyIndex, put } as const;
+    const { index, conflicts } = await context.write([change], { atomic: true });
+    if (conflicts.length > 0)
+      throw new KvorumError("unavailable", `The certificate of ${put.id} changed concurrently`);
+    this.#state = put;
+    this.#modifyIndex = index;
+  }
+}
+
+/** Checks a chain from the CA. Throws an `AcmeError` if it does not fit the host and the key. */
+function toIssued(host: string, certificate: string, key = ""): IssuedCertificate {
+  const leaf = new X509Certificate(certificate);
+  if (key === "" || !leaf.checkPrivateKey(createPrivateKey(key)) || !leaf.checkHost(host))
+    throw new AcmeError("", "the CA returned a certificate for another name or key");
+  const { from, to } = getValidityPeriod(leaf);
+  const renewAt = Math.round(from + (to - from) * RENEWAL_FRACTION);
+  return { certificate, key, renewAt, expiresAt: to };
+}
+
+function describeFailure(code: string, detail: string): string {
+  if (REFUSAL_CODES.includes(code))
+    return `The CA refuses this name, so give the route a TLS secret: ${detail}`;
+  return VALIDATION_CODES.includes(code)
+    ? `Validation failed. The name must resolve to the nodes, and port 80 must be open: ${detail}`
+    : `The order failed: ${detail}`;
+}
+
+/** Returns the time that a `Retry-After` header names, at most a week ahead, or 0. */
+function parseRetryAfter(value: string, now: number): number {
+  const time = /^\d+$/.test(value) ? now + Number(value) * 1000 : parseHttpDate(value);
+  return Math.min(time || 0, now + DOMAIN_WINDOW_MS);
+}

@@ -1,0 +1,51 @@
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/**
+ * The delay after a host's first failure, which then doubles. That makes four attempts in the
+ * first hour, and Let's Encrypt allows five failed validations.
+ */
+export const MIN_RETRY_DELAY_MS = 5 * MINUTE_MS;
+/** Let's Encrypt pauses a host that keeps failing more often than once a day. */
+export const MAX_RETRY_DELAY_MS = 24 * HOUR_MS;
+/** The time between attempts for a host whose route is removed and created again. */
+export const RECREATED_RETRY_DELAY_MS = 15 * MINUTE_MS;
+
+/** Let's Encrypt allows an account 300 orders in this period. */
+export const ORDER_WINDOW_MS = 3 * HOUR_MS;
+/** New hosts stop before renewals do, so that they cannot make a certificate expire. */
+export const NEW_HOST_ORDER_LIMITS: SharedLimit = { namespace: 20, namespaces: 150, operator: 200 };
+export const RENEWAL_ORDER_LIMITS: SharedLimit = { namespace: 40, namespaces: 260, operator: 290 };
+
+/** Let's Encrypt allows a registered domain 50 certificates in this period, besides renewals. */
+export const DOMAIN_WINDOW_MS = 7 * 24 * HOUR_MS;
+export const DOMAIN_LIMITS: SharedLimit = { namespace: 20, namespaces: 40, operator: 50 };
+
+/** The part of its lifetime after which a certificate is renewed, as Let's Encrypt recommends. */
+export const RENEWAL_FRACTION = 2 / 3;
+/** Time limit for one attempt. Attempts run one at a time. */
+export const ATTEMPT_TIMEOUT_MS = 2 * MINUTE_MS;
+/** The first and the longest interval for polling an order. */
+export const MIN_POLL_INTERVAL_MS = 500;
+export const MAX_POLL_INTERVAL_MS = 5_000;
+/** How long validation waits for a node that does not acknowledge a challenge. */
+export const CHALLENGE_ACK_TIMEOUT_MS = 15_000;
+/** Maximum size of a response from the CA. */
+export const MAX_RESPONSE_BYTES = 256 * 1024;
+/** Maximum length of a stored error message. */
+export const MAX_PROBLEM_LENGTH = 500;
+/** Maximum number of rows in one write. */
+export const MAX_CHANGES_PER_WRITE = 100;
+/** The first and the longest delay after the store has refused a write. */
+export const MIN_WRITE_RETRY_MS = 1_000;
+export const MAX_WRITE_RETRY_MS = MINUTE_MS;
+
+/** A rate limit that tenants share. */
+export interface SharedLimit {
+  /** The most that one namespace may use. */
+  readonly namespace: number;
+  /** The total use at which all namespaces wait. */
+  readonly namespaces: number;
+  /** The total use at which the operator's routes wait too. */
+  readonly operator: number;
+}

@@ -1,0 +1,318 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { createCa, signCsr } from "../../../src/lib/pki/index.ts";
+import { Scope } from "../../../src/lib/util/scope.ts";
+import { runAllSteps } from "../../../src/lib/util/steps.ts";
+import { waitForAbort } from "../../../src/lib/util/wait-for-abort.ts";
+import type { AcmeSettings, RouteSpec } from "../../../src/model/workload/index.ts";
+import { AcmeError, type AcmeSession } from "../../../src/orchestrator/acme/authority.ts";
+import { CertificateManager } from "../../../src/orchestrator/acme/manager.ts";
+import { IngressResolver } from "../../../src/orchestrator/ingress-resolver.ts";
+import { listCertificateProblems } from "../../../src/orchestrator/overview/certificates.ts";
+import { CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
+import { until } from "../../support/until.ts";
+import { FakeSwarm } from "./support/fake-swarm.ts";
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+const START = Date.UTC(2027, 0, 1);
+const CA = await createCa("test", START);
+const SETTINGS: AcmeSettings = {
+  email: "ops@example.com",
+  directory: "https://public.test/",
+  isLetsEncrypt: true,
+  caFile: "",
+  domains: [],
+};
+
+/** A leader's certificate manager with an in-memory store, a manual clock and a fake CA. */
+class Site implements AsyncDisposable {
+  readonly swarm = new FakeSwarm();
+  readonly orders: { host: string; at: number; isValid?: boolean; certificate?: string }[] = [];
+  /** Makes the CA's response to a host's validation an error. */
+  failure: (host: string) => Error | undefined = () => undefined;
+  /** If true, the leader never finishes waiting for the nodes. */
+  isStalled = false;
+  #term = new Scope();
+  /** The number of times that the manager has read the store, and whether it is in an attempt. */
+  #reads = 0;
+  #attempt: AbortSignal | undefined;
+
+  constructor() {
+    this.swarm.clock.wallOffsetMs = START;
+    this.swarm.addCluster();
+    const { cluster = assert.fail() } = this.swarm.view;
+    const put = { ...cluster, acmeAccountKey: "key" };
+    this.swarm.write([{ table: "clusters", seen: undefined, put }]);
+  }
+
+  get problems(): readonly string[] {
+    const problems = runAllSteps(listCertificateProblems(this.swarm.view, this.swarm.clock.wall()));
+    return problems.map(({ Code, Severity, Message }) => `${Code} ${Severity} ${Message}`);
+  }
+
+  get ingress() {
+    const resolver = new IngressResolver();
+    runAllSteps(resolver.applyView(undefined, this.swarm.view));
+    return resolver.ingress;
+  }
+
+  elect(settings: Partial<AcmeSettings> = {}): void {
+    void this.#term[Symbol.asyncDispose]();
+    this.#term = new Scope((_name, error) => assert.ifError(error));
+    const term = this.#term;
+    const { context, clock } = this.swarm;
+    // Polling an order takes no time.
+    const instant = {
+      now: () => clock.now(),
+      wall: () => clock.wall(),
+      soon: (run: () => void) => setImmediate(run),
+      after: (ms: number, run: () => void) => {
+        if (ms > 5_000) return clock.after(ms, run);
+        const immediate = setImmediate(run);
+        return { [Symbol.dispose]: () => clearImmediate(immediate) };
+      },
+    };
+    const view = () => {
+      this.#reads += 1;
+      this.#attempt = undefined;
+      return context.view();
+    };
+    const manager = new CertificateManager(
+      { ...context, view, platform: { ...context.platform, clock: instant } },
+      {
+        settings: { ...SETTINGS, ...settings },
+        nodes: {
+          waitForNodes: async () => (this.isStalled ? waitForAbort(term.signal) : undefined),
+        },
+        openSession: async (_settings, _key, signal) => {
+          this.#attempt = signal;
+          return this.#createSession();
+        },
+      },
+    );
+    this.#term.spawn("acme", (signal) => manager.run(signal));
+  }
+
+  setRoute(name: string, hosts: readonly string[], more: Partial<RouteSpec> = {}): void {
+    const Backend = { Kind: "service", Name: "web", Port: 80 } as const;
+    const Rules = hosts.map((Host) => ({ Host, Path: "/", Match: "prefix", Backend }) as const);
+    const put = { id: name, spec: { Name: name, Labels: {}, Rules, ...more } };
+    this.swarm.write([{ table: "routes", seen: undefined, put }]);
+  }
+
+  setIngress(Namespace: string, hosts: readonly string[]): void {
+    const Owner = { FrontEnd: "kubernetes", Kind: "Ingress", Name: "web" } as const;
+    this.setRoute(Namespace, hosts, { Namespace, Owner });
+  }
+
+  /** Advances the clock, and waits until the manager is idle. */
+  async run(ms = 0): Promise<void> {
+    this.swarm.clock.advanceTo(this.swarm.clock.now() + ms);
+    for (let idleTurns = 0; idleTurns < 10; idleTurns++) {
+      const reads = this.#reads;
+      await new Promise((resolve) => setImmediate(resolve));
+      if (this.#attempt !== undefined || this.#reads !== reads) idleTurns = 0;
+    }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return Promise.all([this.#term, this.swarm].map((each) => each[Symbol.asyncDispose]())).then();
+  }
+
+  #createSession(): AcmeSession {
+    const find = (url: string) => this.orders[Number(url)] ?? assert.fail();
+    const now = () => this.swarm.clock.wall();
+    return {
+      createOrder: async (host) => String(this.orders.push({ host, at: now() }) - 1),
+      getProgress: async (url) => {
+        const { isValid, certificate } = find(url);
+        if (certificate !== undefined) return { status: "valid", certificate };
+        const challenge = { url, token: `t${url}`, keyAuthorization: "proof" };
+        return isValid ? { status: "ready" } : { status: "pending", challenge };
+      },
+      requestValidation: async ({ url }) => {
+        const error = this.failure(find(url).host);
+        if (error !== undefined) throw error;
+        find(url).isValid = true;
+      },
+      finalize: async (url, csr) => {
+        find(url).certificate = await signCsr(CA, csr, {
+          subject: { organization: "test", unit: "test", commonName: "test" },
+          addresses: [find(url).host],
+          now: now(),
+          lifetimeMs: 90 * DAY_MS,
+        });
+      },
+    };
+  }
+}
+
+function listHosts(count: number, domain: string): string[] {
+  return Array.from({ length: count }, (_, at) => `h${at}.${domain}`);
+}
+
+describe("ACME certificates", () => {
+  it("are obtained once, outlast their route, and are renewed after two thirds of their life", async () => {
+    await using site = new Site();
+    site.setRoute("a", ["A.example.com", ""]);
+    site.elect();
+    await site.run();
+    const { certificates, challenges } = site.ingress;
+    assert.deepEqual([certificates[0]?.hosts, challenges], [["a.example.com"], undefined]);
+
+    site.setRoute("a", []);
+    await site.run(DAY_MS);
+    assert.equal(site.ingress.httpsHosts, undefined);
+    site.setRoute("a", ["a.example.com"]);
+    await site.run(58 * DAY_MS);
+    assert.deepEqual(site.ingress.certificates, certificates);
+
+    await site.run(2 * DAY_MS);
+    assert.equal(site.orders.length, 2);
+    assert.notEqual(site.ingress.certificates[0]?.key, certificates[0]?.key);
+    site.setRoute("a", []);
+    await site.run(91 * DAY_MS);
+    assert.equal(site.swarm.view.certificates.size, 0);
+  });
+
+  it("resume the same order under a new leader", async () => {
+    await using site = new Site();
+    site.isStalled = true;
+    site.setRoute("a", ["a.example.com"]);
+    site.elect();
+    await until("the challenge is published", () => site.ingress.challenges);
+    site.isStalled = false;
+    site.elect();
+    await site.run();
+    assert.deepEqual([site.orders.length, site.ingress.certificates.length], [1, 1]);
+  });
+
+  it("back off after failures, even if the leader changes or the route is created again", async () => {
+    await using site = new Site();
+    site.failure = () => new AcmeError("connection", "timeout");
+    site.setRoute("a", ["a.example.com"]);
+    const listMinutes = () => site.orders.map(({ at }) => (at - START) / MINUTE_MS);
+    for (let minute = 0; minute < 80; minute++) {
+      site.elect();
+      await site.run();
+      await site.run(MINUTE_MS);
+    }
+    assert.deepEqual(listMinutes(), [0, 5, 15, 35, 75]);
+    assert.match(site.problems.join(), /not-issued warning a.example.com: .*port 80.*timeout/);
+    for (let minute = 80; minute < 110; minute++) {
+      site.setRoute("a", []);
+      await site.run();
+      site.setRoute("a", ["a.example.com"]);
+      await site.run();
+      await site.run(MINUTE_MS);
+    }
+    assert.deepEqual(listMinutes().slice(5), [90, 105]);
+  });
+
+  it("wait for as long as Retry-After says", async () => {
+    await using site = new Site();
+    site.failure = () => new AcmeError("rateLimited", "too many", "7200");
+    site.setRoute("a", ["a.example.com"]);
+    site.elect();
+    await site.run();
+    site.failure = () => undefined;
+    await site.run(HOUR_MS);
+    assert.match(site.problems.join(), /too many/);
+    await site.run(HOUR_MS);
+    assert.deepEqual([site.problems, site.ingress.certificates.length], [[], 1]);
+  });
+
+  it("explain the names that cannot get one, and do not retry them", async () => {
+    await using site = new Site();
+    site.failure = () => new AcmeError("rejectedIdentifier", "forbidden by policy");
+    const expected = {
+      "*.example.com": /wildcard/,
+      "shop.internal": /public names/,
+      intranet: /public names/,
+      "192.0.2.1": /valid DNS name/,
+      "a_b.example.com": /valid DNS name/,
+      "bank.example.com": /refuses this name.*by policy/,
+    };
+    for (const host of Object.keys(expected)) site.setRoute(host, [host]);
+    site.elect();
+    await site.run();
+    await site.run(30 * DAY_MS);
+    assert.equal(site.orders.length, 1);
+    for (const [host, reason] of Object.entries(expected))
+      assert.match(site.problems.find((text) => text.includes(` ${host}: `)) ?? "", reason);
+  });
+
+  it("leave orders for others when namespaces ask for too many", async () => {
+    await using site = new Site();
+    site.failure = (host) => (host.endsWith(".net") ? new AcmeError("dns", "none") : undefined);
+    const count = (domain: string) =>
+      site.orders.filter(({ host }) => host.endsWith(domain)).length;
+    site.setIngress("greedy", listHosts(30, "greedy.example.net"));
+    site.setIngress("modest", ["a.example.com"]);
+    site.elect();
+    await site.run();
+    assert.deepEqual([count(".net"), site.orders[1]?.host], [20, "a.example.com"]);
+    const waiting = site.swarm.view.certificates.get("h29.greedy.example.net");
+    assert.match(waiting?.problem ?? "", /namespace greedy has used its share/);
+
+    for (const name of listHosts(8, "n")) site.setIngress(name, listHosts(20, `${name}.x.net`));
+    await site.run();
+    site.setRoute("operator", ["b.example.com"]);
+    site.elect();
+    await site.run();
+    assert.deepEqual([count(".net"), count(".com")], [149, 2]);
+  });
+
+  it("limit a namespace's share of a registered domain for a week", async () => {
+    await using site = new Site();
+    site.setIngress("greedy", listHosts(21, "example.co.uk"));
+    site.elect();
+    await site.run();
+    await site.run(DAY_MS);
+    assert.equal(site.orders.length, 20);
+    site.setIngress("modest", ["a.example.co.uk"]);
+    await site.run();
+    assert.equal(site.orders.length, 21);
+    await site.run(6 * DAY_MS);
+    assert.equal(site.orders.length, 22);
+  });
+
+  it("are replaced when the directory changes, and reported when no leader renews them", async () => {
+    await using site = new Site();
+    site.setRoute("a", ["a.example.com", "a.other.com"]);
+    site.elect({ domains: ["example.com"], directory: "https://ca.test/" });
+    await site.run();
+    site.elect({ domains: ["example.com"] });
+    await site.run();
+    assert.deepEqual(
+      site.orders.map(({ host }) => host),
+      ["a.example.com", "a.example.com"],
+    );
+    site.elect({ email: "" });
+    await site.run();
+    assert.match(site.problems.join(), /will not be renewed/);
+    assert.equal(site.ingress.certificates.length, 1);
+    await site.run(91 * DAY_MS);
+    assert.deepEqual([site.problems, site.swarm.view.certificates.size], [[], 0]);
+  });
+
+  it("are not ordered for a host with a secret, whose faults are problems", async () => {
+    await using site = new Site();
+    const setSecret = (pem: string): void => {
+      const spec = { Name: "tls", Labels: {}, Data: Buffer.from(pem).toString("base64") };
+      site.swarm.write([{ table: "secrets", seen: undefined, put: { id: "s", spec } }]);
+    };
+    site.setRoute("a", ["a.example.com"], { Tls: [{ Hosts: ["*.example.com"], Secret: "tls" }] });
+    assert.match(site.problems.join(), /invalid warning Secret tls does not exist/);
+    setSecret(SERVER_CERT);
+    assert.match(site.problems.join(), /critical Replace secret tls: it must hold/);
+    setSecret(SERVER_CERT + CLIENT_KEY);
+    assert.match(site.problems.join(), /key does not belong/);
+    setSecret(SERVER_CERT + SERVER_KEY);
+    site.elect();
+    await site.run();
+    assert.deepEqual([site.problems, site.orders], [[], []]);
+  });
+});

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { availableParallelism } from "node:os";
 import { PassThrough, type Readable, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { type Platform, requireInPath, signalGroup, TailBuffer } from "../../lib/platform/index.ts";
@@ -13,8 +14,7 @@ import {
   RESTIC_STOP_GRACE_MS,
 } from "./limits.ts";
 
-/** Restic compresses and encrypts on all cores, so it yields to the agent and to tasks. */
-const RUN = 'exec nice restic "$@"';
+const RUN = 'exec restic "$@"';
 /**
  * Restic saves a snapshot when its input ends, even if the agent has crashed. This script therefore
  * ends the input only after a line on descriptor 3, and otherwise kills restic. Status 141 means
@@ -138,6 +138,8 @@ export class ResticClient {
       throw new KvorumError("config", `line ${at + 1} of ${environmentFile} is not NAME=VALUE`);
     });
     return {
+      // Leave cores to the agent and the tasks. A lower priority would prolong a backup's downtime.
+      GOMAXPROCS: String(Math.ceil(availableParallelism() / 2)),
       ...Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RESTIC_"))),
       ...Object.fromEntries(variables),
       RESTIC_REPOSITORY: repository,

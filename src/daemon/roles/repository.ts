@@ -88,9 +88,10 @@ export class RepositoryScheduler {
     this.#newestAt ??= clock.wall();
     if (clock.now() < this.#nextRunAt) return;
     try {
-      const savedAt = await this.#saveIfDue(clusterId, signal);
+      const backups = await this.#options.repository.list(signal);
+      const savedAt = await this.#saveIfDue(backups, clusterId, signal);
       this.#newestAt = savedAt;
-      await this.#removeExpired(signal);
+      await this.#removeExpired(backups, signal);
       this.#nextRunAt = clock.now() + savedAt + settings.intervalMs - clock.wall();
     } catch (error) {
       crashOnBug(error);
@@ -104,12 +105,16 @@ export class RepositoryScheduler {
     }
   }
 
-  /** Returns the Unix time of the newest snapshot. */
-  async #saveIfDue(clusterId: string, signal: AbortSignal): Promise<number> {
+  /** Returns the Unix time of the newest snapshot. Adds a new one to `backups`. */
+  async #saveIfDue(
+    backups: StoredBackup[],
+    clusterId: string,
+    signal: AbortSignal,
+  ): Promise<number> {
     const { platform, settings, repository, datacenter, nodeName } = this.#options;
     const now = platform.clock.wall();
     // A snapshot from a clock that ran ahead would delay the next one until that date.
-    const newest = (await repository.list(signal)).findLast(
+    const newest = backups.findLast(
       ({ kind, series, time }) =>
         kind === "cluster" && series === clusterId && time < now + settings.intervalMs,
     );
@@ -117,8 +122,15 @@ export class RepositoryScheduler {
     if (newest !== undefined && now - newest.time < settings.intervalMs) return newest.time;
     // A new cluster has its own series, so it never expires the snapshots that it is to restore.
     const owner = { name: datacenter, node: nodeName, clusterId, series: clusterId };
+    const description = {
+      ...owner,
+      kind: "cluster" as const,
+      volumeId: "",
+      tenant: "",
+      retain: settings.retain,
+    };
     const id = await repository.save(
-      { ...owner, kind: "cluster", volumeId: "", tenant: "", retain: settings.retain },
+      description,
       async (consume) => {
         const master = this.#options.getMasterKey();
         const archive = await this.#options.saveSnapshot();
@@ -127,13 +139,15 @@ export class RepositoryScheduler {
       signal,
     );
     this.#logger.info("Saved a snapshot to the repository", { backup: id });
-    return platform.clock.wall();
+    const time = platform.clock.wall();
+    backups.push({ ...description, id, time });
+    return time;
   }
 
-  async #removeExpired(signal: AbortSignal): Promise<void> {
+  async #removeExpired(backups: readonly StoredBackup[], signal: AbortSignal): Promise<void> {
     const { platform, repository, isLeader } = this.#options;
     const { clock } = platform;
-    const expired = listExpiredBackups(await repository.list(signal), clock.wall());
+    const expired = listExpiredBackups(backups, clock.wall());
     const ids = expired.slice(0, MAX_EXPIRED_BACKUPS_PER_RUN).map(({ id }) => id);
     if (ids.length === 0 || !isLeader()) return;
     const prunes = clock.now() >= this.#nextPruneAt;

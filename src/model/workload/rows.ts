@@ -590,7 +590,7 @@ export interface VolumeTransfer {
   readonly warnings?: readonly string[];
 }
 
-export interface VolumeBackupState {
+interface VolumeBackupState {
   readonly job?: BackupJob;
   /** How the last job ended. */
   readonly outcome?: BackupOutcome;

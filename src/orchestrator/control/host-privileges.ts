@@ -48,7 +48,7 @@ export function grantsHostPrivileges(
 }
 
 /** Returns whether the tasks of a service have privileges on their node's host. */
-export function requiresHostPrivileges(
+function requiresHostPrivileges(
   view: WorkloadStateView,
   { TaskTemplate: task, Networks = [] }: ServiceSpec,
 ): boolean {

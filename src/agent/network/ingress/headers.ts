@@ -67,6 +67,7 @@ export function buildRequestHeaders(
   copied.push("X-Forwarded-Proto", client.usesTls ? "https" : "http");
   const prefixes = `${trusted?.["x-forwarded-prefix"] ?? ""}${prefix}`;
   if (prefixes !== "") copied.push("X-Forwarded-Prefix", prefixes);
+  if (headers["te"]?.includes("trailers") === true) copied.push("TE", "trailers");
   return copied;
 }
 

@@ -85,7 +85,10 @@ export class Http2Acceptor {
     session.once("connect", () => {
       if (!session.destroyed) session.setLocalWindowSize(HTTP2_CONNECTION_WINDOW_BYTES);
     });
-    session.on("timeout", () => streams === 0 && session.destroy());
+    session.on("timeout", () => {
+      if (streams === 0) session.destroy();
+      else session.setTimeout(CLIENT_IDLE_TIMEOUT_MS);
+    });
     session.setTimeout(CLIENT_IDLE_TIMEOUT_MS);
     session.on("stream", (stream, headers) => {
       streams++;

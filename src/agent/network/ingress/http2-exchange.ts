@@ -54,6 +54,7 @@ export class Http2Exchange implements HttpExchange {
     const stream = this.response;
     const fields = toHeaderObject(headers);
     fields[":status"] = String(status);
+    // The proxy asks to close some connections, which HTTP/2 does not express with a header.
     if ("connection" in fields) delete fields["connection"];
     const waitForTrailers = framing === "streamed" && canHaveBody(this.method, status);
     try {

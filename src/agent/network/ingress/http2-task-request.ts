@@ -146,6 +146,5 @@ function buildRequestFields(request: ForwardedRequest): OutgoingHttpHeaders {
     ":path": request.url,
     ...toHeaderObject(request.headers),
     ...(length !== undefined && { "content-length": length }),
-    ...(/\btrailers\b/i.test(String(headers["te"])) && { te: "trailers" }),
   };
 }

@@ -104,9 +104,10 @@ export class IngressListener implements Disposable {
   #handleUpgrade(request: IncomingMessage, rest: Buffer): void {
     const { socket } = request;
     socket.unshift(rest);
-    if (hasBody(request.headers)) {
-      // Node.js does not parse the body of an upgrade request. Decline the upgrade (RFC 9110 §7.8)
-      // and have the server parse the request again as an ordinary one.
+    if (hasBody(request.headers) || /\bh2c?\b/i.test(request.headers.upgrade ?? "")) {
+      // Node.js does not parse the body of an upgrade request, and a tunnel for HTTP/2 would carry
+      // requests past all restrictions. Decline the upgrade (RFC 9110 §7.8) and have the server
+      // parse the request again as an ordinary one.
       socket.unshift(buildHeadWithoutUpgrade(request), "latin1");
       this.#acceptor.serveHttp1(socket);
       return;

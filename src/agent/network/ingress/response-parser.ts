@@ -28,7 +28,7 @@ export interface ResponseListener {
   onHead(head: Readonly<ResponseHead>): void;
   onBody(chunk: Buffer): void;
   /** `isReusable` is true if the connection can carry another request. */
-  onEnd(isReusable: boolean): void;
+  onEnd(isReusable: boolean, trailers?: readonly string[]): void;
   /**
    * Called instead of `onHead`, `onBody` and `onEnd` for status 101. `rest` holds the bytes after
    * the headers, which belong to the new protocol.
@@ -40,14 +40,15 @@ type LineState = "status" | "header" | "chunk-size" | "chunk-end" | "trailer";
 type State = LineState | "body" | "chunk" | "until-close" | "complete" | "upgraded" | "invalid";
 
 /**
- * Parses one HTTP/1.1 response (RFC 9112) from chunks of any size. Trailers are discarded.
- * A response whose length is ambiguous is invalid.
+ * Parses one HTTP/1.1 response (RFC 9112) from chunks of any size. A response whose length is
+ * ambiguous is invalid.
  */
 export class ResponseParser {
   readonly #listener: ResponseListener;
   readonly #method: string;
   #state: State = "status";
   #head = createHead();
+  #trailers: string[] | undefined;
   /** Buffers an incomplete line until its line ending arrives. */
   #partialLine = "";
   /** Size of the lines read since the last body data. */
@@ -72,7 +73,7 @@ export class ResponseParser {
       }
       if (state === "complete") {
         // Data after the end would be mistaken for the response to the next request.
-        this.#listener.onEnd(at === data.length && isPersistent(this.#head));
+        this.#listener.onEnd(at === data.length && isPersistent(this.#head), this.#trailers);
         return true;
       }
       if (at === data.length) return true;
@@ -123,7 +124,7 @@ export class ResponseParser {
       case "chunk-end":
         return line === "" ? "chunk-size" : "invalid";
       case "trailer":
-        return line === "" ? "complete" : "trailer";
+        return line === "" ? "complete" : this.#parseTrailer(line);
     }
   }
 
@@ -156,6 +157,14 @@ export class ResponseParser {
         break;
     }
     return "header";
+  }
+
+  /** Skips an invalid line, because the client already has the rest of the response. */
+  #parseTrailer(line: string): State {
+    const [, name, value = ""] = HEADER_LINE.exec(line) ?? [];
+    this.#trailers ??= [];
+    if (name !== undefined) this.#trailers.push(name, value);
+    return "trailer";
   }
 
   #endHead(): State {

@@ -8,6 +8,8 @@ import { buildResponseHeaders, formatHeaders } from "./headers.ts";
 import { RequestBodyRelay } from "./request-body.ts";
 import { type ResponseHead, type ResponseListener, ResponseParser } from "./response-parser.ts";
 
+const METHODS_WITH_BODY = new Set(["POST", "PUT", "PATCH"]);
+
 /** Sends a client's request over one HTTP/1.1 connection, and relays the task's response. */
 export class TaskRequest implements ConnectionUser, ResponseListener {
   readonly #clock: Clock;
@@ -89,9 +91,9 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
     response.once("drain", () => this.#isSettled || socket.resume());
   }
 
-  onEnd(isReusable: boolean): void {
+  onEnd(isReusable: boolean, trailers?: readonly string[]): void {
     if (this.#isSettled) return;
-    this.#exchange.end();
+    this.#exchange.end(trailers && buildResponseHeaders(trailers));
     if (isReusable && this.#progress === "sent" && !this.#exchange.isUpgrade) {
       this.#connection.socket.resume();
       this.#settle("reusable");
@@ -159,7 +161,7 @@ function buildFramingHeader({ method, headers, body }: HttpExchange): string {
   if (length !== undefined) return `Content-Length: ${length}\r\n`;
   if (body !== undefined)
     return `Transfer-Encoding: ${headers["transfer-encoding"] ?? "chunked"}\r\n`;
-  return method === "GET" || method === "HEAD" ? "" : "Content-Length: 0\r\n";
+  return METHODS_WITH_BODY.has(method) ? "Content-Length: 0\r\n" : "";
 }
 
 /** Writes data with chunked encoding. Returns false if the socket's buffer is full. */

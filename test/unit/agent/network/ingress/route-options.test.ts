@@ -245,6 +245,12 @@ describe("the ingress proxy with HTTP/1.1", () => {
     assert.match(client.received, /^HTTP\/1.1 408/);
   });
 
+  it("declines an upgrade to HTTP/2, whose requests would avoid all restrictions", async () => {
+    await start({ "/": {} });
+    const { seen } = await send("/", { Connection: "Upgrade", Upgrade: "h2c" });
+    assert.deepEqual([seen.url, seen.upgrade], ["/", undefined]);
+  });
+
   it("reaches a task over HTTPS", async () => {
     await start({ "/": { Protocol: "https" }, "/plain": {} }, createTlsServer(TLS, echo));
     assert.equal((await send("/", {}, "data")).seen.body, "data");

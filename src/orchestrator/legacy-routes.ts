@@ -32,7 +32,7 @@ export const listNodesWithoutRouteOptions = memoizeByObject(
  * loses its backend, so it still matches and gets status 503. The result is cached.
  */
 export const closeRoutesWithOptions = memoizeByObject(
-  ({ routes, certificates }: IngressProxyConfig): IngressProxyConfig => {
+  ({ routes, passwordFiles: _passwordFiles, ...rest }: IngressProxyConfig): IngressProxyConfig => {
     // Such a proxy compares raw bytes, so `//admin` would pass `/admin` and take a broader route to
     // the same tasks. Those routes are closed too.
     const broader = new Set(routes.flatMap(listBroaderKeys));
@@ -40,7 +40,7 @@ export const closeRoutesWithOptions = memoizeByObject(
       needsEnforcement(route.options) ||
       (route.match !== "exact" && broader.has(getKey(route, route.host, listSegments(route))));
     return {
-      certificates,
+      ...rest,
       routes: routes.map((route) => {
         const { options: _options, backend, ...closed } = route;
         return backend === undefined || isClosed(route) ? closed : { ...closed, backend };

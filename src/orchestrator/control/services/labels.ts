@@ -5,13 +5,17 @@ import {
   getServiceView,
   type Labels,
   parseOptionLabel,
+  parseRouteOptionLabel,
   SERVICE_OPTION_LABELS,
   type ServiceSpec,
 } from "../../../model/workload/index.ts";
+import { createUpgradeRequiredError } from "../../../server/state/index.ts";
 import { getJobSchedule } from "../../plan/index.ts";
 import { createBadRequestError } from "../errors.ts";
 
 const LABEL_PREFIX = "kvorum.";
+/** The first log version whose leaders enforce route options. */
+const ROUTE_OPTIONS_LOG_VERSION = 4;
 
 /**
  * Rejects invalid values of Kvorum labels and returns a warning for each label that has no effect.
@@ -38,6 +42,18 @@ export function checkLabels(
     const isNeverDue = getNextCronTime(getJobSchedule({ spec }), now) === undefined;
     return isNeverDue ? [`Schedule "${value}" is never due: the job runs only with --force`] : [];
   });
+}
+
+/** Rejects a new route option while a server that would ignore it can become the leader. */
+export function checkRouteOptionSupport(
+  labels: Labels,
+  logVersion: number,
+  before: Labels = {},
+): void {
+  if (logVersion >= ROUTE_OPTIONS_LOG_VERSION) return;
+  for (const [name, value] of Object.entries(labels))
+    if (before[name] !== value && parseRouteOptionLabel(name, value) !== undefined)
+      throw createUpgradeRequiredError(`the label ${name}`);
 }
 
 /**

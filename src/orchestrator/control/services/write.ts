@@ -23,7 +23,7 @@ import {
   checkReferencedObjectsExist,
   mapContainers,
 } from "./dependencies.ts";
-import { checkLabels } from "./labels.ts";
+import { checkLabels, checkRouteOptionSupport } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 import { checkProcessOptions } from "./process-options.ts";
 import { inheritVolumeBindings, retainVolumeBindings } from "./retained-bindings.ts";
@@ -44,6 +44,7 @@ export function validateService(
     ...checkAutoscaling(view, spec),
     ...checkProcessOptions(view, spec, stored?.spec),
   ];
+  checkRouteOptionSupport(spec.Labels, tx.context.logVersion(), stored?.spec.Labels);
   checkServiceSizeLimits(view, spec);
   rejectIngressNetworkAttachment(view, spec);
   return warnings;

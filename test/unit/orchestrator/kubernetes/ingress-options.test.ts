@@ -6,11 +6,13 @@ import {
   readIngressAnnotations,
   toRouteSpec,
 } from "../../../../src/model/workload/index.ts";
+import { checkRouteOptionSupport } from "../../../../src/orchestrator/control/services/labels.ts";
 import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
 import { translatePath } from "../../../../src/orchestrator/kubernetes/ingress-paths.ts";
 import { closeRoutesWithOptions } from "../../../../src/orchestrator/legacy-routes.ts";
 import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { RoutingTablePublisher } from "../../../../src/orchestrator/routing-publisher.ts";
 import { KubeSwarm } from "./support.ts";
 
 const NGINX = "nginx.ingress.kubernetes.io/";
@@ -192,6 +194,33 @@ describe("route options", () => {
       RewritePrefix: "/",
     });
     assert.match(read({ "kvorum.route.allow": "" })?.Closed ?? "", /kvorum.route.allow/);
+  });
+
+  it("are rejected as new labels while a server would ignore them", () => {
+    const labels = { "kvorum.route.allow": "::1" };
+    assert.throws(() => checkRouteOptionSupport(labels, 3), { code: "unavailable" });
+    assert.doesNotThrow(() => checkRouteOptionSupport(labels, 3, labels));
+  });
+
+  it("reach only the nodes that know them, and an older node causes an event", async () => {
+    await using swarm = await start();
+    swarm.addNode("new");
+    const { description } = swarm.view.nodes.get("new") ?? {};
+    assert.ok(description !== undefined);
+    swarm.addNode("old", { description: { ...description, FeatureLevel: 1 } });
+    await applyIngress(swarm, "a", { "denylist-source-range": "::1" });
+    assert.match(listEvents(swarm), /RouteClosed: .*older release/);
+    assert.match(listProblems(swarm).join(), /older release/);
+    const publisher = new RoutingTablePublisher(swarm.context);
+    const request = { nodeId: "old", seen: "", busy: [], waitMs: 0, extended: true };
+    for (const routeOptions of [undefined, true]) {
+      const { ingress } = await publisher.changes({ ...request, routeOptions });
+      assert.deepEqual(
+        ingress?.routes.map(({ backend }) => backend?.port),
+        [routeOptions && 80],
+      );
+    }
+    publisher.close();
   });
 
   it("close a route, and broader ones to its backend, on a node of an older release", () => {

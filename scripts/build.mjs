@@ -59,6 +59,16 @@ function onlyCommands(commands) {
   };
 }
 
+/** Leaves out ACME's large libraries, which only a running agent loads, from its own bundle. */
+const withoutAcme = {
+  name: "without-acme",
+  setup(builder) {
+    builder.onResolve({ filter: /^\.\/acme\// }, ({ kind }) =>
+      kind === "dynamic-import" ? { external: true } : undefined,
+    );
+  },
+};
+
 const options = {
   absWorkingDir: root,
   outdir: "dist",
@@ -98,7 +108,7 @@ const esmBanner = {
 };
 const [agent, cli, quick, library, worker, passwordWorker] = await Promise.all([
   buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"])] }),
-  build({ ...cliOptions, entryPoints: { cli: "src/cli/main.ts" } }),
+  build({ ...cliOptions, entryPoints: { cli: "src/cli/main.ts" }, plugins: [withoutAcme] }),
   build({
     ...cliOptions,
     entryPoints: { quick: "src/cli/main.ts" },

@@ -111,6 +111,17 @@ describe("the configuration keys of current Consul", () => {
     );
   });
 
+  it("turns on ACME only with an account, accepted terms and a valid directory", async () => {
+    const acme = { email: "ops@example.com", accept_terms: true, directory: "https://ca.test/" };
+    const load = (more: object) => loadServerConfig({ acme: { ...acme, ...more } });
+    assert.equal((await loadServerConfig({})).acme.email, "");
+    assert.deepEqual((await load({ domains: ["Example.com"] })).acme.domains, ["example.com"]);
+    await assert.rejects(load({ accept_terms: false }), /requires acme.accept_terms/);
+    await assert.rejects(load({ email: "ops" }), /must be an email address/);
+    await assert.rejects(load({ directory: "http://ca.test/" }), /https:/);
+    await assert.rejects(load({ domains: ["*.example.com"] }), /such as example.com/);
+  });
+
   it("refuses a backup directory inside the data directory", async () => {
     await assert.rejects(loadServerConfig({ backup: { directory: "/d/b" } }), /inside data_dir/);
     assert.equal((await loadServerConfig({ backup: { directory: "/db" } })).backup.retain, 24);

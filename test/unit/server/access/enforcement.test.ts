@@ -367,6 +367,20 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     return node.backend.call("Swarm.Admit", { admission, options: WRITE });
   }
 
+  it("sends the routing table, which has the keys of certificates, to no reader or tenant", async () => {
+    const { nodeId } = await admit("10.0.0.3");
+    const poll = (token: string) =>
+      node.backend.call("Swarm.Traffic", {
+        ...{ nodeId, seen: "", busy: [], extended: true, waitMs: 0 },
+        options: { ...WRITE, token },
+      });
+    const rules = `operator = "read"
+      node_prefix "" { policy = "read" }
+      kubernetes_namespace_prefix "" { policy = "write" }`;
+    await assert.rejects(poll(await createToken("key-reader", rules)), { code: "permission-denied" });
+    assert.deepEqual((await poll(ROOT)).ingress?.certificates, []);
+  });
+
   it("rejects a malformed tunnel key or address from a node", async () => {
     await assert.rejects(admit("10.0.0.3\nAllowedIPs=0.0.0.0/0"), { code: "bad-request" });
     const { nodeId } = await admit("10.0.0.3");

@@ -147,7 +147,7 @@ export class IngressResolver {
       routes.some(({ options }) => options?.RedirectToHttps === true);
     const passwordFiles = yield* this.#readPasswordFiles(view, routes);
     this.#hostsWithoutSecret = yield* findHostsWithoutSecret(specs, certificates);
-    const { issued, challenges } = listAcmeEntries(view, this.#hostsWithoutSecret.keys());
+    const { issued, challenges } = yield* listAcmeEntries(view, this.#hostsWithoutSecret.keys());
     const ingress = {
       routes,
       certificates: [...certificates, ...issued],

@@ -36,14 +36,15 @@ export function affectsProxy({ before, after }: TreeDiffEntry<CertificateRow>): 
   );
 }
 
-/** Returns the ACME certificates and the pending challenges of some hosts. */
-export function listAcmeEntries(
+/** Returns the ACME certificates and the pending challenges of hosts. Yields per host. */
+export function* listAcmeEntries(
   view: WorkloadStateView,
   hosts: Iterable<string>,
-): { readonly issued: IngressCertificate[]; readonly challenges: AcmeChallenge[] } {
+): Generator<void, { issued: IngressCertificate[]; challenges: AcmeChallenge[] }> {
   const issued: IngressCertificate[] = [];
   const challenges: AcmeChallenge[] = [];
   for (const host of hosts) {
+    yield;
     const row = view.certificates.get(host);
     if (row?.order?.challenge !== undefined) challenges.push({ host, ...row.order.challenge });
     if (row?.issued === undefined) continue;

@@ -14,7 +14,7 @@ import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.t
 import { SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-const EXTENDED = { partial: true, extended: true };
+const EXTENDED = { partial: true, extended: true, routeOptions: true };
 
 /**
  * Creates a swarm that runs the services `blue` and `green` in the namespace `shop`. A third

@@ -377,7 +377,9 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     const rules = `operator = "read"
       node_prefix "" { policy = "read" }
       kubernetes_namespace_prefix "" { policy = "write" }`;
-    await assert.rejects(poll(await createToken("key-reader", rules)), { code: "permission-denied" });
+    await assert.rejects(poll(await createToken("key-reader", rules)), {
+      code: "permission-denied",
+    });
     assert.deepEqual((await poll(ROOT)).ingress?.certificates, []);
   });
 

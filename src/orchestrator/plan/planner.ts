@@ -1,5 +1,6 @@
 import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree } from "../../lib/util/cow-tree.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   getServiceView,
   getTaskView,
@@ -109,7 +110,7 @@ export class Planner {
     /** The groups of services to replan. Each is queued once, however many changes affect it. */
     const woken = new Set<ReadonlySet<string>>();
     this.#planState.view = view;
-    if (before?.cluster?.spec !== view.cluster?.spec) woken.add(this.#waiting);
+    if (!deepEqual(before?.cluster?.spec, view.cluster?.spec)) woken.add(this.#waiting);
     for (const { key, before: old, after } of diffTrees(
       before?.volumes ?? new CowTree<VolumeRow>().freeze(),
       view.volumes,

@@ -40,6 +40,8 @@ class Site implements AsyncDisposable {
   #attempt: AbortSignal | undefined;
 
   constructor() {
+    // The other controllers have nothing to do here.
+    void this.swarm[Symbol.asyncDispose]();
     this.swarm.clock.wallOffsetMs = START;
     this.swarm.addCluster();
     const { cluster = assert.fail() } = this.swarm.view;
@@ -118,7 +120,7 @@ class Site implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return Promise.all([this.#term, this.swarm].map((each) => each[Symbol.asyncDispose]())).then();
+    return this.#term[Symbol.asyncDispose]();
   }
 
   #createSession(): AcmeSession {

@@ -369,7 +369,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
 
   it("sends the routing table, which has the keys of certificates, to no reader or tenant", async () => {
     const { nodeId } = await admit("10.0.0.3");
-    const poll = (token: string) =>
+    const poll = async (token: string) =>
       node.backend.call("Swarm.Traffic", {
         ...{ nodeId, seen: "", busy: [], extended: true, waitMs: 0 },
         options: { ...WRITE, token },

@@ -13,6 +13,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
     "secret",
     "config",
     "network",
+    "volume",
     "why",
     "top",
   ],
@@ -21,6 +22,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Secure a cluster": ["acl", "login", "logout", "tls", "keygen", "keyring"],
   "Operate and troubleshoot": [
     "snapshot",
+    "backup",
     "operator",
     "validate",
     "reload",

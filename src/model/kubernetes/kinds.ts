@@ -143,7 +143,7 @@ export function getApiVersion(kind: Kind): string {
 }
 
 /**
- * Marks a workload whose creator may not register its preferred name in the catalog. Only the server
+ * Marks a workload whose creator may not register its preferred name in the catalog. The server
  * sets it, when the workload is created.
  */
 export const NAME_SUFFIX_ANNOTATION = "kvorum.io/name-suffix";

@@ -13,7 +13,7 @@ export function listRouteHosts(spec: RouteSpec | undefined): readonly string[] {
   return [...new Set(spec?.Rules.map(({ Host }) => Host.toLowerCase()))];
 }
 
-/** Returns the wildcard that matches a host name, or `undefined` if the host is not a plain name. */
+/** Returns the wildcard that matches a host name, or `undefined` for a pattern. */
 export function findCoveringWildcard(host: string): string | undefined {
   const dot = host.indexOf(".");
   return dot > 0 && !host.startsWith("*") ? `*${host.slice(dot)}` : undefined;

@@ -58,7 +58,7 @@ function translatePort(service: Service, port: ServicePort): EndpointPort {
 
 /**
  * Records an event for each port that a node cannot open, and returns the status without the nodes
- * that have none of the ports. If no node remains, all are listed, because they have the node ports.
+ * that have none of the ports. If no node remains, all are listed for their node ports.
  */
 function reportClosedPorts(pass: ReconcileContext, service: Service): LoadBalancerStatus {
   const { ports = [] } = service.spec;

@@ -26,7 +26,7 @@ export interface ChangeListener {
   fire(topic: string): void;
 }
 
-/** The ports, such as `53/udp`, that nodes have failed to open. Only the leader's memory has them. */
+/** The ports, such as `53/udp`, that nodes have failed to open. They are not stored. */
 export type PortErrorSource = Pick<RoutingTablePublisher, "listPortErrors" | "watchPortErrors">;
 
 /** Number of digits to which times in milliseconds are padded, so that they sort as strings. */

@@ -10,7 +10,7 @@ export function isDiscoveryRequest({ method, path }: EngineRequest): boolean {
 
 /**
  * Reports whether a token may list services, tasks, networks and nodes. Besides operators, this
- * includes a manager's own token while one of its tasks mounts a socket, because the task's requests
+ * includes a manager's own token while one of its tasks mounts a socket, because its requests
  * to the Docker socket use that token. Such a task can read the manager's copy of the store anyway.
  */
 export function canDiscoverWorkloads({ authorizer, state }: AuthorizationContext): boolean {

@@ -42,7 +42,7 @@ export const ELECTION_TOKEN_SHARES = { divided: 0.05, perToken: 0.0125 } as cons
  * leaves in the quota. The rest stays free for keys, the catalog and operators.
  */
 export const TENANT_SHARES = { data: 0.7, generated: 0.75, upkeep: 0.85 } as const;
-/** Fraction of the quota up to which tenants' pods are replaced even if other data fills the store. */
+/** Fraction of the quota up to which tenants' pods are replaced even in a full store. */
 export const MIN_TENANT_UPKEEP_RATIO = 0.5;
 /**
  * Multiple of the reserve by which a store must exceed the reserve's start to get a new reserve.

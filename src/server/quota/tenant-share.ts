@@ -5,7 +5,7 @@ import type { Growth, StateStore } from "../state/index.ts";
 import { MIN_TENANT_UPKEEP_RATIO, TENANT_SHARES } from "./limits.ts";
 
 /**
- * Keeps tenants from filling the store. A tenant is a Kubernetes namespace that an ACL policy lets a
+ * Keeps tenants from filling the store. A tenant is a namespace that an ACL policy lets a
  * token write. Its rows count whoever writes them, because controllers multiply a small object.
  */
 export class TenantShare {

@@ -26,7 +26,7 @@ const OPERATOR_RULE = 'a token with the ACL rule operator = "write"';
 const HOST_RULE = 'a token with the ACL rule host = "write"';
 
 /**
- * Returns why a write needs more than access to its namespace, or `undefined` if it is allowed. Only
+ * Returns why a write needs more than access to its namespace, or `undefined`. Only
  * changes count, so a tenant can still scale or label an object that an operator has created.
  */
 export function findMissingPrivilege(

@@ -39,10 +39,9 @@ export class RequestBodyRelay {
     if (exchange.headers.expect?.toLowerCase() === "100-continue")
       this.#continueTimer = clock.after(CONTINUE_TIMEOUT_MS, () => this.sendContinue());
     body.on("data", (data: Buffer) => this.#onData(data));
-    body.on("end", () => {
-      this.stopTimers();
-      if (!this.#isStopped && !exchange.isClosed) sink.end();
-    });
+    // An HTTP/2 stream without data ends even if nothing reads it.
+    if (body.readableEnded) this.#onEnd();
+    else body.on("end", () => this.#onEnd());
   }
 
   /** Tells a client that waits for `100 Continue` to send the body. */
@@ -79,6 +78,11 @@ export class RequestBodyRelay {
         this.#body.resume();
       });
     }
+  }
+
+  #onEnd(): void {
+    this.stopTimers();
+    if (!this.#isStopped && !this.#request.exchange.isClosed) this.#sink.end();
   }
 
   #checkIdle(): void {

@@ -285,6 +285,12 @@ describe("the ingress proxy with HTTP/2", () => {
     }
   });
 
+  it("forwards an empty body that ends while the password is being checked", async () => {
+    await start({ "/": { BasicAuth } });
+    const stream = connectHttp2("http").request({ ":method": "PUT", ...logIn("md5", PASSWORD) });
+    assert.equal(JSON.parse(await text(stream.end())).body, "");
+  });
+
   for (const Protocol of ["h2c", "h2"] as const)
     it(`relays gRPC streams, trailers and errors to a task that speaks ${Protocol}`, async () => {
       const task = Protocol === "h2" ? http2.createSecureServer(TLS) : http2.createServer();

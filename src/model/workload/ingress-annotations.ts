@@ -21,7 +21,7 @@ export interface IngressSettings
   readonly usesRegex?: boolean;
 }
 
-export interface IngressAnnotations {
+interface IngressAnnotations {
   readonly settings: IngressSettings;
   /** The annotations that keep the Ingress closed, each with the reason. */
   readonly unenforced: readonly { readonly key: string; readonly reason: string }[];

@@ -41,7 +41,7 @@ const CLIENT_OMITTED = new Set([...PROXY_OMITTED, ...TRUSTED_HEADERS]);
 /** Node.js rejects a Trailer header in a response that is not chunked. */
 const RESPONSE_OMITTED = new Set([...HOP_HEADERS, "content-length", "trailer"]);
 
-export interface ForwardingDetails {
+interface ForwardingDetails {
   readonly client: Client;
   readonly authority: string;
   /** The part of the path that was removed, or an empty string. */

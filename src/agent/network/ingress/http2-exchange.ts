@@ -46,7 +46,7 @@ export class Http2Exchange implements HttpExchange {
     try {
       this.response.additionalHeaders({ ...toHeaderObject(headers), ":status": status });
     } catch {
-      // The stream is closed or a header is invalid. The final response does not depend on this one.
+      // The stream is closed or a header is invalid. The final response is unaffected.
     }
   }
 

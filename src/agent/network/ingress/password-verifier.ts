@@ -9,7 +9,7 @@ import {
 } from "./limits.ts";
 
 /** `busy` means that too many passwords are waiting, and `failed` that the thread has died. */
-export type PasswordVerdict = "correct" | "wrong" | "busy" | "failed";
+type PasswordVerdict = "correct" | "wrong" | "busy" | "failed";
 
 interface PendingCheck {
   readonly client: string;

@@ -4,7 +4,7 @@ import type { ForwardedRequest } from "./forwarded-request.ts";
 import { BODY_IDLE_TIMEOUT_MS, CONTINUE_TIMEOUT_MS } from "./limits.ts";
 
 /** The destination of a request's body. */
-export interface BodySink {
+interface BodySink {
   /** Emits `drain` after `write` has returned false. */
   readonly stream: Writable;
   write(data: Buffer): boolean;

@@ -14,7 +14,7 @@ import { PasswordVerifier } from "./password-verifier.ts";
 import type { RequestTarget } from "./paths.ts";
 
 /** The response to a request that must not reach a task. */
-export interface Refusal {
+interface Refusal {
   readonly status: number;
   readonly headers?: readonly string[];
 }

@@ -61,13 +61,21 @@ export class AclEnforcer {
     const checks: MethodAclChecks<M> = METHOD_ACL_CHECKS[method];
     if (isOpen(checks)) return read;
     let requester: AuthorizationContext | undefined;
+    let authorizedIndex: number | undefined;
     return (watch, page) => {
-      // A blocking query resolves its token again after each wait. The pages of a list do not,
-      // because they all come from the view that the first read was authorized for.
-      if (requester === undefined || (page === undefined && checks.outlivesToken !== true))
-        requester = this.#createRequester(getRequestToken(request));
+      requester ??= this.#createRequester(getRequestToken(request));
       authorize(checks, requester, request);
-      const found = read(watch, page, requester);
+      let found = read(watch, page, requester);
+      authorizedIndex ??= found.index;
+      // A blocking query gets a change only if its token still allows that. As in Consul, it gets
+      // an unchanged result regardless. The pages of a list all come from one authorized view.
+      if (found.index !== authorizedIndex && page === undefined && checks.outlivesToken !== true) {
+        const previous = requester.authorizer;
+        requester = this.#createRequester(getRequestToken(request));
+        authorize(checks, requester, request);
+        if (requester.authorizer !== previous) found = read(watch, page, requester);
+        authorizedIndex = found.index;
+      }
       const rejected = rejectDeniedTransaction(method, requester, request);
       if (rejected !== undefined) return { ...found, value: rejected as V };
       // The casts are safe because `V` is the value type of this method's reader.

@@ -4,7 +4,7 @@ import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/workload/index.ts";
-import { formatExitError, isImageError, isTransient } from "./errors.ts";
+import { formatExitError, isImageError, isTransient, TaskError } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
@@ -183,7 +183,11 @@ export class TaskController {
       if (signal.aborted) return; // The step was superseded, or the agent is stopping.
       // A task that failed to stop is still running, so retry instead of reporting it as ended.
       if (work === "stop" || isTransient(error)) await this.#backOff(error, signal);
-      else await this.#fail(error);
+      else if (work === "prepare" && error instanceof TaskError && error.isWaitingForData) {
+        if (this.#status.error !== error.message)
+          this.#transition("preparing", { error: error.message });
+        await this.#backOff(error, signal);
+      } else await this.#fail(error);
     }
   }
 
@@ -201,7 +205,9 @@ export class TaskController {
         await this.#options.waitForSlot?.(signal);
         host?.assertRunning();
         this.#mayHaveStarted = true;
-        const info = await driver.start(work, signal);
+        const info = await driver.start(work, signal, (started) =>
+          this.#transition("starting", { info: started }),
+        );
         if (info === undefined) return this.#finish(await driver.ended(work, signal));
         this.#register(info);
         this.#transition("running", { message: "started", info });

@@ -14,7 +14,7 @@ export interface TaskErrorOptions {
 export class TaskError extends KvorumError {
   override readonly name = "TaskError";
   readonly reason: ContainerWaitReason;
-  /** Whether the task is missing a secret, config or volume. A later assignment may provide it. */
+  /** Whether the task is missing a secret, config, volume or directory, and waits for it. */
   readonly isWaitingForData: boolean;
 
   constructor(message: string, options: TaskErrorOptions = {}) {

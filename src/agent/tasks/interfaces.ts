@@ -208,9 +208,13 @@ export interface TaskLifecycle {
   /**
    * Starts the task and resolves once it is running and has passed its health check, if any.
    * Resolves to `undefined` if the task exits before then; call `ended` for the exit status. Never
-   * starts a task twice.
+   * starts a task twice. Calls `onAwaitingHealth` if the task runs but is not healthy yet.
    */
-  start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined>;
+  start(
+    work: TaskAssignment,
+    signal: AbortSignal,
+    onAwaitingHealth?: (info: TaskRuntimeInfo) => void,
+  ): Promise<TaskRuntimeInfo | undefined>;
   /** Resolves when the task has exited. */
   ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit>;
   /**

@@ -216,7 +216,7 @@ export class TaskManager {
       this.#usedNetworks = getTaskDependencyIds(tasks).networks;
     this.#keepNetworks();
     this.#volumes = volumes;
-    this.#options.inventory?.follow({ volumes, searchedPaths });
+    this.#options.inventory?.follow({ tasks, volumes, searchedPaths });
     this.#removeVolumes();
   }
 

@@ -21,12 +21,17 @@ export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./
 export { type ComposeProject, findProjectName, loadComposeProject } from "./project/load.ts";
 export { loadStackProject } from "./project/load-stack.ts";
 
-export { getServiceProgress, isTaskLive, listNewestTasks, type ServiceProgress } from "./status.ts";
+export {
+  getServiceProgress,
+  hasContainerStarted,
+  isTaskLive,
+  listNewestTasks,
+  type ServiceProgress,
+} from "./status.ts";
 export { getImageName } from "./translate/container.ts";
 export {
   STACK_IMAGE_LABEL,
   STACK_NAMESPACE_LABEL,
-  STACK_SERVICE_LABEL,
 } from "./translate/context.ts";
 export {
   type TranslatedProject,

@@ -5,10 +5,12 @@ import {
   type ApplyRequest,
   type ControlFailure,
   getServiceView,
+  getVolumeLocalName,
   isMountExempt,
   type NamespaceContents,
   type ObjectOwner,
   type ObjectRemovalRequest,
+  parseVolumeRenewal,
   ROUTE_SECRET_LABELS,
   SERVICE_OPTION_LABELS,
   type ServiceRow,
@@ -99,7 +101,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     );
     const TaskTemplate: TaskSpec = {
       ...spec.TaskTemplate,
-      ...withAnonymousVolumes(spec.TaskTemplate, row, options),
+      ...withAnonymousVolumes(spec, row, options),
       ...buildLocalPlacement(workload, translated, options, diagnostics),
       ...omitEmpty({
         Volumes: own.map(({ Name }, index) => ({ Name: `volume-${index}`, Persistent: { Name } })),
@@ -230,16 +232,25 @@ function keepExistingVolume(
 
 /** Keeps the label that selects a service's anonymous volumes, or changes it to renew them. */
 function withAnonymousVolumes(
-  { ContainerSpec: main = {} }: TaskSpec,
+  { Name, TaskTemplate: { ContainerSpec: main = {} } }: ServiceSpec,
   row: ServiceRow | undefined,
-  { volumeRenewal }: ComposeUpOptions,
+  { volumeRenewal, current }: ComposeUpOptions,
 ): Pick<TaskSpec, "ContainerSpec"> {
   const stored = row?.spec.TaskTemplate.ContainerSpec?.Labels?.[ANONYMOUS_VOLUMES_LABEL];
-  const value = volumeRenewal ?? stored;
+  const value = volumeRenewal ?? (row === undefined ? findLastRenewal(Name, current) : stored);
   if (value === undefined) return {};
   return {
     ContainerSpec: { ...main, Labels: { ...main.Labels, [ANONYMOUS_VOLUMES_LABEL]: value } },
   };
+}
+
+/** Returns the label that selects the newest anonymous volumes of a removed service. */
+function findLastRenewal(name: string, { volumes }: NamespaceContents): string | undefined {
+  return volumes
+    .filter(({ service }) => service === name)
+    .sort((a, b) => b.createIndex - a.createIndex)
+    .map((row) => parseVolumeRenewal(name, getVolumeLocalName(row)))
+    .find((renewal) => renewal !== undefined);
 }
 
 /** Pins a service to the local node if its image or mounted files exist only there. */

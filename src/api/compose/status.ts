@@ -3,7 +3,7 @@ import { type ServiceRow, TASK_STATES, type TaskRow } from "../../model/workload
 
 export interface ServiceProgress {
   /**
-   * - `blocked`: no node can run a task.
+   * - `blocked`: no node can run a task, or its node waits for something that the task needs.
    * - `started`: a container of the current spec has started, but not all are ready.
    * - `completed`: all tasks have exited with status 0, and none will restart.
    * - `failed`: the service has given up, or its update has paused or rolled back.
@@ -21,6 +21,20 @@ function hasReached({ status }: TaskRow, state: TaskRow["status"]["state"]): boo
 
 export function isTaskLive(task: TaskRow): boolean {
   return !hasReached(task, "complete");
+}
+
+/** Reports whether a task's container has run. A task can also fail while it is `starting`. */
+export function hasContainerStarted({ status }: TaskRow): boolean {
+  const { state, startedAt, containers, containerId } = status;
+  if (startedAt !== undefined || state === "running" || state === "complete") return true;
+  return containers?.some((one) => one.startedAt !== undefined) ?? containerId !== "";
+}
+
+/** Returns the reason why a task that has not started is waiting, or an empty string. */
+function getWaitReason(task: TaskRow): string {
+  if (hasReached(task, "running")) return "";
+  const { error, containers = [] } = task.status;
+  return error || containers.find(({ state }) => state === "waiting")?.message || "";
 }
 
 /** Returns the newest task of each slot, or of each node for a global service. */
@@ -44,8 +58,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     .filter(({ status }) => ["complete", "failed", "rejected"].includes(status.state))
     .sort((a, b) => b.createIndex - a.createIndex);
   const newest = listNewestTasks(tasks);
-  const blocked = newest.find(({ status }) => status.state === "pending" && status.error !== "");
-  const detail = lastExit?.status.error || blocked?.status.error || "";
+  const blocked = newest.map(getWaitReason).find((reason) => reason !== "");
+  const detail = lastExit?.status.error || blocked || "";
   const count = (predicate: (task: TaskRow) => boolean): number => newest.filter(predicate).length;
   const desired =
     spec.Mode.Replicated?.Replicas ??
@@ -77,8 +91,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
       task.serviceId === service.id && task.desiredState === "running" && !tasks.includes(task),
   );
   if (job === undefined && ready + complete >= desired && !hasOldTasks) return toProgress("ready");
-  const hasStarted = tasks.some(({ status }) =>
-    ["starting", "running", "complete", "failed"].includes(status.state),
+  const hasStarted = tasks.some(
+    (task) => task.status.state !== "shutdown" && hasContainerStarted(task),
   );
   if (hasStarted) return toProgress("started");
   return toProgress(blocked === undefined ? "pending" : "blocked");

@@ -232,6 +232,8 @@ export interface ServiceRow extends Row {
   readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
   /** For a Compose service, the paths at which its image has declared volumes. */
   readonly imageVolumes?: readonly string[];
+  /** Docker's names for the anonymous volumes that were taken over, by `getAnonymousVolumeName`. */
+  readonly adoptedVolumes?: Readonly<Record<string, string>>;
   /** The directories that every node looks for while a replica with bind mounts has no node. */
   readonly searchedPaths?: readonly string[] | undefined;
   /** The autoscaler's latest change, written together with the new replica count. */
@@ -385,6 +387,8 @@ export interface TaskRow extends Row {
   }[];
   /** If true, the node mounts the slot's own volumes in place of anonymous ones. */
   readonly keepsAnonymousVolumes?: boolean;
+  /** The entries of `ServiceRow.adoptedVolumes` that the task mounts. */
+  readonly adoptedVolumes?: Readonly<Record<string, string>>;
 }
 
 export interface TaskRestartHistory {
@@ -652,7 +656,10 @@ export interface StaleVolumeCopy extends VolumeNodeRef {
   readonly removing?: boolean;
 }
 
-/** A volume in a node's engine, with the values of its `ENGINE_VOLUME_LABELS`. */
+/**
+ * A volume in a node's engine, with the values of its `ENGINE_VOLUME_LABELS`. For one of Docker's
+ * anonymous volumes, the values come from the container that mounts it.
+ */
 export interface EngineVolume {
   readonly localName: string;
   readonly id?: string;
@@ -662,18 +669,29 @@ export interface EngineVolume {
   readonly service?: string;
   readonly slot?: number;
   readonly target?: string;
+  /** The task for which Docker created this anonymous volume. */
+  readonly taskId?: string;
   /** True if the volume is known to have no files and no container. */
   readonly isEmpty?: boolean;
 }
 
+/** A running container outside the cluster that can write to a volume or directory. */
+export interface VolumeWriter {
+  readonly localName: string;
+  readonly container: string;
+  /** For a directory, which unrelated containers often share, the docker compose service. */
+  readonly service?: string;
+}
+
 /** The data that a node holds. It has no sizes, so it changes only when volumes come and go. */
 export interface VolumeInventory {
-  /** The local volumes, sorted by name, without Docker's anonymous volumes. */
+  /** The local volumes, sorted by name, without Docker's anonymous volumes of unknown origin. */
   readonly volumes: readonly EngineVolume[];
   /** True if the node may hold volumes that the list omits. */
   readonly isPartial?: boolean;
   /** For each path in `ServiceRow.searchedPaths`, what the node has there. */
   readonly paths?: Readonly<Record<string, PathState>>;
+  readonly writers?: readonly VolumeWriter[];
 }
 
 export type PathState = "absent" | "empty" | "data";

@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { expandContainerSpec } from "./expand.ts";
-import type { NodeRow, ServiceRow, TaskRow } from "./rows.ts";
+import type { EngineVolume, NodeRow, ServiceRow, TaskRow } from "./rows.ts";
 import { getServiceOptions } from "./service-options.ts";
 import type { Mount, TaskSpec, VolumeSpec } from "./spec.ts";
 import { getServiceView } from "./view/service.ts";
@@ -19,13 +19,18 @@ export interface SlotStorage {
   readonly mount?: Mount;
   /** For a volume that the image declares, its path in the container. */
   readonly imagePath?: string;
+  /** Set for an anonymous volume that was taken over. `name` is the one that it would have had. */
+  readonly adopted?: { readonly name: string; readonly slot: number; readonly target: string };
 }
 
-export type StorageService = Pick<ServiceRow, "spec" | "imageVolumes">;
+export type StorageService = Pick<ServiceRow, "spec" | "imageVolumes" | "adoptedVolumes">;
 type StorageTask = Pick<TaskRow, "slot" | "spec"> & Partial<Pick<TaskRow, "serviceId">>;
 
 /** Container label whose value changes when a user asks for new anonymous volumes. */
 export const ANONYMOUS_VOLUMES_LABEL = "io.kvorum.anonymous-volumes";
+
+/** Label of a Compose service that holds the service's key in the file. */
+export const STACK_SERVICE_LABEL = "com.docker.stack.service";
 
 /** Host paths that every node has its own version of, and that hold no workload's data. */
 const SYSTEM_PATH =
@@ -78,10 +83,12 @@ export function listSlotStorageTemplates(
   if (storage.length === 0 && service.imageVolumes === undefined) return NO_STORAGE;
   const isCompose = hasComposeStorage(service);
   const objectNames = storage.flatMap((one) => (one.kind === "persistent" ? [one.volumeName] : []));
-  const toAnonymous = (target: string): SlotStorage => ({
-    kind: "anonymous",
-    localName: getAnonymousVolumeName({ ...task, serviceName: Name }, target),
-  });
+  const toAnonymous = (target: string): SlotStorage => {
+    const name = getAnonymousVolumeName({ ...task, serviceName: Name }, target);
+    const localName = service.adoptedVolumes?.[name];
+    if (localName === undefined) return { kind: "anonymous", localName: name };
+    return { kind: "anonymous", localName, adopted: { name, slot: task.slot, target } };
+  };
   const mounted = storage.flatMap((one): readonly SlotStorage[] => {
     if (!("mount" in one) || isMountExempt(Labels, one.mount)) return [];
     const { mount } = one;
@@ -102,17 +109,19 @@ export function listSlotStorageTemplates(
 /** Returns the spec of the row that records a slot's volume or directory. */
 export function buildSlotVolumeSpec(
   id: string,
-  { kind, localName, mount, imagePath }: SlotStorage,
+  { kind, localName, mount, imagePath, adopted }: SlotStorage,
   { Name = "", Namespace, Owner }: Partial<ServiceRow["spec"]> = {},
 ): VolumeSpec {
   const { Labels = {}, DriverConfig } = mount?.VolumeOptions ?? {};
   // A project does not own its external volumes, so `down --volumes` leaves them alone.
   const isOwned = kind !== "named" && Owner !== undefined && Namespace !== undefined;
   // A recreated service learns of its image's volumes from these labels, so every copy needs them.
-  const { service, target } = ENGINE_VOLUME_LABELS;
+  const { service, slot, target } = ENGINE_VOLUME_LABELS;
+  const path = adopted?.target ?? imagePath;
+  const origin = path && { [service]: Name, [target]: path };
   return {
     Name: `${localName}@${id}`,
-    Labels: imagePath === undefined ? Labels : { [service]: Name, [target]: imagePath },
+    Labels: { ...Labels, ...origin, ...(adopted && { [slot]: String(adopted.slot) }) },
     ...(kind === "bind" ? { HostPath: localName } : { LocalName: localName }),
     ...(DriverConfig && { Driver: DriverConfig }),
     ...(isOwned && { Namespace, Owner }),
@@ -134,11 +143,55 @@ export function getAnonymousVolumeName(
   target: string,
 ): string {
   const renewal = spec.ContainerSpec?.Labels?.[ANONYMOUS_VOLUMES_LABEL];
+  return formatAnonymousVolumeName(serviceName, slot, target, renewal);
+}
+
+/** `renewal` is the value of `ANONYMOUS_VOLUMES_LABEL`. */
+export function formatAnonymousVolumeName(
+  serviceName: string,
+  slot: number,
+  target: string,
+  renewal?: string,
+): string {
   const suffix = `${renewal === undefined ? "" : `.${renewal}`}${normalizeMountPath(target)}`;
   const escaped = suffix.replace(/[^a-zA-Z0-9.]/g, (character) =>
     character === "/" ? "_" : `-${character.charCodeAt(0).toString(16)}-`,
   );
   return `${serviceName}.${slot}${escaped}`;
+}
+
+/** Returns the value of `ANONYMOUS_VOLUMES_LABEL` that is part of an anonymous volume's name. */
+export function parseVolumeRenewal(serviceName: string, localName: string): string | undefined {
+  if (!localName.startsWith(serviceName)) return undefined;
+  return /^\.\d+\.([a-z0-9]+)_/.exec(localName.slice(serviceName.length))?.[1];
+}
+
+/** Reports whether a name has the form that Docker gives to an anonymous volume. */
+export function isDockerAnonymousName(name: string): boolean {
+  return /^[0-9a-f]{64}$/.test(name);
+}
+
+/** Returns a service's name, and `PROJECT_KEY` if that is not a valid name and so differs. */
+export function listTakeoverNames({
+  Name,
+  Namespace,
+  Labels,
+}: ServiceRow["spec"]): readonly string[] {
+  const key = Labels[STACK_SERVICE_LABEL];
+  return key === undefined ? [Name] : [...new Set([Name, `${Namespace}_${key}`])];
+}
+
+/** Reports whether a service may adopt a volume in place of its anonymous volume `name`. */
+export function mayReplaceVolume(
+  { localName, service = "", slot = 0, target, taskId }: EngineVolume,
+  spec: ServiceRow["spec"],
+  name: string,
+): boolean {
+  // A task's volume is adopted only if that task is the latest of its slot.
+  if (taskId !== undefined || target === undefined || !isDockerAnonymousName(localName))
+    return false;
+  const isOwn = listTakeoverNames(spec).includes(service);
+  return isOwn && formatAnonymousVolumeName(spec.Name, slot, target) === name;
 }
 
 /** Removes repeated and trailing slashes and `.` segments from an absolute path. */

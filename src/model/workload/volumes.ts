@@ -110,6 +110,13 @@ export function isEngineManagedVolume({ spec: { Driver, HostPath } }: VolumeRow)
   return HostPath === undefined && (Driver?.Name || "local") === "local" && !hasDevice;
 }
 
+/** Returns the directory of a project's volume whose driver options make it a bind mount. */
+export function getBoundDirectory({ spec: { Driver, Owner } }: VolumeRow): string | undefined {
+  const { device, o = "" } = Driver?.Options ?? {};
+  const isBind = (Driver?.Name || "local") === "local" && /(^|,)r?bind(,|$)/.test(o);
+  return isBind && Owner?.FrontEnd === "compose" && device?.startsWith("/") ? device : undefined;
+}
+
 export function toVolumeNodeRef(nodeId: string, node: NodeRow | undefined): VolumeNodeRef {
   return {
     nodeId,

@@ -16,6 +16,7 @@ import { planSurgeRollingUpdate, stopTasksForRecreate } from "./surge-update.ts"
 import { planUpdate } from "./update.ts";
 import { getCurrentStrategy } from "./update-config.ts";
 import { recordImageVolumes, recordSearchedPaths, recordVolumes } from "./volume-records.ts";
+import { adoptTaskVolumes } from "./volume-takeover.ts";
 import { recordVolumeBindings } from "./volumes.ts";
 
 /**
@@ -25,6 +26,7 @@ import { recordVolumeBindings } from "./volumes.ts";
 export function* planService(draft: ServiceDraft): Generator<void, void> {
   const { isJob, isSuspended } = draft.view;
   recordImageVolumes(draft);
+  adoptTaskVolumes(draft);
   const hasNewBindings = recordVolumeBindings(draft);
   const hasNewVolumes = recordVolumes(draft);
   planEndpoint(draft);

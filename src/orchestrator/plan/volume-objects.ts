@@ -2,14 +2,27 @@ import {
   getVolumeLocalName,
   isSameMachine,
   listPersistentVolumes,
+  type ServiceRow,
   type TaskRow,
   type VolumeNodeRef,
   type VolumeRow,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
 import { MAX_VOLUME_BINDINGS_PER_PLAN } from "./limits.ts";
+import type { NodeLoadTracker } from "./node-loads.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 import { InventoryIndex } from "./volume-inventories.ts";
+
+/** The state from which the planner and `why` derive where a task's data is. */
+export interface VolumeContext {
+  readonly service: ServiceRow;
+  /** The tasks in the slot of the task in question. */
+  readonly slot: SlotTaskList;
+  readonly volumes: VolumeRegistry;
+  readonly nodeLoads: NodeLoadTracker;
+  readonly now: number;
+}
 
 /** The volume objects that a task uses, or the reason why it cannot use them yet. */
 export type VolumeClaims =

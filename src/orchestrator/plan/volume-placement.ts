@@ -5,7 +5,7 @@ import {
   getTaskView,
   getVolumeDisplayName,
   getVolumeLocalName,
-  isEngineManagedVolume,
+  isDockerAnonymousName,
   isSameMachine,
   isVolumeHeld,
   listPersistentVolumes,
@@ -24,16 +24,19 @@ import { isAbsentFromNode } from "./volume-inventories.ts";
 import {
   describeVolumeNodeConflict,
   resolveVolumeClaims,
+  type VolumeContext,
   type VolumePlace,
 } from "./volume-objects.ts";
 import {
   countReplicas,
   type DataHolder,
   listAdoptableCopies,
+  listDeclaredDirectories,
   listSilentNodes,
   listSlotHolders,
-  type VolumeContext,
+  mayAdoptData,
 } from "./volume-search.ts";
+import { findForeignWriter, findUnreportedNode } from "./volume-takeover.ts";
 import {
   findSlotVolumeNode,
   requiresLocalVolumeNode,
@@ -66,6 +69,12 @@ const ANYWHERE: DataLocation = { kind: "none", excluded: new Set() };
 /** Returns the node that holds a task's data, if any, or the reason why no node can run the task. */
 export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocation {
   const { service, volumes, nodeLoads } = context;
+  const unreported = findUnreportedNode(context);
+  if (unreported !== undefined)
+    return block(
+      `waiting for ${listHostnames([{ node: unreported }])} to report the volumes of the previous task`,
+      "Start the node's Docker Engine, or remove the node",
+    );
   if (!usesVolumes(service, task)) return ANYWHERE;
   const claims = resolveVolumeClaims(task, volumes.find);
   if ("error" in claims)
@@ -156,7 +165,7 @@ function searchData(
   },
 ): VolumeNodeRef | DataObstacle | undefined {
   const { service } = context;
-  const unbound = known.rows.filter((row) => !row.binding?.nodeId && isEngineManagedVolume(row));
+  const unbound = known.rows.filter(mayAdoptData);
   // A user who releases a slot has chosen to start without its data.
   const isReleased = service.volumeBindings?.[task.slot] !== undefined;
   const storage = known.hasSlotNode || isReleased ? [] : listSlotStorage(service, task);
@@ -170,7 +179,10 @@ function searchData(
     })),
   ];
   const found = findings.filter(({ holders }) => holders.length > 0);
-  const paths = storage.flatMap(({ kind, localName }) => (kind === "bind" ? [localName] : []));
+  const paths = [
+    ...storage.flatMap(({ kind, localName }) => (kind === "bind" ? [localName] : [])),
+    ...listDeclaredDirectories(context, task),
+  ];
   // A node that is down may not answer for a long time, so it matters only if no other has data.
   const isFound = found.length > 0 || known.bound !== undefined;
   const silent = listSilentNodes(context, paths).filter(
@@ -251,7 +263,8 @@ function listBlockedNodes(
   }
   // A user who has created an empty directory, perhaps with an owner, means it to be used.
   const isEligible = compilePlacement(getTaskView(task.spec).placement);
-  for (const path of names.filter((name) => name.startsWith("/"))) {
+  const paths = names.filter((name) => name.startsWith("/"));
+  for (const path of [...paths, ...listDeclaredDirectories(context, task)]) {
     const hosts = [...context.nodeLoads.hosts()].filter(
       ({ available, node }) => available && isEligible(node),
     );
@@ -277,7 +290,16 @@ function findObstacle(
     const obstacle = place && checkPlace(place, node, now);
     if (obstacle !== undefined) return obstacle;
   }
-  return undefined;
+  const writer = findForeignWriter({ service, volumes }, task, rows, node);
+  if (writer === undefined) return undefined;
+  const { container, localName } = writer;
+  const hostname = listHostnames([{ node }]);
+  const override = `To let both write to it, run: kvorum volume adopt --node ${hostname} ${localName}`;
+  return block(
+    `container ${container} on ${hostname} is still using ${localName}; stop it first`,
+    `On ${hostname}, run docker compose down, or: docker stop ${container}`,
+    ...(isDockerAnonymousName(localName) ? [] : [override]),
+  );
 }
 
 /** Returns the reason why no task may mount a volume on a node, if there is one. */

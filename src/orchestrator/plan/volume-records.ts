@@ -13,6 +13,7 @@ import {
   isSharedVolume,
   isVolumeHeld,
   listSlotStorage,
+  listUncoveredTargets,
   type NodeRow,
   type SlotStorage,
   type TaskRow,
@@ -27,7 +28,8 @@ import { isTaskScheduled } from "./node-loads.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { isAbsentFromNode } from "./volume-inventories.ts";
 import { resolveVolumeClaims } from "./volume-objects.ts";
-import { listAdoptableCopies } from "./volume-search.ts";
+import { listAdoptableCopies, listDeclaredDirectories } from "./volume-search.ts";
+import { adoptSubstitutes, listServiceVolumes } from "./volume-takeover.ts";
 import { hasPersistentVolumes, usesVolumes } from "./volumes.ts";
 
 /**
@@ -39,7 +41,7 @@ export function attachVolumes(
   draft: ServiceDraft,
   task: TaskRow,
   node: NodeRow,
-): Pick<TaskRow, "volumes" | "keepsAnonymousVolumes"> {
+): Pick<TaskRow, "volumes" | "keepsAnonymousVolumes" | "adoptedVolumes"> {
   const { service, planState } = draft;
   const { isTracking } = planState.volumes;
   const declared = hasPersistentVolumes(task.spec) ? bindDeclaredVolumes(draft, task, node) : [];
@@ -47,10 +49,15 @@ export function attachVolumes(
   const isCompose = hasComposeStorage(service);
   const ref = toVolumeNodeRef(node.id, node);
   const keepsAnonymousVolumes = isCompose && node.description?.ReportsVolumes === true;
-  const mounted = listSlotStorage(service, task, node).flatMap((storage) => {
+  if (keepsAnonymousVolumes) adoptSubstitutes(draft, task, node);
+  const slotStorage = listSlotStorage(draft.service, task, node);
+  const adopted = slotStorage.flatMap(({ adopted, localName }) =>
+    adopted === undefined ? [] : [[adopted.name, localName] as const],
+  );
+  const mounted = slotStorage.flatMap((storage) => {
     const isExpected =
       storage.kind === "anonymous"
-        ? keepsAnonymousVolumes && storage.mount !== undefined
+        ? keepsAnonymousVolumes && (storage.mount ?? storage.adopted) !== undefined
         : isCompose;
     // Compose services share data, so the next one must find this volume before it exists.
     const row =
@@ -64,6 +71,7 @@ export function attachVolumes(
   return {
     ...(volumes.length > 0 && { volumes }),
     ...(keepsAnonymousVolumes && { keepsAnonymousVolumes }),
+    ...(adopted.length > 0 && { adoptedVolumes: Object.fromEntries(adopted) }),
   };
 }
 
@@ -108,7 +116,8 @@ function buildSlotVolume(
   node: NodeRow,
 ): VolumeRow {
   const id = context.newVolumeId();
-  const { generation } = planState.volumes.inventories.get(node.id, storage.localName) ?? {};
+  const reported = planState.volumes.inventories.get(node.id, storage.localName);
+  const { generation } = reported ?? {};
   return {
     id,
     createIndex: 0,
@@ -119,6 +128,8 @@ function buildSlotVolume(
     service: service.spec.Name,
     binding: { ...toVolumeNodeRef(node.id, node), index: context.index },
     ...(generation && { generation }),
+    // `docker volume prune` could delete it before the task has a container.
+    ...(storage.adopted && reported && { data: "required" }),
   };
 }
 
@@ -161,7 +172,7 @@ function recordTaskVolumes(draft: ServiceDraft, task: TaskRow, node: NodeRow): b
       return row === undefined ? [] : [{ row, storage: undefined }];
     }),
     ...listSlotStorage(service, task, node)
-      .filter(({ kind }) => kind !== "anonymous" || task.keepsAnonymousVolumes === true)
+      .filter(({ kind, adopted }) => kind !== "anonymous" || task.keepsAnonymousVolumes || adopted)
       .map((storage) => ({ row: volumes.findPlace(storage.localName, ref)?.row, storage })),
   ];
   const [obstacle] = uses.flatMap(
@@ -227,21 +238,17 @@ export function recordImageVolumes(draft: ServiceDraft): void {
   const { service, planState } = draft;
   if (!planState.volumes.isTracking || !hasComposeStorage(service)) return;
   const { imageVolumes: stored = [] } = service;
-  const reported = planState.volumes.inventories
-    .list("service", service.spec.Name)
-    .flatMap(({ volume }) => volume.target ?? []);
+  const reported = listServiceVolumes({ service, volumes: planState.volumes }).flatMap(
+    ({ volume }) => volume.target ?? [],
+  );
   // The rows also cover data that is missing. Only a service that is starting up can need them.
-  const rows =
-    draft.settled === 0 && service.volumeBindings === undefined
-      ? [...planState.volumes.rows()]
-      : [];
+  const isNew = service.volumeBindings === undefined || service.adoptedVolumes !== undefined;
+  const rows = draft.settled === 0 && isNew ? [...planState.volumes.rows()] : [];
   const recorded = rows
     .filter((row) => row.service === service.spec.Name)
     .flatMap(({ spec }) => spec.Labels[ENGINE_VOLUME_LABELS.target] ?? []);
-  const imageVolumes = [...new Set([...stored, ...reported, ...recorded])].slice(
-    0,
-    MAX_IMAGE_VOLUMES,
-  );
+  const found = listUncoveredTargets(draft.view.taskSpec, [...reported, ...recorded]);
+  const imageVolumes = [...new Set([...stored, ...found])].slice(0, MAX_IMAGE_VOLUMES);
   if (imageVolumes.length > stored.length) draft.changeService({ imageVolumes });
 }
 
@@ -250,13 +257,17 @@ export function recordSearchedPaths(draft: ServiceDraft): void {
   const { service, planState } = draft;
   const isSearching = planState.volumes.isTracking && hasComposeStorage(service);
   if (!isSearching && service.searchedPaths === undefined) return;
-  const paths = draft
+  const tasks = draft
     .openSlots()
     .flatMap(([key, slot]) => (service.volumeBindings?.[key] === undefined ? slot : []))
-    .filter((task) => shouldTaskRun(task) && !isTaskScheduled(task))
+    .filter((task) => shouldTaskRun(task) && !isTaskScheduled(task));
+  const declared = tasks.flatMap((task) =>
+    listDeclaredDirectories({ service, volumes: planState.volumes }, task),
+  );
+  const paths = tasks
     .flatMap((task) => listSlotStorage(service, task))
     .flatMap(({ kind, localName }) => (kind === "bind" ? [localName] : []));
-  const searchedPaths = [...new Set(paths)].sort();
+  const searchedPaths = [...new Set([...paths, ...declared])].sort();
   if (deepEqual(searchedPaths, service.searchedPaths ?? [])) return;
   draft.changeService({ searchedPaths: searchedPaths.length === 0 ? undefined : searchedPaths });
 }

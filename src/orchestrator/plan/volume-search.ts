@@ -1,9 +1,11 @@
 // Finds the nodes that hold data for a task whose volumes are not bound yet.
 import {
   type EngineVolume,
+  getBoundDirectory,
   getServiceView,
   hasComposeStorage,
   isEngineManagedVolume,
+  listPersistentVolumes,
   type NodeRow,
   type ServiceRow,
   type SlotStorage,
@@ -12,22 +14,12 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { NodePredicate } from "./constraint-match.ts";
-import { isTaskScheduled, type NodeLoadTracker } from "./node-loads.ts";
-import type { SlotTaskList } from "./service-tasks.ts";
+import { isTaskScheduled } from "./node-loads.ts";
 import { shouldTaskRun } from "./states.ts";
 import { isAbsentFromNode, willReportVolumes } from "./volume-inventories.ts";
-import type { VolumeRegistry } from "./volume-objects.ts";
+import type { VolumeContext } from "./volume-objects.ts";
+import { listSubstitutes } from "./volume-takeover.ts";
 import { resolveVolumeNode } from "./volumes.ts";
-
-/** The state from which the planner and `why` derive where a task's data is. */
-export interface VolumeContext {
-  readonly service: ServiceRow;
-  /** The tasks in the slot of the task in question. */
-  readonly slot: SlotTaskList;
-  readonly volumes: VolumeRegistry;
-  readonly nodeLoads: NodeLoadTracker;
-  readonly now: number;
-}
 
 /** A node that holds data which a task could use. */
 export interface DataHolder {
@@ -39,17 +31,35 @@ export interface DataHolder {
   readonly isDoubtful?: boolean;
 }
 
+/** Reports whether a declared volume has no node yet, and may have data on one. */
+export function mayAdoptData(row: VolumeRow): boolean {
+  // A claim must not get a device or a host directory that its PersistentVolume does not name.
+  const isCompose = row.spec.Owner?.FrontEnd === "compose";
+  return !row.binding?.nodeId && (isEngineManagedVolume(row) || isCompose);
+}
+
+/** Returns the directories in which nodes may have data for a task's unbound, declared volumes. */
+export function listDeclaredDirectories(
+  { service, volumes }: Pick<VolumeContext, "service" | "volumes">,
+  task: TaskRow,
+): readonly string[] {
+  if (!hasComposeStorage(service) || service.volumeBindings?.[task.slot] !== undefined) return [];
+  return listPersistentVolumes(task)
+    .flatMap(({ volumeName }) => volumes.find(volumeName) ?? [])
+    .flatMap((row) => (mayAdoptData(row) ? (getBoundDirectory(row) ?? []) : []));
+}
+
 /** Returns the data that an unbound, declared volume could adopt. */
 export function listAdoptableCopies(
   { volumes, nodeLoads }: Pick<VolumeContext, "volumes" | "nodeLoads">,
   row: VolumeRow,
 ): readonly DataHolder[] {
-  if (!volumes.isTracking || !isEngineManagedVolume(row)) return [];
+  if (!volumes.isTracking || !mayAdoptData(row)) return [];
   const { Name, LocalName } = row.spec;
   const reports = LocalName
     ? volumes.inventories.list("localName", LocalName)
     : volumes.inventories.list("name", Name);
-  return reports.flatMap(({ nodeId, volume }) => {
+  const copies = reports.flatMap(({ nodeId, volume }) => {
     const node = nodeLoads.host(nodeId)?.node;
     const place = volumes.findPlace(volume.localName, toVolumeNodeRef(nodeId, node));
     const isTaken =
@@ -58,6 +68,11 @@ export function listAdoptableCopies(
     if (node === undefined || volume.isEmpty === true || isTaken) return [];
     return [{ node, row: place?.row, reported: volume }];
   });
+  const directory = getBoundDirectory(row);
+  if (copies.length > 0 || directory === undefined) return copies;
+  return [...nodeLoads.hosts()]
+    .filter(({ node }) => node.inventory?.paths?.[directory] === "data")
+    .map(({ node }) => ({ node }));
 }
 
 /**
@@ -71,6 +86,11 @@ export function listSlotHolders(
   isEligible: NodePredicate,
 ): readonly DataHolder[] {
   const { service } = context;
+  const substitutes = listSubstitutes(context, storage).flatMap(({ nodeId, volume }) => {
+    const node = context.nodeLoads.host(nodeId)?.node;
+    return node === undefined ? [] : [{ node, reported: volume }];
+  });
+  if (substitutes.length > 0) return markDoubtfulHolders(substitutes);
   const isCompose = hasComposeStorage(service);
   const isOwn = ({ row }: DataHolder): boolean =>
     row === undefined || row.data === "removable" || row.service === service.spec.Name;

@@ -120,12 +120,13 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
   "services/job.failedAt": [3, "keep"],
   "services/lastAutoscale": [3, "keep"],
-  ...declareRequired(4, ["services/"], ["imageVolumes", "searchedPaths"]),
+  ...declareRequired(4, ["services/"], ["imageVolumes", "adoptedVolumes", "searchedPaths"]),
   ...declareRequired(3, PORT_CONFIGS, ["HostIp"]),
 
   // Tasks
   "tasks/volumes": [3, "reject"],
   "tasks/keepsAnonymousVolumes": [4, "reject"],
+  "tasks/adoptedVolumes": [4, "reject"],
   "tasks/volumes.options": [4, "keep"],
   ...declareRequired(4, TASK_SPECS, ["Volumes.Nfs"]),
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),

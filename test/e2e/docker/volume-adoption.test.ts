@@ -141,6 +141,22 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
     assert.equal(await host(3).command("cat", `${directory}/srv/notes/log`), "abc");
   });
 
+  test("takes over an image's volume once docker compose has let go of it", async () => {
+    const write = (version: string): string =>
+      writeProject("blog", { db: buildService(version, [], "stateful:1") });
+    const engine = [`DOCKER_HOST=unix://${directory}/2/s`, DOCKER_COMPOSE ?? "", "-f", write("a")];
+    await host(2).command("env", ...engine, "up", "-d");
+    await waitForOutput(2, "blog", "a");
+    await until("the volume is listed", async () =>
+      /project blog/.test(await kvorum("volume", "ls")),
+    );
+    const output = await kvorum("compose", "-f", write("b"), "up", "-d");
+    assert.match(output, /container blog-db-1 on h2 is still using/);
+    await host(2).command("env", ...engine, "down");
+    await waitForOutput(2, "blog", "ab");
+    await kvorum("compose", "-f", write("b"), "down", "-v");
+  });
+
   test("asks which of two copies to use, and starts no task once that copy is gone", async () => {
     for (const number of [2, 3])
       await host(number).engine(

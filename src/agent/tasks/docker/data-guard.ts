@@ -1,4 +1,5 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   buildEngineVolumeLabels,
   type ContainerSpec,
@@ -20,7 +21,7 @@ import {
 import { TaskError } from "../errors.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { getObjectField } from "./container-state.ts";
-import { wrapDockerErrors } from "./errors.ts";
+import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
 
 /**
@@ -59,7 +60,8 @@ export class VolumeDataGuard {
         mount.Type === "volume" &&
         !mount.Source &&
         !isMountExempt(task.serviceLabels, mount);
-      const Source = isKept ? getAnonymousVolumeName(task, mount.Target ?? "") : mount.Source;
+      const ownName = getAnonymousVolumeName(task, mount.Target ?? "");
+      const Source = isKept ? (task.adoptedVolumes?.[ownName] ?? ownName) : mount.Source;
       const row = findRow(work, mount.Type === "bind" ? normalizeMountPath(Source ?? "") : Source);
       const isData = mount.Type === "volume" || (mount.Type === "bind" && !mount.ReadOnly);
       if (row !== undefined && isData) await this.#check(work, row);
@@ -77,6 +79,19 @@ export class VolumeDataGuard {
     // The planner must know of an image's volume before the task can end and be replaced.
     if (hasCreated) await this.#inventory.refresh();
     return mounts.length === 0 ? spec : { ...spec, Mounts: mounts };
+  }
+
+  /** Throws an error that makes the task wait if `error` is about a directory that had its data. */
+  checkMissingDirectory(work: TaskAssignment, error: unknown): void {
+    if (!isDockerErrorWithStatus(error, 400)) return;
+    // The agent may not see the engine's file system, and the engine has no code for this error.
+    const [, path] = /bind source path does not exist: (.+)$/.exec(getErrorMessage(error)) ?? [];
+    const row = path === undefined ? undefined : findRow(work, normalizeMountPath(path));
+    if (row?.data !== "required") return;
+    throw new TaskError(
+      `the directory ${path} is missing on node ${row.binding?.hostname}; bring it back, or create it to start without its data`,
+      { cause: error, isWaitingForData: true },
+    );
   }
 
   async #check({ task }: TaskAssignment, row: VolumeRow): Promise<void> {

@@ -66,7 +66,7 @@ export interface DockerTaskDriverOptions
     ImagePullerOptions,
     Pick<VolumePermissionOptions, "privateFiles"> {
   readonly monitor: EngineMonitor;
-  readonly inventory: Pick<VolumeInventoryReporter, "refresh">;
+  readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
@@ -135,8 +135,9 @@ export class DockerTaskDriver implements TaskDriver {
     const pull = { ...spec, image: spec.Image ?? "", auth: findRegistryAuth(work, spec) };
     const pullError = await this.#images.pullFor(task, pull, signal);
     try {
-      await this.#create(work, await this.#guard.prepare(work, await this.#withUser(spec)), signal);
+      await this.#create(work, await this.#withUser(spec), signal);
     } catch (error) {
+      this.#guard.checkMissingDirectory(work, error);
       if (pullError === undefined || !isDockerErrorWithStatus(error, 404)) throw error;
       throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, {
         cause: pullError,
@@ -145,7 +146,11 @@ export class DockerTaskDriver implements TaskDriver {
     }
   }
 
-  async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
+  async start(
+    work: TaskAssignment,
+    signal: AbortSignal,
+    onAwaitingHealth?: (info: TaskRuntimeInfo) => void,
+  ): Promise<TaskRuntimeInfo | undefined> {
     using changes = this.#watch.subscribe(work.task.id);
     const name = getDockerContainerName(work);
     let state = this.#fresh.delete(name) ? undefined : await this.#inspect(work, signal);
@@ -159,6 +164,7 @@ export class DockerTaskDriver implements TaskDriver {
       });
       state = await this.#inspect(work, signal);
     }
+    if (state.running && state.health === "starting") onAwaitingHealth?.(state.info);
     while (state.running && state.health === "starting") {
       await changes.next(signal);
       state = await this.#inspect(work, signal);
@@ -243,12 +249,13 @@ export class DockerTaskDriver implements TaskDriver {
   async remove(taskId: string): Promise<void> {
     // The list is newest first, so a sandbox is removed after the containers that joined it.
     const containers = await this.#watch.list(taskId);
-    for (const { id, name, isRunning } of containers) {
+    for (const { id, name, isRunning, volumeNames } of containers) {
       this.#fresh.delete(name);
       // Stop a leftover container with Docker's default grace period. If that fails, the forced
       // removal below kills it.
       if (isRunning) await this.#engine.call({ method: "POST", path: `/containers/${id}/stop` });
-      await removeContainer(this.#engine, id);
+      const keepsVolumes = volumeNames.some((one) => this.#options.inventory.mustKeep(one));
+      await removeContainer(this.#engine, id, { keepsVolumes });
       if (this.#options.files.fixedOwner !== undefined)
         await removeFileWriterContainer(this.#engine, name);
     }
@@ -307,10 +314,11 @@ export class DockerTaskDriver implements TaskDriver {
     await this.#networks.keepOnly(ids);
   }
 
-  async #create(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
-    const logConfig = await this.#logConfig.build(work.task.spec.LogDriver, spec.Image ?? "");
+  async #create(work: TaskAssignment, given: ContainerSpec, signal: AbortSignal): Promise<void> {
+    const logConfig = await this.#logConfig.build(work.task.spec.LogDriver, given.Image ?? "");
     const joinsSandbox = work.run !== undefined && needsSandboxContainer(work.task);
     const attachments = joinsSandbox ? undefined : await this.#networks.attach(work);
+    const spec = await this.#guard.prepare(work, given);
     await this.sandboxes.holdVolumes(work, spec, signal);
     const mounts = await this.#mounts.prepare(work, spec);
     const name = getDockerContainerName(work);

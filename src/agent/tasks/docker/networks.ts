@@ -357,11 +357,14 @@ export class DockerNetworkManager {
         await create();
       });
     } catch (error) {
-      if (error instanceof DockerApiError)
-        throw new TaskError(`could not create network ${spec.Name}: ${error.message}`, {
-          cause: error,
-        });
-      throw error;
+      if (!(error instanceof DockerApiError)) throw error;
+      const fix =
+        error.status === 409
+          ? `; remove it on the task's node with docker compose down or docker network rm ${spec.Name}`
+          : "";
+      throw new TaskError(`could not create network ${spec.Name}: ${error.message}${fix}`, {
+        cause: error,
+      });
     }
     return { name: spec.Name, isShared: spec.Driver === "overlay" && this.#shared !== undefined };
   }

@@ -53,8 +53,16 @@ export async function inspectContainer(
   }
 }
 
-/** Removes a container with its anonymous volumes, unless it is already gone or being removed. */
-export async function removeContainer(engine: DockerClient, container: string): Promise<void> {
-  const call = { method: "DELETE", path: `/containers/${container}?force=1&v=1` };
+/**
+ * Removes a container, by default with its anonymous volumes, unless it is already gone or being
+ * removed.
+ */
+export async function removeContainer(
+  engine: DockerClient,
+  container: string,
+  { keepsVolumes = false } = {},
+): Promise<void> {
+  const path = `/containers/${container}?force=1&v=${keepsVolumes ? 0 : 1}`;
+  const call = { method: "DELETE", path };
   await wrapDockerErrors(() => engine.request(call), { ignoredStatuses: [404, 409] });
 }

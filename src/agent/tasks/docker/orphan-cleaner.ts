@@ -1,4 +1,4 @@
-import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { FileSystem, Logger, PrivateFileWriter } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
@@ -7,6 +7,7 @@ import { isSwarmId } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID } from "../labels.ts";
 import { getObjectField, isPooledSandbox } from "./container-state.ts";
+import { removeContainer } from "./operations.ts";
 import { findTaskId } from "./ownership.ts";
 
 export interface OrphanedContainerCleanerOptions {
@@ -103,12 +104,9 @@ export class OrphanedContainerCleaner {
     const id = String(container["Id"]);
     // If the stop fails, the forced removal below kills the container.
     await engine.call({ method: "POST", path: `/containers/${id}/stop` });
-    await engine
-      .request({ method: "DELETE", path: `/containers/${id}?force=1&v=1` })
-      .catch((error: unknown) => {
-        if (!(error instanceof DockerApiError && (error.status === 404 || error.status === 409)))
-          throw error;
-      });
+    // The anonymous volumes of a project's container may have been adopted.
+    const keepsVolumes = "com.docker.stack.namespace" in getObjectField(container, "Labels");
+    await removeContainer(engine, id, { keepsVolumes });
   }
 
   #getNodeDirectory(nodeId: string): Promise<string | undefined> {

@@ -9,15 +9,17 @@ import {
   ENGINE_VOLUME_LABELS,
   type EngineVolume,
   getVolumeLocalName,
+  isDockerAnonymousName,
   isNodeLocalDriver,
   MAX_REPORTED_VOLUMES,
   MAX_VOLUME_LABEL_LENGTH,
   type NodeAssignments,
   type PathState,
+  type TaskRow,
   type VolumeInventory,
 } from "../../../model/workload/index.ts";
 import type { TaskDispatcherClient } from "../interfaces.ts";
-import { LABEL_TASK_ID } from "../labels.ts";
+import { LABEL_NODE_ID, LABEL_TASK_ID } from "../labels.ts";
 import {
   VOLUME_SCAN_DEBOUNCE_MS,
   VOLUME_SCAN_INTERVAL_MS,
@@ -28,6 +30,7 @@ import {
 } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
+import { AnonymousVolumeTracker, listForeignWriters, mountsDockerVolumes } from "./volume-users.ts";
 
 export interface VolumeInventoryOptions {
   readonly engine: DockerClient;
@@ -40,8 +43,7 @@ export interface VolumeInventoryOptions {
   readonly isHidden?: ((localName: string) => boolean) | undefined;
 }
 
-/** The name that Docker gives to an anonymous volume. */
-const ANONYMOUS_NAME = /^[0-9a-f]{64}$/;
+type ScanResult = Omit<VolumeInventory, "paths">;
 
 /**
  * Tells the leader which volumes this node's engine holds, whenever they change, and their sizes
@@ -52,9 +54,12 @@ export class VolumeInventoryReporter {
   readonly #signal: AbortSignal;
   #assignedNames: ReadonlySet<string> = new Set();
   #searchedPaths: readonly string[] = [];
+  /** The tasks whose anonymous volumes Docker names, or `undefined` before the first assignments. */
+  #tasks: readonly TaskRow[] | undefined;
+  readonly #anonymous = new AnonymousVolumeTracker();
   /** The volumes in which files have been seen. They are not listed again. */
   #withFiles = new Set<string>();
-  #scanned: Pick<VolumeInventory, "volumes" | "isPartial"> | undefined;
+  #scanned: ScanResult | undefined;
   /** The inventory that the leader has confirmed. */
   #stored: VolumeInventory | undefined;
   #running: Promise<void> = Promise.resolve();
@@ -74,8 +79,14 @@ export class VolumeInventoryReporter {
       followDockerEvents(engine, {
         clock,
         signal,
-        filters: { type: ["volume"] },
-        onEvent: () => this.#refreshWithin(VOLUME_SCAN_DEBOUNCE_MS),
+        filters: {
+          type: ["volume", "container"],
+          event: ["create", "destroy", "mount", "unmount", "start", "die"],
+        },
+        onEvent: ({ attributes }) => {
+          if (attributes[LABEL_NODE_ID] !== options.nodeId)
+            this.#refreshWithin(VOLUME_SCAN_DEBOUNCE_MS);
+        },
         onConnected: () => this.#refreshWithin(0),
         onLost: () => undefined,
       }),
@@ -83,18 +94,28 @@ export class VolumeInventoryReporter {
     this.#refreshWithin(0);
   }
 
-  /** Takes note of the node's volume objects, and of the directories that the leader asks about. */
+  /** Takes note of the node's tasks and volumes, and of the directories that the leader asks about. */
   follow({
+    tasks,
     volumes = [],
     searchedPaths = [],
-  }: Pick<NodeAssignments, "volumes" | "searchedPaths">): void {
+  }: Pick<NodeAssignments, "tasks" | "volumes" | "searchedPaths">): void {
     const names = new Set(volumes.map(getVolumeLocalName));
     const isNewAnonymous = (name: string): boolean =>
-      ANONYMOUS_NAME.test(name) && !this.#assignedNames.has(name);
-    if ([...names].some(isNewAnonymous) || !deepEqual(searchedPaths, this.#searchedPaths))
-      this.#refreshWithin(0);
+      isDockerAnonymousName(name) && !this.#assignedNames.has(name);
+    const isNewSearch = this.#tasks === undefined || !deepEqual(searchedPaths, this.#searchedPaths);
+    if (isNewSearch || [...names].some(isNewAnonymous)) this.#refreshWithin(0);
+    this.#tasks = tasks.filter(mountsDockerVolumes);
     this.#assignedNames = names;
     this.#searchedPaths = searchedPaths;
+  }
+
+  /** Reports whether Docker must not delete an anonymous volume together with its container. */
+  mustKeep(name: string): boolean {
+    return (
+      isDockerAnonymousName(name) &&
+      (this.#assignedNames.has(name) || this.#anonymous.isKnown(name))
+    );
   }
 
   /**
@@ -123,15 +144,17 @@ export class VolumeInventoryReporter {
 
   async #report(): Promise<void> {
     const { port, nodeId, clock } = this.#options;
-    if (this.#signal.aborted) return;
+    // Without the tasks, the leader would conclude that they have no anonymous volumes.
+    if (this.#signal.aborted || this.#tasks === undefined) return;
+    const searchedPaths = this.#searchedPaths;
     // While the engine is unavailable, its volumes stay as they were.
     const isScanned = await this.#attempt(async () => {
-      this.#scanned = await this.#scan();
+      this.#scanned = await this.#scan(searchedPaths);
     });
     const scanned = this.#scanned;
     const isSent = await this.#attempt(async () => {
       if (scanned === undefined) return;
-      const inventory = { ...scanned, ...(await this.#searchPaths()) };
+      const inventory = { ...scanned, ...(await this.#searchPaths(searchedPaths)) };
       if (deepEqual(inventory, this.#stored)) return;
       if (!deepEqual(inventory.volumes, this.#stored?.volumes))
         this.#measureAt = Math.min(this.#measureAt, clock.now() + VOLUME_SIZE_DELAY_MS);
@@ -158,18 +181,30 @@ export class VolumeInventoryReporter {
     }
   }
 
-  async #scan(): Promise<Pick<VolumeInventory, "volumes" | "isPartial">> {
+  async #scan(searchedPaths: readonly string[]): Promise<ScanResult> {
     const listed = await this.#listVolumes("/volumes");
     if (listed === undefined) return { volumes: [], isPartial: true };
     const isAssigned = (volume: JsonObject): boolean => this.#assignedNames.has(getName(volume));
+    const containers = listed.length + searchedPaths.length > 0 ? await this.#listContainers() : [];
+    this.#anonymous.update(containers, new Set(listed.map(getName)), this.#tasks ?? []);
+    const isIdentified = (volume: JsonObject): boolean =>
+      !isDockerAnonymousName(getName(volume)) ||
+      this.#anonymous.getOrigin(getName(volume)) !== undefined ||
+      getObjectField(volume, "Labels")[ENGINE_VOLUME_LABELS.id] !== undefined;
     const all = listed
-      .filter((volume) => isAssigned(volume) || !ANONYMOUS_NAME.test(getName(volume)))
+      .filter((volume) => isAssigned(volume) || isIdentified(volume))
       .filter((volume) => holdsLastingData(volume) && !this.#options.isHidden?.(getName(volume)))
       .sort((a, b) => Number(isAssigned(b)) - Number(isAssigned(a)) || compareNames(a, b));
     const kept = all.slice(0, MAX_REPORTED_VOLUMES).sort(compareNames);
     const empty = await this.#listEmpty(kept);
+    const names = new Set([...kept.map(getName), ...searchedPaths]);
+    const writers = listForeignWriters(containers, names, this.#options.nodeId);
     return {
-      volumes: kept.map((volume) => toEngineVolume(volume, empty.has(getName(volume)))),
+      volumes: kept.map((volume) => ({
+        ...toEngineVolume(volume, empty.has(getName(volume))),
+        ...this.#anonymous.getOrigin(getName(volume)),
+      })),
+      ...(writers.length > 0 && { writers }),
       ...(all.length > kept.length && { isPartial: true }),
     };
   }
@@ -192,6 +227,11 @@ export class VolumeInventoryReporter {
     return empty;
   }
 
+  async #listContainers(): Promise<readonly JsonObject[]> {
+    const call = { method: "GET", path: "/containers/json?all=1", signal: this.#signal };
+    return (await this.#options.engine.list(call)).filter(isJsonObject);
+  }
+
   /** Returns `undefined` if a socket proxy forbids the request. */
   async #listVolumes(path: string, timeoutMs?: number): Promise<readonly JsonObject[] | undefined> {
     const call = { method: "GET", path, signal: this.#signal, ...(timeoutMs && { timeoutMs }) };
@@ -202,9 +242,9 @@ export class VolumeInventoryReporter {
     return response && (isJsonArray(volumes) ? volumes.filter(isJsonObject) : []);
   }
 
-  async #searchPaths(): Promise<Pick<VolumeInventory, "paths">> {
+  async #searchPaths(searchedPaths: readonly string[]): Promise<Pick<VolumeInventory, "paths">> {
     const paths: Record<string, PathState> = {};
-    for (const path of this.#searchedPaths) paths[path] = await this.#inspectPath(path);
+    for (const path of searchedPaths) paths[path] = await this.#inspectPath(path);
     return Object.keys(paths).length === 0 ? {} : { paths };
   }
 

@@ -19,6 +19,7 @@ import { wrapDockerErrors } from "./errors.ts";
 import { getScratchVolumeName } from "./names.ts";
 import { removeContainer } from "./operations.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
+import { listContainerMounts } from "./volume-users.ts";
 import type { ContainerWatcher } from "./watch.ts";
 
 /** The body of `POST /volumes/create`. */
@@ -76,7 +77,7 @@ interface DockerVolumeManagerOptions {
   readonly engine: DockerClient;
   readonly watch: ContainerWatcher;
   readonly guard: VolumeDataGuard;
-  readonly inventory: Pick<VolumeInventoryReporter, "refresh">;
+  readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
   readonly nodeId: string;
 }
 
@@ -120,14 +121,17 @@ export class DockerVolumeManager {
    */
   async removePersistent(volume: VolumeRow): Promise<void> {
     const name = getVolumeLocalName(volume);
-    for (const { Id, State, Mounts } of await this.#options.watch.all(LABEL_TASK_ID)) {
-      const mounts = isJsonArray(Mounts) ? Mounts.filter(isJsonObject) : [];
-      if (State !== "running" && State !== "paused" && mounts.some(({ Name }) => Name === name))
-        await removeContainer(this.#engine, String(Id));
+    const { watch, inventory } = this.#options;
+    for (const container of await watch.all(LABEL_TASK_ID)) {
+      const { Id, State } = container;
+      const names = listContainerMounts(container).map(({ Name }) => String(Name));
+      if (State === "running" || State === "paused" || !names.includes(name)) continue;
+      const keepsVolumes = names.some((one) => inventory.mustKeep(one));
+      await removeContainer(this.#engine, String(Id), { keepsVolumes });
     }
     await this.#remove(name);
     // Once the row is gone, a new volume of this name would adopt the one in the old inventory.
-    await this.#options.inventory.refresh();
+    await inventory.refresh();
   }
 
   async #remove(name: string): Promise<void> {

@@ -4,6 +4,7 @@ import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 import { findTaskId } from "./ownership.ts";
+import { listContainerMounts } from "./volume-users.ts";
 
 export interface ContainerWatcherOptions {
   readonly engine: DockerClient;
@@ -17,6 +18,7 @@ export interface TaskContainer {
   readonly name: string;
   readonly taskId: string;
   readonly isRunning: boolean;
+  readonly volumeNames: readonly string[];
 }
 
 /** Lists this node's task containers and notifies subscribers of their events. */
@@ -81,6 +83,7 @@ export class ContainerWatcher {
           name: String(container["Names"]).slice(1),
           taskId: owner,
           isRunning: container["State"] === "running",
+          volumeNames: listContainerMounts(container).map(({ Name }) => String(Name ?? "")),
         },
       ];
     });

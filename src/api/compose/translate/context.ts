@@ -9,8 +9,6 @@ import type { ComposeService } from "../schema/service.ts";
 export const STACK_NAMESPACE_LABEL = "com.docker.stack.namespace";
 /** Service label that holds the image reference as written in the Compose file. */
 export const STACK_IMAGE_LABEL = "com.docker.stack.image";
-/** Service label that holds the service's key in the file. */
-export const STACK_SERVICE_LABEL = "com.docker.stack.service";
 
 /** The longest name of a service or network, which must be a DNS label. */
 const MAX_NAME_LENGTH = 63;

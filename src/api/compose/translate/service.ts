@@ -5,6 +5,7 @@ import type {
   ServiceSpec,
   TaskSpec,
 } from "../../../model/workload/index.ts";
+import { STACK_SERVICE_LABEL } from "../../../model/workload/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
@@ -13,7 +14,6 @@ import {
   omitEmpty,
   type ServiceTranslationContext,
   STACK_IMAGE_LABEL,
-  STACK_SERVICE_LABEL,
   withProjectLabel,
 } from "./context.ts";
 import { buildNamespaceModes } from "./isolation.ts";

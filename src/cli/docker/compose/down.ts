@@ -19,7 +19,7 @@ export const composeDownCommand: DockerCommand = {
       name: "volumes",
       short: "v",
       kind: "bool",
-      help: "Also delete the project's named volumes and their data",
+      help: "Also delete the project's named and anonymous volumes, with their data",
     },
     {
       name: "remove-orphans",

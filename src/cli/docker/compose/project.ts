@@ -9,12 +9,12 @@ import {
   isProjectObject,
   loadComposeProject,
   type ProjectOptions,
-  STACK_SERVICE_LABEL,
   STDIN_PATH,
 } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { toFileError } from "../../../lib/util/file-error.ts";
 import type { NamespaceContents, ServiceRow } from "../../../model/workload/index.ts";
+import { STACK_SERVICE_LABEL } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";

@@ -84,7 +84,7 @@ const FLAGS: readonly DockerFlag[] = [
     name: "renew-anon-volumes",
     short: "V",
     kind: "bool",
-    help: "Accepted for compatibility; every task has new anonymous volumes",
+    help: "Start with empty anonymous volumes; the old ones remain as unused volumes",
   },
   {
     name: "timeout",

@@ -1,8 +1,14 @@
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
-import { getServiceProgress, type ServiceProgress } from "../../../api/compose/index.ts";
+import {
+  getServiceProgress,
+  hasContainerStarted,
+  type ServiceProgress,
+} from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import {
   getServiceOptions,
+  getVolumeLocalName,
+  listSlotStorage,
   type NamespaceContents,
   type ServiceRow,
 } from "../../../model/workload/index.ts";
@@ -47,10 +53,13 @@ export async function waitForServices(
 ): Promise<number> {
   const { project, goal, timeoutMs } = options;
   const reported = new Map<string, string>();
+  const knownVolumes = new Set(options.before.volumes.map(getVolumeLocalName));
   const start = realClock.now();
   let lastActive = start;
   for (;;) {
-    const states = listServiceStates(await readNamespace(api, project), options.services);
+    const contents = await readNamespace(api, project);
+    const states = listServiceStates(contents, options.services);
+    for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
       if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))
         terminal.print(`Service ${row.spec.Name} ${state === "ready" ? "is running" : state}`);
@@ -64,7 +73,10 @@ export async function waitForServices(
     }
     const failed = states.find((each) => hasServiceFailed(each, states, goal));
     if (failed !== undefined) {
-      const hint = `see kvorum compose logs ${getComposeServiceName(failed.row)}`;
+      const hint =
+        failed.lastExit?.status.state === "failed" && !hasContainerStarted(failed.lastExit)
+          ? `see kvorum why ${failed.row.spec.Name}`
+          : `see kvorum compose logs ${getComposeServiceName(failed.row)}`;
       terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}; ${hint}`);
       return 1;
     }
@@ -81,6 +93,28 @@ export async function waitForServices(
       return hasTimedOut ? 1 : 0;
     }
     await sleepUnlessAborted(POLL_INTERVAL_MS);
+  }
+}
+
+/** Names the anonymous volumes of started tasks that are not in `known`, and adds them to it. */
+function printAnonymousVolumes(
+  terminal: Terminal,
+  service: ServiceRow,
+  { tasks }: NamespaceContents,
+  known: Set<string>,
+): void {
+  const storage = tasks
+    .filter((task) => task.serviceId === service.id && task.desiredState === "running")
+    .filter((task) => task.keepsAnonymousVolumes === true && hasContainerStarted(task))
+    .flatMap((task) => listSlotStorage(service, task));
+  for (const { kind, localName, mount, imagePath, adopted } of storage) {
+    if (kind !== "anonymous" || known.has(localName)) continue;
+    known.add(localName);
+    const action = adopted === undefined ? "has a new" : "has taken over the";
+    const path = imagePath ?? mount?.Target;
+    terminal.print(
+      `Service ${service.spec.Name} ${action} anonymous volume for ${path}: ${localName}`,
+    );
   }
 }
 
@@ -116,7 +150,7 @@ export function hasServiceFailed(
   goal: WaitOptions["goal"],
 ): boolean {
   if (state === "ready" || state === "completed") return false;
-  if (lastExit?.status.state === "rejected")
+  if (lastExit !== undefined && !hasContainerStarted(lastExit))
     return state === "failed" || (lastExit.restarts?.count ?? 0) >= 2;
   const isAwaited = all.some(({ row: other }) =>
     other.spec.DependsOn?.some(

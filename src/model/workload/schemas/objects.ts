@@ -10,7 +10,13 @@ import {
 } from "../../../lib/util/schema.ts";
 import { type ApplyRequest, OBJECT_KINDS } from "../apply.ts";
 import type { RouteRule, RouteSpec } from "../routing.ts";
-import type { EngineVolume, NetworkIpam, NetworkSpec, VolumeInventory } from "../rows.ts";
+import type {
+  EngineVolume,
+  NetworkIpam,
+  NetworkSpec,
+  VolumeInventory,
+  VolumeWriter,
+} from "../rows.ts";
 import type { ConfigSpec, Labels, SecretSpec, VolumeSpec } from "../spec.ts";
 import {
   annotationFieldSchemas,
@@ -84,11 +90,21 @@ export const volumeInventorySchema = record<VolumeInventory>({
       service: optionalStringSchema,
       slot: optional(nonNegativeIntSchema),
       target: optionalStringSchema,
+      taskId: optionalStringSchema,
       isEmpty: optionalBooleanSchema,
     }),
   ),
   isPartial: optionalBooleanSchema,
   paths: optional(dictionary(oneOf("absent", "empty", "data"))),
+  writers: optional(
+    list(
+      record<VolumeWriter>({
+        localName: stringSchema,
+        container: stringSchema,
+        service: optionalStringSchema,
+      }),
+    ),
+  ),
 });
 
 const routeSpec = record<RouteSpec>({

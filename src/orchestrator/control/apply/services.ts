@@ -7,6 +7,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { applyServiceSpecUpdate } from "../../plan/index.ts";
 import { wrapErrorsWithObjectRef } from "../errors.ts";
+import { warnAboutAnonymousVolumes } from "../services/anonymous-volumes.ts";
 import { retainAutoscaledReplicas } from "../services/autoscaling.ts";
 import { resolveNetworks, resolveSecretAndConfigIds } from "../services/dependencies.ts";
 import {
@@ -39,6 +40,8 @@ export function applyService(
   if (stored !== undefined && hasSameMode(stored.spec, spec)) {
     // Decode the stored spec before comparing, so that both specs have the same defaults.
     const isUnchanged = deepEqual(serviceSpecSchema(stored.spec, "spec"), spec);
+    if (!isUnchanged && !deepEqual(stored.spec.TaskTemplate, spec.TaskTemplate))
+      warnings.push(...warnAboutAnonymousVolumes(tx, stored));
     if (!isUnchanged)
       applyServiceUpdate(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
     return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings, ...details };

@@ -11,6 +11,7 @@ import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
 import { releaseServiceVolumes } from "../volumes/remove.ts";
+import { inheritAdoptedVolumes } from "./anonymous-volumes.ts";
 import { checkAutoscaling } from "./autoscaling.ts";
 import { checkServiceSpec } from "./checks.ts";
 import {
@@ -74,7 +75,11 @@ export function insertService(
     );
   const inherited = inheritVolumeBindings(tx.view, spec);
   const id = generateSwarmId(tx.context.platform.random);
-  tx.put("services", { ...buildNewService(id, spec, tx.now), ...inherited.row });
+  tx.put("services", {
+    ...buildNewService(id, spec, tx.now),
+    ...inherited.row,
+    ...inheritAdoptedVolumes(tx.view, spec),
+  });
   return { id, warnings: inherited.warnings };
 }
 

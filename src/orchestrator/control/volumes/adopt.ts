@@ -6,9 +6,11 @@ import {
   generateSwarmId,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isDockerAnonymousName,
   isEngineManagedVolume,
   isSameMachine,
   listSlotStorage,
+  mayReplaceVolume,
   type NodeRow,
   toVolumeNodeRef,
   VOLUME_TRACKING_LOG_VERSION,
@@ -48,6 +50,9 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   const isDeclared = matches.some(({ service }) => service === undefined);
   // Slots that have no node yet are choosing among copies. They do not move another slot's volume.
   const isChoice = !isDeclared && bindWaitingSlots(tx, target, node);
+  // The planner adopts docker compose's anonymous volume when it assigns the slot's task.
+  if (isChoice && matches.length === 0 && !request.empty && hasSubstitute(tx.view, target, node))
+    return { name: target, node: getNodeHostname(node) };
   const row =
     onNode ??
     (isChoice || matches.length === 0 ? buildRow(tx, target, node) : findVolume(tx.view, target));
@@ -71,6 +76,12 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   const data = row.service === "" && !isChoice ? "removable" : "required";
   tx.put("volumes", request.empty === true ? bound : { ...bound, data });
   return { name: getVolumeDisplayName(adopted), node: getNodeHostname(node) };
+}
+
+function hasSubstitute(view: WorkloadStateView, name: string, { inventory }: NodeRow): boolean {
+  const service = view.services.get(view.idOf("services", name.split(".")[0] ?? "") ?? "");
+  if (service === undefined || inventory === undefined) return false;
+  return inventory.volumes.some((volume) => mayReplaceVolume(volume, service.spec, name));
 }
 
 /** Drops the row of an unused Swarm volume whose data another row adopts. Throws for any other. */
@@ -180,8 +191,8 @@ function checkCopy(row: VolumeRow, node: NodeRow, isEmpty: boolean): void {
   const copy = inventory.volumes.find((volume) => volume.localName === localName);
   if (isEmpty && copy !== undefined && copy.isEmpty !== true)
     throw createPreconditionError(`${subject} has data; omit --empty to use it`);
-  // Nodes do not report Docker's anonymous volumes.
-  const isListed = inventory.isPartial !== true && !/^[0-9a-f]{64}$/.test(localName);
+  // Nodes report few of Docker's anonymous volumes.
+  const isListed = inventory.isPartial !== true && !isDockerAnonymousName(localName);
   if (!isEmpty && copy === undefined && isListed)
     throw createPreconditionError(
       `there is no ${subject}; copy it there first, or use --empty to start without the data`,

@@ -1,12 +1,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { VolumeDataGuard } from "../../../../src/agent/tasks/docker/data-guard.ts";
+import {
+  AnonymousVolumeTracker,
+  listForeignWriters,
+} from "../../../../src/agent/tasks/docker/volume-users.ts";
 import type { DockerClient } from "../../../../src/lib/docker-client/index.ts";
 import type { JsonObject } from "../../../../src/lib/util/json.ts";
 import type { Mount, TaskRow, VolumeRow } from "../../../../src/model/workload/index.ts";
 import { supervisedTask } from "./supervised.ts";
 
 const DATA: Mount = { Type: "volume", Source: "data", Target: "/data" };
+const HEX = "a".repeat(64);
 const HERE = { nodeId: "n1", agentId: "a1", hostname: "h1" };
 
 /** Prepares a container on an engine with the volumes `existing`, whose image declares `/cache`. */
@@ -83,8 +88,60 @@ describe("a node that prepares a container", () => {
     assert.deepEqual(Mounts?.[0]?.BindOptions, { CreateMountpoint: false });
   });
 
+  it("mounts an adopted volume in place of the slot's own", async () => {
+    const fields = { keepsAnonymousVolumes: true, adoptedVolumes: { "db.1_cache": HEX } };
+    const { Mounts, created } = await prepare(DATA, {}, ["data", HEX], fields);
+    assert.deepEqual([Mounts?.[1]?.Source, created], [HEX, []]);
+  });
+
   it("mounts the slot's own volume where the image declares one, if the task keeps them", async () => {
     const { Mounts } = await prepare(DATA, {}, ["data"], { keepsAnonymousVolumes: true });
     assert.deepEqual(Mounts, [DATA, { Type: "volume", Source: "db.1_cache", Target: "/cache" }]);
+  });
+});
+
+describe("a node that reports its volumes", () => {
+  const COMPOSE = {
+    "com.docker.compose.project": "shop",
+    "com.docker.compose.service": "db",
+    "com.docker.compose.container-number": "1",
+    "com.docker.compose.oneoff": "False",
+  };
+  const TASK = { "com.docker.swarm.task.id": "t1", "com.docker.swarm.node.id": "n1" };
+  const container = (Labels: JsonObject, fields: JsonObject = {}, RW = true): JsonObject => ({
+    Names: ["/legacy"],
+    State: "running",
+    Labels,
+    Mounts: [{ Type: "volume", Name: HEX, Destination: "/img", RW }],
+    ...fields,
+  });
+
+  it("remembers the owner of an anonymous volume after docker compose down", () => {
+    const tracker = new AnonymousVolumeTracker();
+    tracker.update([container(COMPOSE)], new Set([HEX]), []);
+    tracker.update([], new Set([HEX]), []);
+    const origin = { owner: "project shop", service: "shop_db", slot: 1, target: "/img" };
+    assert.deepEqual(tracker.getOrigin(HEX), origin);
+    tracker.update([], new Set(), []);
+    assert.equal(tracker.getOrigin(HEX), undefined);
+  });
+
+  it("keeps the anonymous volume of a Compose task, but not of a Swarm task", () => {
+    const track = (serviceLabels: TaskRow["serviceLabels"]): boolean => {
+      const tracker = new AnonymousVolumeTracker();
+      const task = { ...supervisedTask({}), id: "t1", slot: 1, serviceLabels };
+      tracker.update([container({ ...COMPOSE, ...TASK })], new Set([HEX]), [task]);
+      tracker.update([], new Set([HEX]), []);
+      return tracker.isKnown(HEX);
+    };
+    assert.deepEqual([track({ "com.docker.stack.service": "db" }), track({})], [true, false]);
+  });
+
+  it("names only running containers of others that can write to a volume", () => {
+    const list = (...containers: readonly JsonObject[]) =>
+      listForeignWriters(containers, new Set([HEX]), "n1");
+    assert.deepEqual(list(container({})), [{ localName: HEX, container: "legacy" }]);
+    const others = [container(TASK), container({}, { State: "exited" }), container({}, {}, false)];
+    assert.deepEqual(list(...others), []);
   });
 });

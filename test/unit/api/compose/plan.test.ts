@@ -141,6 +141,20 @@ describe("planComposeUp", () => {
     assert.equal(await warn("ports: [{ target: 53, published: 53, mode: host }]"), "");
   });
 
+  it("returns to the newest anonymous volumes after the service was removed", async () => {
+    const names = ["shop_app.1_img", "shop_app.1.first_img", "shop_app.1.second_img"];
+    const volumes = names.map((LocalName, createIndex) => ({
+      ...{ id: LocalName, createIndex, modifyIndex: 9, createdAt: 0, updatedAt: 0 },
+      spec: { Name: `${LocalName}@id`, LocalName, Labels: {} },
+      service: "shop_app",
+    }));
+    const plan = planComposeUp(await readCompose(app("init: true")), {
+      current: { ...EMPTY, volumes },
+    });
+    const labels = plan.request.services?.[0]?.TaskTemplate.ContainerSpec?.Labels;
+    assert.equal(labels?.["io.kvorum.anonymous-volumes"], "second");
+  });
+
   it("keeps the driver of an existing volume, with a warning", async () => {
     const spec = { Name: "shop_v", LocalName: "shop_v", Labels: {} };
     const row = { id: "v1", spec, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };

@@ -19,6 +19,7 @@ import {
   type TaskRow,
   unwrapControlResult,
   type VolumeRow,
+  type VolumeWriter,
 } from "../../../../src/model/workload/index.ts";
 import { handleControlRequest, listRows } from "../../../../src/orchestrator/control/index.ts";
 import { createDefaultNetworks } from "../../../../src/orchestrator/control/networks/defaults.ts";
@@ -52,6 +53,8 @@ export class VolumeSwarm extends KubeSwarm {
   readonly counts = new Map<string, number>();
   /** The hosts whose agents do not report their volumes. */
   readonly mute = new Set<string>();
+  /** The containers outside the cluster that write to volumes, by host. */
+  readonly writers = new Map<string, readonly VolumeWriter[]>();
   #joins = 0;
 
   static async create(options: FakeSwarmOptions = {}): Promise<VolumeSwarm> {
@@ -138,7 +141,8 @@ export class VolumeSwarm extends KubeSwarm {
         ...(Volumes.length > 0 && { Volumes }),
       },
     };
-    const volumes = declared.map((Name) => ({ Name, LocalName: Name, Labels: {} }));
+    const { driver: Driver } = options;
+    const volumes = declared.map((Name) => ({ Name, LocalName: Name, Labels: {}, Driver }));
     const ownership = project && {
       namespace: project,
       owner: { FrontEnd: "compose", Kind: "project", Name: project },
@@ -252,7 +256,8 @@ export class VolumeSwarm extends KubeSwarm {
       return markers === undefined ? "absent" : markers.size === 0 ? "empty" : "data";
     };
     const paths = Object.fromEntries(searchedPaths.map((path) => [path, getState(path)]));
-    const inventory = { volumes, paths };
+    const writers = this.writers.get(node.agentName);
+    const inventory = { volumes, paths, ...(writers && { writers }) };
     if (deepEqual(inventory, node.inventory)) return;
     this.write([
       { table: "nodes", seen: undefined, put: { ...omitStoreMetadata(node), inventory } },
@@ -276,8 +281,9 @@ export class VolumeSwarm extends KubeSwarm {
       }
       if (Source !== "")
         return [{ name: Source.replace("{{.Task.Slot}}", `${task.slot}`), target }];
+      const name = getAnonymousVolumeName(task, target);
       return task.keepsAnonymousVolumes
-        ? [{ name: getAnonymousVolumeName(task, target), target }]
+        ? [{ name: task.adoptedVolumes?.[name] ?? name, target }]
         : [];
     });
   }
@@ -325,6 +331,7 @@ export interface DeployOptions {
   readonly project?: string;
   readonly mounts?: readonly Mount[];
   readonly external?: readonly string[];
+  readonly driver?: VolumeRow["spec"]["Driver"];
   readonly image?: string;
   readonly replicas?: number;
   readonly order?: "start-first";

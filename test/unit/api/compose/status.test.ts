@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { getServiceProgress } from "../../../../src/api/compose/index.ts";
+import type { ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
+
+const SERVICE = { id: "s1", specIndex: 1, spec: { Mode: { Replicated: { Replicas: 1 } } } };
+
+function getProgress(fields: object): string {
+  const status = { error: "", containerId: "", ...fields };
+  const task = { serviceId: "s1", slot: 1, specIndex: 1, desiredState: "running", status };
+  const { state, detail } = getServiceProgress(SERVICE as ServiceRow, [task as TaskRow]);
+  return `${state} ${detail}`.trim();
+}
+
+describe("the progress of a service", () => {
+  it("is not started before a container has run", () => {
+    assert.equal(getProgress({ state: "starting" }), "pending");
+    assert.equal(getProgress({ state: "starting", containers: [{ state: "waiting" }] }), "pending");
+    assert.equal(getProgress({ state: "failed", error: "no network" }), "pending no network");
+  });
+
+  it("is started while a container is not healthy yet, and after it has exited", () => {
+    assert.equal(getProgress({ state: "starting", containerId: "c" }), "started");
+    assert.equal(getProgress({ state: "failed", containers: [{ startedAt: 1 }] }), "started");
+  });
+
+  it("is blocked while its node waits for data", () => {
+    assert.equal(
+      getProgress({ state: "preparing", error: "no directory" }),
+      "blocked no directory",
+    );
+    const containers = [{ state: "waiting", message: "no directory" }];
+    assert.equal(getProgress({ state: "starting", containers }), "blocked no directory");
+  });
+});

@@ -1,0 +1,131 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
+import { bind, type DeployOptions, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+
+const HEX = "a".repeat(64);
+const OTHER_HEX = "b".repeat(64);
+const ORIGIN = { service: "db", slot: 1, target: "/image" };
+const STATEFUL: DeployOptions = { project: "shop", image: "stateful:1" };
+
+async function deploy(swarm: VolumeSwarm, options: DeployOptions): Promise<string> {
+  await swarm.run(100);
+  await swarm.deploy("db", options);
+  await swarm.run(600);
+  return swarm.hosts("db");
+}
+
+/** Reports whether the service's last write went to the volume `name` of a host. */
+function isWrittenTo(swarm: VolumeSwarm, host: string, name: string): boolean {
+  const count = swarm.disk(host).get(name)?.markers.get("db.1:/image");
+  return count !== undefined && count === swarm.counts.get("db.1:/image");
+}
+
+describe("an anonymous volume of docker compose", () => {
+  it("is adopted, and found again after down and after a move", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h3", HEX, ORIGIN);
+    assert.equal(await deploy(swarm, STATEFUL), "h3");
+    assert.deepEqual(swarm.ls(), [`${HEX} h3 in-use`]);
+
+    await swarm.composeDown("shop", false);
+    const { markers } = swarm.disk("h3").get(HEX) ?? assert.fail();
+    // An agent that restarts no longer knows the volume's origin.
+    swarm.disk("h3").set(HEX, { labels: {}, markers });
+    assert.equal(await deploy(swarm, STATEFUL), "h3");
+    assert(isWrittenTo(swarm, "h3", HEX));
+
+    assert(await swarm.move(listRows(swarm.view.volumes)[0]?.id ?? "", "h1"));
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), "h1");
+    assert(isWrittenTo(swarm, "h1", HEX));
+  });
+
+  it("waits for the user's choice if several nodes have one", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h2", OTHER_HEX, ORIGIN);
+    swarm.seed("h3", HEX, ORIGIN);
+    assert.equal(await deploy(swarm, STATEFUL), "");
+    assert.match(swarm.pending(), /several nodes have data for db.1_image: h2, h3/);
+    await swarm.control("Volume.Adopt", { targets: ["db.1_image"], node: "h3" });
+    await swarm.run(500);
+    assert(isWrittenTo(swarm, "h3", HEX));
+  });
+
+  it("waits until its container has stopped", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h3", HEX, ORIGIN);
+    swarm.writers.set("h3", [{ localName: HEX, container: "shop-db-1" }]);
+    assert.equal(await deploy(swarm, STATEFUL), "");
+    swarm.writers.clear();
+    await swarm.run(500);
+    assert(isWrittenTo(swarm, "h3", HEX));
+  });
+});
+
+describe("an anonymous volume of a task from before an upgrade", () => {
+  it("is adopted without a restart, even if an update precedes its node's report", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const setReporting = (ReportsVolumes: boolean): void => {
+      for (const row of listRows(swarm.view.nodes)) {
+        const { inventory: _inventory, description, ...node } = omitStoreMetadata(row);
+        const put = { ...node, description: description && { ...description, ReportsVolumes } };
+        swarm.write([{ table: "nodes", seen: undefined, put }]);
+      }
+    };
+    for (const name of ["h1", "h2", "h3"]) swarm.mute.add(name);
+    setReporting(false);
+    const host = await deploy(swarm, STATEFUL);
+    const taskId = listRows(swarm.view.tasks)[0]?.id ?? "";
+    swarm.seed(host, OTHER_HEX, { ...ORIGIN, taskId: "earlier" });
+    swarm.seed(host, HEX, { ...ORIGIN, taskId });
+
+    setReporting(true);
+    await deploy(swarm, { ...STATEFUL, image: "stateful:2" });
+    assert.match(swarm.pending(), /to report the volumes of the previous task/);
+    swarm.mute.clear();
+    await swarm.run(1_000);
+    assert.equal(swarm.hosts("db"), host);
+    assert(isWrittenTo(swarm, host, HEX));
+  });
+});
+
+describe("data that a container outside the cluster writes", () => {
+  const CASES: Readonly<Record<string, readonly [string, DeployOptions, service?: string]>> = {
+    "a Swarm service": ["data", { mounts: [volume("data")] }],
+    "a project": ["data", { project: "shop", mounts: [volume("data")] }],
+    "a bind mount": ["/srv/db", { project: "shop", mounts: [bind("/srv/db")] }, "db"],
+  };
+  for (const [kind, [localName, options, service]] of Object.entries(CASES))
+    it(`is adopted by ${kind} only on request`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      swarm.seed("h2", localName);
+      swarm.writers.set("h2", [{ localName, container: "legacy", ...(service && { service }) }]);
+      assert.equal(await deploy(swarm, options), "");
+      assert.match(swarm.pending(), /container legacy on h2 is still using/);
+      await swarm.control("Volume.Adopt", { targets: [localName], node: "h2" });
+      await swarm.run(500);
+      assert.equal(swarm.hosts("db"), "h2");
+    });
+
+  it("may be mounted read-only", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h2", "data");
+    swarm.writers.set("h2", [{ localName: "data", container: "legacy" }]);
+    assert.equal(await deploy(swarm, { mounts: [{ ...volume("data"), ReadOnly: true }] }), "h2");
+  });
+});
+
+describe("a project's volume that binds a directory", () => {
+  const driver = { Name: "local", Options: { type: "none", o: "bind", device: "/mnt/db" } };
+  for (const name of ["data", "/mnt/db"])
+    it(`starts on the node that has ${name}`, async () => {
+      for (const host of ["h2", "h3"]) {
+        await using swarm = await VolumeSwarm.create();
+        swarm.seed(host, name);
+        const options = { project: "shop", mounts: [volume("data")], driver };
+        assert.equal(await deploy(swarm, options), host);
+      }
+    });
+});

@@ -96,6 +96,8 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
     );
   const bound = own ?? dataNode;
   if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
+  const doubt = own && checkInheritedData(context, task, own);
+  if (doubt !== undefined) return doubt;
   const found = searchData(context, task, { rows, bound, hasSlotNode: own !== undefined });
   if (found !== undefined && "kind" in found) return found;
   if (found === undefined) return { kind: "none", excluded: listBlockedNodes(context, task, rows) };
@@ -149,6 +151,37 @@ function findHeir(
           volumes.inventories.get(node.id, localName),
       ),
     );
+}
+
+/**
+ * Checks the volumes without a row that a slot would take over from a node that is no longer in the
+ * cluster. If the cluster was rebuilt from a snapshot, only their labels tell of a later move.
+ */
+function checkInheritedData(
+  context: VolumeContext,
+  task: TaskRow,
+  heir: VolumeNodeRef,
+): DataObstacle | undefined {
+  const { service, volumes, nodeLoads } = context;
+  const boundId = service.volumeBindings?.[task.slot]?.nodeId;
+  const node = resolveVolumeNode(heir, nodeLoads)?.node;
+  if (!boundId || nodeLoads.host(boundId) !== undefined || node === undefined) return undefined;
+  for (const { kind, localName: name } of listSlotStorage(service, task, node)) {
+    if (kind === "bind" || volumes.findPlace(name, heir) !== undefined) continue;
+    const silent = listSilentNodes(context, []).filter(({ status }) => status.state !== "down");
+    if (silent.length > 0) return describeSilence(silent, [{ name, holders: [] }]);
+    const { generation = 0 } = volumes.inventories.get(node.id, name) ?? {};
+    const newer = volumes.inventories
+      .list("localName", name)
+      .filter(({ volume }) => (volume.generation ?? 0) > generation)
+      .flatMap(({ nodeId }) => nodeLoads.host(nodeId) ?? []);
+    if (newer.length > 0)
+      return block(
+        `the data for ${name} on ${heir.hostname} may be outdated, because a volume of that name has moved to ${listHostnames(newer)}`,
+        `Choose a copy with: kvorum volume adopt --node NODE ${name}`,
+      );
+  }
+  return undefined;
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
+import { keepSlotVolumes } from "./restore-volumes.ts";
 import type { Steps } from "./steps.ts";
 import type { StateTables } from "./tables/tables.ts";
 import { WATCH_TOPICS } from "./topics.ts";
@@ -44,6 +45,11 @@ export function* preserveMembershipOnRestore(transfer: PreserveMembershipOptions
   yield* detachAbsentNodes(transfer);
   yield* keepVolumeLocations(transfer);
   yield* dropFinishedRemovals(transfer);
+  yield* keepSlotVolumes({
+    ...transfer,
+    putVolume: (row) => putRow(transfer, "volumes", row),
+    putService: (row) => putRow(transfer, "services", row),
+  });
   yield* endVolumeTransfers(transfer);
 }
 

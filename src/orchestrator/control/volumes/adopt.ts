@@ -127,23 +127,31 @@ function chooseNode(
 function bindWaitingSlots(tx: Transaction, localName: string, node: NodeRow): boolean {
   const { view } = tx;
   const binding = { ...toRef(node), index: view.index };
+  const rows = findVolumes(view.volumes, localName);
+  // A snapshot can bind a slot to a node of another cluster, with no row to say what it held.
+  const isOpen = (bound: VolumeNodeRef | undefined): boolean =>
+    !bound?.nodeId ||
+    (view.nodes.get(bound.nodeId) === undefined &&
+      !rows.some((row) => row.binding && isSameMachine(row.binding, bound)));
   let hasBound = false;
   for (const service of listRows(view.services)) {
     const slots = view
       .tasksOfService(service.id)
       .filter((task) => needsScheduling(task) && task.slot > 0)
-      .filter(({ slot }) => !service.volumeBindings?.[slot]?.nodeId)
+      .filter(({ slot }) => isOpen(service.volumeBindings?.[slot]))
       .filter((task) =>
         listSlotStorage(service, task, node).some((one) => one.localName === localName),
       )
       .map(({ slot }) => slot);
     if (slots.length === 0) continue;
-    const volumeBindings = { ...service.volumeBindings, [Math.min(...slots)]: binding };
+    const chosen =
+      slots.find((slot) => service.volumeBindings?.[slot]?.hostname === binding.hostname) ??
+      Math.min(...slots);
+    const volumeBindings = { ...service.volumeBindings, [chosen]: binding };
     tx.put("services", { ...omitStoreMetadata(service), volumeBindings });
     hasBound = true;
   }
-  if (hasBound || !localName.startsWith("/") || findVolumes(view.volumes, localName).length > 0)
-    return hasBound;
+  if (hasBound || !localName.startsWith("/") || rows.length > 0) return hasBound;
   throw createNotFoundError(`no service is waiting for the directory ${localName}`);
 }
 

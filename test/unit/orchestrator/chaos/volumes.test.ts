@@ -68,6 +68,7 @@ function listOperations(
       return name && swarm.control("Volume.Remove", { target: `${name}@${host}` });
     },
     save: () => snapshots.push(swarm.save()),
+    saveUntracked: () => snapshots.push(swarm.saveUntracked()),
     restore: () => {
       swarm.restore(pick(snapshots) ?? assert.fail());
       swarm.restartControllers();

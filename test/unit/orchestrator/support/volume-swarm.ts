@@ -20,6 +20,7 @@ import {
   unwrapControlResult,
   type VolumeRow,
   type VolumeWriter,
+  type WorkloadChange,
 } from "../../../../src/model/workload/index.ts";
 import { handleControlRequest, listRows } from "../../../../src/orchestrator/control/index.ts";
 import { createDefaultNetworks } from "../../../../src/orchestrator/control/networks/defaults.ts";
@@ -167,6 +168,32 @@ export class VolumeSwarm extends KubeSwarm {
 
   save(): Uint8Array {
     return Buffer.concat([...this.store.snapshot().chunks()]);
+  }
+
+  /** Returns a snapshot as a release that did not track volumes would have saved it. */
+  saveUntracked(): Uint8Array {
+    const present = this.save();
+    const changes = [
+      ...listRows(this.view.volumes).map((row): WorkloadChange => {
+        const { data: _data, generation: _generation, ...put } = omitStoreMetadata(row);
+        const change = row.service === undefined ? { put } : { delete: row.id };
+        return { table: "volumes", seen: undefined, ...change };
+      }),
+      ...listRows(this.view.services).map((row): WorkloadChange => {
+        const { imageVolumes: _imageVolumes, ...put } = omitStoreMetadata(row);
+        return { table: "services", seen: undefined, put };
+      }),
+      ...listRows(this.view.tasks).map((row): WorkloadChange => {
+        const { keepsAnonymousVolumes: _keeps, volumes = [], ...task } = omitStoreMetadata(row);
+        const put = { ...task, volumes: volumes.filter(({ name }) => name !== "") };
+        return { table: "tasks", seen: undefined, put };
+      }),
+    ];
+    this.write(changes);
+    const untracked = this.save();
+    this.restore(present, { forgetsAll: true });
+    this.restartControllers();
+    return untracked;
   }
 
   setHold(id: string, hold: VolumeRow["hold"]): void {

@@ -1,0 +1,191 @@
+// Finds what a restore must keep of the volumes that are newer than its snapshot.
+import {
+  ENGINE_VOLUME_LABELS,
+  getVolumeLocalName,
+  isSameMachine,
+  listSlotStorage,
+  type NodeRow,
+  type ServiceRow,
+  TASK_STATES,
+  type TaskRow,
+  toVolumeNodeRef,
+  type VolumeBinding,
+  type VolumeNodeRef,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import type { Steps } from "./steps.ts";
+import type { StateTables } from "./tables/tables.ts";
+
+interface VolumeRestore {
+  readonly current: StateTables;
+  readonly restored: StateTables;
+  readonly index: number;
+  putVolume(row: VolumeRow): void;
+  putService(row: ServiceRow): void;
+}
+
+/** Volume rows by their name in the engine. */
+type RowsByName = Map<string, VolumeRow[]>;
+
+/**
+ * Keeps the rows of the slot volumes that the snapshot does not know, because they describe disks
+ * that a restore does not change, and binds the restored slots to them. Declared volumes are part
+ * of their workload's definition, so they go with it. Only rows of log version 4 have `service`.
+ */
+export function* keepSlotVolumes(restore: VolumeRestore): Steps {
+  const { current, restored } = restore;
+  const known: RowsByName = new Map();
+  for (const row of restored.objects.rows.volumes.valuesUnder("")) {
+    yield 1;
+    addRow(known, row);
+  }
+  const kept: RowsByName = new Map();
+  const imagePaths = new Map<string, string[]>();
+  for (const row of current.objects.rows.volumes.valuesUnder("")) {
+    yield 1;
+    const { service, data, removing, spec } = row;
+    if (service === undefined || data === undefined || removing || spec.HostPath) continue;
+    const rivals = known.get(getVolumeLocalName(row)) ?? [];
+    if (rivals.some((rival) => rival.id === row.id || sharesNode(rival, row))) continue;
+    // As after the removal of a service, a user may delete the volume in the engine.
+    const isReleased =
+      findService(restored, service) === undefined &&
+      hasCopy(current.objects.rows.nodes.get(row.binding?.nodeId ?? ""), getVolumeLocalName(row));
+    restore.putVolume(isReleased ? { ...row, data: "removable" } : row);
+    addRow(kept, row);
+    const imagePath = spec.Labels[ENGINE_VOLUME_LABELS.target];
+    if (imagePath !== undefined) append(imagePaths, service, imagePath);
+  }
+  if (kept.size === 0) return;
+  const tasks = new Map<string, TaskRow[]>();
+  for (const task of restored.objects.rows.tasks.valuesUnder("")) {
+    yield 1;
+    if (task.nodeId !== "" && task.slot !== 0) append(tasks, task.serviceId, task);
+  }
+  for (const service of restored.objects.rows.services.valuesUnder("")) {
+    yield 1;
+    const withImageVolumes = addImageVolumes(service, imagePaths.get(service.spec.Name) ?? []);
+    const rebound = yield* rebindSlots(restore, withImageVolumes, {
+      tasks: tasks.get(service.id) ?? [],
+      known,
+      kept,
+    });
+    if (rebound !== service) restore.putService(rebound);
+  }
+}
+
+/** Returns a service with the volumes that its image has been found to declare since the snapshot. */
+function addImageVolumes(service: ServiceRow, paths: readonly string[]): ServiceRow {
+  const { imageVolumes: stored = [], spec } = service;
+  if (spec.Owner?.FrontEnd !== "compose") return service;
+  const imageVolumes = [...new Set([...stored, ...paths])];
+  return imageVolumes.length > stored.length ? { ...service, imageVolumes } : service;
+}
+
+/**
+ * Binds each slot whose data has a kept row to that row's node. Deletes the slot's unfinished tasks
+ * that would start without the data, because their nodes would not wait for the planner.
+ */
+function* rebindSlots(
+  restore: VolumeRestore,
+  service: ServiceRow,
+  { tasks, ...rows }: { readonly tasks: readonly TaskRow[] } & KnownRows,
+): Generator<number, ServiceRow> {
+  const { current, restored, index } = restore;
+  const slots = new Map<number, TaskRow[]>();
+  for (const slot of Object.keys(service.volumeBindings ?? {})) slots.set(Number(slot), []);
+  for (const task of tasks.toSorted((a, b) => b.createIndex - a.createIndex))
+    append(slots, task.slot, task);
+  const rebound: Record<string, VolumeBinding> = {};
+  for (const [slot, history] of slots) {
+    yield 1;
+    const unfinished = history.filter(({ status }) => !hasEnded(status.state));
+    const stored = service.volumeBindings?.[slot];
+    const nodeId = unfinished[0]?.nodeId ?? stored?.nodeId ?? history[0]?.nodeId ?? "";
+    if (nodeId === "") continue;
+    const node = restored.objects.rows.nodes.get(nodeId);
+    const from = nodeId === stored?.nodeId ? stored : toVolumeNodeRef(nodeId, node);
+    const data = findSlotData(restore, { service, slot, from }, rows);
+    if (data === undefined) continue;
+    const isMisplaced = (task: TaskRow): boolean =>
+      task.nodeId !== data.node.nodeId ||
+      (data.isAnonymous &&
+        task.keepsAnonymousVolumes !== true &&
+        hasEnded(current.objects.rows.tasks.get(task.id)?.status.state ?? "remove"));
+    for (const { id } of unfinished.filter(isMisplaced)) restored.objects.remove("tasks", id);
+    rebound[slot] = { ...data.node, index };
+  }
+  if (Object.keys(rebound).length === 0) return service;
+  return { ...service, volumeBindings: { ...service.volumeBindings, ...rebound } };
+}
+
+interface KnownRows {
+  /** The rows in the snapshot. */
+  readonly known: RowsByName;
+  readonly kept: RowsByName;
+}
+
+/** Returns the node of the kept row that holds the data of a slot, which was on the node `from`. */
+function findSlotData(
+  { current, restored }: VolumeRestore,
+  { service, slot, from }: { service: ServiceRow; slot: number; from: VolumeNodeRef },
+  { known, kept }: KnownRows,
+): { readonly node: VolumeNodeRef; readonly isAnonymous: boolean } | undefined {
+  const { Name, TaskTemplate: spec } = service.spec;
+  const node = restored.objects.rows.nodes.get(from.nodeId);
+  const storage = listSlotStorage(service, { slot, spec, serviceId: service.id }, node);
+  if (storage.some(({ localName }) => known.get(localName)?.some((row) => isOnNode(row, from))))
+    return undefined;
+  const latest = findService(current, Name)?.volumeBindings?.[slot];
+  for (const { kind, localName } of storage) {
+    const rows = kept.get(localName) ?? [];
+    // Without a stale copy, the slot has either deleted it or found its data only after the snapshot.
+    const mayBeElsewhere = ({ generation = 0 }: VolumeRow): boolean =>
+      kind === "anonymous" || (node === undefined ? generation > 0 : !hasCopy(node, localName));
+    const others = rows.filter(mayBeElsewhere);
+    const own = others.filter((row) => row.service === Name);
+    const row =
+      rows.find((one) => isOnNode(one, from)) ??
+      others.find(({ binding }) => binding && latest && isSameMachine(binding, latest)) ??
+      (own.length === 1 ? own[0] : undefined);
+    if (row?.binding === undefined) continue;
+    const isAnonymous = storage.some((one) => one.kind === "anonymous" && kept.has(one.localName));
+    return { node: row.binding, isAnonymous };
+  }
+  return undefined;
+}
+
+function findService({ objects }: StateTables, name: string): ServiceRow | undefined {
+  return objects.rows.services.get(objects.findId("services", name.toLowerCase()) ?? "");
+}
+
+function hasEnded(state: TaskRow["status"]["state"]): boolean {
+  return TASK_STATES.indexOf(state) > TASK_STATES.indexOf("running");
+}
+
+function hasCopy(node: NodeRow | undefined, localName: string): boolean {
+  return node?.inventory?.volumes.some((volume) => volume.localName === localName) ?? false;
+}
+
+function listPlaces({ binding, staleCopies = [] }: VolumeRow): readonly VolumeNodeRef[] {
+  return binding?.nodeId ? [binding, ...staleCopies] : staleCopies;
+}
+
+/** Reports whether a volume has its data, or a stale copy, on a node. */
+function isOnNode(row: VolumeRow, node: VolumeNodeRef): boolean {
+  return listPlaces(row).some((place) => isSameMachine(place, node));
+}
+
+function sharesNode(a: VolumeRow, b: VolumeRow): boolean {
+  return listPlaces(a).some((place) => isOnNode(b, place));
+}
+
+function addRow(rows: RowsByName, row: VolumeRow): void {
+  append(rows, getVolumeLocalName(row), row);
+}
+
+function append<K, V>(groups: Map<K, V[]>, key: K, value: V): void {
+  const group = groups.get(key);
+  if (group === undefined) groups.set(key, [value]);
+  else group.push(value);
+}

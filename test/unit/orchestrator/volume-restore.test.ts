@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { type DeployOptions, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+
+const SWARM_SERVICE: DeployOptions = { mounts: [volume("data")] };
+const KINDS: Readonly<Record<string, DeployOptions>> = {
+  "a Swarm service's volume": SWARM_SERVICE,
+  "an anonymous volume": { project: "shop", mounts: [volume("")] },
+  "an image's volume": { project: "shop", image: "stateful:1" },
+};
+
+/** Deploys `db`, saves a snapshot without volume rows, and then moves the volume of `db`. */
+async function moveAfterSnapshot(swarm: VolumeSwarm, options: DeployOptions) {
+  await swarm.deploy("db", options);
+  await swarm.run(500);
+  const from = swarm.hosts("db");
+  const to = from === "h1" ? "h2" : "h1";
+  const snapshot = swarm.saveUntracked();
+  await swarm.run(200);
+  assert(await swarm.move(listRows(swarm.view.volumes)[0]?.id ?? "", to));
+  await swarm.run(500);
+  assert.equal(swarm.hosts("db"), to);
+  return { snapshot, from, to, name: swarm.ls()[0]?.split(" ")[0] };
+}
+
+describe("the restore of a snapshot that predates a volume's row", () => {
+  for (const [kind, options] of Object.entries(KINDS))
+    for (const removesCopy of [false, true])
+      it(`keeps the move of ${kind} whose stale copy ${removesCopy ? "is gone" : "exists"}`, async () => {
+        await using swarm = await VolumeSwarm.create();
+        const { snapshot, from, to, name } = await moveAfterSnapshot(swarm, options);
+        if (removesCopy) await swarm.control("Volume.Remove", { target: `${name}@${from}` });
+        await swarm.run(200);
+        const volumes = swarm.ls();
+        swarm.restore(snapshot);
+        swarm.restartControllers();
+        await swarm.run(500);
+        assert.equal(swarm.hosts("db"), to);
+        assert.deepEqual(swarm.ls(), volumes);
+      });
+
+  it("asks for a choice in a new cluster, where only the labels tell of the move", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const { snapshot, from, to } = await moveAfterSnapshot(swarm, SWARM_SERVICE);
+    await swarm.control("Service.Remove", { target: "db" });
+    await swarm.run(500);
+    for (const { id } of listRows(swarm.view.volumes))
+      swarm.write([{ table: "volumes", seen: undefined, delete: id }]);
+    for (const host of ["h1", "h2", "h3"]) swarm.join(host);
+    swarm.restore(snapshot);
+    swarm.restartControllers();
+    await swarm.run(500);
+    assert.match(swarm.pending(), new RegExp(`data on ${from} may be outdated.* moved to ${to}`));
+    await swarm.control("Volume.Adopt", { targets: ["data"], node: to });
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), to);
+  });
+});

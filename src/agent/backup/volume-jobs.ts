@@ -1,3 +1,4 @@
+import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
@@ -18,6 +19,7 @@ import { type BackupRepository, findBackup } from "./repository.ts";
 
 /** Holds the ID of the restore that created an engine volume. */
 const LABEL_RESTORE = "io.kvorum.volume.restore";
+const MAX_SUGGESTED_BACKUPS = 4;
 
 export interface JobContext {
   readonly nodeName: string;
@@ -176,10 +178,15 @@ function chooseBackup(
   const newest = candidates.at(-1);
   if (newest === undefined)
     throw new KvorumError("not-found", "the repository has no backup of the volume");
-  if (candidates.every(({ series }) => series === newest.series)) return newest;
+  const newestOfSeries = new Map(candidates.map((backup) => [backup.series, backup]));
+  if (newestOfSeries.size === 1) return newest;
+  const choices = [...newestOfSeries.values()]
+    .sort((a, b) => b.time - a.time)
+    .slice(0, MAX_SUGGESTED_BACKUPS)
+    .map((one) => `${one.id.slice(0, 8)} (${one.node}, ${formatGoJsonTime(one.time)})`);
   throw new KvorumError(
     "conflict",
-    "the volume has started over, or others had its name; choose from kvorum backup ls with --backup",
+    `the volume may have started over, or others had its name; choose with --backup: ${choices.join(", ")}`,
   );
 }
 

@@ -90,7 +90,7 @@ async function runJobs(
   query: Query,
 ): Promise<number> {
   let exitCode = 0;
-  for (const { volumeId, reference } of volumes) {
+  for (const { volumeId, reference, tenant, node, isMissing } of volumes) {
     const path = `/v1/volume/${kind}/${volumeId}`;
     const result = await callAgent<{ readonly jobId: string }>(api, "POST", path, query).then(
       ({ jobId }) => waitForJob(api, volumeId, jobId),
@@ -104,12 +104,18 @@ async function runJobs(
     if (error === undefined) {
       const verb = kind === "backup" ? "saved as" : "restored from";
       terminal.print(`${reference}: ${verb} backup ${shortenBackupId(backupId)}`);
+      const isClaimFromLostNode = tenant !== "" && query["node"] !== undefined && !isMissing;
+      if (isClaimFromLostNode && query["node"] !== node) terminal.error(describePodWait(node));
     } else {
       terminal.error(`Error: the ${kind} of ${reference} failed: ${error}`);
       exitCode = 1;
     }
   }
   return exitCode;
+}
+
+function describePodWait(lostNode: string): string {
+  return `Warning: a StatefulSet's pod on ${lostNode} is not replaced while it may still run. Power the node off, then run: kvorum node rm --force ${lostNode}, or: kubectl delete pod --force POD`;
 }
 
 async function waitForJob(

@@ -14,6 +14,9 @@ export const BACKUP_LABELS = {
   stop: "kvorum.backup.stop",
 } as const;
 
+export const UNSUPPORTED_BACKUP_MESSAGE =
+  "a bind mount, or a volume with a device or a plugin, cannot be backed up or restored";
+
 /** Each backup starts a container and two restic processes, so a label cannot ask for more. */
 const MIN_INTERVAL_MS = 10_000;
 /** A failed backup may have stopped tasks, so the delay before a retry doubles up to an hour. */
@@ -42,8 +45,7 @@ export function hasBackupLabels({ spec }: VolumeRow): boolean {
 
 /** Returns a volume's backup policy. Throws `BadRequestError` if it cannot be followed. */
 export function parseBackupPolicy(row: VolumeRow): BackupPolicy {
-  if (!isEngineManagedVolume(row))
-    throw new BadRequestError("only local Docker volumes can be backed up or restored");
+  if (!isEngineManagedVolume(row)) throw new BadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   const labels = row.spec.Labels;
   const known: readonly string[] = Object.values(BACKUP_LABELS);
   const unknown = Object.keys(labels).find((key) => isBackupLabel(key) && !known.includes(key));

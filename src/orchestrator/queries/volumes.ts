@@ -65,7 +65,9 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
     const hold = state === "held" && { hold: row.hold?.reason ?? "" };
     volumes.push({ ...common, ...describePlace(row.binding), state, services, ...hold });
     for (const copy of row.staleCopies ?? []) {
-      if (view.nodes.get(copy.nodeId) === undefined) continue;
+      const holder = view.nodes.get(copy.nodeId);
+      // A restore can bring back the entry of a copy that has been deleted.
+      if (holder === undefined || isAbsentFromNode(row, holder)) continue;
       const copyState = copy.removing || row.removing ? "removing" : "stale";
       volumes.push({ ...common, ...describePlace(copy), state: copyState, services: [] });
     }

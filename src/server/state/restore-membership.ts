@@ -50,6 +50,7 @@ export function* preserveMembershipOnRestore(transfer: PreserveMembershipOptions
     putVolume: (row) => putRow(transfer, "volumes", row),
     putService: (row) => putRow(transfer, "services", row),
   });
+  yield* keepBackupSeries(transfer);
   yield* endVolumeTransfers(transfer);
 }
 
@@ -239,6 +240,21 @@ function* dropFinishedRemovals({ current, restored }: PreserveMembershipOptions)
     yield 1;
     if (removing === true && data !== undefined && !current.objects.rows.volumes.get(id)?.removing)
       restored.objects.remove("volumes", id);
+  }
+}
+
+/**
+ * Keeps each volume's current series of backups, which identifies the data on its disk. Only rows of
+ * log version 4 have a series.
+ */
+function* keepBackupSeries(options: PreserveMembershipOptions): Steps {
+  for (const row of listRows(options.restored, "volumes")) {
+    yield 1;
+    const current = options.current.objects.rows.volumes.get(row.id);
+    const series = current?.backup?.series;
+    if (current === undefined || series?.id === row.backup?.series?.id) continue;
+    const { series: _series, ...state } = row.backup ?? {};
+    putRow(options, "volumes", { ...row, backup: { ...state, ...(series && { series }) } });
   }
 }
 

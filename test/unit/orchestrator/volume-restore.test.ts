@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { type DeployOptions, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+import { explain } from "./support/workloads.ts";
 
 const SWARM_SERVICE: DeployOptions = { mounts: [volume("data")] };
 const KINDS: Readonly<Record<string, DeployOptions>> = {
@@ -55,5 +57,36 @@ describe("the restore of a snapshot that predates a volume's row", () => {
     await swarm.control("Volume.Adopt", { targets: ["data"], node: to });
     await swarm.run(500);
     assert.equal(swarm.hosts("db"), to);
+  });
+});
+
+describe("a volume with backups", () => {
+  function recordBackup(swarm: VolumeSwarm): void {
+    const [row = assert.fail()] = listRows(swarm.view.volumes);
+    const backup = { savedAt: 1_000, series: { id: "series", agentId: "" } };
+    swarm.write([
+      { table: "volumes", seen: undefined, put: { ...omitStoreMetadata(row), backup } },
+    ]);
+  }
+
+  it("keeps its series when an earlier snapshot is restored", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("db", SWARM_SERVICE);
+    await swarm.run(500);
+    const snapshot = swarm.save();
+    recordBackup(swarm);
+    swarm.restore(snapshot);
+    assert.equal(listRows(swarm.view.volumes)[0]?.backup?.series?.id, "series");
+  });
+
+  it("has why offer the backup, and warn of the stale copy, when its node is lost", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const { from, to } = await moveAfterSnapshot(swarm, SWARM_SERVICE);
+    recordBackup(swarm);
+    swarm.write([{ table: "nodes", seen: undefined, delete: swarm.findNodeId(to) ?? "" }]);
+    await swarm.run(500);
+    const text = explain(swarm, swarm.view.idOf("services", "db") ?? "");
+    assert.match(text, /from its backup, without the writes since .* volume restore --node/);
+    assert.match(text, new RegExp(`the copy on ${from} is stale`));
   });
 });

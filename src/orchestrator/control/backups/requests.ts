@@ -9,6 +9,7 @@ import {
   getVolumeLocalName,
   isEngineManagedVolume,
   type NodeRow,
+  UNSUPPORTED_BACKUP_MESSAGE,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -24,8 +25,7 @@ export function requestBackupJob(
   { volumeId, kind, backupId, replaces, node: nodeName }: ControlRequest<"Backup.Request">,
 ): string {
   const stored = requireVolume(tx.view, volumeId);
-  if (!isEngineManagedVolume(stored))
-    throw createBadRequestError("only local Docker volumes can be backed up or restored");
+  if (!isEngineManagedVolume(stored)) throw createBadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
   const node = target ?? requireVolumeNode(tx.view, stored);
   checkNode(node);

@@ -1,3 +1,4 @@
+import { formatGoJsonTime } from "../../../lib/platform/index.ts";
 import {
   formatVolumeReference,
   getVolumeLocalName,
@@ -7,6 +8,7 @@ import {
   type ServiceRow,
   type TaskRow,
   type VolumeNodeRef,
+  type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
@@ -79,13 +81,9 @@ export class VolumeBindingExplainer {
         `To move its data, run: kvorum volume move ${formatVolumeReference(rows[0])} NODE`,
       );
     if (!isReachable && rows[0] !== undefined) {
-      const copies = volumes.inventories
-        .list("localName", getVolumeLocalName(rows[0]))
-        .filter(({ nodeId }) => nodeId !== node.nodeId)
-        .slice(0, MAX_NODES_IN_EXPLANATION)
-        .map(({ nodeId }) => this.#view.nodes.get(nodeId)?.description?.Hostname ?? nodeId);
-      const where =
-        copies.length === 0 ? "" : ` (a volume of that name is on ${copies.join(", ")})`;
+      const backedUp = rows.filter(({ backup }) => backup?.savedAt !== undefined);
+      if (backedUp.length > 0) remedies.push(suggestRestore(backedUp));
+      const where = this.#describeOtherCopies(rows[0], node);
       remedies.push(
         `If another node has its data${where}, run: kvorum volume adopt --node NODE ${names}`,
       );
@@ -96,6 +94,22 @@ export class VolumeBindingExplainer {
       ...remedies,
       `To start it with empty volumes, without the data on ${node.hostname}, run: kvorum volume adopt --empty --node NODE ${all}`,
     ];
+  }
+
+  /** Describes the volumes of the same name on other nodes, in parentheses. */
+  #describeOtherCopies(row: VolumeRow, node: VolumeNodeRef): string {
+    const copies = this.#getRegistry()
+      .inventories.list("localName", getVolumeLocalName(row))
+      .filter(({ nodeId }) => nodeId !== node.nodeId)
+      .slice(0, MAX_NODES_IN_EXPLANATION)
+      .map(({ nodeId }) => {
+        const hostname = this.#view.nodes.get(nodeId)?.description?.Hostname ?? nodeId;
+        const stale = row.staleCopies?.find((copy) => copy.nodeId === nodeId);
+        return stale === undefined
+          ? `a volume of that name is on ${hostname}`
+          : `the copy on ${hostname} is stale, and lacks the writes since ${formatGoJsonTime(stale.since)}`;
+      });
+    return copies.length === 0 ? "" : ` (${copies.join("; ")})`;
   }
 
   #getRegistry(): VolumeRegistry {
@@ -118,4 +132,10 @@ export class VolumeBindingExplainer {
 
 function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: string): string {
   return `To start it on another node, without the data on ${hostname}, run: kvorum service release ${spec.Name}.${slot}`;
+}
+
+function suggestRestore(rows: readonly VolumeRow[]): string {
+  const savedAt = Math.min(...rows.map(({ backup }) => backup?.savedAt ?? 0));
+  const names = rows.map(formatVolumeReference).join(" ");
+  return `To start it from its backup, without the writes since ${formatGoJsonTime(savedAt)}, run: kvorum volume restore --node NODE ${names}`;
 }

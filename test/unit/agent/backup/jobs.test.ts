@@ -320,7 +320,10 @@ describe("a volume on a new machine", () => {
     await fixture.run(500);
     await fixture.request("backup");
     assert.equal(new Set(fixture.backups.map(({ series }) => series)).size, 2);
-    assert.match((await fixture.request("restore", { replaces: true })) ?? "", /started over/);
+    assert.match(
+      (await fixture.request("restore", { replaces: true })) ?? "",
+      /started over.* --backup: \w+ \(.+\), \w+ \(/,
+    );
   });
 });
 

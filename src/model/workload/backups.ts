@@ -46,7 +46,11 @@ export function hasBackupLabels({ spec }: VolumeRow): boolean {
 /** Returns a volume's backup policy. Throws `BadRequestError` if it cannot be followed. */
 export function parseBackupPolicy(row: VolumeRow): BackupPolicy {
   if (!isEngineManagedVolume(row)) throw new BadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
-  const labels = row.spec.Labels;
+  return parseBackupLabels(row.spec.Labels);
+}
+
+/** Returns the policy that labels or annotations describe. Throws `BadRequestError` if invalid. */
+export function parseBackupLabels(labels: Labels): BackupPolicy {
   const known: readonly string[] = Object.values(BACKUP_LABELS);
   const unknown = Object.keys(labels).find((key) => isBackupLabel(key) && !known.includes(key));
   if (unknown !== undefined)

@@ -1,4 +1,3 @@
-import { formatGoJsonTime } from "../../../lib/platform/index.ts";
 import {
   formatVolumeReference,
   getVolumeLocalName,
@@ -104,10 +103,9 @@ export class VolumeBindingExplainer {
       .slice(0, MAX_NODES_IN_EXPLANATION)
       .map(({ nodeId }) => {
         const hostname = this.#view.nodes.get(nodeId)?.description?.Hostname ?? nodeId;
-        const stale = row.staleCopies?.find((copy) => copy.nodeId === nodeId);
-        return stale === undefined
-          ? `a volume of that name is on ${hostname}`
-          : `the copy on ${hostname} is stale, and lacks the writes since ${formatGoJsonTime(stale.since)}`;
+        return row.staleCopies?.some((copy) => copy.nodeId === nodeId)
+          ? `the copy on ${hostname} is stale, and lacks the writes since the volume left that node`
+          : `a volume of that name is on ${hostname}`;
       });
     return copies.length === 0 ? "" : ` (${copies.join("; ")})`;
   }
@@ -135,7 +133,6 @@ function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: strin
 }
 
 function suggestRestore(rows: readonly VolumeRow[]): string {
-  const savedAt = Math.min(...rows.map(({ backup }) => backup?.savedAt ?? 0));
   const names = rows.map(formatVolumeReference).join(" ");
-  return `To start it from its backup, without the writes since ${formatGoJsonTime(savedAt)}, run: kvorum volume restore --node NODE ${names}`;
+  return `To start it from its newest backup, without the writes since then, run: kvorum volume restore --node NODE ${names}`;
 }

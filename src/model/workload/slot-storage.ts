@@ -1,11 +1,11 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { expandContainerSpec } from "./expand.ts";
-import type { EngineVolume, NodeRow, ServiceRow, TaskRow } from "./rows.ts";
+import type { EngineVolume, NodeRow, ServiceRow, TaskRow, VolumeRow } from "./rows.ts";
 import { getServiceOptions } from "./service-options.ts";
 import type { Mount, TaskSpec, VolumeSpec } from "./spec.ts";
 import { getServiceView } from "./view/service.ts";
 import { getTaskView } from "./view/task.ts";
-import { ENGINE_VOLUME_LABELS } from "./volumes.ts";
+import { ENGINE_VOLUME_LABELS, getVolumeLocalName } from "./volumes.ts";
 
 /**
  * Data that a task finds by its name on whichever node it runs. In contrast, a persistent task
@@ -169,6 +169,21 @@ export function parseVolumeRenewal(serviceName: string, localName: string): stri
 /** Reports whether a name has the form that Docker gives to an anonymous volume. */
 export function isDockerAnonymousName(name: string): boolean {
   return /^[0-9a-f]{64}$/.test(name);
+}
+
+/** Derives the entries of a service's `adoptedVolumes` from volume rows. */
+export function listAdoptedVolumes(
+  serviceName: string,
+  rows: readonly VolumeRow[],
+): readonly (readonly [name: string, localName: string])[] {
+  return rows.flatMap((row) => {
+    const { [ENGINE_VOLUME_LABELS.slot]: slot, [ENGINE_VOLUME_LABELS.target]: target } =
+      row.spec.Labels;
+    const localName = getVolumeLocalName(row);
+    const isOwn = row.service === serviceName && row.removing !== true;
+    if (!isOwn || !isDockerAnonymousName(localName) || target === undefined) return [];
+    return [[formatAnonymousVolumeName(serviceName, Number(slot), target), localName] as const];
+  });
 }
 
 /** Returns a service's name, and `PROJECT_KEY` if that is not a valid name and so differs. */

@@ -2,8 +2,11 @@
 import {
   ENGINE_VOLUME_LABELS,
   getVolumeLocalName,
+  hasComposeStorage,
   isSameMachine,
+  listAdoptedVolumes,
   listSlotStorage,
+  listUncoveredTargets,
   type NodeRow,
   type ServiceRow,
   TASK_STATES,
@@ -40,7 +43,7 @@ export function* keepSlotVolumes(restore: VolumeRestore): Steps {
     addRow(known, row);
   }
   const kept: RowsByName = new Map();
-  const imagePaths = new Map<string, string[]>();
+  const keptByService = new Map<string, VolumeRow[]>();
   for (const row of current.objects.rows.volumes.valuesUnder("")) {
     yield 1;
     const { service, data, removing, spec } = row;
@@ -53,8 +56,7 @@ export function* keepSlotVolumes(restore: VolumeRestore): Steps {
       hasCopy(current.objects.rows.nodes.get(row.binding?.nodeId ?? ""), getVolumeLocalName(row));
     restore.putVolume(isReleased ? { ...row, data: "removable" } : row);
     addRow(kept, row);
-    const imagePath = spec.Labels[ENGINE_VOLUME_LABELS.target];
-    if (imagePath !== undefined) append(imagePaths, service, imagePath);
+    append(keptByService, service, row);
   }
   if (kept.size === 0) return;
   const tasks = new Map<string, TaskRow[]>();
@@ -64,8 +66,8 @@ export function* keepSlotVolumes(restore: VolumeRestore): Steps {
   }
   for (const service of restored.objects.rows.services.valuesUnder("")) {
     yield 1;
-    const withImageVolumes = addImageVolumes(service, imagePaths.get(service.spec.Name) ?? []);
-    const rebound = yield* rebindSlots(restore, withImageVolumes, {
+    const completed = addAnonymousVolumes(service, keptByService.get(service.spec.Name) ?? []);
+    const rebound = yield* rebindSlots(restore, completed, {
       tasks: tasks.get(service.id) ?? [],
       known,
       kept,
@@ -74,12 +76,21 @@ export function* keepSlotVolumes(restore: VolumeRestore): Steps {
   }
 }
 
-/** Returns a service with the volumes that its image has been found to declare since the snapshot. */
-function addImageVolumes(service: ServiceRow, paths: readonly string[]): ServiceRow {
-  const { imageVolumes: stored = [], spec } = service;
-  if (spec.Owner?.FrontEnd !== "compose") return service;
-  const imageVolumes = [...new Set([...stored, ...paths])];
-  return imageVolumes.length > stored.length ? { ...service, imageVolumes } : service;
+/** Adds the volumes that a service has adopted, or found in its image, since the snapshot. */
+function addAnonymousVolumes(service: ServiceRow, rows: readonly VolumeRow[]): ServiceRow {
+  const targets = rows.flatMap(({ spec }) => spec.Labels[ENGINE_VOLUME_LABELS.target] ?? []);
+  if (targets.length === 0 || !hasComposeStorage(service)) return service;
+  const { Name, TaskTemplate } = service.spec;
+  const imageVolumes = [
+    ...new Set([...(service.imageVolumes ?? []), ...listUncoveredTargets(TaskTemplate, targets)]),
+  ];
+  const adopted = listAdoptedVolumes(Name, rows);
+  const adoptedVolumes = { ...Object.fromEntries(adopted), ...service.adoptedVolumes };
+  return {
+    ...service,
+    ...(imageVolumes.length > 0 && { imageVolumes }),
+    ...(adopted.length > 0 && { adoptedVolumes }),
+  };
 }
 
 /**
@@ -112,7 +123,10 @@ function* rebindSlots(
       (data.isAnonymous &&
         task.keepsAnonymousVolumes !== true &&
         hasEnded(current.objects.rows.tasks.get(task.id)?.status.state ?? "remove"));
-    for (const { id } of unfinished.filter(isMisplaced)) restored.objects.remove("tasks", id);
+    const misplaced = unfinished.filter(isMisplaced);
+    // The planner adopts the anonymous volumes of a slot's latest task, so no earlier one may stay.
+    const deleted = data.isAnonymous && misplaced.length > 0 ? history : misplaced;
+    for (const { id } of deleted) restored.objects.remove("tasks", id);
     rebound[slot] = { ...data.node, index };
   }
   if (Object.keys(rebound).length === 0) return service;

@@ -42,6 +42,22 @@ describe("the restore of a snapshot that predates a volume's row", () => {
         assert.deepEqual(swarm.ls(), volumes);
       });
 
+  it("keeps an anonymous volume that was adopted under Docker's name", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const name = "a".repeat(64);
+    swarm.seed("h3", name, { service: "db", slot: 1, target: "/image" });
+    await swarm.run(100);
+    const { snapshot, to } = await moveAfterSnapshot(swarm, {
+      project: "shop",
+      image: "stateful:1",
+    });
+    swarm.restore(snapshot);
+    swarm.restartControllers();
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), to);
+    assert.deepEqual(swarm.ls(), [`${name} ${to} in-use`, `${name} h3 stale`]);
+  });
+
   it("asks for a choice in a new cluster, where only the labels tell of the move", async () => {
     await using swarm = await VolumeSwarm.create();
     const { snapshot, from, to } = await moveAfterSnapshot(swarm, SWARM_SERVICE);

@@ -1,9 +1,6 @@
 import {
-  ENGINE_VOLUME_LABELS,
-  formatAnonymousVolumeName,
-  getVolumeLocalName,
   hasComposeStorage,
-  isDockerAnonymousName,
+  listAdoptedVolumes,
   type ServiceRow,
   type ServiceSpec,
   VOLUME_TRACKING_LOG_VERSION,
@@ -18,14 +15,7 @@ export function inheritAdoptedVolumes(
   spec: ServiceSpec,
 ): Pick<ServiceRow, "adoptedVolumes"> {
   if (!hasComposeStorage({ spec })) return {};
-  const entries = listRows(view.volumes).flatMap((row) => {
-    const { [ENGINE_VOLUME_LABELS.slot]: slot, [ENGINE_VOLUME_LABELS.target]: target } =
-      row.spec.Labels;
-    const localName = getVolumeLocalName(row);
-    const isOwn = row.service === spec.Name && row.removing !== true;
-    if (!isOwn || !isDockerAnonymousName(localName) || target === undefined) return [];
-    return [[formatAnonymousVolumeName(spec.Name, Number(slot), target), localName] as const];
-  });
+  const entries = listAdoptedVolumes(spec.Name, listRows(view.volumes));
   return entries.length === 0 ? {} : { adoptedVolumes: Object.fromEntries(entries) };
 }
 

@@ -180,7 +180,7 @@ export class VolumeSwarm extends KubeSwarm {
         return { table: "volumes", seen: undefined, ...change };
       }),
       ...listRows(this.view.services).map((row): WorkloadChange => {
-        const { imageVolumes: _imageVolumes, ...put } = omitStoreMetadata(row);
+        const { imageVolumes: _image, adoptedVolumes: _adopted, ...put } = omitStoreMetadata(row);
         return { table: "services", seen: undefined, put };
       }),
       ...listRows(this.view.tasks).map((row): WorkloadChange => {

@@ -60,9 +60,9 @@ case "${1:-}" in
     set -- "$program" agent "-data-dir=$data_dir" "-config-dir=$config_dir" ${bind:+"$bind"} ${client:+"$client"} "$@"
     mkdir -p "$data_dir" "$config_dir"
     ;;
-  acl | catalog | compose | config | connect | debug | event | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
+  acl | backup | catalog | compose | config | connect | debug | event | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
     leave | lock | login | logout | maint | members | monitor | network | node | operator | reload | rtt | secret | service | services | snapshot | stack | swarm | tls | top | validate | \
-    version | watch | why)
+    version | volume | watch | why)
     set -- "$program" "$@"
     ;;
   kvorum | consul)

@@ -83,3 +83,6 @@ export function mapTaskContainers(
 export function omitCredentials(task: TaskSpec): TaskSpec {
   return mapTaskContainers(task, ({ PullOptions: _credentials, ...container }) => container);
 }
+
+/** Name prefix of a container that an agent creates, without starting it, to read log defaults. */
+export const LOG_PROBE_NAME_PREFIX = "kvorum-log-defaults-";

@@ -1,7 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Clock } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import type { TaskSpec } from "../../../model/workload/index.ts";
+import { LOG_PROBE_NAME_PREFIX, type TaskSpec } from "../../../model/workload/index.ts";
 import { LOG_DEFAULTS_TTL_MS, LOG_ROTATION } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
@@ -63,7 +63,7 @@ export class LogConfigBuilder {
   /** Reads the engine's default options from a container that never starts. No route has them. */
   async #probe(Image: string): Promise<JsonObject> {
     const { engine, nodeId } = this.#options;
-    const name = `kvorum-log-defaults-${nodeId}`;
+    const name = LOG_PROBE_NAME_PREFIX + nodeId;
     const body = { Image, Entrypoint: ["none"], HostConfig: { NetworkMode: "none" } };
     await removeContainer(engine, name);
     const container = await wrapDockerErrors(async () => {

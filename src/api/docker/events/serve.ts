@@ -1,8 +1,9 @@
 import type { ServerResponse } from "node:http";
 import type { Clock } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { asJsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
+import { LOG_PROBE_NAME_PREFIX } from "../../../model/workload/index.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";
 import { buildEngineApiHeaders } from "../response.ts";
@@ -51,7 +52,7 @@ export async function serveEvents(
   response.flushHeaders();
   const emit = ({ event, at }: TimestampedEvent): void => {
     if (event["scope"] === "swarm" && !matchesEventFilters(event, wanted)) return;
-    if (until !== undefined && at > until) return;
+    if ((until !== undefined && at > until) || isAboutLogProbe(event)) return;
     response.write(`${writeJson(event)}\n`);
     // Disconnect a slow client instead of buffering without limit.
     if (response.writableLength > MAX_EVENTS_BACKLOG_BYTES) response.destroy();
@@ -59,6 +60,12 @@ export async function serveEvents(
   for (const event of past) emit(event);
   if (!isOver) await streamLiveEvents(context, { ...span, since: now + 1n, until }, emit);
   response.end();
+}
+
+/** Reports whether an event is about the agent's own probe, which uses a task's image. */
+function isAboutLogProbe({ Actor }: TimestampedEvent["event"]): boolean {
+  const { name } = asJsonObject(asJsonObject(Actor)["Attributes"]);
+  return typeof name === "string" && name.startsWith(LOG_PROBE_NAME_PREFIX);
 }
 
 async function getPastEvents(

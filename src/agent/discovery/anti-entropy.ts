@@ -181,8 +181,10 @@ export class AntiEntropy implements Disposable {
    */
   #failed(error: unknown): void {
     const { random } = this.#options.platform;
-    // A full store still accepts status changes, so they must not wait for the retry.
-    if (isQuotaError(error)) this.#state = "partial";
+    // A full store still accepts status changes, and a denied token affects only its own entries.
+    // Other changes must not wait for the retry.
+    const isDenied = error instanceof KvorumError && error.code === "permission-denied";
+    if (isQuotaError(error) || isDenied) this.#state = "partial";
     else if (this.#state !== "partial") this.#state = "retry";
     const isUnavailable =
       error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");

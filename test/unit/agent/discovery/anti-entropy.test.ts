@@ -143,16 +143,17 @@ describe("anti-entropy", () => {
     assert.deepEqual([...catalog.services.keys()], ["web"]);
   });
 
-  it("syncs changes immediately after the quota refused the first sync", async () => {
-    const catalog = new OneNodeCatalog();
-    catalog.fault = new KvorumError("quota", "Store quota exceeded");
-    const { agent, clock } = await startAgent({ catalog });
-    await clock.pass(0);
-    catalog.fault = undefined;
-    await agent.registerCheck(check({ id: "c", name: "c", ttlMs: 600_000 }));
-    await clock.pass(0);
-    assert.equal(catalog.checks.get("c")?.status, "critical");
-  });
+  for (const code of ["quota", "permission-denied"] as const)
+    it(`syncs changes immediately after the first sync failed with ${code}`, async () => {
+      const catalog = new OneNodeCatalog();
+      catalog.fault = new KvorumError(code, "Refused");
+      const { agent, clock } = await startAgent({ catalog });
+      await clock.pass(0);
+      catalog.fault = undefined;
+      await agent.registerCheck(check({ id: "c", name: "c", ttlMs: 600_000 }));
+      await clock.pass(0);
+      assert.equal(catalog.checks.get("c")?.status, "critical");
+    });
 
   it("retries early when a server joins during a failing sync", async () => {
     const { agent, catalog, clock } = await startAgent();

@@ -28,6 +28,8 @@ export interface LockOptions {
 /** A held lock. Disposing of it releases the lock. */
 export interface Lock extends AsyncDisposable {
   readonly key: string;
+  /** ID of the session that holds the lock, for a `check-session` step of a transaction. */
+  readonly session: string;
   /**
    * Aborted if the lock is lost, or if the agent has not confirmed it for 15 seconds. The protected
    * work must then stop. Not aborted on a normal release.
@@ -97,6 +99,10 @@ class HeldLock implements Lock {
         if (!this.#released.signal.aborted)
           this.#lost.abort(new KvorumError("conflict", `The lock of ${key} was lost`));
       });
+  }
+
+  get session(): string {
+    return this.#session.id;
   }
 
   get lost(): AbortSignal {

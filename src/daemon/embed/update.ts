@@ -1,6 +1,7 @@
 import { randomInt } from "node:crypto";
 import { type Client, KvClient, type KvPair, sleepUnlessAborted } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { type KvOperation, runTransaction } from "./apis/transactions.ts";
 
@@ -19,7 +20,7 @@ export interface KeyUpdate {
 
 /**
  * Runs `change` and commits its writes if none of the keys that it read has changed. Otherwise runs
- * it again. A failed request is not retried, because its writes may have been applied.
+ * it again, also if it threw. A failed request is not retried, because it may have been applied.
  */
 export async function updateKeys<T>(
   client: Client,
@@ -32,7 +33,7 @@ export async function updateKeys<T>(
     signal?.throwIfAborted();
     const reads = new Map<string, Promise<KvPair | undefined>>();
     const writes = new Map<string, Buffer | undefined>();
-    const result = await change({
+    const keys: KeyUpdate = {
       async get(key) {
         if (writes.has(key)) return writes.get(key);
         const read = reads.get(key) ?? kv.get(key, signal && { signal }).then(({ value }) => value);
@@ -41,14 +42,17 @@ export async function updateKeys<T>(
       },
       put: (key, value) => void writes.set(key, Buffer.from(value)),
       delete: (key) => void writes.set(key, undefined),
-    });
+    };
+    const attempt = asPromise(() => change(keys));
+    // `change` may have thrown because a key changed between two of its reads.
+    await attempt.catch(() => writes.clear());
     const checks = await Promise.all(
       [...reads].map(async ([key, read]) => buildCheck(key, await read)),
     );
     const operations = [...checks, ...[...writes].map(buildWrite)];
-    if (operations.length === 0) return result;
+    if (operations.length === 0) return attempt;
     const outcome = await runTransaction(client, operations, options);
-    if (outcome.committed) return result;
+    if (outcome.committed) return attempt;
     const denial = outcome.errors.find(({ message }) => message.startsWith("Permission denied"));
     if (denial !== undefined) throw new KvorumError("permission-denied", denial.message);
     const failure = outcome.errors.find(({ operation }) => operation >= checks.length);

@@ -85,6 +85,28 @@ describe("the typed client", () => {
     assert.equal(String((await client.kv.get("from")).value?.value), "-8");
   });
 
+  it("runs an update again if it threw after reading two versions of the keys", async () => {
+    const set = (value: string) =>
+      client.transaction(["x", "y"].map((key) => ({ verb: "set", key, value })));
+    await set("old");
+    const value = await client.update(async (keys) => {
+      const x = String(await keys.get("x"));
+      if (x === "old") await set("new");
+      assert.equal(String(await keys.get("y")), x);
+      return x;
+    });
+    assert.equal(value, "new");
+  });
+
+  it("rejects a write that checks the session of a former leader", async () => {
+    const leadership = await client.elect("fenced");
+    const fence = { verb: "check-session", key: "fenced", session: leadership.session } as const;
+    assert.equal((await client.transaction([fence])).committed, true);
+    await leadership[Symbol.asyncDispose]();
+    await using _successor = await client.elect("fenced");
+    assert.equal((await client.transaction([fence])).committed, false);
+  });
+
   it("writes nothing if an update throws", async () => {
     const failing = client.update((keys) => {
       keys.put("unwritten", "x");

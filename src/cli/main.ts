@@ -86,7 +86,8 @@ async function dispatch(
   }
   terminal.error(help);
   const suggestion = suggestCommand(next, found.commands) ?? suggestOtherGroup(name, next);
-  if (suggestion !== undefined) terminal.error(`\n${suggestion}`);
+  if (/^[^-]/.test(next))
+    terminal.error(`\n${suggestion ?? `Unknown command ${JSON.stringify(next)}.`}`);
   return 1;
 }
 

@@ -7,6 +7,7 @@ import {
   getServiceView,
   getVolumeLocalName,
   isMountExempt,
+  listBackupWarnings,
   type NamespaceContents,
   type ObjectOwner,
   type ObjectRemovalRequest,
@@ -93,8 +94,16 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     const row = rows.get(translated.spec.Name);
     if (row !== undefined && recreate === "never") return [];
     const own = listVolumes(workload, translated.spec, row);
-    for (const volume of own)
+    for (const volume of own) {
+      for (const warning of volumes.has(volume.Name)
+        ? []
+        : listBackupWarnings("volume", volume.Labels))
+        diagnostics.warn(
+          getKeyLocation(translated.service, "volumes"),
+          `${volume.Name}: ${warning}`,
+        );
       volumes.set(volume.Name, keepExistingVolume(volume, translated, current, diagnostics));
+    }
     const { DependsOn = [], ...spec } = withImage(
       translated.spec,
       options.images?.get(translated.key),

@@ -1,4 +1,3 @@
-import { BadRequestError } from "../../lib/util/errors.ts";
 import {
   type AnyKubeObject,
   explainInactivePolicy,
@@ -10,11 +9,7 @@ import {
   type Kind,
 } from "../../model/kubernetes/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../model/kubernetes/schema/index.ts";
-import {
-  BACKUP_LABELS,
-  parseBackupLabels,
-  readIngressAnnotations,
-} from "../../model/workload/index.ts";
+import { listBackupWarnings, readIngressAnnotations } from "../../model/workload/index.ts";
 
 const CLIENT_ADDRESS_WARNING =
   "spec.externalTrafficPolicy: pods see their node's address as the client; use hostPort to keep the client's";
@@ -90,10 +85,10 @@ export function listWarnings(object: AnyKubeObject): readonly string[] {
   const inert = paths.filter((path) => isSet(object, path.split("[].")));
   const warnings = [...inert, ...listInertValues(object)].map(describeInertField);
   if (object.kind === "PersistentVolumeClaim")
-    return [...warnings, ...listBackupWarnings(object.metadata.annotations)];
+    return [...warnings, ...listBackupWarnings("claim", object.metadata.annotations)];
   if (object.kind === "StatefulSet")
     for (const { metadata } of object.spec.volumeClaimTemplates ?? [])
-      warnings.push(...listBackupWarnings(metadata?.annotations));
+      warnings.push(...listBackupWarnings("claim", metadata?.annotations));
   const isLocal = getNestedField(object, "spec.externalTrafficPolicy") === "Local";
   return isLocal ? [...warnings, CLIENT_ADDRESS_WARNING] : warnings;
 }
@@ -139,21 +134,6 @@ function listIngressWarnings({ metadata }: AnyKubeObject): readonly string[] {
     ),
     ...inert.map((key) => describeInertField(`metadata.annotations[${key}]`)),
   ];
-}
-
-/** Checks a claim's `kvorum.` annotations, all of which concern its backups. */
-function listBackupWarnings(annotations: Readonly<Record<string, string>> = {}): readonly string[] {
-  const warnings = Object.keys(annotations)
-    .filter((key) => /^kvorum\.[^/]*$/.test(key) && !key.startsWith(`${BACKUP_LABELS.schedule}.`))
-    .filter((key) => key !== BACKUP_LABELS.schedule)
-    .map((key) => `unknown annotation ${key}: use ${Object.values(BACKUP_LABELS).join(", ")}`);
-  try {
-    parseBackupLabels(annotations);
-    return warnings;
-  } catch (error) {
-    if (!(error instanceof BadRequestError)) throw error;
-    return [...warnings, `the claim is not backed up: ${error.message}`];
-  }
 }
 
 function describeInertField(path: string): string {

@@ -195,6 +195,7 @@ async function withErrorReport(
     const message = isUnknownRoute
       ? "this needs a current agent and leader; upgrade them"
       : error.body;
-    return failCommand(call.terminal, `Error: ${message.trim()}`);
+    const missing = error.detail ? ` (missing ${error.detail})` : "";
+    return failCommand(call.terminal, `Error: ${message.trim()}${missing}`);
   }
 }

@@ -49,8 +49,26 @@ export function parseBackupPolicy(row: VolumeRow): BackupPolicy {
   return parseBackupLabels(row.spec.Labels);
 }
 
+/** Checks a volume's `kvorum.` labels, or a claim's annotations. All of them concern backups. */
+export function listBackupWarnings(
+  subject: "volume" | "claim",
+  labels: Labels = {},
+): readonly string[] {
+  const noun = subject === "claim" ? "annotation" : "label";
+  const warnings = Object.keys(labels)
+    .filter((key) => /^kvorum\.[^/]*$/.test(key) && !isBackupLabel(key))
+    .map((key) => `unknown ${noun} ${key}: use ${Object.values(BACKUP_LABELS).join(", ")}`);
+  try {
+    parseBackupLabels(labels);
+    return warnings;
+  } catch (error) {
+    if (!(error instanceof BadRequestError)) throw error;
+    return [...warnings, `the ${subject} is not backed up: ${error.message}`];
+  }
+}
+
 /** Returns the policy that labels or annotations describe. Throws `BadRequestError` if invalid. */
-export function parseBackupLabels(labels: Labels): BackupPolicy {
+function parseBackupLabels(labels: Labels): BackupPolicy {
   const known: readonly string[] = Object.values(BACKUP_LABELS);
   const unknown = Object.keys(labels).find((key) => isBackupLabel(key) && !known.includes(key));
   if (unknown !== undefined)

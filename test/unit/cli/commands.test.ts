@@ -56,6 +56,7 @@ describe("the command line", () => {
     const { code, err } = await kvorum(["kv", "bogus"]);
     assert.equal(code, 1);
     assert.match(err, /Subcommands:\n {4}delete {4}/);
+    assert.match(err, /Unknown command "bogus"/);
     assert.equal((await kvorum(["operator", "raft", "-h"])).code, 0);
   });
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { findVolume } from "../../../src/orchestrator/control/volumes/references.ts";
 import { describeRestoreLosses } from "../../../src/server/endpoints/restore-losses.ts";
 import {
   bind,
@@ -105,6 +106,7 @@ describe("a volume with data", () => {
       swarm.control("Volume.Remove", { target: "data" }),
       /in use by service db/,
     );
+    assert.throws(() => findVolume(swarm.view, "data@h1"), /is a stale copy; to save it/);
     await swarm.control("Volume.Remove", { target: "data@h1" });
     await swarm.run(200);
     assert.deepEqual(swarm.ls(), ["data h2 in-use"]);

@@ -90,7 +90,7 @@ export class VolumeDataGuard {
     if (row?.data !== "required") return;
     throw new TaskError(
       `the directory ${path} is missing on node ${row.binding?.hostname}; bring it back, or create it to start without its data`,
-      { cause: error, isWaitingForData: true },
+      { cause: error, reason: "creating", isWaitingForData: true },
     );
   }
 

@@ -1,9 +1,10 @@
-import type {
-  AppliedObject,
-  ObjectKind,
-  ObjectOwner,
-  ObjectRemovalRequest,
-  WorkloadRows,
+import {
+  type AppliedObject,
+  formatVolumeReference,
+  type ObjectKind,
+  type ObjectOwner,
+  type ObjectRemovalRequest,
+  type WorkloadRows,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { createPreconditionError } from "../errors.ts";
@@ -48,11 +49,14 @@ export function removeObject<Kind extends ObjectKind>(
   if (row === undefined) return { kind, name, id: "", action: "unchanged", warnings: [] };
   checkOwner(kind, row.spec, owner);
   const remover = REMOVERS[kind];
+  // The stored name of a slot's volume ends in its ID, which users do not know.
+  const volume = kind === "volume" ? tx.view.volumes.get(row.id) : undefined;
+  const removed = { kind, name: volume ? formatVolumeReference(volume) : name, id: row.id };
   const use = remover.describeUse?.(tx.view, row);
   if (use === undefined) {
     remover.remove(tx, row);
-    return { kind, name, id: row.id, action: "remove", warnings: [] };
+    return { ...removed, action: "remove", warnings: [] };
   }
   if (ifUnused !== true) throw createPreconditionError(use);
-  return { kind, name, id: row.id, action: "unchanged", warnings: [use] };
+  return { ...removed, action: "unchanged", warnings: [use] };
 }

@@ -2,6 +2,7 @@ import {
   findVolumes,
   formatVolumeReference,
   getServiceView,
+  getVolumeDisplayName,
   getVolumeLocalName,
   isSameMachine,
   isTransferActive,
@@ -21,10 +22,20 @@ import { listRows } from "../references.ts";
 /** Resolves a user's reference to a volume. Throws if there is no match or more than one. */
 export function findVolume(view: WorkloadStateView, text: string): VolumeRow {
   const [first, ...others] = findVolumes(view.volumes, text);
-  if (first === undefined) throw createNotFoundError(`volume ${text} not found`);
+  if (first === undefined)
+    throw createNotFoundError(describeStaleCopy(view, text) ?? `volume ${text} not found`);
   if (others.length === 0) return first;
   const names = [first, ...others].slice(0, 10).map(formatVolumeReference);
   throw createBadRequestError(`volume ${text} is ambiguous: use one of ${names.join(", ")}`);
+}
+
+function describeStaleCopy(view: WorkloadStateView, text: string): string | undefined {
+  const row = listRows(view.volumes).find((one) =>
+    one.staleCopies?.some(({ hostname }) => text === `${getVolumeDisplayName(one)}@${hostname}`),
+  );
+  if (row === undefined) return undefined;
+  const command = `docker run --rm -v ${getVolumeLocalName(row)}:/v:ro busybox tar -cC /v . > stale.tar`;
+  return `volume ${text} is a stale copy; to save it, run on its node: ${command}`;
 }
 
 /** Returns the scheduled tasks that use a volume and have not ended. */

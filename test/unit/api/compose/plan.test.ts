@@ -155,6 +155,14 @@ describe("planComposeUp", () => {
     assert.equal(labels?.["io.kvorum.anonymous-volumes"], "second");
   });
 
+  it("warns about a volume's unknown and invalid labels", async () => {
+    const labels = "{ kvorum.bakup: 6h, kvorum.backup: daily, kvorum.backup.retain: '3' }";
+    const file = `${app("volumes: ['v:/a']")}volumes: { v: { labels: ${labels} } }`;
+    const plan = planComposeUp(await readCompose(file), { current: EMPTY });
+    assert.equal(plan.warnings.length, 2);
+    assert.match(getWarnings(plan), /unknown label kvorum.bakup[\s\S]*not "daily"/);
+  });
+
   it("keeps the driver of an existing volume, with a warning", async () => {
     const spec = { Name: "shop_v", LocalName: "shop_v", Labels: {} };
     const row = { id: "v1", spec, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };

@@ -113,7 +113,8 @@ export class AntiEntropy implements Disposable {
 
   /**
    * Schedules an early full sync, even if everything was in sync. Called when a server joins, a
-   * leader is elected or a snapshot is restored, since the catalog may have lost registrations.
+   * leader is elected or a snapshot is restored, since the catalog may have lost registrations. Also
+   * called when the agent's tokens change.
    */
   serverUp(): void {
     const ms = this.#splayMs();
@@ -183,8 +184,7 @@ export class AntiEntropy implements Disposable {
     const { random } = this.#options.platform;
     // A full store still accepts status changes, and a denied token affects only its own entries.
     // Other changes must not wait for the retry.
-    const isDenied = error instanceof KvorumError && error.code === "permission-denied";
-    if (isQuotaError(error) || isDenied) this.#state = "partial";
+    if (isQuotaError(error) || isDenial(error)) this.#state = "partial";
     else if (this.#state !== "partial") this.#state = "retry";
     const isUnavailable =
       error instanceof KvorumError && (error.code === "no-leader" || error.code === "unavailable");
@@ -274,6 +274,7 @@ export class AntiEntropy implements Disposable {
     const { services, checks, goneServices } = local.pending();
     const byService = groupBy(checks, ({ value }) => value.serviceId);
     const errors: unknown[] = [];
+    const includesNode = !this.#nodeInSync;
     const attempt = (items: readonly (() => Promise<void>)[]): Promise<void> =>
       runConcurrently(items, (error) => errors.push(error));
     await attempt(
@@ -295,8 +296,10 @@ export class AntiEntropy implements Disposable {
             this.#removeCheck(id, token),
       ),
     );
-    if (!this.#nodeInSync && errors.length === 0)
+    if (!this.#nodeInSync && errors.every(isDenial))
       await this.#register({ service: undefined, checks: [], token: "" });
+    // A service's token may lack permission to write the node, which its next write omits.
+    if (includesNode && this.#nodeInSync && errors.some(isDenial)) return this.#write();
     if (errors.length > 0) throw errors[0];
     this.#options.logger.trace("Node is in sync", { node: this.#node.node });
   }
@@ -463,10 +466,13 @@ async function withAgentTokenFallback<T>(
   try {
     return await send(token);
   } catch (error) {
-    const isDenied = error instanceof KvorumError && error.code === "permission-denied";
-    if (!isDenied || token === "") throw error;
+    if (!isDenial(error) || token === "") throw error;
     return await send("");
   }
+}
+
+function isDenial(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "permission-denied";
 }
 
 interface WriteBatch {

@@ -44,6 +44,7 @@ export async function startLocalAgent(
     }),
   );
   subscribeToServerAvailable(agent, scope, () => local.serverUp());
+  scope.use(agent.tokens.onChange(() => local.serverUp()));
   if (pools !== undefined)
     scope.use(
       pools.lan.onEvent((event) => {

@@ -155,6 +155,20 @@ describe("anti-entropy", () => {
       assert.equal(catalog.checks.get("c")?.status, "critical");
     });
 
+  it("writes a missing node with the agent's token if a service's token may not", async () => {
+    const { agent, catalog, clock } = await startAgent();
+    await agent.registerService(
+      service("web", { token: "without-node-write" }),
+      KEEP_EXISTING_CHECKS,
+    );
+    await clock.pass(0);
+    catalog.node = undefined;
+    catalog.services.clear();
+    agent.serverUp();
+    await clock.pass(1_000);
+    assert.deepEqual([...catalog.services.keys()], ["web"]);
+  });
+
   it("retries early when a server joins during a failing sync", async () => {
     const { agent, catalog, clock } = await startAgent();
     await agent.registerService(service("web"), KEEP_EXISTING_CHECKS);

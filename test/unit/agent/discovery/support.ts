@@ -71,7 +71,10 @@ export class OneNodeCatalog {
     }
   }
 
-  #register({ registration: { node, service, checks } }: MethodRequest<"Catalog.Register">): void {
+  #register({ registration, options }: MethodRequest<"Catalog.Register">): void {
+    const { node, skipNodeUpdate, service, checks } = registration;
+    if (options.token === "without-node-write" && !skipNodeUpdate)
+      throw new KvorumError("permission-denied", "Permission denied");
     this.node = node;
     if (service !== undefined) this.services.set(service.id, service);
     for (const check of checks) {

@@ -8,7 +8,7 @@ import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
-import { FakeServers, task as swarmTask } from "../../unit/agent/tasks/servers.ts";
+import { FakeServers, NODE, task as swarmTask } from "../../unit/agent/tasks/servers.ts";
 import {
   dataRow,
   IDLE_SCRIPT,
@@ -233,7 +233,8 @@ describe("supervised tasks on a real Docker Engine", { timeout: 600_000 }, () =>
       assert.deepEqual([containers, await readLogs(node, reader)], [undefined, ["stored"]]);
       assert.match((await servers.ended(read("link/b").id)).error, /contains a symbolic link/);
       assert.match((await servers.ended(read("a/../..").id)).error, /stay in its volume/);
-      servers.provide({ volumes: [{ ...volume, removing: true }] });
+      const binding = { nodeId: NODE, agentId: "", hostname: "node", index: 1 };
+      servers.provide({ volumes: [{ ...volume, binding, removing: true }] });
       await until(
         "the removal is reported",
         () => servers.reports.some(({ removedVolumes }) => removedVolumes?.includes("v1")),

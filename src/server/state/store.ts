@@ -49,7 +49,7 @@ import { HealthReader } from "./tables/health-reader.ts";
 import { KvReader } from "./tables/kv-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
 import { ResourceReader } from "./tables/resource-reader.ts";
-import { SessionReader } from "./tables/sessions.ts";
+import { listLocksLostInRestore, SessionReader } from "./tables/sessions.ts";
 import { StateTables } from "./tables/tables.ts";
 import { WorkloadReader } from "./tables/workload-reader.ts";
 import { WriteTx } from "./tx.ts";
@@ -399,10 +399,12 @@ export class StateStore implements TableReadContext {
         index,
         callerTokenId: keep.tokenId,
       });
+    const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
     this.#indexOffset += index - commandIndex;
     this.#advanceTo(index, "restore");
     this.#staging = undefined;
     this.#replace(tables);
+    if (lostLocks.length > 0) this.#options.onEvents?.(lostLocks);
   }
 
   #run<T extends TableCommandType>(index: number, command: Command<T>): unknown {

@@ -66,6 +66,19 @@ describe("a single server", () => {
     assert.equal(await lock("restored lock", holder), true);
   });
 
+  it("delays a lock that a snapshot restore takes from its holder", async () => {
+    const waiter = await session({});
+    const backup: Uint8Array[] = [];
+    for await (const chunk of (await node.backend.saveSnapshot({ options: READ })).chunks)
+      backup.push(chunk);
+    assert.equal(await lock("lost lock", await session({ lockDelayNs: 30_000_000_000 })), true);
+
+    await node.backend.restoreSnapshot({ options: WRITE, body: Readable.from(backup) });
+
+    assert.equal(await lock("lost lock", waiter), false);
+    assert.equal(await lock("free lock", waiter), true);
+  });
+
   it("reads its own writes in every consistency mode", async () => {
     assert.equal(await put("a", "1"), true);
 

@@ -4,6 +4,7 @@ import { record, stringSchema } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
+import type { StateEvent } from "../events.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import { collectRows, type PageScan } from "../page-scan.ts";
@@ -16,6 +17,7 @@ import { buildCompoundKey, buildCompoundKeyPrefix, normalizeNameCase } from "./k
 import { deleteKey, listEntriesLockedBySession, releaseKeyLock } from "./kv.ts";
 import { deleteQuery } from "./queries.ts";
 import { normalizeSessionId, validateSessionId } from "./session-id.ts";
+import type { StateTables } from "./tables.ts";
 
 /** Consul's cap on lock-delay, regardless of the session's setting. */
 const MAX_LOCK_DELAY_NS = 60_000_000_000;
@@ -110,6 +112,27 @@ function* invalidateSession(tx: WriteTx, id: string): Steps {
     yield 1;
   }
   yield 1;
+}
+
+/**
+ * Returns a `lock-freed` event for each lock that a restore takes from its holder. The holder may
+ * need the whole lock delay to notice.
+ */
+export function* listLocksLostInRestore(
+  current: StateTables,
+  restored: StateTables,
+): Steps<readonly StateEvent[]> {
+  const events: StateEvent[] = [];
+  for (const { id, lockDelayNs } of current.sessions.rows.valuesUnder("")) {
+    const delayNs = Math.min(lockDelayNs, MAX_LOCK_DELAY_NS);
+    for (const { key } of current.kv.by.session.valuesUnder(buildCompoundKeyPrefix(id))) {
+      if (delayNs > 0 && restored.kv.rows.get(key)?.session !== id)
+        events.push({ kind: "lock-freed", key, delayNs });
+      yield 1;
+    }
+    yield 1;
+  }
+  return events;
 }
 
 /** Invalidates all sessions that are bound to a check, as deferred work. */

@@ -161,7 +161,7 @@ export interface VolumeBackupSummary {
 }
 
 /** Moves, exports and imports volumes. */
-export type TransferService = {
+type TransferService = {
   readonly [M in keyof typeof TRANSFER_METHODS]: (
     request: MethodRequest<M>,
   ) => Promise<MethodResponse<M>>;

@@ -31,7 +31,7 @@ export interface Tree {
   readonly idOffset: { readonly uid: number; readonly gid: number };
 }
 
-export interface TreeNode {
+interface TreeNode {
   /** Relative to the root, and empty for the root itself. */
   readonly path: string;
   readonly stats: BigIntStats;
@@ -131,10 +131,7 @@ export function isPortableXattr(name: string): boolean {
   return /^(user\.|system\.posix_acl_)/.test(name) || name === CAPABILITY_XATTR;
 }
 
-export function readAttributes(
-  { root, calls, idOffset }: Tree,
-  { path, stats }: TreeNode,
-): Attributes {
+function readAttributes({ root, calls, idOffset }: Tree, { path, stats }: TreeNode): Attributes {
   const xattrs = [...(calls?.readXattrs(resolvePath(root, path)) ?? [])];
   return {
     mode: Number(stats.mode) & 0o7777,

@@ -62,8 +62,6 @@ export * from "./view/container.ts";
 export * from "./view/service.ts";
 export {
   isNodeLocalDriver,
-  type MountStorage,
-  type TaskStorage,
   type VolumeStorage,
 } from "./view/storage.ts";
 export * from "./view/task.ts";

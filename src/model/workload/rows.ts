@@ -64,7 +64,7 @@ export interface ClusterRow extends Row {
   readonly acmeAccountKey?: string;
 }
 
-export interface CaRotationState {
+interface CaRotationState {
   /**
    * Certificate of the previous CA, which stays trusted until no node presents a certificate that
    * it issued.
@@ -469,7 +469,7 @@ export type TaskDecisionSource =
   | "scheduler";
 
 /** A structured record of a decision about a task, from which explanations are generated. */
-export interface TaskDecisionRecord {
+interface TaskDecisionRecord {
   readonly kind: "placed" | "pending" | "stopped";
   readonly at: number;
   readonly by: TaskDecisionSource;
@@ -639,7 +639,7 @@ export interface BackupOutcome {
 export type VolumeNodeRef = Pick<VolumeBinding, "nodeId" | "agentId" | "hostname">;
 
 /** Keeps tasks away from a volume, so that its data can be read or replaced consistently. */
-export interface VolumeHold {
+interface VolumeHold {
   /** Identifies the operation that placed the hold. */
   readonly id: string;
   /** Completes the sentence "volume NAME is held for …", such as `a backup`. */

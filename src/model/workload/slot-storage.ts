@@ -147,7 +147,7 @@ export function getAnonymousVolumeName(
 }
 
 /** `renewal` is the value of `ANONYMOUS_VOLUMES_LABEL`. */
-export function formatAnonymousVolumeName(
+function formatAnonymousVolumeName(
   serviceName: string,
   slot: number,
   target: string,

@@ -5,7 +5,7 @@ import type { Labels, Mount } from "../spec.ts";
 export type TaskStorage = MountStorage | VolumeStorage;
 
 /** Storage that a container's mount defines. Names and paths may still contain templates. */
-export type MountStorage = { readonly mount: Mount } & (
+type MountStorage = { readonly mount: Mount } & (
   | {
       /**
        * A named Docker volume. A `local` volume keeps its data on the node when the task ends. A

@@ -37,7 +37,7 @@ export interface TaskView {
  */
 export type ContainerRole = "init" | "background" | "regular";
 
-export type RestartCondition = "always" | "on-failure" | "never";
+type RestartCondition = "always" | "on-failure" | "never";
 
 /**
  * What follows the exit of a container. With `new-task`, the task ends. With `in-place`, the node

@@ -33,6 +33,24 @@ interface Expected {
 const omitVolatile = (value: unknown): unknown =>
   JSON.parse(JSON.stringify(value, (name, member) => (VOLATILE.has(name) ? undefined : member)));
 
+/** Applies the upgrade's only change to the objects: PersistentVolumes get a finalizer. */
+function migrate(path: string, items: unknown): unknown {
+  if (path !== "/api/v1/persistentvolumes") return items;
+  return (items as { metadata: object }[]).map((item) => ({
+    ...item,
+    metadata: { ...item.metadata, finalizers: ["kubernetes.io/pv-protection"] },
+  }));
+}
+
+/** Omits what changes when a new node inherits a volume: its node's IDs, and the wait for data. */
+const omitInheritance = (value: unknown): unknown =>
+  JSON.parse(
+    JSON.stringify(omitVolatile(value), (name, member) => {
+      if (name === "binding") return member.hostname;
+      return name === "data" && member === "required" ? undefined : member;
+    }),
+  );
+
 async function withArchive(
   member: string,
   body: (server: ServerProcess, expected: Expected) => Promise<void>,
@@ -53,7 +71,11 @@ async function withArchive(
   }
 }
 
-async function checkWorkloads(server: ServerProcess, expected: Expected): Promise<void> {
+async function checkWorkloads(
+  server: ServerProcess,
+  expected: Expected,
+  normalize = omitVolatile,
+): Promise<void> {
   server.api.token = expected.managementToken;
   const { Server, CertificateAuthority, Token } = (await until("the Kubernetes API", () =>
     server.api.json("PUT", "/v1/kubernetes/credentials"),
@@ -67,7 +89,7 @@ async function checkWorkloads(server: ServerProcess, expected: Expected): Promis
   await kubernetes.send("DELETE", `${APPS}/deployments/marker`);
   for (const [path, items] of Object.entries(expected.kubernetes)) {
     const list = await kubernetes.send("GET", path);
-    assert.deepEqual(omitVolatile(list.at("items")), omitVolatile(items), path);
+    assert.deepEqual(omitVolatile(list.at("items")), omitVolatile(migrate(path, items)), path);
   }
   await until("the marker's service is gone", async () => {
     const { body } = await server.api.request("GET", "/v1/engine/services");
@@ -75,7 +97,7 @@ async function checkWorkloads(server: ServerProcess, expected: Expected): Promis
   });
   for (const [path, response] of Object.entries(expected.responses)) {
     const actual = await server.api.json("GET", `/v1/${path}`);
-    assert.deepEqual(omitVolatile(actual), omitVolatile(response), path);
+    assert.deepEqual(normalize(actual), normalize(response), path);
   }
   const job = await kubernetes.send("GET", "/apis/batch/v1/namespaces/shop/jobs/migrate");
   assert.deepEqual([job.at("status.succeeded"), job.at("status.active") ?? 0], [1, 0]);
@@ -93,7 +115,7 @@ inNamespace(
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    it("loads the data directory, and changes no object", () =>
+    it("loads the data directory, and migrates only its volumes", () =>
       withArchive("data", checkWorkloads));
 
     it("restores the backup into a new cluster", () =>
@@ -101,7 +123,7 @@ inNamespace(
         const output = await cli(PROGRAM, server, "init");
         server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
         await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
-        await checkWorkloads(server, expected);
+        await checkWorkloads(server, expected, omitInheritance);
       }));
   },
 );

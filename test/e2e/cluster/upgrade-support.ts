@@ -112,6 +112,6 @@ export async function withLogs(
     await body();
   } catch (error) {
     const logs = agents.map((agent) => `--- ${agent.name}\n${agent.logTail(15)}`).join("\n");
-    throw new Error(`The scenario failed\n${logs}`, { cause: error });
+    throw new Error(`The scenario failed: ${error}\n${logs}`, { cause: error });
   }
 }

@@ -27,7 +27,7 @@ const LATER_DEFINITION_KEY =
  * Sections that only Kvorum supports. Consul reports the whole section as unknown and does not list
  * its keys.
  */
-const OWN_SECTIONS = ["journal", "backup"];
+const OWN_SECTIONS = ["journal", "backup", "acme"];
 
 describe("the configuration keys", () => {
   it("are all accepted by Consul 1.8.7, except Kvorum's extensions", (t) => {

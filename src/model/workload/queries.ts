@@ -105,7 +105,12 @@ export interface ServiceOnNetwork {
 
 /** The objects outside a project that the project can refer to. */
 export interface ClusterInventory {
-  readonly nodes: readonly { readonly id: string; readonly hostname: string }[];
+  readonly nodes: readonly {
+    readonly id: string;
+    readonly hostname: string;
+    /** Older servers do not report this. */
+    readonly isDown?: true;
+  }[];
   /** The names of the networks, without the predefined ones. */
   readonly networks: readonly string[];
 }

@@ -54,7 +54,8 @@ function* listInventory({ view }: QueryContext): Generator<void, ClusterInventor
   const nodes: ClusterInventory["nodes"][number][] = [];
   const networks: string[] = [];
   for (const [id, node] of view.nodes.entries()) {
-    nodes.push({ id, hostname: getNodeHostname(node) });
+    const isDown = node.status.state === "down";
+    nodes.push({ id, hostname: getNodeHostname(node), ...(isDown && { isDown }) });
     yield;
   }
   for (const [, network] of view.networks.entries()) {

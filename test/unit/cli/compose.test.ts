@@ -201,4 +201,14 @@ describe("compose ps", () => {
       const { out, err } = await kvorum(args, { env: agent.env });
       assert.deepEqual([out, err, agent.pendingRequests], ["one\n", "", []]);
     });
+
+  it("does not show a task as up while its node is down", async () => {
+    const nodes = [{ id: "n1", hostname: "one", isDown: true }];
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/workload/namespace/shop", answer: JSON.stringify(contents) },
+      { request, answer: JSON.stringify({ ...inventory, nodes }) },
+    ]);
+    const args = ["compose", "ps", "-p", "shop", "--format", "{{.Status}}"];
+    assert.equal((await kvorum(args, { env: agent.env })).out, "Unreachable: the node is down\n");
+  });
 });

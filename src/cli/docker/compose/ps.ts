@@ -41,22 +41,22 @@ export const composePsCommand: DockerCommand = {
       throw new BadRequestError("--filter supports only status=STATE");
     const wanted = [...flags.strings("status"), ...filter.split("=").slice(1)];
     const { name, contents, services } = await readDeployedProject(call);
-    const nodes = new Map(
-      (await readClusterInventory(api)).nodes.map(({ id, hostname }) => [id, hostname]),
-    );
+    const nodes = new Map((await readClusterInventory(api)).nodes.map((node) => [node.id, node]));
     const newest = new Set(listNewestTasks(contents.tasks));
     const isFull = flags.bool("no-trunc");
     const toRow = (service: ServiceRow, task: TaskRow) => {
       const image = task.spec.ContainerSpec?.Image ?? "";
+      const node = nodes.get(task.nodeId);
+      const isUnreachable = node?.isDown === true && getState(task) === "running";
       return {
         ID: isFull ? task.id : truncateId(task.id),
         Name: `${service.spec.Name}.${task.slot || task.nodeId}`,
         Image: isFull ? image : image.replace(/@.*/, ""),
         Project: name,
         Service: getComposeServiceName(service),
-        Node: nodes.get(task.nodeId) ?? "",
+        Node: node?.hostname ?? "",
         State: getState(task),
-        Status: formatStatus(task),
+        Status: isUnreachable ? "Unreachable: the node is down" : formatStatus(task),
         ExitCode: String(task.status.exitCode ?? 0),
         Ports: isTaskLive(task) ? service.endpoint.ports.map(formatPort).join(", ") : "",
       };

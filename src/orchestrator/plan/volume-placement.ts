@@ -349,8 +349,13 @@ function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacl
   if (isVolumeHeld(row, now)) return describeHold(row);
   if (row.data !== "required" || !isAbsentFromNode(row, node)) return undefined;
   const reference = formatVolumeReference(row);
+  const namesakes = node.inventory?.volumes.filter((volume) => volume.name === name) ?? [];
   return block(
     `the data of volume ${name} is missing on node ${hostname}`,
+    ...namesakes.map(
+      ({ localName }) =>
+        `To use the data of another claim that had this name, run: kvorum volume adopt --from ${localName} ${reference}`,
+    ),
     "Bring the data back with kvorum volume restore or kvorum volume import",
     `If another node has the data, run: kvorum volume adopt --node NODE ${reference}`,
     `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${reference}`,

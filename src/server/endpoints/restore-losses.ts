@@ -1,4 +1,9 @@
-import { getVolumeDisplayName, type ServiceRow } from "../../model/workload/index.ts";
+import {
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  type ServiceRow,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 
 /** Maximum number of names in one warning. */
@@ -11,26 +16,33 @@ export function describeRestoreLosses(
 ): readonly string[] {
   const stopped: string[] = [];
   for (const [id, service] of before.services.entries()) {
-    const restored = after.services.get(id);
+    // A service that was removed and created again is in the snapshot under another ID.
+    const restored = after.services.get(after.idOf("services", service.spec.Name) ?? id);
     const was = service.spec.Mode.Replicated?.Replicas ?? 0;
     const is = restored?.spec.Mode.Replicated?.Replicas ?? 0;
     if (restored === undefined) stopped.push(describeWorkload(service));
     else if (is < was) stopped.push(`${describeWorkload(service)} (from ${was} replicas to ${is})`);
   }
   const forgotten: string[] = [];
+  const kept = new Set([...after.volumes.entries()].map(([, row]) => formatLocation(row)));
   for (const [id, row] of before.volumes.entries()) {
     const { binding, removing } = row;
     if (binding === undefined || removing === true || after.volumes.get(id)?.binding) continue;
-    forgotten.push(`${getVolumeDisplayName(row)} on ${binding.hostname}`);
+    if (!kept.has(formatLocation(row)))
+      forgotten.push(`${getVolumeDisplayName(row)} on ${binding.hostname}`);
   }
   return [
     ...formatWarning("Stopping workloads that are not in the snapshot", stopped, ""),
     ...formatWarning(
       "Forgetting volumes that are not in the snapshot",
       forgotten,
-      ". Their data stays on the nodes, and a workload that is deployed again adopts it",
+      ". Their data stays on the nodes, and a workload that is deployed again adopts it. If a claim waits for missing data instead, use kvorum volume adopt",
     ),
   ];
+}
+
+function formatLocation(row: VolumeRow): string {
+  return `${row.binding?.nodeId} ${getVolumeLocalName(row)}`;
 }
 
 function describeWorkload({ spec: { Name, Namespace, Owner } }: ServiceRow): string {

@@ -254,6 +254,42 @@ describe("a restore of an older snapshot", () => {
     assert.deepEqual(swarm.ls(), volumes);
   });
 
+  for (const target of ["h1", "h2"])
+    it(`lets a claim that was created again on ${target} adopt its newer data`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      const claim = "default/data-set-0";
+      swarm.seed("h1", "old");
+      swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
+      await swarm.run(500);
+      await swarm.control("Volume.Adopt", { targets: [claim], from: "old" });
+      swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+      await swarm.run(500);
+      const data = swarm.disk("h1").get("old") ?? assert.fail();
+      swarm.disk(target).set("new", { ...data, labels: { name: claim } });
+      await swarm.run(500);
+      const request = { targets: [claim], from: "new" };
+      await assert.rejects(swarm.control("Volume.Adopt", request), /already has a node/);
+      swarm.disk("h1").delete("old");
+      await swarm.run(500);
+      await swarm.control("Volume.Adopt", { targets: [claim], node: target });
+      await swarm.run(1_000);
+      assert.deepEqual(swarm.ls(), [`${claim} ${target} in-use`]);
+      assert.equal(findVolume(swarm.view, claim).spec.LocalName, "new");
+    });
+
+  it("names nothing that the snapshot has under an earlier ID", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const options = { project: "shop", mounts: [bind("/srv/data")] };
+    await deploy(swarm, options);
+    const snapshot = swarm.save();
+    await swarm.composeDown("shop", false);
+    await swarm.run(500);
+    await deploy(swarm, options);
+    const before = swarm.view;
+    swarm.restore(snapshot);
+    assert.deepEqual(describeRestoreLosses(before, swarm.view), []);
+  });
+
   it("does not repeat a deletion, which would hit a newer volume of the same name", async () => {
     await using swarm = await VolumeSwarm.create();
     const options = { ...SHOP, constraints: ["node.hostname==h1"] };

@@ -103,7 +103,7 @@ export class VolumeDataGuard {
     if (row.data !== "required" || !isEngineManagedVolume(row)) return;
     if (await this.#isMissing(getVolumeLocalName(row)))
       throw new TaskError(
-        `the data of volume ${name} is missing on this node; restore it, or give it up with: kvorum volume adopt --empty ${formatVolumeReference(row)}`,
+        `the data of volume ${name} is missing on this node; restore it, adopt another copy if kvorum volume ls lists one, or give it up with: kvorum volume adopt --empty ${formatVolumeReference(row)}`,
       );
   }
 

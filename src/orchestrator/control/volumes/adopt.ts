@@ -19,7 +19,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
-import { needsScheduling, omitStoreMetadata } from "../../plan/index.ts";
+import { isAbsentFromNode, needsScheduling, omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
@@ -56,12 +56,15 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   const row =
     onNode ??
     (isChoice || matches.length === 0 ? buildRow(tx, target, node) : findVolume(tx.view, target));
-  const from = request.empty === true ? undefined : (request.from ?? findClaimCopy(row, node));
-  const adopted = from === undefined ? row : withLocalName(row, from);
+  const from =
+    request.empty === true ? undefined : (request.from ?? findClaimCopy(tx.view, row, node));
+  const adopted = from === undefined ? row : withLocalName(tx.view, row, from);
   checkVolumeIsIdle(row, tx.now);
   checkCopy(adopted, node, request.empty === true);
   removeSupersededRow(tx, adopted, node);
-  if (row.binding?.nodeId && row.binding.nodeId !== node.id) rebindVolumes(tx, [row], node);
+  // Rebinding on the same node replaces the tasks that wait for the data under its previous name.
+  if (row.binding?.nodeId && (row.binding.nodeId !== node.id || from !== undefined))
+    rebindVolumes(tx, [row], node);
   else {
     const binding = row.binding?.nodeId ? row.binding : { ...toRef(node), index: tx.view.index };
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
@@ -74,7 +77,7 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   } = omitStoreMetadata(tx.view.volumes.get(row.id) ?? adopted);
   // Docker may delete a volume that no workload has claimed yet.
   const data = row.service === "" && !isChoice ? "removable" : "required";
-  tx.put("volumes", request.empty === true ? bound : { ...bound, data });
+  tx.put("volumes", request.empty === true ? bound : { ...bound, spec: adopted.spec, data });
   return { name: getVolumeDisplayName(adopted), node: getNodeHostname(node) };
 }
 
@@ -168,22 +171,31 @@ function buildRow(tx: Transaction, localName: string, node: NodeRow): VolumeRow 
 }
 
 /** Returns the name of the engine volume that an earlier claim of this name has left on a node. */
-function findClaimCopy({ spec, binding }: VolumeRow, node: NodeRow): string | undefined {
-  if (spec.LocalName !== undefined || binding !== undefined) return undefined;
+function findClaimCopy(view: WorkloadStateView, row: VolumeRow, node: NodeRow): string | undefined {
+  const { spec, binding } = row;
+  const isNew = spec.LocalName === undefined && binding === undefined;
+  if (!isNew && !(hasLostData(view, row) && isAbsentFromNode(row, node))) return undefined;
   const copies = node.inventory?.volumes.filter(({ name }) => name === spec.Name) ?? [];
   const names = copies.map(({ localName }) => localName);
   if (names.length <= 1) return names[0];
   throw createBadRequestError(`choose the data of ${spec.Name} with --from: ${names.join(", ")}`);
 }
 
-function withLocalName(row: VolumeRow, LocalName: string): VolumeRow {
+/** Reports whether a volume's node is up and lacks its data. */
+function hasLostData(view: WorkloadStateView, row: VolumeRow): boolean {
+  const node = view.nodes.get(row.binding?.nodeId ?? "");
+  return row.data === "required" && node?.status.state === "ready" && isAbsentFromNode(row, node);
+}
+
+function withLocalName(view: WorkloadStateView, row: VolumeRow, LocalName: string): VolumeRow {
   if (row.spec.Owner?.FrontEnd !== "kubernetes" || !isEngineManagedVolume(row))
     throw createBadRequestError(
       `only a claim can adopt a volume of another name; mount ${LocalName} by its name instead`,
     );
-  if (row.binding !== undefined || row.staleCopies !== undefined)
+  // Stale copies are found by the volume's local name, so it cannot change while they exist.
+  if ((row.binding !== undefined && !hasLostData(view, row)) || row.staleCopies?.length)
     throw createPreconditionError(
-      `volume ${row.spec.Name} already has a node; adopt ${LocalName} before the claim's first pod starts`,
+      `volume ${row.spec.Name} already has a node; adopt ${LocalName} before the claim's first pod starts, or while it has neither data nor stale copies`,
     );
   return { ...row, spec: { ...row.spec, LocalName } };
 }

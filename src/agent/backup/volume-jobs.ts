@@ -134,7 +134,11 @@ export function restoreVolume(
     );
     await lease.renew();
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
-    return { backupId: backup.id, warnings };
+    if (job.backupId !== undefined || backup.volumeId === volume.id)
+      return { backupId: backup.id, warnings };
+    const origin = `${backup.node}, ${formatGoJsonTime(backup.time)}`;
+    const warning = `The volume has no backup of its own, so this is the backup of another volume that had its name (${origin}).`;
+    return { backupId: backup.id, warnings: [warning, ...warnings] };
   });
 }
 

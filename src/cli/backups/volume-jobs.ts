@@ -13,6 +13,9 @@ const POLL_INTERVAL_MS = 300;
 /** Consecutive failed polls after which the command gives up. An election takes a few. */
 const MAX_FAILED_POLLS = 20;
 
+/** A volume's reference can include its node, which a restore can change. */
+type JobResult = BackupResult & { readonly newReference?: string };
+
 export const volumeBackupCommand: DockerCommand = {
   usage: "volume backup VOLUME [VOLUME...]",
   help: `Back up volumes to the repository now
@@ -64,7 +67,10 @@ Interrupting this command does not cancel the restore.
     const volumes = flags.bool("missing")
       ? (await readStatuses(api, "")).filter(({ isMissing }) => isMissing)
       : await findVolumes(context);
-    if (volumes.length === 0) terminal.print("No backed-up volume is missing its data");
+    if (volumes.length === 0)
+      terminal.print(
+        "No volume with a backup label or a recorded backup is missing its data. Restore any other by name.",
+      );
     return runJobs(context, "restore", volumes, {
       backup: flags.string("backup") || undefined,
       node: flags.string("node") || undefined,
@@ -94,16 +100,16 @@ async function runJobs(
     const path = `/v1/volume/${kind}/${volumeId}`;
     const result = await callAgent<{ readonly jobId: string }>(api, "POST", path, query).then(
       ({ jobId }) => waitForJob(api, volumeId, jobId),
-      (error: unknown): BackupResult => {
+      (error: unknown): JobResult => {
         if (error instanceof EngineResponseError) return { error: error.message };
         throw error;
       },
     );
-    const { error, backupId = "", warnings = [] } = result;
+    const { error, backupId = "", warnings = [], newReference = reference } = result;
     for (const warning of warnings) terminal.error(`Warning: ${reference}: ${warning}`);
     if (error === undefined) {
       const verb = kind === "backup" ? "saved as" : "restored from";
-      terminal.print(`${reference}: ${verb} backup ${shortenBackupId(backupId)}`);
+      terminal.print(`${newReference}: ${verb} backup ${shortenBackupId(backupId)}`);
       const isClaimFromLostNode = tenant !== "" && query["node"] !== undefined && !isMissing;
       if (isClaimFromLostNode && query["node"] !== node) terminal.error(describePodWait(node));
     } else {
@@ -122,11 +128,12 @@ async function waitForJob(
   api: EngineApiClient,
   volumeId: string,
   jobId: string,
-): Promise<BackupResult> {
+): Promise<JobResult> {
   for (let failures = 0; ; await sleepUnlessAborted(POLL_INTERVAL_MS)) {
     try {
       const [status] = await readStatuses(api, volumeId);
-      if (status?.outcome?.jobId === jobId) return status.outcome;
+      if (status?.outcome?.jobId === jobId)
+        return { ...status.outcome, newReference: status.reference };
       if (status?.job?.id !== jobId) return { error: `node ${status?.node} stopped responding` };
       failures = 0;
     } catch (error) {

@@ -623,6 +623,8 @@ export interface BackupJob {
   readonly backupId?: string;
   /** Allows a restore into a volume that exists. */
   readonly replaces?: boolean;
+  /** The node that the volume left for this restore. It returns there if the restore fails. */
+  readonly previousNodeId?: string;
 }
 
 export interface BackupOutcome {
@@ -652,6 +654,8 @@ interface VolumeHold {
 export interface StaleVolumeCopy extends VolumeNodeRef {
   /** When the volume left the node, in Unix milliseconds. */
   readonly since: number;
+  /** Set if only moves lie between this copy and the live one, so it has no writes of its own. */
+  readonly isSuperseded?: boolean;
   /** Requests deletion. The entry is dropped once the node has removed the data. */
   readonly removing?: boolean;
 }

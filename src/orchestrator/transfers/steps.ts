@@ -177,7 +177,7 @@ function finishCopying(
     const short = listed.map((text) => text.slice(0, MAX_TRANSFER_MESSAGE_LENGTH));
     return withPhase(row, { phase, bytes, warnings: short });
   });
-  if (target !== undefined) rebindVolumes(tx, rows, target);
+  if (target !== undefined) rebindVolumes(tx, rows, target, { isMove: true });
   else
     for (const row of rows)
       tx.put("volumes", {

@@ -1,15 +1,17 @@
 import {
   getServiceView,
+  getVolumeDisplayName,
   getVolumeLocalName,
   isSameMachine,
   isTransferActive,
   type NodeRow,
   toVolumeNodeRef,
+  type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createPreconditionError } from "../control/errors.ts";
 import { getNodeHostname, listRows } from "../control/index.ts";
-import { compilePlacement, RelocationChecker } from "../plan/index.ts";
+import { compilePlacement, isAbsentFromNode, RelocationChecker } from "../plan/index.ts";
 import { listNodeVolumes, type VolumeGroup } from "./groups.ts";
 
 /** Returns why a node cannot take part in a transfer, or `undefined` if it can. */
@@ -67,7 +69,17 @@ export function explainUnsuitableTarget(
   if (excluding !== undefined) return `does not meet the constraints of ${excluding.spec.Name}`;
   const taken = findTakenName(view, group, node);
   if (taken !== undefined) return `already has another volume named ${taken}`;
+  const diverged = group.rows.find((row) => hasDivergedCopy(row, node));
+  if (diverged !== undefined)
+    return `has a stale copy that may hold writes that the volume lacks; to delete it, run: kvorum volume rm ${getVolumeDisplayName(diverged)}@${getNodeHostname(node)}`;
   return placements.tryPlace(group.tasks, node.id);
+}
+
+/** Reports whether a node has a stale copy that a restore or an adoption has left behind. */
+function hasDivergedCopy(row: VolumeRow, node: NodeRow): boolean {
+  const machine = toVolumeNodeRef(node.id, node);
+  const stale = row.staleCopies?.find((copy) => isSameMachine(copy, machine));
+  return stale !== undefined && stale.isSuperseded !== true && !isAbsentFromNode(row, node);
 }
 
 /** A stale copy may be replaced, unless it is being deleted. The node checks its engine again. */

@@ -16,11 +16,12 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { omitStoreMetadata } from "../../plan/index.ts";
+import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
 import { hasTaskHostAccess } from "../host-privileges.ts";
 import { BACKUP_HOOK_DELAY_MS, MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";
 import type { Transaction } from "../transaction.ts";
+import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
 import { checkCanStartJob, requireVolume } from "./requests.ts";
 
@@ -116,6 +117,17 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
       ...(isBackup && (hasFailed ? { failures: failures + 1 } : { savedAt: tx.now })),
     },
   });
+  if (hasFailed) returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
+}
+
+/** Makes the copy that a failed restore left behind live again, because it may be the only one. */
+function returnToPreviousNode(tx: Transaction, row: VolumeRow, job: BackupJob): void {
+  const target = tx.view.nodes.get(job.nodeId);
+  const previous = tx.view.nodes.get(job.previousNodeId ?? "");
+  if (target === undefined || previous === undefined || row.removing === true) return;
+  const hasCopy = row.staleCopies?.some((copy) => copy.nodeId === previous.id && !copy.removing);
+  if (hasCopy && row.binding?.nodeId === target.id && isAbsentFromNode(row, target))
+    rebindVolumes(tx, [row], previous);
 }
 
 function findJob({ backup }: VolumeRow, { nodeId, jobId }: NodeJob): BackupJob | undefined {

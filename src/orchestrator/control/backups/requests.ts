@@ -6,6 +6,7 @@ import {
   formatVolumeReference,
   generateSwarmId,
   getActiveBackupJob,
+  getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
   type NodeRow,
@@ -29,7 +30,9 @@ export function requestBackupJob(
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
   const node = target ?? requireVolumeNode(tx.view, stored);
   checkNode(node);
-  if (node.id !== stored.binding?.nodeId) moveForRestore(tx, stored, node);
+  const previousNodeId = stored.binding?.nodeId;
+  const isMove = node.id !== previousNodeId;
+  if (isMove) moveForRestore(tx, stored, node);
   const row = requireVolume(tx.view, volumeId);
   checkCanStartJob(row, tx.now);
   const job: BackupJob = {
@@ -39,6 +42,7 @@ export function requestBackupJob(
     expiresAt: tx.now + BACKUP_LEASE_MS,
     ...(backupId && { backupId: checkBackupId(backupId) }),
     ...(replaces && { replaces }),
+    ...(isMove && previousNodeId && { previousNodeId }),
   };
   tx.put("volumes", { ...omitStoreMetadata(row), backup: { ...row.backup, job } });
   return job.id;
@@ -91,12 +95,30 @@ function moveForRestore(tx: Transaction, row: VolumeRow, node: NodeRow): void {
     );
   const localName = getVolumeLocalName(row);
   if (node.inventory?.volumes.some((volume) => volume.localName === localName))
-    throw createPreconditionError(
-      `node ${getNodeHostname(node)} already has a volume named ${localName}; adopt or remove it`,
-    );
+    throw createPreconditionError(describeTakenName(row, node, current));
   // A lost node cannot finish its job, so the job's hold goes with it.
   const { hold, ...released } = row;
   const isAbandoned = !isReachable && hold?.id === row.backup?.job?.id;
   if (isReachable) checkCanStartJob(row, tx.now);
   rebindVolumes(tx, [isAbandoned ? released : row], node);
+}
+
+/**
+ * Explains how to free a volume's name on the target of a restore. The restore cannot replace a
+ * stale copy itself, because tasks would start on that copy if the restore failed.
+ */
+function describeTakenName(row: VolumeRow, target: NodeRow, current: NodeRow | undefined): string {
+  const hostname = getNodeHostname(target);
+  const localName = getVolumeLocalName(row);
+  const stale = row.staleCopies?.find(({ nodeId }) => nodeId === target.id);
+  if (stale === undefined)
+    return `node ${hostname} already has a volume named ${localName}; adopt or remove it`;
+  const subject = `node ${hostname} has a stale copy of the volume`;
+  if (stale.removing === true) return `${subject}, which is being removed; try again afterwards`;
+  // `volume rm` refuses to delete a copy that may be the last one.
+  const command =
+    current === undefined || isAbsentFromNode(row, current)
+      ? `docker volume rm ${localName} on that node`
+      : `kvorum volume rm ${getVolumeDisplayName(row)}@${stale.hostname}`;
+  return `${subject}, which may be older than the backup; choose another node, or delete the copy with ${command} and try again`;
 }

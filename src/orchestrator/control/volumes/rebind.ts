@@ -15,9 +15,15 @@ import { listBoundSlots, listVolumeTasks } from "./references.ts";
 /**
  * Binds volumes, and the slots that mount them, to a node that has their data. Each volume's
  * generation increases by one, and its data on the previous node becomes a stale copy. Throws if a
- * task is running with one of the volumes on a node that is up.
+ * task is running with one of the volumes on a node that is up. `isMove` means that the node has a
+ * verified copy of the previous node's data.
  */
-export function rebindVolumes(tx: Transaction, rows: readonly VolumeRow[], node: NodeRow): void {
+export function rebindVolumes(
+  tx: Transaction,
+  rows: readonly VolumeRow[],
+  node: NodeRow,
+  { isMove = false } = {},
+): void {
   const { view } = tx;
   const binding = { ...toVolumeNodeRef(node.id, node), index: view.index };
   for (const service of listRows(view.services)) {
@@ -29,7 +35,13 @@ export function rebindVolumes(tx: Transaction, rows: readonly VolumeRow[], node:
   }
   for (const row of rows) {
     const { staleCopies = [], ...rest } = detachVolume(tx, row);
-    const copies = staleCopies.filter((copy) => !isSameMachine(copy, binding));
+    const copies = staleCopies
+      .filter((copy) => !isSameMachine(copy, binding))
+      .map(({ isSuperseded, ...copy }) =>
+        isMove && (isSuperseded || copy.nodeId === row.binding?.nodeId)
+          ? { ...copy, isSuperseded: true }
+          : copy,
+      );
     tx.put("volumes", {
       ...rest,
       binding,

@@ -341,6 +341,51 @@ describe("a restore", () => {
     await assert.rejects(fixture.request("restore", { node: node.id }), /kvorum volume move/);
   });
 
+  it("returns the volume to its lost node if it fails on another", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm, host } = fixture;
+    const home = host === "h1" ? "h2" : "h1";
+    await swarm.move(fixture.row.id, home);
+    await swarm.run(500);
+    await swarm.control("Volume.Remove", { target: `data@${host}` });
+    await swarm.run(500);
+    swarm.setPower(home, false);
+    await swarm.run(1_000);
+    assert.match((await fixture.request("restore", { node: host })) ?? "", /has no backup/);
+    swarm.setPower(home, true);
+    await swarm.run(2_000);
+    assert.deepEqual([swarm.ls(), swarm.hosts("db")], [[`data ${home} in-use`], home]);
+  });
+
+  it("warns if it uses the backup of another volume with the same name", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    for (const backup of fixture.backups) Object.assign(backup, { volumeId: "earlier" });
+    fixture.swarm.counts.clear();
+    await fixture.replaceMachine();
+    assert.equal(await fixture.request("restore"), undefined);
+    assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /another volume that had its/);
+  });
+
+  it("says how to delete a stale copy on its target", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm, host } = fixture;
+    const target = host === "h1" ? "h2" : "h1";
+    await swarm.move(fixture.row.id, target);
+    await swarm.run(500);
+    swarm.setPower(target, false);
+    await swarm.run(1_000);
+    const request = { volumeId: fixture.row.id, kind: "restore", node: host } as const;
+    await assert.rejects(
+      swarm.control("Backup.Request", request),
+      new RegExp(`stale copy .* kvorum volume rm data@${host} `),
+    );
+    await swarm.control("Volume.Remove", { target: `data@${host}` });
+    await swarm.run(1_000);
+    await swarm.control("Backup.Request", request);
+    assert.equal(fixture.host, host);
+  });
+
   it("is open to a tenant only for the claims of its namespace", async () => {
     await using swarm = await VolumeSwarm.create();
     swarm.apply("StatefulSet", "set", buildStatefulSet(1));

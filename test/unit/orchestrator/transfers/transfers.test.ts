@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isTransferActive, type TransferRequest } from "../../../../src/model/workload/index.ts";
+import { runTransaction } from "../../../../src/orchestrator/control/transaction.ts";
+import { rebindVolumes } from "../../../../src/orchestrator/control/volumes/rebind.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { seeded } from "../support/fake-swarm.ts";
 import { IMPORTED, TransferWorld } from "./world.ts";
@@ -60,6 +62,27 @@ describe("a move", () => {
     assert.deepEqual([...world.machine("n1").volumes.keys()], ["data", "wal"]);
     await world.transfers.start({ ...MOVE, node: "n1" });
     assert.equal(await settle(world), "n1");
+  });
+
+  it("does not replace a stale copy that an adoption left behind", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    await settle(world);
+    const { context, view } = world.swarm;
+    world.swarm.setNode("n2", { Availability: "drain" });
+    await world.run(500);
+    // The world fails the test if a task finds older data.
+    for (const [name, { writes }] of world.machine("n2").volumes)
+      Object.assign(world.machine("n1").volumes.get(name) ?? assert.fail(name), { writes });
+    const n1 = view.nodes.get("n1") ?? assert.fail();
+    await runTransaction(context, undefined, (tx) =>
+      rebindVolumes(tx, [world.row("data"), world.row("wal")], n1),
+    );
+    world.swarm.setNode("n2", { Availability: "active" });
+    await world.run(700);
+    await assert.rejects(world.transfers.start(MOVE), /stale copy .* kvorum volume rm data@n2/);
+    await world.transfers.start({ kind: "move", volume: "data" });
+    assert.equal(world.row("data").transfer?.target?.nodeId, "n3");
   });
 
   it("is refused if the target cannot run the service or has a volume of that name", async () => {

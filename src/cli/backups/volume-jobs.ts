@@ -3,6 +3,7 @@ import type {
   BackupOutcome,
   BackupResult,
   VolumeBackupStatus,
+  VolumeList,
 } from "../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
 import { type EngineApiClient, EngineResponseError } from "../docker/engine-api.ts";
@@ -71,6 +72,7 @@ Interrupting this command does not cancel the restore.
       terminal.print(
         "No volume with a backup label or a recorded backup is missing its data. Restore any other by name.",
       );
+    if (flags.bool("missing")) await warnOfSkippedVolumes(context, volumes);
     return runJobs(context, "restore", volumes, {
       backup: flags.string("backup") || undefined,
       node: flags.string("node") || undefined,
@@ -78,6 +80,19 @@ Interrupting this command does not cancel the restore.
     });
   },
 };
+
+/** Names the other missing volumes. The repository can have backups that a snapshot predates. */
+async function warnOfSkippedVolumes(
+  { api, terminal }: DockerCommandContext,
+  selected: readonly VolumeBackupStatus[],
+): Promise<void> {
+  const { volumes } = await callAgent<VolumeList>(api, "GET", "/v1/volumes");
+  for (const { id, name, node, state } of volumes)
+    if (state === "missing" && !selected.some(({ volumeId }) => volumeId === id))
+      terminal.error(
+        `Warning: skipping ${name} on ${node}, which has no recorded backup. If kvorum backup ls lists one, run: kvorum volume restore ${id}`,
+      );
+}
 
 function readStatuses(api: EngineApiClient, volume: string): Promise<VolumeBackupStatus[]> {
   return callAgent(api, "GET", "/v1/backup/volumes", { volume });

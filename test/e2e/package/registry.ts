@@ -55,7 +55,13 @@ export class LocalRegistry implements AsyncDisposable {
     const { packages } = JSON.parse(readProjectFile("package-lock.json")) as {
       readonly packages: Readonly<Record<string, LockedPackage>>;
     };
-    this.#packages = Object.entries(packages).map(([path, locked]) => ({ ...locked, path }));
+    const all = Object.entries(packages).map(([path, locked]) => ({ ...locked, path }));
+    const getId = ({ path, version }: LockedPackage): string =>
+      `${path.split("node_modules/").at(-1)}@${version}`;
+    const installed = all.filter(({ path }) => existsSync(join(ROOT, path)));
+    // An optional package that is not installed can lock a version that is installed elsewhere.
+    const installedIds = new Set(installed.map(getId));
+    this.#packages = [...installed, ...all.filter((locked) => !installedIds.has(getId(locked)))];
   }
 
   static async start(): Promise<LocalRegistry> {

@@ -41,9 +41,9 @@ export class LockDelayTracker {
     return delay !== undefined && delay.until > this.#clock.now();
   }
 
-  /** Ends all delays. */
-  clear(): void {
-    for (const delay of [...this.#byKey.values()]) this.#remove(delay);
+  /** Ends the delays of the keys that have a holder again, which may then renew its lock. */
+  clearHeld(isHeld: (key: ByteString) => boolean): void {
+    for (const delay of [...this.#byKey.values()]) if (isHeld(delay.key)) this.#remove(delay);
   }
 
   #sweep(): void {

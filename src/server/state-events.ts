@@ -18,7 +18,9 @@ export class StateEventPublisher {
       onEvents: (events) => this.#emit(events),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
     });
-    this.onReplaced(() => this.lockDelays.clear());
+    this.onReplaced(() =>
+      this.lockDelays.clearHeld((key) => Boolean(this.state.tables.kv.rows.get(key)?.session)),
+    );
   }
 
   /** Registers a listener that is called synchronously on commit. */

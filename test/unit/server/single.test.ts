@@ -77,6 +77,8 @@ describe("a single server", () => {
 
     assert.equal(await lock("lost lock", waiter), false);
     assert.equal(await lock("free lock", waiter), true);
+    await node.backend.restoreSnapshot({ options: WRITE, body: Readable.from(backup) });
+    assert.equal(await lock("lost lock", waiter), false, "a second restore keeps the delay");
   });
 
   it("reads its own writes in every consistency mode", async () => {

@@ -168,7 +168,7 @@ export class WorkerJobRunner {
     return this.#link;
   }
 
-  /** Reports the counter's bytes until the job ends. */
+  /** Emits `counter.bytes` periodically as the job's progress, until the job ends. */
   #track<T extends { readonly bytes: number }>(counter: T): T {
     const { clock, emit } = this.#context;
     const report = (): void => {

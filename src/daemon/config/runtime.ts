@@ -118,7 +118,7 @@ export interface EngineSettings {
   readonly publishPath: "auto" | "agent" | "kernel";
   /** The ports on which this node serves HTTP routes. A port that is not positive is disabled. */
   readonly ingressPorts: { readonly http: number; readonly https: number };
-  /** The networks of the proxies whose forwarding headers the ingress proxy believes. */
+  /** The networks of the proxies whose forwarding headers the ingress proxy trusts. */
   readonly ingressTrustedProxies: readonly string[];
   /**
    * CIDR blocks that may connect to the ports that tasks expose on this node. Cluster nodes may

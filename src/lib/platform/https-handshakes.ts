@@ -3,7 +3,7 @@ import type { Clock } from "./interfaces.ts";
 import { TIME_SLICE_MS } from "./limits.ts";
 import { TickBudget } from "./time-slicer.ts";
 
-/** Matches Go's response. */
+/** The response to plain HTTP on an HTTPS port. Its text is the same as Consul's. */
 const PLAIN_HTTP_RESPONSE =
   "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 

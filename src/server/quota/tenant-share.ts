@@ -6,7 +6,7 @@ import { MIN_TENANT_UPKEEP_RATIO, TENANT_SHARES } from "./limits.ts";
 
 /**
  * Keeps tenants from filling the store. A tenant is a namespace that an ACL policy lets a
- * token write. Its rows count whoever writes them, because controllers multiply a small object.
+ * token write. Rows that controllers write count too, because one small object can create many.
  */
 export class TenantShare {
   readonly #state: StateStore;

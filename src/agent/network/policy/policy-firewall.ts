@@ -12,7 +12,7 @@ export class PolicyFirewall {
     this.#firewall = firewall;
   }
 
-  /** Resolves with whether anything changed. Rejects with code `unavailable`. */
+  /** Applies the rules, and returns true if any changed. Fails with code `unavailable`. */
   async apply(desired: IptablesRuleSet, verify: boolean): Promise<boolean> {
     const isEmpty = desired.hooks.length === 0;
     const assumed = verify && !isEmpty ? undefined : this.#written;

@@ -201,7 +201,7 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
   ),
   stringListSetting(
     "ingress_trusted_proxies",
-    "Network (CIDR) of a load balancer whose `X-Forwarded-` headers the [HTTP routes](networking.md#http-routes) believe.",
+    "Network (CIDR) of a load balancer whose `X-Forwarded-` headers the [HTTP routes](networking.md#http-routes) trust.",
     { own: true },
   ),
   stringListSetting(

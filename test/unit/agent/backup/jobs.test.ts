@@ -222,7 +222,7 @@ describe("a volume's backup", () => {
     assert.equal(fixture.problems, "");
   });
 
-  it("releases the tasks if the agent is lost, and is then reported as late", async () => {
+  it("releases the tasks and reports a missed backup if the agent is lost", async () => {
     await using fixture = await Fixture.create(STOP);
     fixture.onTransfer = hang;
     await fixture.request("backup");

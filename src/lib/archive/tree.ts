@@ -160,7 +160,8 @@ export function writeAttributes(
     for (const [name, value] of xattrs) calls?.writeXattr(file, name, value);
     chmodSync(file, mode);
   }
-  // Node truncates to microseconds, so aim for the middle of one. Only a string may be negative.
+  // Node passes the time as a double, which can round down into the previous microsecond, so aim
+  // for the middle of one. Only a string may be negative.
   const seconds = formatSeconds((mtimeNs / 1000n) * 1000n + (mtimeNs < 0n ? 0n : 500n));
   lutimesSync(file, seconds, seconds);
 }

@@ -41,10 +41,11 @@ export function runIn({ root }: Tree, script: string): Buffer {
   return execFileSync("sh", ["-ec", script], { cwd: root, maxBuffer: 2 ** 26, stdio: "pipe" });
 }
 
-/** Describes a tree with programs that share no code with ours. */
+/** Describes a tree with programs that share no code with ours. Times are cut to microseconds. */
 export function describeTree(tree: Tree, time = "%T@"): string {
   const list = `find . -printf '%p %y %m %U %G %n ${time} %l\\n' | sort`;
-  return runIn(tree, `${list}; find . -type f -exec cksum {} + | sort`).toString("latin1");
+  const output = runIn(tree, `${list}; find . -type f -exec cksum {} + | sort`);
+  return output.toString("latin1").replaceAll(/(\.\d{6})\d{4} /g, "$1 ");
 }
 
 export async function* toChunks(bytes: Uint8Array, size = 30_000): AsyncGenerator<Uint8Array> {

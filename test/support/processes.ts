@@ -46,6 +46,13 @@ export function isAlive(pid: number): boolean {
   }
 }
 
+/** Returns the PID of a process's first child, or 0 if it has none. */
+export function getChildPid(pid: number): number {
+  return pid === 0
+    ? 0
+    : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ")[0]);
+}
+
 export interface StartOptions {
   readonly command: string;
   readonly args: readonly string[];
@@ -107,6 +114,17 @@ export class RunningProgram {
   /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     this.signal("SIGKILL");
+    await this.exited;
+  }
+
+  /**
+   * Kills the PID namespace that this `unshare --fork` created, and waits until all its processes
+   * are gone. Killing `unshare` itself would return while they still run.
+   */
+  async killNamespace(): Promise<void> {
+    const init = this.running ? getChildPid(this.pid) : 0;
+    if (init === 0 || !isAlive(init)) return this.kill();
+    process.kill(init, "SIGKILL");
     await this.exited;
   }
 

@@ -151,7 +151,7 @@ export class Daemon implements AsyncDisposable {
 
   /** Kills the daemon and everything it started, simulating a power failure. */
   async kill(): Promise<void> {
-    await this.#program?.kill();
+    await this.#program?.killNamespace();
   }
 
   /** The daemon's address in `DOCKER_HOST` format. */
@@ -229,7 +229,7 @@ export class Daemon implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#program?.kill();
+    await this.kill();
     await removeCgroups(this.#cgroup);
   }
 }

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { TaskUsage } from "../../../src/model/index.ts";
-import { RunningProgram } from "../../support/processes.ts";
+import { getChildPid, RunningProgram } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { docker, engineProgram, removeCgroups } from "./daemon.ts";
@@ -239,7 +239,7 @@ export class Host implements AsyncDisposable {
 
   /** Kills everything on the host, simulating a power failure. */
   async kill(): Promise<void> {
-    await this.#init?.kill();
+    await this.#init?.killNamespace();
     await Promise.all([this.#engine?.exited, this.#agent?.exited]);
   }
 
@@ -285,13 +285,6 @@ async function terminate(program: RunningProgram | undefined): Promise<void> {
   const pid = getChildPid(program?.pid ?? 0);
   if (pid > 0) process.kill(pid, "SIGTERM");
   await program?.exited;
-}
-
-/** Returns the PID of the first child process, or 0 if there is none. */
-function getChildPid(pid: number): number {
-  return pid === 0
-    ? 0
-    : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ")[0]);
 }
 
 function getCommandName(pid: number): string {

@@ -83,6 +83,15 @@ export class ReadRouter {
   }
 
   /**
+   * Returns true if a stale read must go to the leader after a restart. Without a leader, that is
+   * so only for an unknown token, which may be in the part of the log that is not applied yet.
+   */
+  needsReplay(secret: string): boolean {
+    if (this.isReplaying) return true;
+    return this.#replayEndIndex !== 0 && this.#deps.access.tokens.isUnknown(secret);
+  }
+
+  /**
    * Handles a read. `forwarded` is true if another server forwarded the read here because it
    * considers this server the leader. Such a read is not forwarded again.
    */
@@ -254,8 +263,8 @@ export class ReadRouter {
   }
 
   /** Returns true if local state satisfies the read's staleness bound. */
-  #freshEnough({ maxStaleMs }: ReadOptions): boolean {
-    if (this.isReplaying) return false;
+  #freshEnough({ maxStaleMs, token }: ReadOptions): boolean {
+    if (this.needsReplay(token)) return false;
     return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 

@@ -370,11 +370,7 @@ class Dispatcher {
     const { context } = this.#leaderDeps;
     const { isReadOnly } = RPC_METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request);
-    if (
-      isReadOnly &&
-      method !== "Operator.AutopilotHealth" &&
-      getRequestConsistency(request) === "stale"
-    )
+    if (isReadOnly && method !== "Operator.AutopilotHealth" && this.#allowsStaleRead(request))
       return context.access.call(method, request, () =>
         LEADER_HANDLERS[method](this.#leaderDeps, request),
       );
@@ -396,6 +392,11 @@ class Dispatcher {
       reads: isReadOnly,
       cancel,
     });
+  }
+
+  #allowsStaleRead(request: object): boolean {
+    const { options } = request as { readonly options?: Partial<ReadOptions> };
+    return options?.consistency === "stale" && !this.#reads.needsReplay(options.token ?? "");
   }
 
   async #runAsLeader<M extends LeaderMethodName>(
@@ -460,9 +461,4 @@ function getRequestDatacenter(request: object): string {
     readonly datacenter?: string;
   };
   return options?.datacenter ?? datacenter ?? "";
-}
-
-/** Returns the consistency mode of a read, or an empty string for other requests. */
-function getRequestConsistency(request: object): string {
-  return (request as { readonly options?: Partial<ReadOptions> }).options?.consistency ?? "";
 }

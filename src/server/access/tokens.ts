@@ -89,6 +89,12 @@ export class TokenResolver {
     return this.#resolve(secret).token;
   }
 
+  /** Returns true if ACLs are enabled and no stored token has this secret. */
+  isUnknown(secret: string): boolean {
+    if (!this.#settings.enabled || secret === "" || secret === ANONYMOUS_SECRET) return false;
+    return this.#state.acl.getByName("aclTokens", secret).value === undefined;
+  }
+
   isExpired({ expiresAt }: AclTokenRow): boolean {
     return expiresAt !== undefined && expiresAt <= this.#wall();
   }

@@ -33,3 +33,40 @@ it("a restarted follower serves no stale read from a partly replayed log", async
   );
   assert.deepEqual([response.status, response.body.toString()], [200, "written"]);
 });
+
+it("a valid token is never denied while all servers restart", async () => {
+  const master = "11111111-1111-4111-8111-111111111111";
+  const acl = { enabled: true, default_policy: "deny", tokens: { master, agent: master } };
+  await using cluster = await Cluster.plan({ servers: 3, config: { acl, bootstrap_expect: 3 } });
+  const flags = cluster.servers.map(({ address }) => `-retry-join=${address}`);
+  for (const server of cluster.servers) {
+    server.api.token = master;
+    server.start(flags);
+  }
+  const leader = await cluster.leader();
+  await until("the master token works", () => leader.api.put("key", "value"));
+  await Promise.all(cluster.servers.map((server) => server.kill()));
+
+  const requests = [
+    ["GET", "/v1/kv/key?stale"],
+    ["GET", "/v1/operator/raft/configuration?stale"],
+    ["PUT", "/v1/kv/key"],
+  ] as const;
+  const statuses = new Set<number>();
+  const repeatUntilServed = cluster.servers.flatMap((server) =>
+    requests.map(([method, path]) => {
+      const isServed = async () => {
+        const { status } = await server.api.request(method, path);
+        statuses.add(status);
+        return status === 200;
+      };
+      return until(`${server.name} serves ${method} ${path}`, isServed, 60_000, 5);
+    }),
+  );
+  for (const server of cluster.servers) server.start(flags);
+  await Promise.all(repeatUntilServed);
+  assert.deepEqual(
+    [...statuses].filter((status) => status >= 400 && status < 500),
+    [],
+  );
+});

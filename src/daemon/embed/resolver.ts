@@ -33,9 +33,9 @@ export interface Resolver extends AsyncDisposable {
   pick(): Instance | undefined;
 }
 
-const WAIT_SECONDS = 60;
+const WAIT_SECONDS = 15;
 /** Detects an agent that has stopped responding. It allows for the jitter that servers add. */
-const QUERY_TIMEOUT_MS = (WAIT_SECONDS + 15) * 1_000;
+const QUERY_TIMEOUT_MS = (WAIT_SECONDS + 5) * 1_000;
 
 /** Starts a resolver. Rejects if the first query fails; later queries are retried. */
 export async function resolveService(

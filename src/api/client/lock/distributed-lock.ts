@@ -18,8 +18,8 @@ export interface DistributedLock {
 }
 
 /**
- * The stored key is incompatible with this lock, so retrying cannot help. The message matches
- * Consul's.
+ * The stored key is incompatible with this lock, so retrying cannot help. The message starts
+ * as Consul's does.
  */
 export class LockConflictError extends KvorumError {
   override readonly name = "LockConflictError";

@@ -48,8 +48,7 @@ export class Mutex implements DistributedLock {
         wait: LOCK_QUERY_WAIT_TIME,
         ...(index === undefined ? {} : { index }),
       });
-      if (pair !== undefined && pair.flags !== LOCK_FLAGS)
-        throw new LockConflictError("Existing key does not match lock use");
+      if (pair !== undefined) checkIsLock(pair);
       if (pair !== undefined && pair.session === this.#session.id) return true;
       if (pair !== undefined && pair.session !== "") {
         index = newest;
@@ -83,8 +82,7 @@ export class Mutex implements DistributedLock {
   async cleanup(): Promise<boolean> {
     const { value: pair } = await this.#kv.get(this.#key);
     if (pair === undefined) return true;
-    if (pair.flags !== LOCK_FLAGS)
-      throw new LockConflictError("Existing key does not match lock use");
+    checkIsLock(pair);
     return pair.session === "" && (await this.#kv.delete(this.#key, { cas: pair.modifyIndex }));
   }
 
@@ -92,4 +90,10 @@ export class Mutex implements DistributedLock {
     const { value } = await this.#kv.get(this.#key, { signal });
     return value !== undefined && value.session !== "";
   }
+}
+
+function checkIsLock({ key, flags }: KvPair): void {
+  if (flags === LOCK_FLAGS) return;
+  const advice = `${key} was not written by a lock. Delete it, or use another key`;
+  throw new LockConflictError(`Existing key does not match lock use: ${advice}`);
 }

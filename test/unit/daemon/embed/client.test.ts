@@ -73,6 +73,11 @@ describe("the typed client", () => {
     assert.equal((await client.kv.get("u")).value, undefined);
   });
 
+  it("names the key when an election finds a value that is not a lock", async () => {
+    await client.kv.put("plain", "x");
+    await assert.rejects(client.elect("plain"), /plain was not written by a lock/);
+  });
+
   it("loses no update when concurrent callers move a value between two keys", async () => {
     const transfer = () =>
       client.update(async (keys) => {

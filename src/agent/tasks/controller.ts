@@ -4,7 +4,13 @@ import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/workload/index.ts";
-import { formatExitError, isImageError, isTransient, TaskError } from "./errors.ts";
+import {
+  formatExitError,
+  formatSlowStartError,
+  isImageError,
+  isTransient,
+  TaskError,
+} from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
@@ -155,7 +161,7 @@ export class TaskController {
   #applyProgress(progress: TaskProgress): void {
     const before = this.#progress;
     this.#progress = progress;
-    const { state, error } = this.#status;
+    const { state, error, cause } = this.#status;
     if (isTerminalTaskState(state) || deepEqual(before, progress)) return;
     const { info } = progress;
     const getEntry = (of: TaskProgress | undefined): unknown => [
@@ -165,7 +171,7 @@ export class TaskController {
     ];
     if (this.#registered && info && !deepEqual(getEntry(before), getEntry(progress)))
       this.#register(info);
-    this.#transition(state, { error, ...(info && { info }) });
+    this.#transition(state, { error, cause, ...(info && { info }) });
   }
 
   #interrupt(): void {
@@ -205,8 +211,14 @@ export class TaskController {
         await this.#options.waitForSlot?.(signal);
         host?.assertRunning();
         this.#mayHaveStarted = true;
-        const info = await driver.start(work, signal, (started) =>
-          this.#transition("starting", { info: started }),
+        const info = await driver.start(work, signal, (started, failure) =>
+          this.#transition("starting", {
+            info: started,
+            ...(failure !== undefined && {
+              error: formatSlowStartError(failure),
+              cause: "unhealthy",
+            }),
+          }),
         );
         if (info === undefined) return this.#finish(await driver.ended(work, signal));
         this.#register(info);

@@ -45,3 +45,8 @@ export function formatExitError(exitCode: number, reason: string): string {
   if (exitCode === 0) return `task: ${reason}`;
   return `task: non-zero exit (${exitCode})${reason === "" ? "" : `: ${reason}`}`;
 }
+
+/** Formats the error message of a task that runs, but has never passed its health check. */
+export function formatSlowStartError(output: string): string {
+  return `the health check fails (${output}); if the service only starts slowly, raise start_period`;
+}

@@ -195,6 +195,9 @@ export interface TaskExit {
   readonly isUnhealthy?: boolean;
 }
 
+/** `failure` is the health check's output, once the check has failed as often as it may. */
+export type AwaitingHealthListener = (info: TaskRuntimeInfo, failure?: string) => void;
+
 /**
  * The steps of a task. Every step is idempotent, so it can be repeated after an agent restart or a
  * lost connection. An aborted step may or may not have taken effect.
@@ -209,11 +212,12 @@ export interface TaskLifecycle {
    * Starts the task and resolves once it is running and has passed its health check, if any.
    * Resolves to `undefined` if the task exits before then; call `ended` for the exit status. Never
    * starts a task twice. Calls `onAwaitingHealth` if the task runs but is not healthy yet.
+   * A task of a Compose project keeps running if its check fails before it has ever passed.
    */
   start(
     work: TaskAssignment,
     signal: AbortSignal,
-    onAwaitingHealth?: (info: TaskRuntimeInfo) => void,
+    onAwaitingHealth?: AwaitingHealthListener,
   ): Promise<TaskRuntimeInfo | undefined>;
   /** Resolves when the task has exited. */
   ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit>;

@@ -166,3 +166,6 @@ export const VOLUME_SIZE_DELAY_MS = 3_000;
 export const VOLUME_SIZE_PAUSE_FACTOR = 50;
 /** Enough for the engine to visit tens of millions of files. */
 export const VOLUME_SIZE_TIMEOUT_MS = 600_000;
+
+/** How much of a health check's output goes into a task's status, which every server stores. */
+export const MAX_HEALTH_OUTPUT_LENGTH = 300;

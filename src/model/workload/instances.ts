@@ -37,6 +37,11 @@ export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running" && status.ready !== false;
 }
 
+/** Reports whether a task has started, but has not passed its health check yet. */
+export function isTaskAwaitingHealth({ status }: Pick<TaskRow, "status">): boolean {
+  return status.state === "starting" && status.pid > 0;
+}
+
 /**
  * Returns the Unix time in milliseconds at which a task became ready, or `undefined` if it is not
  * ready.

@@ -437,7 +437,10 @@ export interface TaskStatus {
   readonly address?: string;
   /** Set if the task ended because it exceeded its memory limit. */
   readonly outOfMemory?: boolean;
-  /** The category of a failed or rejected task's `error`. Absent for errors of any other kind. */
+  /**
+   * The category of `error`, or absent for errors of any other kind. A task that is `starting` and
+   * `unhealthy` still runs, and may become healthy.
+   */
   readonly cause?: "image-pull-failed" | "unhealthy";
 }
 

@@ -38,6 +38,11 @@ const SYSTEM_PATH =
 
 const NO_STORAGE: readonly SlotStorage[] = [];
 
+/** Reports whether a task belongs to a Compose project. The tasks of a stack do not. */
+export function isComposeTask({ serviceLabels }: Pick<TaskRow, "serviceLabels">): boolean {
+  return serviceLabels[STACK_SERVICE_LABEL] !== undefined;
+}
+
 /** Reports whether a service keeps its bind mounts and anonymous volumes, as Compose does. */
 export function hasComposeStorage({ spec }: Pick<ServiceRow, "spec">): boolean {
   const isCompose = spec.Owner?.FrontEnd === "compose";

@@ -67,9 +67,10 @@ function findFailedJob(state: ServiceState): ClusterProblem | undefined {
   });
 }
 
-/** Finds running tasks that have stopped being ready, or that take too long to become ready. */
+/** Finds started tasks that have stopped being ready, or that take too long to become ready. */
 function findUnready(state: ServiceState): ClusterProblem | undefined {
-  const unready = state.running.filter(({ status }) => {
+  const unready = state.active.filter(({ status }) => {
+    if (status.state !== "running") return status.cause === "unhealthy";
     const isOverdue = state.now - (status.startedAt ?? status.at) >= TASK_STARTUP_GRACE_PERIOD_MS;
     return status.ready === false && (status.readyChangedAt !== undefined || isOverdue);
   });
@@ -79,7 +80,7 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
   const container = containers?.find(({ ready }) => !ready);
   return buildServiceProblem(state, "task-unready", {
     task,
-    Message: container?.message ?? "",
+    Message: container?.message ?? task.status.error,
     Count: unready.length,
     At: Math.round(readyChangedAt ?? startedAt ?? at),
     ...(container && { Container: container.name }),

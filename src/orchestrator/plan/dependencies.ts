@@ -1,5 +1,6 @@
 import {
   getServiceView,
+  isTaskAwaitingHealth,
   isTaskNodeUnreachable,
   isTaskReady,
   type ServiceDependency,
@@ -81,7 +82,8 @@ function getProgress(
     isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const hasReached = (task: TaskRow): boolean => {
     const isComplete = task.status.state === "complete";
-    if (Condition === "started") return isComplete || task.status.startedAt !== undefined;
+    if (Condition === "started")
+      return isComplete || task.status.startedAt !== undefined || isTaskAwaitingHealth(task);
     if (isComplete) return Condition === "completed" || service.job !== undefined;
     return Condition === "ready" && shouldTaskRun(task) && isTaskReady(task) && !isLost(task);
   };

@@ -2,6 +2,7 @@ import {
   type BatchStrategy,
   getContainerView,
   getTaskView,
+  isComposeTask,
   isTaskReady,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -90,8 +91,10 @@ function getTaskProgress(
 ): { readonly failed: boolean; readonly busy: boolean; readonly watchUntil: number } {
   const { now } = draft.context;
   const { delayMs, monitorMs } = strategy;
+  // A Compose service may be a one-time command, whose successful exit is not a failed update.
+  const isFinished = isComposeTask(task) && task.status.state === "complete";
   const ownEnd =
-    isTaskTerminal(task) && endedWithinMonitorPeriod(task, draft.service)
+    isTaskTerminal(task) && !isFinished && endedWithinMonitorPeriod(task, draft.service)
       ? task.status.at
       : undefined;
   const earlyAt = ownEnd ?? task.restarts?.earlyAt ?? 0;
@@ -101,7 +104,9 @@ function getTaskProgress(
     const deadline =
       Math.max(slotFreeAt(draft, task), task.status.readyChangedAt ?? 0) + deadlineMs;
     if (deadline > now) draft.scheduleReplan(deadline);
-    return { failed: deadline <= now, busy: true, watchUntil: 0 };
+    // An unhealthy task may only be slow, so it has until the deadline unless a rollback is wanted.
+    const isRejected = task.status.cause === "unhealthy" && strategy.onFailure === "rollback";
+    return { failed: isRejected || deadline <= now, busy: true, watchUntil: 0 };
   }
   if (upAt + delayMs > now) draft.scheduleReplan(upAt + delayMs);
   return { failed, busy: upAt + delayMs > now, watchUntil: upAt + Math.max(monitorMs, delayMs) };

@@ -1,3 +1,4 @@
+import { parseJsonTime } from "../../../lib/platform/index.ts";
 import {
   asJsonObject,
   isJsonArray,
@@ -8,6 +9,7 @@ import {
 import type { PortConfig } from "../../../model/workload/index.ts";
 import type { TaskRuntimeInfo } from "../interfaces.ts";
 import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
+import { MAX_HEALTH_OUTPUT_LENGTH } from "../limits.ts";
 
 /** The fields of `GET /containers/ID/json` that are relevant to a task. */
 export interface ContainerState {
@@ -16,6 +18,10 @@ export interface ContainerState {
   readonly running: boolean;
   /** `none` if the container has no health check. */
   readonly health: "none" | "starting" | "healthy" | "unhealthy";
+  /** The beginning of the last health check's output, on one line. */
+  readonly healthOutput: string;
+  /** When the container exited, in Unix milliseconds. */
+  readonly finishedAt: number;
   /** The start time as the engine formats it. */
   readonly startedAt: string;
   /** The container's IPv4 address on each of its networks. */
@@ -43,6 +49,8 @@ export function parseContainerState(container: JsonObject): ContainerState {
     running,
     health:
       health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
+    healthOutput: getHealthOutput(getObjectField(state, "Health")),
+    finishedAt: parseJsonTime(String(state["FinishedAt"])),
     startedAt: String(state["StartedAt"] ?? ""),
     addresses,
     error: String(state["Error"] ?? ""),
@@ -59,6 +67,14 @@ export function parseContainerState(container: JsonObject): ContainerState {
       outOfMemory: state["OOMKilled"] === true && exitCode !== 0,
     },
   };
+}
+
+function getHealthOutput({ Log: log }: JsonObject): string {
+  const { Output: output, ExitCode: code } = asJsonObject(isJsonArray(log) ? log.at(-1) : null);
+  const line = String(output ?? "")
+    .replace(/\s+/g, " ")
+    .trim();
+  return line.slice(0, MAX_HEALTH_OUTPUT_LENGTH) || `exit code ${code ?? "unknown"}, no output`;
 }
 
 /**

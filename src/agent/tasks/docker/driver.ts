@@ -7,6 +7,7 @@ import {
   type ContainerSpec,
   getStopGraceMs,
   getTaskView,
+  isComposeTask,
   type LogLine,
   type NodeDescription,
   type TaskRow,
@@ -22,6 +23,7 @@ import {
 } from "../expand-spec.ts";
 import type {
   ActionTimeoutOptions,
+  AwaitingHealthListener,
   ContainerAssignment,
   ContainerAttemptLogOptions,
   OverlayNetworkProvider,
@@ -35,6 +37,11 @@ import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
 import { VolumeDataGuard } from "./data-guard.ts";
+import {
+  ENGINE_STOPPED_REASON,
+  endsForGoodOnSuccess,
+  hasEngineRestartedSince,
+} from "./engine-restart.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
 import { ImagePuller, type ImagePullerOptions } from "./images.ts";
@@ -149,7 +156,7 @@ export class DockerTaskDriver implements TaskDriver {
   async start(
     work: TaskAssignment,
     signal: AbortSignal,
-    onAwaitingHealth?: (info: TaskRuntimeInfo) => void,
+    onAwaitingHealth?: AwaitingHealthListener,
   ): Promise<TaskRuntimeInfo | undefined> {
     using changes = this.#watch.subscribe(work.task.id);
     const name = getDockerContainerName(work);
@@ -164,8 +171,18 @@ export class DockerTaskDriver implements TaskDriver {
       });
       state = await this.#inspect(work, signal);
     }
-    if (state.running && state.health === "starting") onAwaitingHealth?.(state.info);
-    while (state.running && state.health === "starting") {
+    const mayStartSlowly = isComposeTask(work.task) && work.task.status.state !== "running";
+    let reported: ContainerState["health"] | undefined;
+    while (
+      state.running &&
+      (state.health === "starting" || (state.health === "unhealthy" && mayStartSlowly))
+    ) {
+      if (state.health !== reported)
+        onAwaitingHealth?.(
+          state.info,
+          state.health === "unhealthy" ? state.healthOutput : undefined,
+        );
+      reported = state.health;
       await changes.next(signal);
       state = await this.#inspect(work, signal);
     }
@@ -186,6 +203,8 @@ export class DockerTaskDriver implements TaskDriver {
         inspectRemoved(error, work.task, work.run === undefined ? changes.exitCode : undefined),
       );
       if (!state.running) {
+        if (error === "" && (await this.#wasStoppedByEngine(work.task, state, signal)))
+          error = ENGINE_STOPPED_REASON;
         await this.#release(work);
         return {
           info: state.info,
@@ -195,6 +214,8 @@ export class DockerTaskDriver implements TaskDriver {
       }
       if (state.health === "unhealthy") {
         error = "dockerexec: unhealthy container";
+        // The error of a Swarm task must match Docker's.
+        if (isComposeTask(work.task)) error += `: ${state.healthOutput}`;
         isUnhealthy = true;
         await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
       } else if (
@@ -354,6 +375,15 @@ export class DockerTaskDriver implements TaskDriver {
     await this.#options.files.remove(work.task.id);
   }
 
+  async #wasStoppedByEngine(
+    task: TaskRow,
+    { info, finishedAt }: ExitState,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    if (info.exitCode !== 0 || !endsForGoodOnSuccess(task)) return false;
+    return hasEngineRestartedSince(finishedAt, { ...this.#options, signal });
+  }
+
   async #stopContainer(container: string, spec: ContainerSpec): Promise<void> {
     const graceMs = getStopGraceMs(spec);
     await this.#engine.request({
@@ -382,6 +412,11 @@ export class DockerTaskDriver implements TaskDriver {
   }
 }
 
+type ExitState = Pick<
+  ContainerState,
+  "running" | "health" | "healthOutput" | "finishedAt" | "error" | "sandbox" | "info"
+>;
+
 const START_FAILED = "starting container failed: ";
 
 /**
@@ -392,7 +427,7 @@ function inspectRemoved(
   error: unknown,
   { status }: TaskRow,
   exitCode: number | undefined,
-): Pick<ContainerState, "running" | "health" | "error" | "sandbox" | "info"> {
+): ExitState {
   if (!isDockerErrorWithStatus(error, 404)) throw error;
   const info = {
     containerId: status.containerId,
@@ -402,5 +437,13 @@ function inspectRemoved(
     address: "",
     hasHealthCheck: false,
   };
-  return { running: false, health: "none", error: "", sandbox: undefined, info };
+  return {
+    running: false,
+    health: "none",
+    healthOutput: "",
+    finishedAt: Number.POSITIVE_INFINITY,
+    error: "",
+    sandbox: undefined,
+    info,
+  };
 }

@@ -1,10 +1,10 @@
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import {
   type EngineVolume,
+  isComposeTask,
   isDockerAnonymousName,
   isMountExempt,
   MAX_VOLUME_LABEL_LENGTH,
-  STACK_SERVICE_LABEL,
   type TaskRow,
   type VolumeWriter,
 } from "../../../model/workload/index.ts";
@@ -70,8 +70,7 @@ export class AnonymousVolumeTracker {
 
 /** Reports whether a task of a Compose service leaves its anonymous volumes to Docker. */
 export function mountsDockerVolumes(task: TaskRow): boolean {
-  const isCompose = task.serviceLabels[STACK_SERVICE_LABEL] !== undefined;
-  return isCompose && task.slot > 0 && task.keepsAnonymousVolumes !== true;
+  return isComposeTask(task) && task.slot > 0 && task.keepsAnonymousVolumes !== true;
 }
 
 /** Returns a running container that is not this node's for each name or path that has one. */

@@ -18,6 +18,7 @@ import {
   getContainerView,
   getStopGraceMs,
   getUnsupportedProcessOptions,
+  isComposeTask,
   type LogLine,
   type MissingCapabilities,
   needsContainerSupervisor,
@@ -27,6 +28,7 @@ import { TaskError } from "../errors.ts";
 import { getContainerSpec } from "../expand-spec.ts";
 import type {
   ActionTimeoutOptions,
+  AwaitingHealthListener,
   ContainerAssignment,
   ContainerAttemptLogOptions,
   TaskAssignment,
@@ -117,12 +119,20 @@ export class ProcessDriver implements TaskDriver {
     await this.#taskDirectory(getProcessId(work)).create();
   }
 
-  async start(work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
+  async start(
+    work: TaskAssignment,
+    signal: AbortSignal,
+    onAwaitingHealth?: AwaitingHealthListener,
+  ): Promise<TaskRuntimeInfo | undefined> {
     const id = getProcessId(work);
     const record = (await this.#taskDirectory(id).read()) ?? (await this.#launch(work));
     await this.#recordStopPolicy(work, record);
+    const health = this.#health(work);
+    const mayStartSlowly = isComposeTask(work.task) && work.task.status.state !== "running";
+    const info = health && mayStartSlowly ? await this.#getRuntimeInfo(work, record) : undefined;
+    if (info !== undefined) onAwaitingHealth?.(info);
     const failure = await this.#whileAlive(id, { record, signal }, (over) =>
-      this.#health(work)?.waitUntilHealthy(over),
+      health?.waitUntilHealthy(over, info && ((output) => onAwaitingHealth?.(info, output))),
     );
     if (failure !== undefined)
       await this.#terminate(work, { ...record, fault: `unhealthy: ${failure}` });

@@ -20,15 +20,23 @@ export class ProcessHealthChecker {
   /**
    * Waits for the first successful check. Resolves to `undefined` on success or abort, and to the
    * failure reason once the start period and retries have elapsed. Polls faster than the configured
-   * interval, because startup is blocked on it.
+   * interval, because startup is blocked on it. With `onFailure`, reports the failure once and
+   * keeps waiting.
    */
-  async waitUntilHealthy(signal: AbortSignal): Promise<string | undefined> {
+  async waitUntilHealthy(
+    signal: AbortSignal,
+    onFailure?: (failure: string) => void,
+  ): Promise<string | undefined> {
     const { clock, check } = this.#options;
-    const end = clock.now() + check.startPeriodMs + check.retries * check.intervalMs;
+    let end = clock.now() + check.startPeriodMs + check.retries * check.intervalMs;
     for (;;) {
       const failure = await this.#options.probe(check.timeoutMs, signal);
       if (failure === undefined || signal.aborted) return undefined;
-      if (clock.now() >= end) return failure;
+      if (clock.now() >= end) {
+        if (onFailure === undefined) return failure;
+        onFailure(failure);
+        end = Number.POSITIVE_INFINITY;
+      }
       await sleepUnlessAborted(clock, Math.min(check.intervalMs, HEALTH_START_INTERVAL_MS), signal);
     }
   }

@@ -16,7 +16,13 @@ import {
 } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import type { HostShutdownTracker } from "../host-shutdown.ts";
-import type { ContainerAssignment, ContainerAttempt, TaskDriver, TaskExit } from "../interfaces.ts";
+import type {
+  AwaitingHealthListener,
+  ContainerAssignment,
+  ContainerAttempt,
+  TaskDriver,
+  TaskExit,
+} from "../interfaces.ts";
 import {
   MIN_STOP_GRACE_MS,
   RESTART_BACKOFF_MAX_MS,
@@ -38,6 +44,7 @@ export interface ContainerSupervisorDeps extends ContainerActionDeps {
   getWork(run: Pick<ContainerAttempt, "name" | "number" | "spec">): ContainerAssignment;
   /** Creates a run's container in the current sandbox, retrying if the task allows it. */
   create(container: ContainerSupervisor, signal: AbortSignal): Promise<void>;
+  readonly onAwaitingHealth: AwaitingHealthListener;
   onChange(): void;
   /** Resolves once the current records are on disk. */
   save(): Promise<void>;
@@ -121,8 +128,9 @@ export class ContainerSupervisor {
     const info = await this.#terminate(since);
     if (info === undefined && state === "waiting") return;
     if (state === "waiting") this.#setRunning(info?.containerId ?? "");
+    // Only the driver can tell whether a container that lost its sandbox ended with its engine.
     const exit =
-      info === undefined
+      info === undefined || restart?.kind === "new-task"
         ? await this.#host.driver.ended(this.work, NEVER_ABORTED)
         : { info, error: "" };
     const mayBeShutdown = this.#isInherited || restart?.kind === "in-place";
@@ -143,8 +151,10 @@ export class ContainerSupervisor {
     // Keep the previous run, so that its logs remain readable.
     if (number >= 2) await driver.removeRun(this.#getWork(number - 2));
     try {
+      const onAwaitingHealth = this.role === "regular" ? this.#host.onAwaitingHealth : undefined;
       const info =
-        (await driver.start(this.work, signal)) ?? (await driver.ended(this.work, signal)).info;
+        (await driver.start(this.work, signal, onAwaitingHealth)) ??
+        (await driver.ended(this.work, signal)).info;
       this.pid = info.pid;
       this.#setRunning(info.containerId);
     } catch (error) {

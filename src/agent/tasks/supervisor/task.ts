@@ -7,6 +7,7 @@ import { getTaskView } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import type { FileVolumeWriter } from "../file-volumes.ts";
 import type {
+  AwaitingHealthListener,
   TaskAssignment,
   TaskDriver,
   TaskExit,
@@ -62,6 +63,7 @@ export class TaskSupervisor implements TaskLifecycle {
   #saving: Promise<void> = Promise.resolve();
   #loop: { readonly signal: AbortSignal; readonly exit: Promise<TaskExit> } | undefined;
   #onProgress: (progress: TaskProgress) => void = () => undefined;
+  #onAwaitingHealth: AwaitingHealthListener | undefined;
 
   constructor(work: TaskAssignment, options: TaskSupervisorOptions) {
     this.#options = options;
@@ -75,6 +77,8 @@ export class TaskSupervisor implements TaskLifecycle {
         run: { ...run, sandbox: this.#sandbox, fields: this.#getFields() },
       }),
       create: (container, signal) => this.#create(container, signal),
+      onAwaitingHealth: ({ containerId, pid }, failure) =>
+        this.#onAwaitingHealth?.({ ...this.#getInfo(0), containerId, pid }, failure),
       onChange: () => this.#publish(),
       save: () => this.#save(),
     };
@@ -103,7 +107,12 @@ export class TaskSupervisor implements TaskLifecycle {
   }
 
   /** Resolves once the main container and all sidecars have started, even if they are not ready. */
-  async start(_work: TaskAssignment, signal: AbortSignal): Promise<TaskRuntimeInfo | undefined> {
+  async start(
+    _work: TaskAssignment,
+    signal: AbortSignal,
+    onAwaitingHealth?: AwaitingHealthListener,
+  ): Promise<TaskRuntimeInfo | undefined> {
+    this.#onAwaitingHealth = onAwaitingHealth;
     const hasStarted = (): boolean =>
       this.#sandbox !== NO_SANDBOX &&
       this.#regular.every(({ status }) => status.startedAt !== undefined);
@@ -112,6 +121,7 @@ export class TaskSupervisor implements TaskLifecycle {
       this.#supervise(signal),
       this.#waitUntil(hasStarted, waiting.signal),
     ]);
+    this.#onAwaitingHealth = undefined;
     if (signal.aborted) await this.#supervise(signal);
     return exit === undefined ? this.#getInfo(0) : undefined;
   }

@@ -42,6 +42,7 @@ function describeProgress({ status, desiredState, notBefore }: TaskRow, name: st
       ? `Is ready on ${name} and starts when the task before it has ended`
       : `Is ready on ${name} and starts when the restart delay is over`;
   if (status.state === "assigned") return `Was assigned to ${name}, which has not accepted it yet`;
+  if (status.cause === "unhealthy") return `Runs on ${name}, but ${status.error}`;
   return `Is being started on ${name} (${status.state})`;
 }
 

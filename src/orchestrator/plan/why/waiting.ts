@@ -24,7 +24,8 @@ export function listServiceBlockers(
   return [
     findUnmetDependency(view, service, slots.values()),
     unready.length > 0 && `${unready.length} ${unready.length === 1 ? "is" : "are"} not ready`,
-    troubled.flatMap(describeContainers)[0],
+    active.find(({ status }) => status.cause === "unhealthy")?.status.error ??
+      troubled.flatMap(describeContainers)[0],
     identity === "ordered" &&
       isShortOfReplicas &&
       "each replica starts when all lower ones are ready and its previous task has ended",

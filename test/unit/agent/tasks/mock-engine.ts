@@ -13,6 +13,8 @@ interface Container {
   exitCode: number;
 }
 
+const EXIT_TIME = "2026-01-02T00:00:00Z";
+
 /** A mock Docker Engine with in-memory containers. */
 export class MockEngine implements AsyncDisposable {
   readonly containers = new Map<string, Container>();
@@ -38,6 +40,8 @@ export class MockEngine implements AsyncDisposable {
   isForbidden = false;
   /** Whether the requested image is present. */
   hasImage = true;
+  /** The health that every container reports. */
+  health: JsonObject | undefined;
   pulls = 0;
   onPull: (response: ServerResponse) => void = (response) => {
     this.hasImage = true;
@@ -195,7 +199,14 @@ export class MockEngine implements AsyncDisposable {
       200,
       {
         Id: name,
-        State: { Running: state === "running", StartedAt: startedAt, Pid: 1, ExitCode: exitCode },
+        State: {
+          Running: state === "running",
+          StartedAt: startedAt,
+          FinishedAt: EXIT_TIME,
+          Pid: 1,
+          ExitCode: exitCode,
+          Health: this.health,
+        },
       },
     ];
   }

@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { afterEach, beforeEach, describe, it } from "node:test";
+import {
+  buildTaskName,
+  isTaskAwaitingHealth,
+  STACK_SERVICE_LABEL,
+  type TaskRow,
+} from "../../../../src/model/workload/index.ts";
+import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
+import { until } from "../../../support/until.ts";
+import { MockEngine } from "./mock-engine.ts";
+import { TestNode } from "./node.ts";
+import { FakeServers, task } from "./servers.ts";
+
+describe("a task of a Compose project", { timeout: 120_000 }, () => {
+  let directory = "";
+  let servers: FakeServers;
+  beforeEach(() => {
+    directory = createTempDirectory("lifecycle");
+    servers = new FakeServers();
+  });
+  afterEach(() => removeDirectory(directory));
+
+  function assign(container: TaskRow["spec"]["ContainerSpec"]): TaskRow {
+    const row = task(container, { serviceLabels: { [STACK_SERVICE_LABEL]: "web" } });
+    servers.assign({ ...row, spec: { ...row.spec, RestartPolicy: { Condition: "on-failure" } } });
+    return row;
+  }
+  async function waitUntilUnhealthy({ id }: TaskRow): Promise<TaskRow["status"]> {
+    await until("the check fails", () => servers.tasks.get(id)?.status.cause === "unhealthy");
+    const row = servers.tasks.get(id) ?? assert.fail();
+    assert.ok(isTaskAwaitingHealth(row));
+    return row.status;
+  }
+
+  for (const [engineStart, state, when] of [
+    ["2026-01-01T00:00:00Z", "complete", "has kept running"],
+    ["2026-01-03T00:00:00Z", "failed", "has restarted"],
+  ] as const)
+    it(`is ${state} after an exit with status 0 if the engine ${when}`, async () => {
+      await using engine = await MockEngine.start(directory);
+      engine.networks = [{ Name: "bridge", Created: engineStart }];
+      await using _node = new TestNode(servers, { engine: engine.url, directory });
+      const row = assign({ Image: "a" });
+      await servers.reached(row.id, "running");
+      engine.exit(buildTaskName(row), 0);
+      assert.equal((await servers.ended(row.id)).state, state);
+    });
+
+  it("survives failing health checks only until it has been healthy", async () => {
+    await using engine = await MockEngine.start(directory);
+    const Log = [{ ExitCode: 1, Output: "no such\nfile\n" }];
+    engine.health = { Status: "unhealthy", Log };
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
+    const row = assign({ Image: "a" });
+    assert.match((await waitUntilUnhealthy(row)).error, /\(no such file\).*start_period/);
+    const setHealth = (Status: string): void => {
+      engine.health = { Status, Log };
+      const Attributes = engine.containers.get(buildTaskName(row))?.labels ?? {};
+      const Action = `health_status: ${Status}`;
+      engine.emit({ Type: "container", Action, Actor: { ID: "c", Attributes } });
+    };
+    setHealth("healthy");
+    await servers.reached(row.id, "running");
+    setHealth("unhealthy");
+    assert.match((await servers.ended(row.id)).error, /unhealthy container: no such file$/);
+  });
+
+  it("survives a slow start as a plain process", async () => {
+    await using node = new TestNode(servers, { engine: undefined, directory, processes: true });
+    const Healthcheck = { Test: ["CMD", "ls", `${directory}/ok`], Interval: 2e7, Retries: 1 };
+    const row = assign({ Image: "process", Args: ["sleep", "1000"], Healthcheck });
+    await waitUntilUnhealthy(row);
+    writeFileSync(`${directory}/ok`, "");
+    await servers.reached(row.id, "running");
+    await node.runner.removeAll();
+  });
+});

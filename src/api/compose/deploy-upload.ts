@@ -7,6 +7,7 @@ import {
   type NamespaceContents,
 } from "../../model/workload/index.ts";
 import type { Diagnostic } from "./diagnostics.ts";
+import { followReplacements } from "./lifecycle.ts";
 import {
   isProjectObject,
   planCleanup,
@@ -58,9 +59,10 @@ export async function planComposeDeployment(
   });
   const dryRun = (request: ApplyRequest): Promise<readonly AppliedObject[]> =>
     applyWorkload(cluster, workload, { ...request, dryRun: true });
-  const changes = await dryRun(up.request);
+  const planned = await followReplacements(workload, up.request, { current, dryRun });
+  const changes = await dryRun(planned);
   const unused = listUnusedObjects(name, contents, changes);
-  const request = { ...up.request, remove: [...(up.request.remove ?? []), ...unused] };
+  const request = { ...planned, remove: [...(planned.remove ?? []), ...unused] };
   const objects = unused.length === 0 ? changes : await dryRun(request);
   return {
     id: hashPlan(objects),

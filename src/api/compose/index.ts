@@ -5,6 +5,7 @@ export {
   type Diagnostic,
   formatDiagnostic,
 } from "./diagnostics.ts";
+export { followReplacements, isTargeted } from "./lifecycle.ts";
 export {
   isProjectObject,
   planCleanup,
@@ -24,6 +25,7 @@ export { loadStackProject } from "./project/load-stack.ts";
 export {
   getServiceProgress,
   hasContainerStarted,
+  isTaskAbandoned,
   isTaskLive,
   listNewestTasks,
   type ServiceProgress,

@@ -25,9 +25,15 @@ import {
   type Diagnostic,
   DiagnosticCollector,
 } from "./diagnostics.ts";
+import {
+  dropUnstartedDependencies,
+  getForceUpdate,
+  isTargeted,
+  keepDeployedSpec,
+  type LifecycleOptions,
+} from "./lifecycle.ts";
 import { UNKNOWN_SOURCE_LOCATION } from "./project/files.ts";
 import { getKeyLocation } from "./schema/source-info.ts";
-import { getServiceProgress } from "./status.ts";
 import {
   getServiceName,
   omitEmpty,
@@ -52,8 +58,7 @@ export interface ResolvedImage {
   readonly registryAuth?: string | undefined;
 }
 
-export interface ComposeUpOptions {
-  readonly current: NamespaceContents;
+export interface ComposeUpOptions extends LifecycleOptions {
   /**
    * Resolved images by service key. A service without an entry uses the image reference from the
    * Compose file.
@@ -62,15 +67,9 @@ export interface ComposeUpOptions {
   /** The node that has the project's directory and its built images. */
   readonly localNode?: { readonly id: string; readonly name: string };
   readonly nodeCount?: number;
-  /**
-   * `always` replaces a service's tasks even if the service has not changed. `never` does not
-   * update an existing service even if it has changed.
-   */
-  readonly recreate?: "always" | "changed" | "never";
-  /** If set, the services get new anonymous volumes. The value must differ from earlier ones. */
+  /** If set, the named services get new anonymous volumes. The value must be a new one. */
   readonly volumeRenewal?: string | undefined;
   readonly removesOrphans?: boolean;
-  readonly isSuspended?: boolean;
 }
 
 export interface ComposePlan {
@@ -89,10 +88,10 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
   const diagnostics = new DiagnosticCollector();
   const rows = new Map(current.services.map((row) => [row.spec.Name, row]));
   const volumes = new Map<string, VolumeSpec>();
-  const known = new Set([...rows.keys(), ...workload.services.map(({ spec }) => spec.Name)]);
-  const services = workload.services.flatMap((translated): ServiceSpec[] => {
+  const services = workload.services.map((translated): ServiceSpec => {
     const row = rows.get(translated.spec.Name);
-    if (row !== undefined && recreate === "never") return [];
+    if (row !== undefined && recreate === "never")
+      return keepDeployedSpec(translated, row, options);
     const own = listVolumes(workload, translated.spec, row);
     for (const volume of own) {
       for (const warning of volumes.has(volume.Name)
@@ -104,35 +103,30 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
         );
       volumes.set(volume.Name, keepExistingVolume(volume, translated, current, diagnostics));
     }
-    const { DependsOn = [], ...spec } = withImage(
-      translated.spec,
-      options.images?.get(translated.key),
-    );
+    const spec = withImage(translated.spec, options.images?.get(translated.key));
     const TaskTemplate: TaskSpec = {
       ...spec.TaskTemplate,
-      ...withAnonymousVolumes(spec, row, options),
+      ...withAnonymousVolumes(
+        spec,
+        row,
+        isTargeted(translated.key, options) ? options : { current },
+      ),
       ...buildLocalPlacement(workload, translated, options, diagnostics),
       ...omitEmpty({
         Volumes: own.map(({ Name }, index) => ({ Name: `volume-${index}`, Persistent: { Name } })),
       }),
-      ForceUpdate: getForceUpdate(row, options),
+      ForceUpdate: getForceUpdate(translated.key, row, options),
     };
     warnAboutLocalProvider(translated, options, diagnostics);
     warnAboutClientAddress(translated, diagnostics);
-    const dependencies = DependsOn.filter(({ Service }) => known.has(Service));
-    return [
-      {
-        ...spec,
-        TaskTemplate,
-        ...omitEmpty({ DependsOn: dependencies, Suspended: options.isSuspended }),
-      },
-    ];
+    return { ...spec, TaskTemplate };
   });
   const defined = new Set(
     Object.keys(project.allServices).map((key) => getServiceName(project, key)),
   );
   const orphans = [...rows.keys()].filter((name) => !defined.has(name));
-  if (orphans.length > 0 && !options.removesOrphans)
+  const ignoresOrphans = /^(1|true)$/i.test(project.variables["COMPOSE_IGNORE_ORPHANS"] ?? "");
+  if (orphans.length > 0 && !options.removesOrphans && !ignoresOrphans)
     diagnostics.warn(
       UNKNOWN_SOURCE_LOCATION,
       `the files no longer define ${orphans.join(", ")}; remove them with ${project.files.host.isUpload ? "the option to remove orphans" : "--remove-orphans"}`,
@@ -141,7 +135,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     namespace: project.name,
     owner: getProjectOwner(project.name),
     ...toSpecs(workload),
-    services,
+    services: services.map((spec) => dropUnstartedDependencies(spec, workload, current)),
     volumes: [...volumes.values()],
     remove: options.removesOrphans
       ? orphans.map((name) => ({ kind: "service" as const, name }))
@@ -336,19 +330,6 @@ function warnAboutClientAddress(
       getKeyLocation(service, "ports"),
       `port ${port.TargetPort} sees a node's address as the client; set mode: host to keep the client's`,
     );
-}
-
-/**
- * Returns the service's `ForceUpdate` counter. The counter is incremented, which replaces all
- * tasks, if `recreate` is `always` or the service has failed.
- */
-function getForceUpdate(
-  row: ServiceRow | undefined,
-  { current, recreate }: ComposeUpOptions,
-): number {
-  if (row === undefined) return 0;
-  const isRetried = getServiceProgress(row, current.tasks).state === "failed";
-  return row.spec.TaskTemplate.ForceUpdate + (recreate === "always" || isRetried ? 1 : 0);
 }
 
 /**

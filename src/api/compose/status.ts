@@ -1,10 +1,17 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { type ServiceRow, TASK_STATES, type TaskRow } from "../../model/workload/index.ts";
+import {
+  isTaskAwaitingHealth,
+  isTaskReady,
+  type ServiceRow,
+  TASK_STATES,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 
 export interface ServiceProgress {
   /**
    * - `blocked`: no node can run a task, or its node waits for something that the task needs.
-   * - `started`: a container of the current spec has started, but not all are ready.
+   * - `started`: the containers of the current spec have started, or the first one of a rolling
+   *   update has, but not all are ready.
    * - `completed`: all tasks have exited with status 0, and none will restart.
    * - `failed`: the service has given up, or its update has paused or rolled back.
    */
@@ -13,6 +20,9 @@ export interface ServiceProgress {
   readonly detail: string;
   /** The newest task that exited without being stopped by the orchestrator. */
   readonly lastExit: TaskRow | undefined;
+  /** Set if a task runs, but has used up the retries of its health check without passing it. */
+  readonly isUnhealthy?: boolean;
+  readonly hasFailedUpdate?: boolean;
 }
 
 function hasReached({ status }: TaskRow, state: TaskRow["status"]["state"]): boolean {
@@ -23,16 +33,22 @@ export function isTaskLive(task: TaskRow): boolean {
   return !hasReached(task, "complete");
 }
 
+/** Reports whether a task has ended, and its restart policy allows no other task in its slot. */
+export function isTaskAbandoned(task: TaskRow): boolean {
+  return task.desiredState === "shutdown" && task.reason?.by === "policy";
+}
+
 /** Reports whether a task's container has run. A task can also fail while it is `starting`. */
 export function hasContainerStarted({ status }: TaskRow): boolean {
   const { state, startedAt, containers, containerId } = status;
   if (startedAt !== undefined || state === "running" || state === "complete") return true;
+  if (isTaskAwaitingHealth({ status })) return true;
   return containers?.some((one) => one.startedAt !== undefined) ?? containerId !== "";
 }
 
 /** Returns the reason why a task that has not started is waiting, or an empty string. */
 function getWaitReason(task: TaskRow): string {
-  if (hasReached(task, "running")) return "";
+  if (hasReached(task, "running") || isTaskAwaitingHealth(task)) return "";
   const { error, containers = [] } = task.status;
   return error || containers.find(({ state }) => state === "waiting")?.message || "";
 }
@@ -59,7 +75,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     .sort((a, b) => b.createIndex - a.createIndex);
   const newest = listNewestTasks(tasks);
   const blocked = newest.map(getWaitReason).find((reason) => reason !== "");
-  const detail = lastExit?.status.error || blocked || "";
+  const unhealthy = newest.find((task) => isTaskLive(task) && task.status.cause === "unhealthy");
+  const detail = unhealthy?.status.error || lastExit?.status.error || blocked || "";
   const count = (predicate: (task: TaskRow) => boolean): number => newest.filter(predicate).length;
   const desired =
     spec.Mode.Replicated?.Replicas ??
@@ -69,32 +86,43 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     state,
     detail,
     lastExit,
+    isUnhealthy: unhealthy !== undefined,
   });
 
   if (updateStatus?.awaitsPromotion)
     return { state: "blocked", detail: updateStatus.message, lastExit };
-  if (updateStatus?.state === "paused" || updateStatus?.state === "rollback_paused")
-    return { state: "failed", detail: `${updateStatus.message}: ${detail}`, lastExit };
-  // The planner shuts down a task and creates its replacement in the same commit. So if a slot's
-  // newest task is shut down, the task will not be replaced.
-  const isAbandoned = (task: TaskRow): boolean =>
-    !isTaskLive(task) && task.desiredState === "shutdown";
-  if (count((task) => isAbandoned(task) && ["failed", "rejected"].includes(task.status.state)) > 0)
-    return toProgress("failed");
-  const complete = count(
-    (task) => task.status.state === "complete" && (job !== undefined || isAbandoned(task)),
-  );
-  if (complete >= desired) return toProgress("completed");
-  const ready = count(({ status }) => status.state === "running" && status.ready !== false);
   const hasOldTasks = all.some(
     (task) =>
       task.serviceId === service.id && task.desiredState === "running" && !tasks.includes(task),
   );
-  if (job === undefined && ready + complete >= desired && !hasOldTasks) return toProgress("ready");
-  const hasStarted = tasks.some(
-    (task) => task.status.state !== "shutdown" && hasContainerStarted(task),
+  const ready = count(isTaskReady);
+  // One early exit pauses even an update that has replaced every task. The service may recover.
+  const isRetrying = newest.some(
+    (task) => task.restarts !== undefined && isTaskLive(task) && !isTaskReady(task),
   );
-  if (hasStarted) return toProgress("started");
+  if (updateStatus?.state.endsWith("paused") && (hasOldTasks || isRetrying))
+    return {
+      state: "failed",
+      detail: `${updateStatus.message}: ${detail}`,
+      lastExit,
+      hasFailedUpdate: true,
+    };
+  if (
+    count((task) => isTaskAbandoned(task) && ["failed", "rejected"].includes(task.status.state)) > 0
+  )
+    return toProgress("failed");
+  const complete = count(
+    (task) => task.status.state === "complete" && (job !== undefined || isTaskAbandoned(task)),
+  );
+  if (job?.failedAt !== undefined) return toProgress("failed");
+  if (complete >= desired) return toProgress("completed");
+  if (job === undefined && ready + complete >= desired && !hasOldTasks) return toProgress("ready");
+  const started = listNewestTasks(
+    tasks.filter((task) => task.status.state !== "shutdown" && hasContainerStarted(task)),
+  );
+  // Replicas start together, except in a rolling update, in a job, or if some have no node.
+  const startsGradually = hasOldTasks || job !== undefined || blocked !== undefined;
+  if (started.length >= (startsGradually ? 1 : desired)) return toProgress("started");
   return toProgress(blocked === undefined ? "pending" : "blocked");
 }
 

@@ -165,10 +165,11 @@ describe("compose ps", () => {
     id: "t1",
     serviceId: "s1",
     slot: 1,
+    createdAt: 0,
     nodeId: "n1",
     spec: {},
     desiredState: "running",
-    status: { state: "running", at: 0 },
+    status: { state: "running", at: 0, error: "" },
   };
   const spec = {
     Name: "shop_web",
@@ -208,7 +209,43 @@ describe("compose ps", () => {
       { request: "GET /v1/workload/namespace/shop", answer: JSON.stringify(contents) },
       { request, answer: JSON.stringify({ ...inventory, nodes }) },
     ]);
-    const args = ["compose", "ps", "-p", "shop", "--format", "{{.Status}}"];
-    assert.equal((await kvorum(args, { env: agent.env })).out, "Unreachable: the node is down\n");
+    const args = ["compose", "ps", "-p", "shop", "--format", "{{.State}} {{.Status}}"];
+    const { out } = await kvorum(args, { env: agent.env });
+    assert.equal(out, "unknown Unreachable: the node is down\n");
+  });
+
+  it("shows a task that has never passed its health check as up and unhealthy", async () => {
+    const status = { state: "starting", at: 0, pid: 1, error: "fails", cause: "unhealthy" };
+    const answer = JSON.stringify({ ...contents, tasks: [{ ...task, status }] });
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/workload/namespace/shop", answer },
+      { request, answer: JSON.stringify(inventory) },
+    ]);
+    const { out } = await kvorum(["compose", "ps", "-p", "shop", "--format", "json"], agent);
+    assert.match(out, /"State":"running","Health":"unhealthy","Status":"Up .* \(unhealthy\)"/);
+  });
+});
+
+describe("compose up", () => {
+  it("keeps waiting during an election", async () => {
+    const request = "GET /v1/workload/namespace/shop";
+    const empty = { networks: [], secrets: [], configs: [], volumes: [], services: [], tasks: [] };
+    const read = { request, answer: JSON.stringify(empty) };
+    const election = { request, status: 500, answer: "No cluster leader" };
+    await using agent = await ScriptedAgent.start([
+      read,
+      {
+        request: "GET /v1/workload/cluster",
+        answer: '{"nodes":[],"networks":[],"localNodeId":"n"}',
+      },
+      { request: "POST /v1/workload/apply", answer: '{"objects":[]}' },
+      ...[election, read, election, read],
+    ]);
+    const { code, err } = await kvorum(["compose", "-p", "shop", "-f", "-", "up", "-d"], {
+      env: agent.env,
+      input: "services: { app: { image: process, command: x } }",
+    });
+    assert.deepEqual([code, agent.pendingRequests], [0, []], err);
+    assert.match(err, /Waiting for the cluster: .*No cluster leader/);
   });
 });

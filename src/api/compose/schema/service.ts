@@ -86,7 +86,7 @@ const networkAttachment = structOf({
 const dependency = structOf({
   condition: oneOf("service_started", "service_healthy", "service_completed_successfully"),
   required: booleanDecoder,
-  restart: declareIgnoredKey("a service is not restarted when its dependency is updated"),
+  restart: declareComposeOnlyKey(booleanDecoder),
 });
 
 const healthcheck = structOf({

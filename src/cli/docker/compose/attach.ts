@@ -1,8 +1,19 @@
 // The foreground mode of `compose up`.
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
-import { type ComposeProject, isTaskLive } from "../../../api/compose/index.ts";
+import {
+  type ComposeProject,
+  hasContainerStarted,
+  isTargeted,
+  isTaskLive,
+  listNewestTasks,
+} from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
-import type { ApplyRequest, TaskRow } from "../../../model/workload/index.ts";
+import type {
+  ApplyRequest,
+  NamespaceContents,
+  ServiceRow,
+  TaskRow,
+} from "../../../model/workload/index.ts";
 import type { FlagSet } from "../../flags.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { printProjectLogs } from "./logs.ts";
@@ -11,9 +22,10 @@ import {
   hasServiceFailed,
   listServiceStates,
   POLL_INTERVAL_MS,
+  pollNamespace,
   type ServiceState,
 } from "./wait.ts";
-import { readNamespace, sendApplyRequest } from "./workload-api.ts";
+import { sendApplyRequest } from "./workload-api.ts";
 
 /** The exit code of docker compose after an interrupt. */
 const INTERRUPTED = 130;
@@ -21,18 +33,20 @@ const INTERRUPTED = 130;
 const LOG_DRAIN_MS = 500;
 
 /**
- * Follows the logs until the services exit or the user interrupts, and then stops the services.
- * Returns the exit code.
+ * Follows the logs until the named services exit or the user interrupts, and then stops those
+ * services. Their dependencies keep running, as in docker compose. Returns the exit code.
  */
 export async function attachToProject(
   call: DockerCommandContext,
   project: ComposeProject,
   request: ApplyRequest,
+  before: NamespaceContents,
 ): Promise<number> {
-  const { api, flags, terminal } = call;
+  const { api, args, flags, terminal } = call;
   const names = (request.services ?? []).map(({ Name }) => Name);
+  const read = (): Promise<NamespaceContents> => pollNamespace(api, terminal, project.name);
   const readStates = async (): Promise<ServiceState[]> =>
-    listServiceStates(await readNamespace(api, project.name), names);
+    listServiceStates(await read(), names, before);
   let interrupts = 0;
   using _handler = terminal.onInterrupt(() => {
     interrupts += 1;
@@ -41,10 +55,11 @@ export async function attachToProject(
   const isAttached = (key: string): boolean =>
     only.length > 0
       ? only.includes(key)
-      : project.allServices[key]?.attach !== false && !flags.strings("no-attach").includes(key);
-  const attached = (await readStates())
-    .map(({ row }) => row)
-    .filter((row) => isAttached(getComposeServiceName(row)));
+      : project.allServices[key]?.attach !== false &&
+        !flags.strings("no-attach").includes(key) &&
+        (flags.bool("attach-dependencies") || isTargeted(key, { named: args }));
+  const rows = (await readStates()).map(({ row }) => row);
+  const attached = rows.filter((row) => isAttached(getComposeServiceName(row)));
   const stopLogs = new AbortController();
   const logs = printProjectLogs(call, project.name, attached, {
     follow: true,
@@ -56,10 +71,27 @@ export async function attachToProject(
       await sleepUnlessAborted(POLL_INTERVAL_MS);
       code = interrupts > 0 ? INTERRUPTED : getExitCode(call, await readStates());
     }
+    const source = rows.find(
+      (row) => getComposeServiceName(row) === flags.string("exit-code-from"),
+    );
+    const atAbort = await read();
     const deadline = realClock.now() + flags.int("timeout", Number.POSITIVE_INFINITY) * 1000;
-    await stopServices(call, request, () => interrupts > 1 || realClock.now() >= deadline);
+    const targets = rows.filter((row) => isTargeted(getComposeServiceName(row), { named: args }));
+    await stopServices(call, request, targets, () => interrupts > 1 || realClock.now() >= deadline);
     await sleepUnlessAborted(LOG_DRAIN_MS);
-    return code;
+    if (source === undefined || interrupts > 0) return code;
+    const [{ lastExit } = { lastExit: undefined }] = listServiceStates(
+      atAbort,
+      [source.spec.Name],
+      before,
+    );
+    const stopped = listNewestTasks((await read()).tasks).find(
+      ({ serviceId }) => serviceId === source.id,
+    );
+    if (lastExit !== undefined) return lastExit.status.exitCode ?? 1;
+    // A source that was still running reports how it reacted to being stopped.
+    const hasRun = stopped !== undefined && !isTaskLive(stopped) && hasContainerStarted(stopped);
+    return hasRun ? (stopped.status.exitCode ?? code) : code;
   } finally {
     stopLogs.abort();
     await logs;
@@ -68,10 +100,13 @@ export async function attachToProject(
 
 /** Returns the exit code if the command should end. */
 function getExitCode(
-  { flags, terminal }: DockerCommandContext,
+  { args, flags, terminal }: DockerCommandContext,
   states: readonly ServiceState[],
 ): number | undefined {
-  for (const { row, lastExit } of states) {
+  const watched = states.filter(({ row }) =>
+    isTargeted(getComposeServiceName(row), { named: args }),
+  );
+  for (const { row, lastExit } of watched) {
     if (
       lastExit === undefined ||
       !isAbortingExit(flags, getComposeServiceName(row), row.job !== undefined, lastExit)
@@ -86,25 +121,30 @@ function getExitCode(
     terminal.error(`Service ${failed.row.spec.Name} failed: ${failed.detail}`);
     return 1;
   }
-  return states.every(({ state }) => state === "completed" || state === "failed") ? 0 : undefined;
+  return watched.every(({ state }) => state === "completed" || state === "failed") ? 0 : undefined;
 }
 
 function isAbortingExit(flags: FlagSet, key: string, isJob: boolean, { status }: TaskRow): boolean {
   const source = flags.string("exit-code-from");
-  if (source !== "") return key === source;
-  if (status.state === "complete") return !isJob && flags.bool("abort-on-container-exit");
-  return flags.bool("abort-on-container-exit") || flags.bool("abort-on-container-failure");
+  if (key === source) return true;
+  const abortsOnFailure = flags.bool("abort-on-container-failure");
+  const abortsOnExit = flags.bool("abort-on-container-exit") || (source !== "" && !abortsOnFailure);
+  return status.state === "complete" ? abortsOnExit && !isJob : abortsOnExit || abortsOnFailure;
 }
 
-/** Suspends the services that still have live tasks, and waits for those tasks to stop. */
+/** Suspends those of `rows` that still have live tasks, and waits for the tasks to stop. */
 async function stopServices(
   { api, terminal }: DockerCommandContext,
   request: ApplyRequest,
+  rows: readonly ServiceRow[],
   isImpatient: () => boolean,
 ): Promise<void> {
   const listActive = async (): Promise<NonNullable<ApplyRequest["services"]>> => {
-    const { tasks } = await readNamespace(api, request.namespace ?? "");
-    const active = new Set(tasks.filter(isTaskLive).map(({ serviceName }) => serviceName));
+    const { tasks } = await pollNamespace(api, terminal, request.namespace ?? "");
+    const live = tasks.filter(
+      (task) => isTaskLive(task) && rows.some(({ id }) => id === task.serviceId),
+    );
+    const active = new Set(live.map(({ serviceName }) => serviceName));
     return (request.services ?? []).filter(({ Name }) => active.has(Name));
   };
   const services = (await listActive()).map((spec) => ({ ...spec, Suspended: true }));

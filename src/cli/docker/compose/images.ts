@@ -1,5 +1,6 @@
 import {
   type Diagnostic,
+  isTargeted,
   type ResolvedImage,
   STACK_IMAGE_LABEL,
   type TranslatedProject,
@@ -25,9 +26,11 @@ export interface DeployedImage {
 export interface ImageResolutionOptions {
   /**
    * When to resolve image tags to digests. With `changed`, a tag is resolved only if it differs
-   * from the deployed tag.
+   * from the deployed tag, or was pulled since. With `policy`, `pull_policy` decides.
    */
-  readonly resolve: "always" | "changed" | "never";
+  readonly resolve: "always" | "policy" | "changed" | "never";
+  /** The keys of the services that the user named, if any. */
+  readonly named?: readonly string[];
   readonly build: "always" | "missing" | "never";
   readonly sendsAuth: boolean;
   readonly isDryRun?: boolean;
@@ -96,10 +99,13 @@ class ImageResolver {
     const previous = deployed.get(spec.Name);
     const current =
       previous?.tag === spec.Labels[STACK_IMAGE_LABEL] ? previous?.reference : undefined;
-    const keepsCurrent =
-      resolve === "changed" || /^(missing|if_not_present)$/.test(service.pull_policy ?? "");
-    if (image.includes("@") || resolve === "never" || (keepsCurrent && current !== undefined))
-      return this.#withAuth(current ?? image);
+    if (image.includes("@") || resolve === "never") return this.#withAuth(current ?? image);
+    if (
+      current !== undefined &&
+      !this.#followsTag(translated) &&
+      !(await this.#wasPulled(image, current))
+    )
+      return this.#withAuth(current);
     const digest = await this.#findDigest(image);
     if (typeof digest === "string") return this.#withAuth(`${image}@${digest}`);
     const effect = current?.includes("@")
@@ -107,6 +113,29 @@ class ImageResolver {
       : "each node resolves the tag itself";
     this.#warn(at, `cannot resolve ${image} to a digest, so ${effect}: ${digest.message}`);
     return this.#withAuth(current ?? image);
+  }
+
+  /** Reports whether a deployed service moves to the newest image of its tag. */
+  #followsTag(translated: TranslatedService): boolean {
+    const { resolve } = this.#options;
+    const { pull_policy: policy } = translated.service;
+    if (resolve !== "policy") return resolve === "always";
+    if (policy !== undefined) return !/^(missing|if_not_present|build)$/.test(policy);
+    return getImage(translated).endsWith(":latest") && isTargeted(translated.key, this.#options);
+  }
+
+  /**
+   * Reports whether the user has pulled a tag's newest image, and the service runs another one. A
+   * local image that the registry has replaced does not count, because it may be a downgrade.
+   */
+  async #wasPulled(image: string, deployed: string): Promise<boolean> {
+    const [, current] = deployed.split("@");
+    if (current === undefined) return false;
+    const local = await this.#engine.findImage(image).catch(toKvorumError);
+    const digests = local instanceof KvorumError ? [] : (local?.digests ?? []);
+    if (digests.every((digest) => digest === current)) return false;
+    const newest = await this.#findDigest(image);
+    return typeof newest === "string" && digests.includes(newest);
   }
 
   async resolveBuilt(translated: TranslatedService): Promise<ResolvedImage> {

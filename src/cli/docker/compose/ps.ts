@@ -1,9 +1,16 @@
 import { isTaskLive, listNewestTasks } from "../../../api/compose/index.ts";
-import { realClock } from "../../../lib/platform/index.ts";
+import { formatGoTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { PortConfig, ServiceRow, TaskRow } from "../../../model/workload/index.ts";
+import {
+  getContainerView,
+  getTaskView,
+  isTaskAwaitingHealth,
+  type PortConfig,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
 import type { DockerCommand } from "../command.ts";
-import { compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
+import { capitalize, compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
 import { printList } from "../format.ts";
 import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { readClusterInventory } from "./workload-api.ts";
@@ -17,7 +24,16 @@ const LAYOUT = {
     Status: "STATUS",
     Ports: "PORTS",
   },
-  hidden: { ID: "ID", Project: "PROJECT", State: "STATE", ExitCode: "EXIT CODE" },
+  hidden: {
+    ID: "ID",
+    Project: "PROJECT",
+    State: "STATE",
+    ExitCode: "EXIT CODE",
+    Health: "HEALTH",
+    Command: "COMMAND",
+    CreatedAt: "CREATED AT",
+    RunningFor: "CREATED",
+  },
 };
 
 export const composePsCommand: DockerCommand = {
@@ -26,7 +42,11 @@ export const composePsCommand: DockerCommand = {
   flags: [
     ...PROJECT_FLAGS,
     { name: "all", short: "a", kind: "bool", help: "Include replicas that have exited" },
-    { name: "status", kind: "strings", help: "Show only this state: created, running or exited" },
+    {
+      name: "status",
+      kind: "strings",
+      help: "Show only this state: created, restarting, running, exited or unknown",
+    },
     { name: "filter", kind: "string", help: "Filter by status=STATE" },
     { name: "format", kind: "string", help: 'Output format: "table", "json" or a Go template' },
     { name: "no-trunc", kind: "bool", help: "Do not truncate IDs and images" },
@@ -45,54 +65,93 @@ export const composePsCommand: DockerCommand = {
     const newest = new Set(listNewestTasks(contents.tasks));
     const isFull = flags.bool("no-trunc");
     const toRow = (service: ServiceRow, task: TaskRow) => {
-      const image = task.spec.ContainerSpec?.Image ?? "";
+      const { Image: image = "", Command = [], Args = [] } = getTaskView(task.spec).main;
       const node = nodes.get(task.nodeId);
       const isUnreachable = node?.isDown === true && getState(task) === "running";
-      return {
+      const ports = isTaskLive(task) ? service.endpoint.ports : [];
+      const row = {
         ID: isFull ? task.id : truncateId(task.id),
         Name: `${service.spec.Name}.${task.slot || task.nodeId}`,
         Image: isFull ? image : image.replace(/@.*/, ""),
         Project: name,
         Service: getComposeServiceName(service),
         Node: node?.hostname ?? "",
-        State: getState(task),
+        State: isUnreachable ? "unknown" : getState(task),
+        Health: isUnreachable ? "" : getHealth(task),
         Status: isUnreachable ? "Unreachable: the node is down" : formatStatus(task),
         ExitCode: String(task.status.exitCode ?? 0),
-        Ports: isTaskLive(task) ? service.endpoint.ports.map(formatPort).join(", ") : "",
+        Ports: ports.map(formatPort).join(", "),
+        Command: JSON.stringify([...Command, ...Args].join(" ")),
+        CreatedAt: formatGoTime(task.createdAt),
+        RunningFor: `${formatAge(task.createdAt)} ago`,
       };
+      return { row, ports };
     };
-    const rows = services
+    const entries = services
       .flatMap((service) =>
         contents.tasks
           .filter((task) => task.serviceId === service.id && (isTaskLive(task) || newest.has(task)))
           .map((task) => toRow(service, task)),
       )
-      .filter(({ State }) =>
+      .filter(({ row: { State } }) =>
         wanted.length > 0 ? wanted.includes(State) : flags.bool("all") || State !== "exited",
       )
-      .sort((a, b) => compareNaturally(a.Name, b.Name));
+      .sort((a, b) => compareNaturally(a.row.Name, b.row.Name));
+    const rows = entries.map(({ row }) => row);
     if (flags.bool("services"))
       for (const key of new Set(rows.map(({ Service }) => Service))) terminal.print(key);
     else if (flags.string("format") === "json")
-      for (const row of rows)
-        terminal.print(JSON.stringify({ ...row, ExitCode: Number(row.ExitCode) }));
+      for (const { row, ports } of entries)
+        terminal.print(
+          JSON.stringify({
+            ...row,
+            ExitCode: Number(row.ExitCode),
+            Publishers: ports.map(toPublisher),
+          }),
+        );
     else printList(call, rows, LAYOUT);
     return 0;
   },
 };
 
 /** Maps a task's state to that of a container in docker compose. */
-function getState(task: TaskRow): "created" | "running" | "exited" {
+function getState(task: TaskRow): "created" | "restarting" | "running" | "exited" {
   if (!isTaskLive(task)) return "exited";
-  return ["starting", "running"].includes(task.status.state) ? "running" : "created";
+  if (task.status.state === "running" || isTaskAwaitingHealth(task)) return "running";
+  return task.restarts === undefined ? "created" : "restarting";
+}
+
+/** Returns the result of the health check that the files define, or an empty string. */
+function getHealth(task: TaskRow): "starting" | "healthy" | "unhealthy" | "" {
+  const { state, cause } = task.status;
+  if (isTaskAwaitingHealth(task)) return cause === "unhealthy" ? "unhealthy" : "starting";
+  const { healthCheck } = getContainerView(getTaskView(task.spec).main);
+  return state === "running" && healthCheck !== undefined ? "healthy" : "";
+}
+
+function formatAge(time: number): string {
+  return formatHumanDuration(realClock.wall() - time);
 }
 
 function formatStatus(task: TaskRow): string {
   const { state, at, startedAt = at, exitCode, error } = task.status;
-  const since = (time: number): string => formatHumanDuration(realClock.wall() - time);
-  if (state === "running") return `Up ${since(startedAt)}`;
-  if (!isTaskLive(task) && exitCode !== undefined) return `Exited (${exitCode}) ${since(at)} ago`;
-  return `${state.charAt(0).toUpperCase()}${state.slice(1)}${error === "" ? "" : `: ${error}`}`;
+  if (state === "running" && error !== "") return capitalize(error);
+  if (getState(task) === "running") {
+    const health = getHealth(task).replace("starting", "health: starting");
+    return `Up ${formatAge(startedAt)}${health && ` (${health})`}`;
+  }
+  if (!isTaskLive(task) && exitCode !== undefined)
+    return `Exited (${exitCode}) ${formatAge(at)} ago`;
+  return `${capitalize(state)}${error === "" ? "" : `: ${error}`}`;
+}
+
+function toPublisher({
+  HostIp = "0.0.0.0",
+  PublishedPort = 0,
+  TargetPort,
+  Protocol = "tcp",
+}: PortConfig): object {
+  return { URL: HostIp, TargetPort, PublishedPort, Protocol };
 }
 
 function formatPort({

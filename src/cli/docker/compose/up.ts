@@ -1,5 +1,6 @@
 import {
   type ComposeProject,
+  followReplacements,
   isProjectObject,
   planCleanup,
   planComposeUp,
@@ -16,7 +17,7 @@ import { attachToProject } from "./attach.ts";
 import { resolveImages } from "./images.ts";
 import { LOG_FORMAT_FLAGS } from "./logs.ts";
 import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
-import { waitForServices } from "./wait.ts";
+import { pollNamespace, waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
   printChanges,
@@ -48,7 +49,7 @@ const FLAGS: readonly DockerFlag[] = [
   {
     name: "pull",
     kind: "string",
-    help: 'Resolve tags to digests: "always" (default), "missing" for changed tags only, or "never"',
+    help: 'Look for new images: "always", "missing" or "never". By default, only for the tag latest',
   },
   {
     name: "quiet-pull",
@@ -61,9 +62,14 @@ const FLAGS: readonly DockerFlag[] = [
     help: "Send registry credentials to the nodes (default true)",
   },
   { name: "force-recreate", kind: "bool", help: "Replace tasks even if nothing changed" },
-  { name: "no-recreate", kind: "bool", help: "Do not change existing services" },
+  {
+    name: "always-recreate-deps",
+    kind: "bool",
+    help: "Replace the tasks of the named services' dependencies",
+  },
+  { name: "no-recreate", kind: "bool", help: "Only start and scale existing services" },
   { name: "no-deps", kind: "bool", help: "Do not deploy the dependencies of the named services" },
-  { name: "no-start", kind: "bool", help: "Create the services without running tasks" },
+  { name: "no-start", kind: "bool", help: "Leave new and changed services stopped" },
   { name: "remove-orphans", kind: "bool", help: "Remove services that the files no longer define" },
   { name: "scale", kind: "strings", help: "Override a number of replicas: SERVICE=NUMBER" },
   { name: "abort-on-container-exit", kind: "bool", help: "Stop the project when a task exits" },
@@ -71,14 +77,14 @@ const FLAGS: readonly DockerFlag[] = [
   {
     name: "exit-code-from",
     kind: "string",
-    help: "Stop the project when this service exits, and return its exit code",
+    help: "Stop the project when a task exits, and return this service's exit code",
   },
   { name: "attach", kind: "strings", help: "Follow the logs of only these services" },
   { name: "no-attach", kind: "strings", help: "Do not follow the logs of these services" },
   {
     name: "attach-dependencies",
     kind: "bool",
-    help: "Accepted for compatibility; the logs of dependencies are always followed",
+    help: "Also follow the logs of the named services' dependencies",
   },
   {
     name: "renew-anon-volumes",
@@ -99,6 +105,8 @@ const FLAGS: readonly DockerFlag[] = [
 const CONFLICTING_FLAGS = [
   ["build", "no-build"],
   ["force-recreate", "no-recreate"],
+  ["always-recreate-deps", "no-recreate"],
+  ["renew-anon-volumes", "no-recreate"],
   ["wait", "no-start"],
   ...["abort-on-container-exit", "abort-on-container-failure", "exit-code-from", "attach"].flatMap(
     (name) => [
@@ -109,7 +117,7 @@ const CONFLICTING_FLAGS = [
 ];
 const RESOLVE_MODES = new Map([
   ["always", "always"],
-  ["policy", "always"],
+  ["policy", "policy"],
   ["missing", "changed"],
   ["never", "never"],
 ] as const);
@@ -129,10 +137,10 @@ export const composeUpCommand: DockerCommand = {
     const project = await loadProjectFromFlags(call);
     const { request, before } = await deployProject({ ...call, terminal }, project);
     if (flags.bool("dry-run") || flags.bool("no-start")) return 0;
-    const cleanup = planCleanup(project.name, await readNamespace(api, project.name));
+    const cleanup = planCleanup(project.name, await pollNamespace(api, terminal, project.name));
     if (cleanup.remove?.length) printChanges(terminal, await sendApplyRequest(api, cleanup));
     if (!flags.bool("detach") && !flags.bool("wait"))
-      return attachToProject(call, project, request);
+      return attachToProject(call, project, request, before);
     return waitForServices(api, terminal, {
       project: project.name,
       before,
@@ -151,7 +159,7 @@ async function deployProject(
   const { api, flags, terminal, args } = call;
   const isDryRun = flags.bool("dry-run");
   const [, resolve] =
-    [...RESOLVE_MODES].find(([name]) => name === flags.string("pull", "always")) ?? [];
+    [...RESOLVE_MODES].find(([name]) => name === flags.string("pull", "policy")) ?? [];
   if (resolve === undefined) throw new BadRequestError("--pull must be always, missing or never");
   for (const key of [
     flags.string("exit-code-from"),
@@ -172,6 +180,7 @@ async function deployProject(
   checkExternalNetworks(workload, networks);
   const images = await resolveImages(call, workload, {
     resolve,
+    named: args,
     build: flags.bool("build") ? "always" : flags.bool("no-build") ? "never" : "missing",
     sendsAuth: flags.bool("with-registry-auth", true),
     isDryRun,
@@ -186,32 +195,43 @@ async function deployProject(
       ]),
     ),
   });
-  const { request, warnings } = planComposeUp(workload, {
+  const lifecycle = {
     current: {
       ...current,
       services: current.services.filter((row) => isProjectObject(project.name, row)),
     },
+    named: args,
+    recreate: getRecreateMode(flags),
+    recreatesDependencies: flags.bool("always-recreate-deps"),
+    skipsStart: flags.bool("no-start"),
+  };
+  const plan = planComposeUp(workload, {
+    ...lifecycle,
     images,
     localNode: { id, name: nodes.find((node) => node.id === id)?.hostname || id },
     nodeCount: nodes.length,
     volumeRenewal: flags.bool("renew-anon-volumes") ? realClock.wall().toString(36) : undefined,
-    recreate: flags.bool("force-recreate")
-      ? "always"
-      : flags.bool("no-recreate")
-        ? "never"
-        : "changed",
     removesOrphans:
       flags.bool("remove-orphans") ||
       /^(1|true)$/i.test(project.variables["COMPOSE_REMOVE_ORPHANS"] ?? ""),
-    isSuspended: flags.bool("no-start"),
   });
-  printWarnings(terminal, warnings);
+  printWarnings(terminal, plan.warnings);
+  const request = await followReplacements(workload, plan.request, {
+    ...lifecycle,
+    dryRun: async (each) =>
+      (await sendApplyRequest(api, { ...each, dryRun: true }, workload)).objects,
+  });
   printChanges(
     terminal,
     await sendApplyRequest(api, { ...request, dryRun: isDryRun }, workload),
     isDryRun,
   );
   return { request, before: current };
+}
+
+function getRecreateMode(flags: FlagSet): "always" | "changed" | "never" {
+  if (flags.bool("no-recreate")) return "never";
+  return flags.bool("force-recreate") || flags.bool("renew-anon-volumes") ? "always" : "changed";
 }
 
 function parseScale(flags: FlagSet, project: ComposeProject): ReadonlyMap<string, number> {

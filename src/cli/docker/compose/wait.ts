@@ -2,24 +2,30 @@ import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import {
   getServiceProgress,
   hasContainerStarted,
+  isTaskAbandoned,
+  isTaskLive,
   type ServiceProgress,
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   getServiceOptions,
   getVolumeLocalName,
   listSlotStorage,
   type NamespaceContents,
   type ServiceRow,
+  type TaskRow,
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { getComposeServiceName } from "./project.ts";
-import { readNamespace } from "./workload-api.ts";
+import { readNamespace, WorkloadApiMissingError } from "./workload-api.ts";
 
 export const POLL_INTERVAL_MS = 250;
 /** How long `up --detach` keeps waiting for a task that cannot be scheduled on any node. */
 const BLOCKED_GRACE_MS = 1_500;
+/** How long a command that follows a project waits for an election or an agent's restart. */
+const OUTAGE_TIMEOUT_MS = 120_000;
 
 interface WaitOptions {
   readonly project: string;
@@ -36,10 +42,54 @@ export interface ServiceState extends ServiceProgress {
   readonly row: ServiceRow;
 }
 
+/**
+ * Reads a project whose change the cluster has accepted. The change continues during an outage, so
+ * this retries for up to `timeoutMs`.
+ */
+export async function pollNamespace(
+  api: EngineApiClient,
+  terminal: Terminal,
+  name: string,
+  timeoutMs: number = OUTAGE_TIMEOUT_MS,
+): Promise<NamespaceContents> {
+  const deadline = realClock.now() + timeoutMs;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await readNamespace(api, name);
+    } catch (error) {
+      if (!isOutage(error) || realClock.now() >= deadline) throw error;
+      if (attempt === 0) terminal.error(`Waiting for the cluster: ${error.message}`);
+      await sleepUnlessAborted(POLL_INTERVAL_MS);
+    }
+  }
+}
+
+function isOutage(error: unknown): error is KvorumError {
+  if (!(error instanceof KvorumError) || error instanceof WorkloadApiMissingError) return false;
+  return error.code === "unavailable" || error.code === "timeout";
+}
+
+/**
+ * Returns the progress of services since the state `before`. Earlier exits of a replica that this
+ * deployment starts again do not count.
+ */
 export function listServiceStates(
-  { services, tasks }: NamespaceContents,
+  { services, tasks: all }: NamespaceContents,
   names: readonly string[],
+  before: NamespaceContents,
 ): ServiceState[] {
+  const getSlot = ({ serviceId, slot, nodeId }: TaskRow): string =>
+    `${serviceId}.${slot || nodeId}`;
+  const occupied = new Set(before.tasks.filter(isTaskLive).map(getSlot));
+  const earlier = new Set(
+    before.tasks
+      .filter((task) => task.jobIteration === undefined && !occupied.has(getSlot(task)))
+      .map(({ id }) => id),
+  );
+  const refilled = new Set(all.filter(({ id }) => !earlier.has(id)).map(getSlot));
+  const tasks = all.filter(
+    (task) => !earlier.has(task.id) || (isTaskAbandoned(task) && !refilled.has(getSlot(task))),
+  );
   return names
     .flatMap((name) => services.filter(({ spec }) => spec.Name === name))
     .map((row) => ({ row, ...getServiceProgress(row, tasks) }));
@@ -57,8 +107,9 @@ export async function waitForServices(
   const start = realClock.now();
   let lastActive = start;
   for (;;) {
-    const contents = await readNamespace(api, project);
-    const states = listServiceStates(contents, options.services);
+    const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
+    const contents = await pollNamespace(api, terminal, project, leftMs);
+    const states = listServiceStates(contents, options.services, options.before);
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
       if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))
@@ -141,11 +192,11 @@ function hasReachedGoal({ row, state }: ServiceState, goal: WaitOptions["goal"])
 
 /**
  * Reports whether a service has failed, so that the command should stop waiting. As in docker
- * compose, a container that starts and then fails counts as a failure only if `--wait` is set or
- * another service depends on it.
+ * compose, a container that starts and then fails or is unhealthy counts as a failure only if
+ * `--wait` is set or another service depends on it.
  */
 export function hasServiceFailed(
-  { row, state, lastExit }: ServiceState,
+  { row, state, lastExit, isUnhealthy }: ServiceState,
   all: readonly ServiceState[],
   goal: WaitOptions["goal"],
 ): boolean {
@@ -160,6 +211,7 @@ export function hasServiceFailed(
   );
   const keepsFailing =
     state === "failed" ||
+    isUnhealthy === true ||
     (lastExit?.status.state === "failed" && (lastExit.restarts?.count ?? 0) >= 2);
   return keepsFailing && (goal === "ready" || isAwaited);
 }

@@ -64,6 +64,7 @@ function describeEffect({
     formatBuildFlags(project, each),
     each.service.build?.context,
     each.service.attach,
+    Object.values(each.service.depends_on ?? {}).filter(({ restart }) => restart),
   ]);
   return JSON.stringify([request, local]);
 }

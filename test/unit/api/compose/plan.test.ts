@@ -131,6 +131,25 @@ describe("planComposeUp", () => {
     assert.deepEqual(planComposeUp(workload, { current }).request.services, [spec]);
   });
 
+  it("recreates only the named service, and ignores a stopped dependency under --no-deps", async () => {
+    const workload = await readCompose(`${app("depends_on: [db]")}  db: { image: db }`);
+    const created = planComposeUp(workload, { current: EMPTY }).request.services ?? [];
+    const services = created.map((spec) => ({ id: spec.Name, spec }) as unknown as ServiceRow);
+    const options = {
+      current: { ...EMPTY, services },
+      named: ["app"],
+      recreate: "always",
+    } as const;
+    const [db, web] =
+      planComposeUp(workload, { ...options, volumeRenewal: "new" }).request.services ?? [];
+    assert.deepEqual(
+      [db, web?.TaskTemplate.ForceUpdate, web?.DependsOn?.length],
+      [created[0], 1, 1],
+    );
+    const alone = { ...workload, services: workload.services.slice(1) };
+    assert.equal(planComposeUp(alone, options).request.services?.[0]?.DependsOn, undefined);
+  });
+
   it("warns about Traefik's container labels and a DNS port that hides the client's address", async () => {
     const warn = async (line: string) =>
       getWarnings(planComposeUp(await readCompose(app(line)), CLUSTER));

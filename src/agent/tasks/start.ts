@@ -21,6 +21,7 @@ import {
   type TaskStream,
 } from "../../model/workload/index.ts";
 import type { LocalTaskLister } from "../usage/index.ts";
+import { ClientGate } from "./client-gate.ts";
 import { findContainerSpec, selectContainerAttempt } from "./container-attempts.ts";
 import { NodeDescriber } from "./description.ts";
 import { DiskPressureMonitor } from "./disk-pressure.ts";
@@ -170,6 +171,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
   const { engine, monitor, orphanCleaner, pulledImages, inventory } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = createTaskFileStore(options, monitor);
+  const clients = new ClientGate(clock);
   const containers =
     docker &&
     new DockerTaskDriver(scope, {
@@ -177,6 +179,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       nodeId,
       clock,
       logger,
+      clients,
       files: taskFiles,
       hostFiles: platform.files,
       privateFiles: platform.privateFiles,
@@ -264,20 +267,18 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);
       return serveTaskStream(request, stream, {
         clock,
+        engine,
+        clients,
+        findContainer: find,
         findTarget: () => createStreamTarget(find(), targetOptions),
         logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),
       });
     },
     logs: (of, logOptions, signal) =>
-      tasks
-        .all()
-        .filter((task) =>
-          "taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId,
-        )
-        .map((task) => ({
-          taskId: task.id,
-          lines: readLogs(task, logOptions, signal),
-        })),
+      selectTasks(tasks, of).map((task) => ({
+        taskId: task.id,
+        lines: readLogs(task, logOptions, signal),
+      })),
     removeAll: async () => {
       const hadContainers = tasks.all().some((task) => !isProcess(task));
       const isComplete = await tasks.removeAll();
@@ -396,6 +397,12 @@ function findContainer(tasks: TaskManager, taskId: string, name?: string): Targe
     spec: findContainerSpec(task, name),
     dockerName: isProcess(task) ? undefined : getDockerContainerName({ task, run }),
   };
+}
+
+function selectTasks(tasks: TaskManager, of: Parameters<TaskRunner["logs"]>[0]): TaskRow[] {
+  return tasks
+    .all()
+    .filter((task) => ("taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId));
 }
 
 function isProcess({ spec }: TaskRow): boolean {

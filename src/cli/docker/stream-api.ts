@@ -3,6 +3,7 @@ import { booleanSchema, expectObject, list, oneOf, stringSchema } from "../../li
 import {
   encodeJsonFrame,
   jsonFrameSchema,
+  type StreamAction,
   type StreamRequest,
   TaskStream,
 } from "../../model/workload/index.ts";
@@ -39,4 +40,20 @@ export async function openHttpStream(client: Client, request: StreamRequest): Pr
   });
   await stream.waitUntilReady();
   return stream;
+}
+
+/** Performs an action that takes no input, and returns its output. */
+export async function runTaskAction(
+  client: Client,
+  taskId: string,
+  action: StreamAction,
+): Promise<string> {
+  const stream = await openHttpStream(client, { taskId, action });
+  const chunks: Uint8Array[] = [];
+  try {
+    await stream.readOutput(async (frame) => void ("data" in frame && chunks.push(frame.data)));
+  } finally {
+    await stream.close();
+  }
+  return Buffer.concat(chunks).toString("utf8");
 }

@@ -14,6 +14,7 @@ import type { ApplyResult } from "./apply.ts";
 import { BACKUP_CONTROL_METHODS } from "./backup-methods.ts";
 import type { ControlResult } from "./control.ts";
 import type { RebalancePlan, VolumeReleaseResponse } from "./explanation.ts";
+import { runStateChangeSchema } from "./run-state.ts";
 import { nodeSpecSchema, swarmSpecSchema } from "./schemas/cluster.ts";
 import {
   optionalIntSchema,
@@ -82,6 +83,7 @@ export const CONTROL_METHODS = {
     yields<{ readonly warnings: readonly string[] }>(),
   ),
   "Service.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
+  "Service.SetRunState": defineWriteMethod({ change: runStateChangeSchema }, yields<void>()),
   /** Resumes an update that paused after deploying its canary tasks. */
   "Service.Promote": defineWriteMethod({ target: stringSchema }, yields<void>()),
   /**

@@ -47,6 +47,7 @@ export * from "./route-label.ts";
 export * from "./route-options.ts";
 export * from "./routing.ts";
 export * from "./rows.ts";
+export * from "./run-state.ts";
 export { applyRequestSchema } from "./schemas/objects.ts";
 export { serviceSpecSchema } from "./schemas/service.ts";
 export * from "./service-options.ts";

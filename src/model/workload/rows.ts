@@ -389,6 +389,12 @@ export interface TaskRow extends Row {
   readonly keepsAnonymousVolumes?: boolean;
   /** The entries of `ServiceRow.adoptedVolumes` that the task mounts. */
   readonly adoptedVolumes?: Readonly<Record<string, string>>;
+  /** Overrides the grace period of the task's containers. With 0, they are killed at once. */
+  readonly stopGraceMs?: number;
+  /** Set when a user stops or restarts the task, so that the slot's next task keeps its files. */
+  readonly isResumable?: boolean;
+  /** The ID of the task on the same node whose container's files this task starts with. */
+  readonly resumes?: string;
 }
 
 export interface TaskRestartHistory {

@@ -36,8 +36,61 @@ export interface ExecAction {
   readonly directory?: string | undefined;
 }
 
+/** Copies files as a tar archive. The container need not be running. */
+export type ArchiveAction =
+  /** Sends a `PathStat` as JSON, or `null` if the path does not exist. */
+  | { readonly kind: "stat"; readonly path: string }
+  | { readonly kind: "download"; readonly path: string }
+  /** Extracts the input into a directory. With `asContainerUser`, that user owns the files. */
+  | { readonly kind: "upload"; readonly path: string; readonly asContainerUser: boolean };
+
+export interface PathStat {
+  readonly isDirectory: boolean;
+  /** For a symbolic link, the absolute path that it resolves to. Otherwise empty. */
+  readonly linkTarget: string;
+}
+
+export interface ProcessList {
+  readonly titles: readonly string[];
+  readonly processes: readonly (readonly string[])[];
+}
+
+export interface ImageSummary {
+  readonly id: string;
+  readonly platform: string;
+  readonly size: number;
+  /** In RFC 3339 format. */
+  readonly created: string;
+}
+
+/** The actions that a node serves from `ENGINE_ACTION_FEATURE_LEVEL` on. */
+export type EngineAction =
+  | ArchiveAction
+  /** Starts a command and does not wait for it. */
+  | (Omit<ExecAction, "kind"> & { readonly kind: "spawn" })
+  /**
+   * Attaches to a container that awaits its client, lets it start, and ends with its exit code.
+   * With `endsWithClient`, the container is killed if the client disconnects.
+   */
+  | { readonly kind: "run"; readonly stdin: boolean; readonly endsWithClient: boolean }
+  | { readonly kind: "signal"; readonly signal: string }
+  /** Sends a `ProcessList` as JSON. */
+  | { readonly kind: "top" }
+  /** Sends an `ImageSummary` as JSON. */
+  | { readonly kind: "image" };
+
+/** Reports whether an action needs only read access. */
+export function isReadOnlyAction({ kind }: StreamAction): boolean {
+  return kind === "logs" || kind === "image";
+}
+
+export function isEngineAction(action: StreamAction): action is EngineAction {
+  return !["exec", "attach", "connect", "logs"].includes(action.kind);
+}
+
 export type StreamAction =
   | ExecAction
+  | EngineAction
   | { readonly kind: "attach"; readonly stdin: boolean }
   /** Connects to a TCP port of the task. */
   | { readonly kind: "connect"; readonly port: number }
@@ -129,6 +182,15 @@ export const jsonFrameSchema: Schema<StreamFrame> = (value, path) => {
   );
 };
 
+const commandFields = {
+  command: list(stringSchema),
+  stdin: booleanSchema,
+  tty: booleanSchema,
+  env: optional(list(stringSchema)),
+  user: optional(stringSchema),
+  directory: optional(stringSchema),
+};
+
 export const streamRequestSchema = record<StreamRequest>({
   taskId: stringSchema,
   container: optional(stringSchema),
@@ -136,14 +198,22 @@ export const streamRequestSchema = record<StreamRequest>({
     record<{ namespace: string; name: string }>({ namespace: stringSchema, name: stringSchema }),
   ),
   action: discriminatedUnion<StreamAction>("kind", {
-    exec: record<ExecAction>({
-      kind: oneOf("exec"),
-      command: list(stringSchema),
+    exec: record<ExecAction>({ kind: oneOf("exec"), ...commandFields }),
+    spawn: record<Action<"spawn">>({ kind: oneOf("spawn"), ...commandFields }),
+    run: record<Action<"run">>({
+      kind: oneOf("run"),
       stdin: booleanSchema,
-      tty: booleanSchema,
-      env: optional(list(stringSchema)),
-      user: optional(stringSchema),
-      directory: optional(stringSchema),
+      endsWithClient: booleanSchema,
+    }),
+    signal: record<Action<"signal">>({ kind: oneOf("signal"), signal: stringSchema }),
+    top: record<Action<"top">>({ kind: oneOf("top") }),
+    image: record<Action<"image">>({ kind: oneOf("image") }),
+    stat: record<Action<"stat">>({ kind: oneOf("stat"), path: stringSchema }),
+    download: record<Action<"download">>({ kind: oneOf("download"), path: stringSchema }),
+    upload: record<Action<"upload">>({
+      kind: oneOf("upload"),
+      path: stringSchema,
+      asContainerUser: booleanSchema,
     }),
     attach: record<Action<"attach">>({ kind: oneOf("attach"), stdin: booleanSchema }),
     connect: record<Action<"connect">>({ kind: oneOf("connect"), port: nonNegativeIntSchema }),

@@ -1,12 +1,15 @@
 import type { SecretOrConfigRef } from "./container.ts";
 import { listContainers } from "./instances.ts";
 import type { TaskRow } from "./rows.ts";
+import { awaitsClient } from "./run-state.ts";
 import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
 export const TASK_FEATURE_LEVEL = 2;
 /** The feature level at which an agent obeys the cluster's network isolation settings. */
 export const ISOLATION_FEATURE_LEVEL = 2;
+/** The feature level at which an agent serves an `EngineAction`. */
+export const ENGINE_ACTION_FEATURE_LEVEL = 2;
 
 const LEVEL_1_TASK_FIELDS = [
   "Instance",
@@ -39,6 +42,7 @@ const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
 export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
   if (spec.Volumes?.some(({ Nfs }) => Nfs !== undefined)) return 2;
   const container = spec.ContainerSpec ?? {};
+  if (awaitsClient(container)) return ENGINE_ACTION_FEATURE_LEVEL;
   const usesLevel1 =
     needsContainerSupervisor(spec) ||
     LEVEL_1_TASK_FIELDS.some((field) => spec[field] !== undefined) ||

@@ -26,6 +26,7 @@ import {
   promoteUpdate,
   updateService,
 } from "./services/requests.ts";
+import { setRunState } from "./services/run-state.ts";
 import { deleteService } from "./services/write.ts";
 import { type HostPermissionCheck, runTransaction, type Transaction } from "./transaction.ts";
 import { adoptVolumes } from "./volumes/adopt.ts";
@@ -50,6 +51,7 @@ const HANDLERS: {
   "Service.Create": createService,
   "Service.Update": updateService,
   "Service.Remove": (tx, { target }) => deleteService(tx, findService(tx.view, target)),
+  "Service.SetRunState": setRunState,
   "Service.Promote": promoteUpdate,
   "Service.Release": releaseSlotVolumeBindings,
   "Service.Rebalance": startRebalance,

@@ -3,6 +3,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity } from "./identity.ts";
 import { getFailureLimit } from "./job-failures.ts";
 import { MAX_TASK_HISTORY, TASK_ORPHAN_TIMEOUT_MS } from "./limits.ts";
+import { findResumedTask } from "./resume.ts";
 import {
   getTaskStateRank,
   hasSlotExhaustedRestarts,
@@ -29,6 +30,7 @@ export function reapTasks(draft: ServiceDraft): void {
     const last = hasSlotExhaustedRestarts(slot)
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;
+    const resumed = findResumedTask(draft, slot);
     // A slot's active tasks count toward the history limit. This does not apply to jobs, which have
     // one task per run.
     let retained =
@@ -37,7 +39,8 @@ export function reapTasks(draft: ServiceDraft): void {
         : 0;
     for (const task of slot) {
       const isOfRun = iteration !== undefined && task.jobIteration === iteration;
-      if ((isOfRun && task.status.state === "complete") || task === last) continue;
+      if ((isOfRun && task.status.state === "complete") || task === last || task === resumed)
+        continue;
       if (shouldTaskRun(task) && !(isTaskTerminal(task) && task.jobIteration !== iteration))
         continue;
       if (!isFinal(draft, task, now)) continue;

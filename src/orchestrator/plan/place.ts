@@ -18,6 +18,7 @@ import {
 import { claimGenericResources } from "./generic-resources.ts";
 import { MAX_AFFINITY_TASKS_PER_PLAN } from "./limits.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
+import { findResumedTask } from "./resume.ts";
 import { getSlotKey } from "./service-tasks.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getNodeRanking } from "./strategy.ts";
@@ -133,6 +134,10 @@ function* placeGroup(
       draft.scheduleReplan(draft.context.now);
       continue;
     }
+    const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
+    const isResuming = resumed !== undefined && draft.getFitness(resumed).kind === "good";
+    // The files of the stopped task are final only once it has ended.
+    if (isResuming && !isTaskTerminal(resumed)) continue;
     const data = locateData(draft, task);
     if (data.kind === "blocked") {
       markPending(draft, task, {}, data.error);
@@ -140,7 +145,10 @@ function* placeGroup(
       continue;
     }
     if (task.nodeId === "") {
+      const lastHost = isResuming ? nodeLoads.host(resumed.nodeId) : undefined;
       if (data.kind === "node") placeBound(draft, task, data.node, { ...needs, isPinned: true });
+      else if (lastHost && fits(lastHost) && ![...data.excluded].includes(lastHost.node.id))
+        assign(draft, task, { host: lastHost, needs, candidates: 1 });
       else {
         free.push(task);
         for (const nodeId of data.excluded) excluded.add(nodeId);
@@ -258,9 +266,11 @@ function assign(
 ): void {
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
+  const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
   draft.put({
     ...task,
     ...attachVolumes(draft, task, host.node),
+    ...(resumed?.nodeId === host.node.id && { resumes: resumed.id }),
     nodeId: host.node.id,
     genericResources: needs.generic.size === 0 ? [] : claimGenericResources(host, needs),
     status: {

@@ -1,5 +1,12 @@
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { getInstanceName, type StreamRequest, type TaskRow } from "../../model/workload/index.ts";
+import {
+  ENGINE_ACTION_FEATURE_LEVEL,
+  getInstanceName,
+  isEngineAction,
+  isReadOnlyAction,
+  type StreamRequest,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasTaskHostAccess } from "../control/host-privileges.ts";
 import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
@@ -20,12 +27,15 @@ export function resolveStreamTarget(
   const task = view.tasks.get(taskId);
   if (task === undefined || (instance !== undefined && !isInstance(task, instance)))
     throw new KvorumError("not-found", `Task ${taskId} not found`);
-  const needsHostAccess = action.kind !== "logs" && hasTaskHostAccess(view, task);
+  const needsHostAccess = !isReadOnlyAction(action) && hasTaskHostAccess(view, task);
   if (needsHostAccess) checkHost();
   const node = view.nodes.get(task.nodeId);
   if (node === undefined) throw new BadRequestError(`Task ${taskId} is not assigned to a node`);
   if (node.status.state === "down")
     throw new KvorumError("conflict", `Task ${taskId} is on node ${node.agentName}, which is down`);
+  const level = node.description?.FeatureLevel ?? 0;
+  if (isEngineAction(action) && level < ENGINE_ACTION_FEATURE_LEVEL)
+    throw new BadRequestError(`Task ${taskId} is on node ${node.agentName}; upgrade its agent`);
   return { nodeId: task.nodeId, needsHostAccess };
 }
 
@@ -33,7 +43,7 @@ function validateRequest(request: StreamRequest): void {
   const { action } = request;
   if (JSON.stringify(request).length > MAX_STREAM_REQUEST_LENGTH)
     throw new KvorumError("too-large", `The command exceeds ${MAX_STREAM_REQUEST_LENGTH} bytes`);
-  if (action.kind === "exec" && action.command.length === 0)
+  if ("command" in action && action.command.length === 0)
     throw new BadRequestError("No command specified");
   if (action.kind === "connect" && (action.port < 1 || action.port > MAX_PORT))
     throw new BadRequestError(`Invalid port ${action.port}: must be between 1 and ${MAX_PORT}`);

@@ -1,5 +1,9 @@
 import type { Authorizer } from "../../model/acl/index.ts";
-import { getInstanceName, type StreamRequest } from "../../model/workload/index.ts";
+import {
+  getInstanceName,
+  isReadOnlyAction,
+  type StreamRequest,
+} from "../../model/workload/index.ts";
 import type { StateStore } from "../state/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { canAccessKubernetesResources } from "./resources.ts";
@@ -12,16 +16,16 @@ export function checkStreamAccess(
 }
 
 /**
- * Returns the rule that a token must satisfy for a stream. Logs require read access, and other
- * streams require write access. The `operator` rule grants access to any task, and a
- * `kubernetes_namespace` rule to that namespace's pods. The orchestrator checks the `host` rule
- * separately.
+ * Returns the rule that a token must satisfy for a stream. Logs and image details require read
+ * access, and other streams require write access. The `operator` rule grants access to any task,
+ * and a `kubernetes_namespace` rule to that namespace's pods. The orchestrator checks the `host`
+ * rule separately.
  */
 export function resolveStreamRule(
   state: StateStore,
   request: StreamRequest,
 ): (authorizer: Authorizer) => boolean {
-  const access = request.action.kind === "logs" ? "read" : "write";
+  const access = isReadOnlyAction(request.action) ? "read" : "write";
   const { tasks, services } = state.workloads.view();
   const task = tasks.get(request.taskId);
   const namespace = task?.spec.Namespace ?? "";

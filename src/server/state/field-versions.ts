@@ -127,6 +127,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "tasks/volumes": [3, "reject"],
   "tasks/keepsAnonymousVolumes": [4, "reject"],
   "tasks/adoptedVolumes": [4, "reject"],
+  ...declareKept(4, ["tasks/"], ["stopGraceMs", "isResumable", "resumes"]),
   "tasks/volumes.options": [4, "keep"],
   ...declareRequired(4, TASK_SPECS, ["Volumes.Nfs"]),
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),

@@ -4,6 +4,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
+  awaitsClient,
   type ContainerSpec,
   getStopGraceMs,
   getTaskView,
@@ -12,7 +13,9 @@ import {
   type NodeDescription,
   type TaskRow,
   type VolumeRow,
+  withStopGrace,
 } from "../../../model/workload/index.ts";
+import type { ClientGate } from "../client-gate.ts";
 import { findContainerSpec } from "../container-attempts.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import {
@@ -54,6 +57,7 @@ import { DockerNetworkManager } from "./networks.ts";
 import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { findRegistryAuth } from "./registry-auth.ts";
+import { commitResumedContainer, getResumedImageName, removeResumedImage } from "./resume.ts";
 import { removePooledSandboxes } from "./sandboxes.ts";
 import {
   capCpuLimit,
@@ -73,6 +77,7 @@ export interface DockerTaskDriverOptions
     ImagePullerOptions,
     Pick<VolumePermissionOptions, "privateFiles"> {
   readonly monitor: EngineMonitor;
+  readonly clients: Pick<ClientGate, "wait">;
   readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
@@ -98,6 +103,8 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #commands: ContainerCommandRunner;
   /** Names of newly created containers, which are known not to have started yet. */
   readonly #fresh = new Set<string>();
+  /** The tasks that have an image of the container that they resume, but perhaps no container. */
+  readonly #resumed = new Set<string>();
   #mayHavePooledSandboxes = true;
 
   constructor(scope: Scope, options: DockerTaskDriverOptions) {
@@ -162,6 +169,8 @@ export class DockerTaskDriver implements TaskDriver {
     const name = getDockerContainerName(work);
     let state = this.#fresh.delete(name) ? undefined : await this.#inspect(work, signal);
     if (state === undefined || !state.started) {
+      if (awaitsClient(getContainerSpec(work)))
+        await this.#options.clients.wait(work.task.id, signal);
       const expansion = expandTemplates(work, await this.#options.node());
       await this.#writePayloads(work, expansion);
       const call = { method: "POST", path: `/containers/${name}/start`, signal };
@@ -230,7 +239,16 @@ export class DockerTaskDriver implements TaskDriver {
 
   async stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
     try {
-      await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
+      const name = getDockerContainerName(work);
+      const spec = getContainerSpec(work);
+      const { stopGraceMs } = work.task;
+      // The status is ignored, because the container may not be running.
+      if (stopGraceMs === 0)
+        await this.#engine.call({ method: "POST", path: `/containers/${name}/kill` });
+      await this.#stopContainer(
+        name,
+        stopGraceMs === undefined ? spec : withStopGrace(spec, stopGraceMs),
+      );
       const state = await this.#inspect(work, undefined);
       await this.#release(work);
       return state.started ? state.info : undefined;
@@ -280,6 +298,11 @@ export class DockerTaskDriver implements TaskDriver {
       if (this.#options.files.fixedOwner !== undefined)
         await removeFileWriterContainer(this.#engine, name);
     }
+    if (
+      this.#resumed.delete(taskId) ||
+      containers.some(({ image }) => image === getResumedImageName(taskId))
+    )
+      await removeResumedImage(this.#engine, taskId);
     await this.#volumes.removeScratch(taskId);
     await this.#options.files.remove(taskId);
   }
@@ -343,9 +366,16 @@ export class DockerTaskDriver implements TaskDriver {
     await this.sandboxes.holdVolumes(work, spec, signal);
     const mounts = await this.#mounts.prepare(work, spec);
     const name = getDockerContainerName(work);
+    if (work.task.resumes !== undefined) this.#resumed.add(work.task.id);
+    const image = await commitResumedContainer(work, {
+      ...this.#options,
+      watch: this.#watch,
+      signal,
+    });
+    const config = buildContainerConfig(work, { spec, mounts, attachments, logConfig });
     const isNew = await createContainer(this.#engine, {
       name,
-      body: buildContainerConfig(work, { spec, mounts, attachments, logConfig }),
+      body: image === undefined ? config : { ...config, Image: image },
       platform: spec.Platform,
       endpoints: attachments?.endpoints ?? [],
       signal,

@@ -17,6 +17,7 @@ export interface TaskContainer {
   readonly id: string;
   readonly name: string;
   readonly taskId: string;
+  readonly image: string;
   readonly isRunning: boolean;
   readonly volumeNames: readonly string[];
 }
@@ -82,6 +83,7 @@ export class ContainerWatcher {
           id: String(container["Id"]),
           name: String(container["Names"]).slice(1),
           taskId: owner,
+          image: String(container["Image"]),
           isRunning: container["State"] === "running",
           volumeNames: listContainerMounts(container).map(({ Name }) => String(Name ?? "")),
         },

@@ -14,26 +14,13 @@ const EXIT_POLL_MS = 50;
 
 /** Runs a command in a container. The engine cannot kill it, so an abort only closes its input. */
 export async function execInContainer(
-  { engine, dockerName }: ContainerStreamTarget,
-  { command, stdin, tty, env = [], user = "", directory = "" }: ExecAction,
+  target: ContainerStreamTarget,
+  action: ExecAction,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<StreamSession> {
-  const created = await engine.object({
-    method: "POST",
-    path: `/containers/${encodeURIComponent(dockerName)}/exec`,
-    body: {
-      Cmd: [...command],
-      Env: [...env],
-      User: user,
-      WorkingDir: directory,
-      Tty: tty,
-      AttachStdin: stdin,
-      AttachStdout: true,
-      AttachStderr: true,
-    },
-    signal,
-  });
-  const path = `/exec/${String(created["Id"])}`;
+  const { engine } = target;
+  const { stdin, tty } = action;
+  const path = await createExec(target, action, signal);
   const connection = await hijack(engine, { path: `${path}/start`, body: { Tty: tty } }, signal);
   return {
     input: stdin ? connection : undefined,
@@ -51,6 +38,30 @@ export async function execInContainer(
       }
     },
   };
+}
+
+/** Creates a command in a container without starting it, and returns its path in the engine's API. */
+export async function createExec(
+  { engine, dockerName }: ContainerStreamTarget,
+  { command, stdin, tty, env = [], user = "", directory = "" }: Omit<ExecAction, "kind">,
+  signal: AbortSignal,
+): Promise<string> {
+  const created = await engine.object({
+    method: "POST",
+    path: `/containers/${encodeURIComponent(dockerName)}/exec`,
+    body: {
+      Cmd: [...command],
+      Env: [...env],
+      User: user,
+      WorkingDir: directory,
+      Tty: tty,
+      AttachStdin: stdin,
+      AttachStdout: true,
+      AttachStderr: true,
+    },
+    signal,
+  });
+  return `/exec/${String(created["Id"])}`;
 }
 
 /** Attaches to a container's main process. The exit code is 0 if the container keeps running. */

@@ -1,5 +1,5 @@
 import type { Writable } from "node:stream";
-import { type Clock, formatFixedWidthNanoTime, startProcess } from "../../../lib/platform/index.ts";
+import { formatFixedWidthNanoTime, startProcess } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
@@ -13,21 +13,14 @@ import type {
 } from "../../../model/workload/index.ts";
 import { connectToTaskPort } from "./connect.ts";
 import { attachToContainer, execInContainer } from "./container.ts";
-import {
-  forwardOutput,
-  type ProcessStreamTarget,
-  type StreamSession,
-  type StreamTarget,
-} from "./session.ts";
+import { type ContainerSource, startEngineAction } from "./engine-actions.ts";
+import { forwardOutput, type ProcessStreamTarget, type StreamSession } from "./session.ts";
 
 const NEWLINE = Buffer.from("\n");
 const NEW_OUTPUT = { stdout: true, stderr: true, tail: 0, sinceMs: 0, untilMs: 0, follow: true };
 
 /** Provides the container and the logs of the task that a stream request targets. */
-export interface TaskStreamSource {
-  readonly clock: Clock;
-  /** Throws if the requested container is not running. */
-  findTarget(): StreamTarget;
+export interface TaskStreamSource extends ContainerSource {
   logs(options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly LogLine[]>;
 }
 
@@ -75,6 +68,8 @@ async function startSession(
     }
     case "connect":
       return connectToTaskPort(source.findTarget(), action.port, signal);
+    default:
+      return startEngineAction(action, source, signal);
   }
 }
 

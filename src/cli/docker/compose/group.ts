@@ -1,7 +1,7 @@
 import { type CommandGroup, createLeafCommand } from "../../tree.ts";
 
 /** Flags without a value that can precede the command's name. */
-const SWITCHES = /^--?(dry-run|h|help)$/;
+const SWITCHES = /^--?(dry-run|h|help|all-resources|compatibility)$/;
 
 export const composeCommandGroup: CommandGroup = {
   kind: "group",
@@ -22,6 +22,10 @@ export const composeCommandGroup: CommandGroup = {
       "Remove a project, but keep its volumes",
       async () => (await import("./down.ts")).composeDownCommand,
     ),
+    kill: createLeafCommand(
+      "Kill services, or send them a signal",
+      async () => (await import("./run-state.ts")).composeKillCommand,
+    ),
     logs: createLeafCommand(
       "Print the logs of a project",
       async () => (await import("./logs.ts")).composeLogsCommand,
@@ -29,6 +33,22 @@ export const composeCommandGroup: CommandGroup = {
     ps: createLeafCommand(
       "List the tasks of a project",
       async () => (await import("./ps.ts")).composePsCommand,
+    ),
+    restart: createLeafCommand(
+      "Restart services",
+      async () => (await import("./run-state.ts")).composeRestartCommand,
+    ),
+    rm: createLeafCommand(
+      "Remove stopped services",
+      async () => (await import("./run-state.ts")).composeRmCommand,
+    ),
+    start: createLeafCommand(
+      "Start stopped services",
+      async () => (await import("./run-state.ts")).composeStartCommand,
+    ),
+    stop: createLeafCommand(
+      "Stop services",
+      async () => (await import("./run-state.ts")).composeStopCommand,
     ),
     up: createLeafCommand(
       "Create or update the services of a project",
@@ -38,18 +58,18 @@ export const composeCommandGroup: CommandGroup = {
 };
 
 /**
- * Reorders the arguments so that the subcommand comes before all flags. A leading `-f` is rewritten
- * to `--file`, because after the subcommand it could mean `--follow`.
+ * Reorders the arguments so that the subcommand comes before all flags. A leading `-f` or `-p` gets
+ * its long name, because some subcommands use these letters for flags of their own.
  */
 function moveLeadingFlags(args: readonly string[]): readonly string[] {
   const leading: string[] = [];
   let index = 0;
   for (let word = args[0]; word?.startsWith("-"); word = args[++index]) {
-    const attachedFile = /^-f=?(.+)$/s.exec(word)?.[1];
-    const isComplete = SWITCHES.test(word) || word.includes("=") || /^-p(?!ro)./.test(word);
-    if (attachedFile !== undefined) leading.push(`--file=${attachedFile}`);
-    else if (isComplete) leading.push(word);
-    else leading.push(word === "-f" ? "--file" : word, args[++index] ?? "");
+    const [, letter, attached] = /^-(f|p(?!ro))=?(.+)?$/s.exec(word) ?? [];
+    const name = letter === "f" ? "--file" : "--project-name";
+    if (letter !== undefined) leading.push(name, attached ?? args[++index] ?? "");
+    else if (SWITCHES.test(word) || word.includes("=")) leading.push(word);
+    else leading.push(word, args[++index] ?? "");
   }
   const command = args[index];
   return command === undefined ? args : [command, ...leading, ...args.slice(index + 1)];

@@ -6,7 +6,7 @@ import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";
 import { SERVICE_LOG_PREFIX_PATTERN, SYSTEM_ERROR_STREAM_ID } from "../service-logs.ts";
-import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import { getComposeServiceName, listProjectFlagsWithout, readDeployedProject } from "./project.ts";
 import { readNamespace } from "./workload-api.ts";
 
 /** How long to keep following after `--until`, for lines that are still in transit. */
@@ -21,8 +21,7 @@ export const composeLogsCommand: DockerCommand = {
   usage: "compose logs [OPTIONS] [SERVICE...]",
   help: "Print the logs of a project's tasks on all nodes",
   flags: [
-    // Drop the -f shorthand of --file, because this command uses -f for --follow.
-    ...PROJECT_FLAGS.map(({ short, ...flag }) => (short === "p" ? { ...flag, short } : flag)),
+    ...listProjectFlagsWithout("f"),
     { name: "follow", short: "f", kind: "bool", help: "Follow log output" },
     { name: "index", kind: "int", help: "Show only the replica with this number" },
     {

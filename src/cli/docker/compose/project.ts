@@ -45,6 +45,13 @@ export const PROJECT_FLAGS: readonly DockerFlag[] = [
   { name: "progress", kind: "string", help: 'Type of progress output: "quiet" omits it' },
 ];
 
+/** Returns `PROJECT_FLAGS` for a command that uses one of their shorthands for a flag of its own. */
+export function listProjectFlagsWithout(letter: "f" | "p"): readonly DockerFlag[] {
+  return PROJECT_FLAGS.map(({ short, ...flag }) =>
+    short === undefined || short === letter ? flag : { ...flag, short },
+  );
+}
+
 export const DRY_RUN_FLAG: DockerFlag = {
   name: "dry-run",
   kind: "bool",
@@ -71,7 +78,7 @@ export function createFileSystemLoaderHost(terminal: Terminal): ComposeLoaderHos
   };
 }
 
-function getProjectOptions({ flags }: DockerCommandContext): ProjectOptions {
+export function getProjectOptions({ flags }: DockerCommandContext): ProjectOptions {
   return {
     files: flags.strings("file"),
     envFiles: flags.strings("env-file"),

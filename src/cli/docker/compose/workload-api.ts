@@ -31,7 +31,11 @@ export class WorkloadApiMissingError extends KvorumError {
   }
 }
 
-async function callWorkloadApi<T>(api: EngineApiClient, path: string, body?: object): Promise<T> {
+export async function callWorkloadApi<T>(
+  api: EngineApiClient,
+  path: string,
+  body?: object,
+): Promise<T> {
   const response = await api.client.call(
     body === undefined ? "GET" : "POST",
     `/v1/workload/${path}`,

@@ -2,14 +2,17 @@ import { type Clock, type JsonStream, runPageStep } from "../../../../lib/platfo
 import { BadRequestError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import { type PageStream, prependPages } from "../../../../lib/util/page-stream.ts";
-import { SchemaError } from "../../../../lib/util/schema.ts";
+import { type Schema, SchemaError } from "../../../../lib/util/schema.ts";
 import {
   type AgentClusterInventory,
   type ApplyRequest,
   applyRequestSchema,
   ControlError,
+  type ControlResult,
   NAMESPACE_TABLES,
   type NamespaceContents,
+  type RunStateChange,
+  runStateChangeSchema,
   unwrapControlResult,
 } from "../../../../model/workload/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
@@ -22,7 +25,7 @@ import {
   WRITE_PARAMETERS,
 } from "../../reads.ts";
 import { NO_BODY, pathParam, type Route } from "../../route.ts";
-import { buildQueryMetaHeaders, jsonResponse } from "../../route-response.ts";
+import { buildQueryMetaHeaders, jsonResponse, type RouteResponse } from "../../route-response.ts";
 
 /** Routes that read and change the workload model directly. */
 export const workloadRoutes: readonly Route[] = [
@@ -44,9 +47,25 @@ export const workloadRoutes: readonly Route[] = [
         apply: decodeBody(call.body, decodeApplyRequest, "invalid JSON: "),
         options: parseWriteOptions(call, context),
       });
-      if ("value" in result) return jsonResponse(toJson(result.value));
-      const { code } = new ControlError(result.error.code, result.error.message);
-      return jsonResponse(toJson(result.error), [], HTTP_STATUS_BY_ERROR_CODE[code]);
+      return toResponse(result);
+    },
+  },
+  {
+    method: "POST",
+    path: "/v1/workload/run-state",
+    description: "Stop, start or restart services",
+    parameters: WRITE_PARAMETERS,
+    body: createJsonBodyRule(
+      "`serviceIds`, the `action` (`stop`, `start` or `restart`), and optionally `graceMs`",
+    ),
+    responses: { 200: "The change is stored", 404: "A service does not exist" },
+    async handle(call, context) {
+      const decode = (body: unknown): RunStateChange => decodeRequest(runStateChangeSchema, body);
+      const result = await context.backend.call("Service.SetRunState", {
+        change: decodeBody(call.body, decode, "invalid JSON: "),
+        options: parseWriteOptions(call, context),
+      });
+      return toResponse("error" in result ? result : { value: {} });
     },
   },
   {
@@ -86,11 +105,21 @@ export const workloadRoutes: readonly Route[] = [
 
 /** Validates a request and adds the defaults of its specs. Throws `BadRequestError`. */
 export function decodeApplyRequest(body: unknown): ApplyRequest {
+  return decodeRequest(applyRequestSchema, body);
+}
+
+function decodeRequest<T>(schema: Schema<T>, body: unknown): T {
   try {
-    return applyRequestSchema(body, "request");
+    return schema(body, "request");
   } catch (error) {
     throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
   }
+}
+
+function toResponse(result: ControlResult<object>): RouteResponse {
+  if ("value" in result) return jsonResponse(toJson(result.value));
+  const { code } = new ControlError(result.error.code, result.error.message);
+  return jsonResponse(toJson(result.error), [], HTTP_STATUS_BY_ERROR_CODE[code]);
 }
 
 /** Encodes the pages of a namespace as one object. Pages have their tables in a fixed order. */

@@ -1,0 +1,307 @@
+// The commands that stop, start and remove services without deploying the files again.
+import { createInterface } from "node:readline";
+import {
+  hasContainerStarted,
+  isProjectObject,
+  isTaskLive,
+  listNewestTasks,
+  planComposeDown,
+} from "../../../api/compose/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
+import {
+  getServiceView,
+  type RunStateChange,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
+import type { DockerCommand, DockerCommandContext } from "../command.ts";
+import type { EngineApiClient } from "../engine-api.ts";
+import type { DockerFlag } from "../flags.ts";
+import { runTaskAction } from "../stream-api.ts";
+import {
+  DRY_RUN_FLAG,
+  getComposeServiceName,
+  listProjectFlagsWithout,
+  PROJECT_FLAGS,
+} from "./project.ts";
+import { isTaskRunning, type Selection, selectServices, waitForTasks } from "./selection.ts";
+import { waitForServices } from "./wait.ts";
+import { callWorkloadApi, readNamespace, sendApplyRequest } from "./workload-api.ts";
+
+const TIMEOUT_FLAG: DockerFlag = {
+  name: "timeout",
+  short: "t",
+  kind: "int",
+  help: "Seconds before a container is killed, instead of its stop_grace_period",
+};
+
+export const composeStopCommand: DockerCommand = {
+  usage: "compose stop [OPTIONS] [SERVICE...]",
+  help: "Stop services\n\nThey keep their files, and stay stopped until start, restart or up.",
+  flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, TIMEOUT_FLAG],
+  minArgs: 0,
+  async run(call) {
+    await stopServices(call, await selectServices(call), getGraceMs(call));
+    return 0;
+  },
+};
+
+export const composeStartCommand: DockerCommand = {
+  usage: "compose start [OPTIONS] [SERVICE...]",
+  help: "Start services that are stopped or have exited, and their dependencies",
+  flags: [
+    ...PROJECT_FLAGS,
+    DRY_RUN_FLAG,
+    { name: "wait", kind: "bool", help: "Return once every service is healthy" },
+    { name: "wait-timeout", kind: "int", help: "Fail after waiting this many seconds" },
+  ],
+  minArgs: 0,
+  async run(call) {
+    const selection = await selectServices(call);
+    const deployed = selection.services.map(getComposeServiceName);
+    const missing = call.args.find((key) => !deployed.includes(key));
+    if (missing !== undefined || deployed.length === 0)
+      throw new BadRequestError(
+        `${missing === undefined ? `project "${selection.name}"` : `service "${missing}"`} has no container to start; run kvorum compose up`,
+      );
+    return startServices(call, selection.name, addRelated(selection, dependsOn), "start");
+  },
+};
+
+export const composeRestartCommand: DockerCommand = {
+  usage: "compose restart [OPTIONS] [SERVICE...]",
+  help: "Restart services\n\nAll replicas restart at once, keep their files, and ignore changes to the Compose files.",
+  flags: [
+    ...PROJECT_FLAGS,
+    DRY_RUN_FLAG,
+    TIMEOUT_FLAG,
+    { name: "no-deps", kind: "bool", help: "Do not restart services that set depends_on.restart" },
+  ],
+  minArgs: 0,
+  async run(call) {
+    const selection = await selectServices(call);
+    const isFollowedBy = (row: ServiceRow, other: ServiceRow): boolean => {
+      const follower = selection.project?.allServices[getComposeServiceName(other)];
+      const follows = Boolean(follower?.depends_on?.[getComposeServiceName(row)]?.restart);
+      return follows && !call.flags.bool("no-deps");
+    };
+    for (const wave of splitIntoWaves(addRelated(selection, isFollowedBy))) {
+      const code = await startServices(call, selection.name, wave, "restart");
+      if (code !== 0) return code;
+    }
+    return 0;
+  },
+};
+
+export const composeKillCommand: DockerCommand = {
+  usage: "compose kill [OPTIONS] [SERVICE...]",
+  help: "Kill services, or send them a signal\n\nAfter SIGKILL, a service is stopped. If another signal ends a task, its restart policy applies.",
+  flags: [
+    ...PROJECT_FLAGS,
+    DRY_RUN_FLAG,
+    { name: "signal", short: "s", kind: "string", help: "Signal to send (default SIGKILL)" },
+    { name: "remove-orphans", kind: "bool", help: "Include services that the files do not define" },
+  ],
+  minArgs: 0,
+  async run(call) {
+    const { api, args, flags } = call;
+    const { name, contents, all, services: enabled } = await selectServices(call);
+    const signal = flags.string("signal", "SIGKILL");
+    const services = flags.bool("remove-orphans") && args.length === 0 ? all : enabled;
+    const listRunning = ({ id }: ServiceRow): TaskRow[] =>
+      contents.tasks.filter((task) => task.serviceId === id && isTaskRunning(task));
+    if (/^((SIG)?KILL|9)$/i.test(signal)) {
+      if (report(call, services, "kill")) return 0;
+      await setRunState(api, services, "stop", 0);
+      await waitForTasks(call, name, services, (tasks) => !tasks.some(isStopping));
+    } else if (!report(call, services, "signal")) {
+      for (const { id } of services.flatMap(listRunning))
+        await runTaskAction(api.client, id, { kind: "signal", signal });
+    }
+    return 0;
+  },
+};
+
+export const composeRmCommand: DockerCommand = {
+  usage: "compose rm [OPTIONS] [SERVICE...]",
+  help: "Remove stopped services\n\nTheir files outside volumes are lost.",
+  flags: [
+    ...listProjectFlagsWithout("f"),
+    DRY_RUN_FLAG,
+    { name: "force", short: "f", kind: "bool", help: "Do not ask for confirmation" },
+    { name: "stop", short: "s", kind: "bool", help: "Stop the services first" },
+    { name: "volumes", short: "v", kind: "bool", help: "Also delete their anonymous volumes" },
+  ],
+  minArgs: 0,
+  async run(call) {
+    const { api, flags, terminal } = call;
+    const selection = await selectServices(call);
+    const { name, contents } = selection;
+    if (flags.bool("stop")) await stopServices(call, selection, undefined);
+    const stopped = selection.services.filter(
+      (row) => flags.bool("stop") || hasStopped(row, contents.tasks),
+    );
+    const names = stopped.map(({ spec }) => spec.Name);
+    if (names.length === 0) terminal.error("No stopped containers");
+    if (names.length === 0) return 0;
+    const isConfirmed = flags.bool("force") || flags.bool("dry-run");
+    if (!isConfirmed && !(await confirm(`Going to remove ${names.join(", ")}`))) return 0;
+    if (report(call, stopped, "remove")) return 0;
+    const anonymous = contents.volumes.filter(
+      (row) =>
+        flags.bool("volumes") &&
+        isProjectObject(name, row) &&
+        names.includes(row.service ?? "") &&
+        row.spec.HostPath === undefined &&
+        row.spec.Name !== row.spec.LocalName,
+    );
+    const { remove = [], ...request } = planComposeDown(name, contents, { services: names });
+    const volumes = anonymous.map(({ spec }) => ({ kind: "volume" as const, name: spec.Name }));
+    await sendApplyRequest(api, { ...request, remove: [...remove, ...volumes] });
+    return 0;
+  },
+};
+
+/** Stops, starts or restarts services, without waiting for their tasks. */
+export async function setRunState(
+  api: EngineApiClient,
+  services: readonly ServiceRow[],
+  action: RunStateChange["action"],
+  graceMs?: number,
+): Promise<void> {
+  const change: RunStateChange = { serviceIds: services.map(({ id }) => id), action, graceMs };
+  if (services.length > 0) await callWorkloadApi(api, "run-state", change);
+}
+
+/** Stops the services, each before its dependencies, and waits until their tasks have ended. */
+async function stopServices(
+  call: DockerCommandContext,
+  { name, services }: Selection,
+  graceMs: number | undefined,
+): Promise<void> {
+  for (const wave of splitIntoWaves(services).reverse()) {
+    if (report(call, wave, "stop")) continue;
+    await setRunState(call.api, wave, "stop", graceMs);
+    await waitForTasks(call, name, wave, (tasks) => !tasks.some(isStopping));
+  }
+}
+
+/** Starts or restarts the services, and waits for their new tasks. Returns the exit code. */
+async function startServices(
+  call: DockerCommandContext,
+  project: string,
+  services: readonly ServiceRow[],
+  action: "start" | "restart",
+): Promise<number> {
+  const { api, flags, terminal } = call;
+  if (report(call, services, action)) return 0;
+  const before = await readNamespace(api, project);
+  await setRunState(api, services, action, getGraceMs(call));
+  await waitForTasks(
+    call,
+    project,
+    services,
+    (tasks) => !tasks.some(isStopping) && services.every((row) => hasNewTasks(row, tasks)),
+  );
+  const code = await waitForServices(
+    api,
+    { ...terminal, print: () => undefined },
+    {
+      project,
+      before,
+      services: services.map(({ spec }) => spec.Name),
+      goal: flags.bool("wait") ? "ready" : "started",
+      timeoutMs: flags.int("wait-timeout", 0) * 1000,
+    },
+  );
+  if (code === 0) await waitForTasks(call, project, services, (tasks) => !tasks.some(isStarting));
+  return code;
+}
+
+function isStopping(task: TaskRow): boolean {
+  return task.desiredState === "shutdown" && task.nodeId !== "" && isTaskRunning(task);
+}
+
+/** Reports whether the planner has refilled the slots of a service that was started. */
+function hasNewTasks({ id, spec }: ServiceRow, tasks: readonly TaskRow[]): boolean {
+  const { mode } = getServiceView(spec);
+  const newest = listNewestTasks(tasks.filter(({ serviceId }) => serviceId === id));
+  const stopped = newest.filter(({ isResumable }) => isResumable).length;
+  if (mode.kind === "replicated") return stopped === 0 || newest.length - stopped >= mode.replicas;
+  return (
+    stopped === 0 || stopped < newest.length || getServiceView(spec).options.schedule !== undefined
+  );
+}
+
+/** Reports whether a node is about to start a task, and has not reported a problem. */
+function isStarting(task: TaskRow): boolean {
+  const { nodeId, desiredState, status } = task;
+  const isUnderway = nodeId !== "" && desiredState === "running" && status.error === "";
+  return isUnderway && isTaskLive(task) && !hasContainerStarted(task);
+}
+
+/** Reports whether a service is suspended or all of its replicas have exited. */
+function hasStopped({ id, spec }: ServiceRow, all: readonly TaskRow[]): boolean {
+  const { isSuspended, options } = getServiceView(spec);
+  const tasks = listNewestTasks(all.filter(({ serviceId }) => serviceId === id));
+  if (isSuspended) return !tasks.some(isTaskRunning);
+  return options.schedule === undefined && tasks.length > 0 && !tasks.some(isTaskLive);
+}
+
+function getGraceMs({ flags }: DockerCommandContext): number | undefined {
+  const seconds = flags.int("timeout", 0);
+  if (seconds < 0) throw new BadRequestError("--timeout must not be negative");
+  return flags.has("timeout") ? seconds * 1000 : undefined;
+}
+
+function dependsOn(row: ServiceRow, other: ServiceRow): boolean {
+  return row.spec.DependsOn?.some(({ Service }) => Service === other.spec.Name) === true;
+}
+
+/** Returns the selected services and all those that `leadsTo` reaches from them. */
+function addRelated(
+  { services, all }: Selection,
+  leadsTo: (row: ServiceRow, other: ServiceRow) => boolean,
+): ServiceRow[] {
+  const found = new Set(services);
+  for (const row of found) for (const other of all) if (leadsTo(row, other)) found.add(other);
+  return [...found];
+}
+
+/** Groups services so that each one's dependencies are in earlier groups. */
+function splitIntoWaves(services: readonly ServiceRow[]): (readonly ServiceRow[])[] {
+  const later = services.filter((row) => services.some((other) => dependsOn(row, other)));
+  if (later.length === 0 || later.length === services.length) return [services];
+  return [services.filter((row) => !later.includes(row)), ...splitIntoWaves(later)];
+}
+
+const PROGRESS_VERBS = {
+  stop: "Stopping",
+  start: "Starting",
+  restart: "Restarting",
+  kill: "Killing",
+  signal: "Signaling",
+  remove: "Removing",
+};
+
+/** Announces an action on standard error, as docker compose does. Returns true for a dry run. */
+function report(
+  { flags, terminal }: DockerCommandContext,
+  services: readonly ServiceRow[],
+  action: keyof typeof PROGRESS_VERBS,
+): boolean {
+  const isDryRun = flags.bool("dry-run");
+  const verb = isDryRun ? `Would ${action}` : PROGRESS_VERBS[action];
+  if (flags.string("progress") !== "quiet")
+    for (const { spec } of services) terminal.error(`${verb} service ${spec.Name}`);
+  return isDryRun;
+}
+
+/** Asks a question on the terminal. The end of the input counts as no. */
+async function confirm(question: string): Promise<boolean> {
+  process.stdout.write(`? ${question} (y/N) `);
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  const { value = "" } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  return /^y(es)?$/i.test(value.trim());
+}

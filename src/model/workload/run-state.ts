@@ -1,0 +1,41 @@
+import {
+  list,
+  nonNegativeIntSchema,
+  oneOf,
+  optional,
+  record,
+  stringSchema,
+} from "../../lib/util/schema.ts";
+import type { ContainerSpec, ServiceSpec } from "./spec.ts";
+
+/** Stops, starts or restarts services without changing their version. */
+export interface RunStateChange {
+  readonly serviceIds: readonly string[];
+  /** `start` also starts the replicas that have exited, and runs a finished job again. */
+  readonly action: "stop" | "start" | "restart";
+  /** See `TaskRow.stopGraceMs`. */
+  readonly graceMs?: number | undefined;
+}
+
+export const runStateChangeSchema = record<RunStateChange>({
+  serviceIds: list(stringSchema),
+  action: oneOf("stop", "start", "restart"),
+  graceMs: optional(nonNegativeIntSchema),
+});
+
+/**
+ * Service label of the job that `compose run` creates. With the value `remove`, the leader removes
+ * the job after it has ended. Otherwise the value is `keep`.
+ */
+export const ONE_OFF_LABEL = "io.kvorum.one-off";
+
+/** Container label that delays the container's start until a `run` stream has attached to it. */
+export const AWAITS_CLIENT_LABEL = "io.kvorum.awaits-client";
+
+export function isOneOff({ Labels }: Pick<ServiceSpec, "Labels">): boolean {
+  return Labels[ONE_OFF_LABEL] !== undefined;
+}
+
+export function awaitsClient({ Labels }: ContainerSpec): boolean {
+  return Labels?.[AWAITS_CLIENT_LABEL] !== undefined;
+}

@@ -1,0 +1,86 @@
+import type {
+  ControlRequest,
+  JobRun,
+  RunStateChange,
+  ServiceRow,
+  TaskRow,
+} from "../../../model/workload/index.ts";
+import {
+  getJobSchedule,
+  groupBySlot,
+  hasSlotExhaustedRestarts,
+  isTaskTerminal,
+  omitStoreMetadata,
+  shouldTaskRun,
+} from "../../plan/index.ts";
+import { checkOwner } from "../ownership.ts";
+import { findService } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+import { applyServiceUpdate } from "./write.ts";
+
+const MESSAGES = {
+  stop: "the service was stopped",
+  start: "the service was started",
+  restart: "the service was restarted",
+} as const;
+
+/**
+ * Stops, starts or restarts services. A stopped service is suspended. The tasks that end are marked
+ * as resumable, and the planner fills their slots as soon as the service is not suspended.
+ */
+export function setRunState(
+  tx: Transaction,
+  { change }: ControlRequest<"Service.SetRunState">,
+): void {
+  const { action, graceMs } = change;
+  const reason = {
+    kind: "stopped",
+    at: tx.now,
+    index: tx.view.index,
+    // After `scale`, the next task waits for the service's dependencies again.
+    by: action === "restart" ? "user" : "scale",
+    message: MESSAGES[action],
+  } as const;
+  for (const id of change.serviceIds) {
+    const service = findService(tx.view, id);
+    checkOwner("service", service.spec);
+    const tasks = tx.view.tasksOfService(service.id);
+    const job = getNextJobRun(service, tasks, action, tx.now);
+    const { Suspended: _suspended, ...running } = service.spec;
+    const spec = action === "stop" ? { ...running, Suspended: true } : running;
+    // The row is written even if it is unchanged, because that is what the `host` rule checks.
+    applyServiceUpdate(tx, service, () => ({ ...service, spec, job }));
+    for (const task of [...groupBySlot(tasks).values()].flatMap((slot) => select(slot, action)))
+      tx.put("tasks", {
+        ...omitStoreMetadata(task),
+        ...(graceMs !== undefined && { stopGraceMs: graceMs }),
+        desiredState: "shutdown",
+        isResumable: true,
+        reason,
+      });
+  }
+}
+
+/** Returns the tasks of a slot that an action stops, or that would keep the slot from refilling. */
+function select(slot: readonly TaskRow[], action: RunStateChange["action"]): readonly TaskRow[] {
+  if (hasSlotExhaustedRestarts(slot))
+    return slot.filter(({ desiredState }) => desiredState !== "remove").slice(0, 1);
+  return action === "start" ? [] : slot.filter(isActive);
+}
+
+function isActive(task: TaskRow): boolean {
+  return shouldTaskRun(task) && !isTaskTerminal(task);
+}
+
+/** Begins a new run of a job that is restarted, or started while idle, unless it has a schedule. */
+function getNextJobRun(
+  service: ServiceRow,
+  tasks: readonly TaskRow[],
+  action: RunStateChange["action"],
+  now: number,
+): JobRun | undefined {
+  const { job } = service;
+  if (job === undefined || action === "stop" || getJobSchedule(service).scheduled) return job;
+  const isRunning = action === "start" && tasks.some(isActive);
+  return isRunning ? job : { iteration: job.iteration + 1, startedAt: now };
+}

@@ -137,7 +137,7 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
         dataKeyFile,
         engine,
         interfaces,
-        environment,
+        environment: { ...environment, isStandalone: true },
       }),
     );
     signals.markStarted();

@@ -5,6 +5,8 @@ import type { EngineSettings } from "./runtime.ts";
 /** The `engine` value that disables containers on this node, even if an engine is installed. */
 const NO_ENGINE = "none";
 const MAX_PORT = 65_535;
+const MAX_PROXY_PROCESSES = 64;
+const DEFAULT_PROXY_GRACE_PERIOD_MS = 5 * 60_000;
 
 /**
  * Reads `engine`, `engine_api`, `enable_process_tasks` and `publish_path`.
@@ -19,12 +21,26 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
   return {
     taskPortAllowedCidrs: readCidrs(reader, "task_port_allowed_cidrs"),
     ingressTrustedProxies: readCidrs(reader, "ingress_trusted_proxies"),
+    ...readProxySettings(reader),
     host: none ? NO_ENGINE : readAddress(reader, "engine"),
     api: readAddress(reader, "engine_api"),
     processes,
     ingressPorts: readIngressPorts(reader),
     publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };
+}
+
+function readProxySettings(
+  reader: ConfigReader,
+): Pick<EngineSettings, "proxyProcesses" | "proxyGracePeriodMs"> {
+  const proxyProcesses = reader.number("proxy_processes", 1);
+  if (proxyProcesses < 1 || proxyProcesses > MAX_PROXY_PROCESSES)
+    reader.errors.push(
+      `proxy_processes must be from 1 to ${MAX_PROXY_PROCESSES}, not ${proxyProcesses}`,
+    );
+  const proxyGracePeriodMs = reader.duration("proxy_grace_period", DEFAULT_PROXY_GRACE_PERIOD_MS);
+  if (proxyGracePeriodMs < 0) reader.errors.push("proxy_grace_period must not be negative");
+  return { proxyProcesses, proxyGracePeriodMs };
 }
 
 function readCidrs(reader: ConfigReader, key: string): readonly string[] {

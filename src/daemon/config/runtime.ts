@@ -120,6 +120,10 @@ export interface EngineSettings {
   readonly ingressPorts: { readonly http: number; readonly https: number };
   /** The networks of the proxies whose forwarding headers the ingress proxy trusts. */
   readonly ingressTrustedProxies: readonly string[];
+  /** The number of processes that serve published ports and HTTP routes. */
+  readonly proxyProcesses: number;
+  /** How long those processes keep serving without an agent. */
+  readonly proxyGracePeriodMs: number;
   /**
    * CIDR blocks that may connect to the ports that tasks expose on this node. Cluster nodes may
    * always connect.

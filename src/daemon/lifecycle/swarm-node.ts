@@ -49,7 +49,7 @@ import { NodeTaskManager } from "./node-tasks.ts";
 import type { MembershipChange, RestartableAgent } from "./restartable-agent.ts";
 import { NodeSession } from "./session.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
-import { createRoutingTableClient, getPublishedPortOptions } from "./traffic.ts";
+import { createRoutingTableClient, getPublishedPortOptions, openProxyProcess } from "./traffic.ts";
 import { startUsageMonitor } from "./usage.ts";
 
 export interface SwarmNodeDeps {
@@ -103,9 +103,12 @@ export class SwarmNode implements AsyncDisposable {
       logger: this.#logger,
     });
     const virtualAddresses = overlay?.virtualAddresses;
+    const logger = this.#logger.named("traffic");
+    const { isStandalone = false } = deps.environment;
     this.#traffic = new TrafficRouter({
       ...platform,
-      logger: this.#logger.named("traffic"),
+      logger,
+      proxy: isStandalone ? openProxyProcess(this.agent.config, platform, logger) : undefined,
       virtualAddresses,
       hostLinks: overlay?.hostLinks,
       ...getPublishedPortOptions(this.agent.config),
@@ -287,6 +290,7 @@ export class SwarmNode implements AsyncDisposable {
     // Skip the announcement if the agent is restarting for a role change or `swarm leave`. Those
     // operations handle the tasks themselves.
     if (this.#deps.inner.changing) return;
+    if (cause === "leave") this.#traffic.prepareToLeave();
     const context = {
       agent: this.agent,
       admission: this.#admission,
@@ -301,7 +305,7 @@ export class SwarmNode implements AsyncDisposable {
     await this.#tasks?.end();
   }
 
-  /** Closes the published ports and all client connections to those ports. */
+  /** Stops routing traffic. The proxy keeps serving if the next agent can adopt it. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#traffic[Symbol.asyncDispose]();
   }

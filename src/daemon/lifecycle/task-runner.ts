@@ -57,6 +57,8 @@ export interface AgentEnvironment {
   readonly userId: number;
   /** The agent's process ID. */
   readonly processId: number;
+  /** Whether the agent is a program of its own, rather than embedded in another one. */
+  readonly isStandalone?: boolean;
 }
 
 export interface TaskRunnerHandle {

@@ -1,10 +1,13 @@
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import type { RoutingTableClient, TrafficRouterOptions } from "../../agent/network/proxy/index.ts";
+import { ProxyProcessClient } from "../../agent/network/proxy-process/index.ts";
+import type { Logger, Platform } from "../../lib/platform/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { DEFAULT_MANAGER_PORT } from "./addresses.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
+const LOOPBACK = /^127\.|^::1$/;
 
 /**
  * Returns the settings for published ports. The ports normally listen on all addresses. If the
@@ -34,16 +37,38 @@ export function getPublishedPortOptions({
     agentPorts: [server, http, https, dns, serfLan, serfWan, Number(DEFAULT_MANAGER_PORT)],
     optionalAgentPorts: [kubernetes],
   };
-  if (/^127\.|^::1$/.test(bindAddr))
-    return { file, ingress, ...reserved, hosts: [bindAddr], firewall: undefined };
+  const hosts = listProxyHosts(bindAddr);
+  if (LOOPBACK.test(bindAddr)) return { file, ingress, ...reserved, hosts, firewall: undefined };
   return {
     file,
     ingress,
     ...reserved,
-    hosts: ["::", "0.0.0.0"],
+    hosts,
     nodeAddress: advertiseAddr,
     firewall: { path: engine.publishPath, allowedCidrs: engine.taskPortAllowedCidrs },
   };
+}
+
+/** Returns the client of the proxy process, or `undefined` if its program has not been built. */
+export function openProxyProcess(
+  { bindAddr, dataDir, engine }: RuntimeConfig,
+  platform: Pick<Platform, "clock" | "metrics">,
+  logger: Logger,
+): ProxyProcessClient | undefined {
+  const settings = {
+    // Without a data directory, the next agent is another node, and could not adopt the proxy.
+    directory: dataDir === "" ? "" : resolve(dataDir, "proxy"),
+    gracePeriodMs: dataDir === "" ? 0 : engine.proxyGracePeriodMs,
+    processes: engine.proxyProcesses,
+    hosts: listProxyHosts(bindAddr),
+    ports: engine.ingressPorts,
+    trustedProxies: engine.ingressTrustedProxies,
+  };
+  return ProxyProcessClient.open({ ...platform, logger, settings });
+}
+
+function listProxyHosts(bindAddr: string): readonly string[] {
+  return LOOPBACK.test(bindAddr) ? [bindAddr] : ["::", "0.0.0.0"];
 }
 
 /** Creates the client through which the load balancer fetches this node's routing changes. */

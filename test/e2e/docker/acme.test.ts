@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, it } from "node:test";
 import type { ClusterOverview } from "../../../src/model/index.ts";
@@ -17,22 +17,37 @@ const KUBECTL = findCurrentProgram("kubectl");
 const LIFETIME_SECONDS = 36;
 const SITES = ["shop.example.com", "blog.example.com"] as const;
 const SERVE = ["sh", "-c", "echo ok > /tmp/index.html; exec httpd -f -h /tmp"];
+/** Accepts an upgrade on port 81, and then echoes what it receives. */
+const SERVE_WEBSOCKETS = `cat > /tmp/echo <<'END'
+sed '/^.$/q' > /dev/null
+printf 'HTTP/1.1 101 Switching Protocols\\r\\nConnection: Upgrade\\r\\nUpgrade: websocket\\r\\n\\r\\n'
+exec cat
+END
+nc -ll -p 81 -e sh /tmp/echo &`;
 const COMPOSE_FILE = {
   name: "shop",
   services: {
     web: {
       image: "busybox:1",
       pull_policy: "never",
-      command: SERVE,
+      command: ["sh", "-c", `${SERVE_WEBSOCKETS} ${SERVE[2]}`.replaceAll("$", "$$$$")],
       deploy: {
-        labels: { "kvorum.route": `${SITES[0]}:80` },
+        labels: { "kvorum.route": `${SITES[0]}:80,${SITES[0]}/echo:81` },
         placement: { constraints: ["node.hostname==h2"] },
       },
     },
+    db: { image: "busybox:1", pull_policy: "never", command: SERVE },
   },
 };
+const DATABASE_POLICY = {
+  apiVersion: "networking.k8s.io/v1",
+  kind: "NetworkPolicy",
+  metadata: { name: "db" },
+  spec: { podSelector: { matchLabels: { run: "db" } }, ingress: [{ from: [{ podSelector: {} }] }] },
+};
+const VISITOR = join(import.meta.dirname, "visitor.mjs");
 
-it("obtains certificates for a Compose service and an Ingress, and renews them after a leader kill", {
+it("keeps a Compose service and an Ingress on HTTPS, and their databases private, while agents restart", {
   timeout: 400_000,
 }, async (t) => {
   const missing = missingForEngine() ?? missingForPebble ?? (KUBECTL ? undefined : "kubectl");
@@ -78,11 +93,20 @@ it("obtains certificates for a Compose service and an Ingress, and renews them a
   writeFileSync(kubeconfig, await until("a kubeconfig", () => kvorum("kubeconfig")));
   const kubectl = (...args: readonly string[]): Promise<string> =>
     first.command(KUBECTL ?? "", `--kubeconfig=${kubeconfig}`, `--cache-dir=${directory}`, ...args);
-  const placement = JSON.stringify({ spec: { nodeSelector: { "kubernetes.io/hostname": "h3" } } });
-  await kubectl(
-    ...["run", "blog", "--image=busybox:1", "--port=80", "--expose", `--overrides=${placement}`],
-    ...["--command", "--", ...SERVE],
-  );
+  const runPod = (name: string, node: Host, ...flags: readonly string[]): Promise<string> => {
+    const overrides = { spec: { nodeSelector: { "kubernetes.io/hostname": node.name } } };
+    return kubectl(
+      ...["run", name, "--image=busybox:1", `--overrides=${JSON.stringify(overrides)}`, ...flags],
+      ...["--command", "--", ...SERVE],
+    );
+  };
+  const policyFile = join(directory, "policy.json");
+  writeFileSync(policyFile, JSON.stringify(DATABASE_POLICY));
+  await kubectl("apply", "-f", policyFile);
+  await kubectl("create", "namespace", "other");
+  await runPod("blog", third, "--port=80", "--expose");
+  await runPod("db", second);
+  await runPod("stranger", second, "--namespace=other");
   const rules = [`${SITES[1]}/*=blog:80,tls=absent`, "nowhere.example.com/*=blog:80"];
   await kubectl("create", "ingress", "blog", ...rules.map((rule) => `--rule=${rule}`));
   await until("an event names the Secret", async () =>
@@ -115,6 +139,13 @@ it("obtains certificates for a Compose service and an Ingress, and renews them a
     return JSON.parse(await second.command("curl", "-sS", "--noproxy", "*", url));
   };
   await until("three servers vote", async () => (await getOverview(second)).Quorum.Voters === 3);
+  const [readyFile, stopFile] = [join(directory, "ready"), join(directory, "stop")];
+  const addresses = hosts.map(({ address }) => address);
+  const visit = JSON.stringify({ addresses, sites: SITES, readyFile, stopFile });
+  const visitor = outside.spawn("visitor", [process.execPath, VISITOR, visit]);
+  await until("the WebSockets are open", () => existsSync(readyFile) || !visitor.running);
+  assert(visitor.running, visitor.log());
+
   const { Leader } = (await getOverview(second)).Quorum;
   const leader = hosts.find(({ name }) => name === Leader) ?? assert.fail("no leader");
   // On a loaded machine, an election may have made a node that runs a site the leader.
@@ -123,6 +154,7 @@ it("obtains certificates for a Compose service and an Ingress, and renews them a
   const survivors = hosts.filter((host) => host !== leader);
   if (leader !== first) await leader.startAgent();
   await waitForSites(survivors, killedAt);
+  if (leader === first) await leader.startAgent();
 
   const { Problems } = await getOverview(second);
   const [problem, ...others] = Problems.filter(({ Code }) => Code.startsWith("certificate"));
@@ -130,4 +162,39 @@ it("obtains certificates for a Compose service and an Ingress, and renews them a
   assert.match(problem?.Message ?? "", /^nowhere.example.com: Validation failed/);
   const output = await request(second, "https://nowhere.example.com/", "-k", "-w", "%{certs}");
   assert.match(new X509Certificate(output).subject, /Kvorum default certificate/);
+
+  for (const host of hosts) {
+    await host.stopAgent();
+    const stoppedAt = Date.now();
+    await host.startAgent();
+    // Only an agent that has adopted the proxy and reached the leader can pass on a renewal.
+    if (host === third) await waitForSites(hosts, stoppedAt);
+    else await until(`${host.name} is back`, async () => (await getOverview(host)).Quorum.Leader);
+  }
+  writeFileSync(stopFile, "");
+  await visitor.exited;
+  const { requests, failures, echoes } = JSON.parse(visitor.log());
+  assert.deepEqual({ failures, echoes }, { failures: [], echoes: hosts.length });
+  assert(requests > 0);
+  for (const host of hosts)
+    assert.equal(host.readAgentLog().match(/Started the proxy|Replacing the proxy/g)?.length, 1);
+
+  const web = await second.engine("ps", "-q", "--filter=label=com.docker.compose.service=web");
+  const shopDatabase = await until("the shop reaches its database", async () => {
+    const command = ["sh", "-c", "wget -O - http://tasks.db 2>&1"];
+    return /\(([\d.]+):80\)/.exec(await second.engine("exec", web, ...command))?.[1];
+  });
+  const getPodIp = (pod: string) => kubectl("get", "pod", pod, "-o=jsonpath={.status.podIP}");
+  const reaches = async (pod: readonly string[], address: string): Promise<boolean> => {
+    const script = `timeout 3 wget -q -O - http://${address} || true`;
+    return (await kubectl("exec", ...pod, "--", "sh", "-c", script)).startsWith("ok");
+  };
+  const stranger = ["stranger", "--namespace=other"];
+  const [blog, blogDatabase] = await Promise.all([getPodIp("blog"), getPodIp("db")]);
+  await until("the blog reaches its database", () => reaches(["blog"], blogDatabase));
+  await until("the other namespace reaches the blog", () => reaches(stranger, blog));
+  assert.deepEqual(
+    await Promise.all([reaches(stranger, blogDatabase), reaches(stranger, shopDatabase)]),
+    [false, false],
+  );
 });

@@ -69,6 +69,8 @@ export function createServerConfig(
       publishPath: "agent",
       taskPortAllowedCidrs: [],
       ingressTrustedProxies: [],
+      proxyProcesses: 1,
+      proxyGracePeriodMs: 0,
     },
     access: {
       enabled: false,

@@ -81,6 +81,10 @@ export class HttpIngressProxy implements IngressProxy {
     return this.#forwarder.activeTasks;
   }
 
+  get connections(): number {
+    return this.#http.connections + this.#https.connections;
+  }
+
   async update({ config, openPorts }: IngressState): Promise<void> {
     if (config !== this.#config) this.#configuring = this.#configure(config);
     await this.#configuring;
@@ -90,6 +94,11 @@ export class HttpIngressProxy implements IngressProxy {
       this.#http.setOpen(openPorts.includes(http)),
       this.#https.setOpen(openPorts.includes(https)),
     ]);
+  }
+
+  drain(): void {
+    this.#http.drain();
+    this.#https.drain();
   }
 
   [Symbol.dispose](): void {

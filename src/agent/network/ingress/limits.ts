@@ -13,6 +13,8 @@ export const HANDSHAKE_TIMEOUT_MS = 10_000;
 export const MAX_BACKEND_ATTEMPTS = 4;
 /** How long an idle client connection stays open. Cloud load balancers reuse theirs for 60 s. */
 export const CLIENT_IDLE_TIMEOUT_MS = 75_000;
+/** Interval at which a proxy that was replaced closes its idle client connections. */
+export const DRAIN_IDLE_CHECK_INTERVAL_MS = 2_000;
 /** Time limit for receiving a request's headers. Bodies may stream for any length of time. */
 export const HEADERS_TIMEOUT_MS = 60_000;
 /** How long a client may pause in a request's body before the task has responded. */

@@ -1,14 +1,15 @@
-import { once } from "node:events";
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
-import type { Socket } from "node:net";
+import { type Socket, Server as TcpServer } from "node:net";
 import { type Clock, enableTcpKeepAlive, type Logger } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import type { ListenFunction } from "../proxy/index.ts";
 import type { HttpExchange } from "./exchange.ts";
 import { buildHeadWithoutUpgrade, hasBody } from "./headers.ts";
 import { Http1Exchange } from "./http1-exchange.ts";
 import { Http2Acceptor } from "./http2-acceptor.ts";
 import {
   CLIENT_IDLE_TIMEOUT_MS,
+  DRAIN_IDLE_CHECK_INTERVAL_MS,
   HEADERS_TIMEOUT_MS,
   LISTEN_RETRY_MS,
   MAX_CLIENT_CONNECTIONS,
@@ -26,6 +27,7 @@ export const INGRESS_HTTP_SERVER_OPTIONS = {
 export interface IngressListenerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly listen: ListenFunction;
   /** Candidate listen addresses. The first one that can be bound is used. */
   readonly hosts: readonly string[];
   readonly port: number;
@@ -45,6 +47,8 @@ export class IngressListener implements Disposable {
   readonly #waiting = new WeakMap<Socket, number>();
   #isWanted = false;
   #hasWarned = false;
+  /** Set once the listener is draining. */
+  #drainTimer: Disposable | undefined;
   #retryTimer: Disposable | undefined;
   /**
    * The most recent operation that opens or closes the port. These operations run in order and
@@ -64,6 +68,7 @@ export class IngressListener implements Disposable {
       socket.once("close", () => this.#sockets.delete(socket));
     });
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
+      if (this.#drainTimer !== undefined) response.shouldKeepAlive = false;
       const exchange = new Http1Exchange(request, response, false);
       if (response.socket === null) this.#deferPipelined(exchange);
       else options.onRequest(exchange);
@@ -73,15 +78,33 @@ export class IngressListener implements Disposable {
     server.on("upgrade", (request, _socket, head) => this.#handleUpgrade(request, head));
   }
 
+  get connections(): number {
+    return this.#sockets.size;
+  }
+
   /** Opens or closes the port. Requests in progress continue. Resolves after the first attempt. */
   setOpen(isWanted: boolean): Promise<void> {
-    if (isWanted === this.#isWanted) return this.#changing;
+    if (isWanted === this.#isWanted || this.#drainTimer !== undefined) return this.#changing;
     this.#isWanted = isWanted;
     this.#hasWarned = false;
     return this.#enqueue();
   }
 
+  /** Closes the port for good. Each connection closes after its next response, or when idle. */
+  drain(): void {
+    this.#isWanted = false;
+    // The HTTP server's own `close` would end idle connections at once, and so fail the requests
+    // that clients are just sending on them.
+    if (this.#server.listening) TcpServer.prototype.close.call(this.#server);
+    this.#acceptor.drain();
+    this.#drainTimer = this.#options.clock.after(DRAIN_IDLE_CHECK_INTERVAL_MS, () => {
+      this.#server.closeIdleConnections();
+      this.drain();
+    });
+  }
+
   [Symbol.dispose](): void {
+    this.#drainTimer?.[Symbol.dispose]();
     void this.setOpen(false);
     for (const socket of this.#sockets) socket.destroy();
   }
@@ -150,7 +173,7 @@ export class IngressListener implements Disposable {
     let firstError: unknown;
     for (const host of this.#options.hosts) {
       try {
-        await once(this.#server.listen({ host, port: this.#options.port }), "listening");
+        await this.#options.listen(this.#server, { host, port: this.#options.port });
         return;
       } catch (error) {
         firstError ??= error;

@@ -37,7 +37,7 @@ interface DesiredLink extends HostLink {
 }
 
 /**
- * Connects the node itself to overlay networks, so that the agent can forward connections to tasks
+ * Connects the node itself to overlay networks, so that the proxy can forward connections to tasks
  * that have no host port. The node joins like a standalone container: it has an address of its own
  * and a veth pair, one end of which stays on the host.
  */
@@ -46,7 +46,7 @@ export class HostVethManager implements AsyncDisposable {
   readonly #reconciler: Reconciler;
   /** IDs of the networks to join. Until this is set, the node stays in its current networks. */
   #wanted: ReadonlySet<string> | undefined;
-  /** Addresses of the devices that the agent has configured since it started, by device name. */
+  /** Addresses of the devices that the agent has configured or adopted, by device name. */
   readonly #configured = new Map<string, string>();
   /**
    * Whether the host is known to have no overlay devices, including devices left by a previous run
@@ -55,6 +55,7 @@ export class HostVethManager implements AsyncDisposable {
   #isClean = false;
   /** The links that the routing rules were last written for. */
   #links: readonly HostLink[] = [];
+  #keepsLinks = false;
 
   constructor(options: HostVethManagerOptions) {
     this.#options = options;
@@ -76,9 +77,15 @@ export class HostVethManager implements AsyncDisposable {
     return this.#reconciler.request();
   }
 
+  /** Leaves the links and their rules in place when the agent stops. The next run adopts them. */
+  keepLinks(): void {
+    this.#keepsLinks = true;
+  }
+
   /** Removes the links and their routes. The addresses stay allocated for the next run. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#reconciler[Symbol.asyncDispose]();
+    if (this.#keepsLinks) return;
     for (const device of this.#configured.keys())
       await this.#remove(device).catch(ignoreCommandFailure);
     if (this.#links.length === 0) return;
@@ -125,6 +132,8 @@ export class HostVethManager implements AsyncDisposable {
     }
     const veths = await this.#options.kernel.hostVeths();
     const present = [...veths].filter((name) => name.startsWith(HOST_LINK_PREFIX));
+    for (const link of desired.values())
+      if (veths.has(link.device) && !this.#configured.has(link.device)) await this.#adopt(link);
     const isCurrent = (device: string): boolean =>
       veths.has(device) &&
       desired.has(device) &&
@@ -165,6 +174,14 @@ export class HostVethManager implements AsyncDisposable {
       configured.size === addresses.length &&
       addresses.every((address) => configured.has(address))
     );
+  }
+
+  /** Keeps a link of the previous run if it is complete, so that connections through it survive. */
+  async #adopt({ device, address, subnets }: DesiredLink): Promise<void> {
+    const lines = [`addr show dev ${device} up`, `route show table all dev ${device}`];
+    const shown = await this.#options.kernel.runWithInput(lines, "ip", "-4", "-batch", "-");
+    const expected = [`inet ${address} `, ...subnets.map((to) => `${to} table ${HOST_LINK_TABLE}`)];
+    if (expected.every((text) => shown.includes(text))) this.#configured.set(device, address);
   }
 
   async #add({ device, subnets, network, address }: DesiredLink): Promise<void> {

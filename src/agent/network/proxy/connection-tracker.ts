@@ -1,7 +1,7 @@
 import { MAX_PROXIED_CONNECTIONS } from "./limits.ts";
 import type { ProxiedConnection } from "./relay.ts";
 
-/** Tracks the connections that this agent is proxying, and their tasks. */
+/** Tracks the connections that this process is proxying, and their tasks. */
 export class ProxiedConnectionTracker {
   /** Task ID of each relay, or `undefined` if no task is assigned yet. */
   readonly #tasks = new Map<ProxiedConnection, string | undefined>();
@@ -29,13 +29,15 @@ export class ProxiedConnectionTracker {
     this.#tasks.delete(relay);
   }
 
-  /** Returns the tasks that no longer receive new connections but still have active connections. */
-  busy(isRouted: (taskId: string) => boolean): readonly string[] {
-    const busy: string[] = [];
-    for (const [taskId, relays] of this.#byTask) {
-      if (!isRouted(taskId) && [...relays].some((relay) => relay.isBusy)) busy.push(taskId);
-    }
-    return busy;
+  get size(): number {
+    return this.#tasks.size;
+  }
+
+  /** IDs of the tasks that a client is waiting for. */
+  get activeTasks(): readonly string[] {
+    return [...this.#byTask]
+      .filter(([, relays]) => [...relays].some((relay) => relay.isBusy))
+      .map(([taskId]) => taskId);
   }
 
   closeAll(): void {

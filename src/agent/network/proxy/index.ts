@@ -1,13 +1,21 @@
 export { type ProxyBackend, RoundRobinBalancer } from "./balancer.ts";
 export type { EndpointDnsResolver } from "./endpoint-dns.ts";
 export { getRouteBackends } from "./ingress-controller.ts";
-export type {
-  IngressOptions,
-  IngressProxy,
-  IngressState,
-  RoutingTableClient,
+export {
+  EMPTY_PROXY_STATE,
+  type IngressOptions,
+  type IngressProxy,
+  type IngressState,
+  type ProxyState,
+  type ProxyStatus,
+  type PublishedPort,
+  type RoutingTableClient,
+  type TrafficProxy,
 } from "./interfaces.ts";
 export { getDrainTimeoutMs } from "./labels.ts";
+export { type ListenFunction, listenOnPort } from "./listen.ts";
+export { LocalProxy } from "./local-proxy.ts";
+export { createTrafficMetrics, type TrafficMetrics } from "./metrics.ts";
 export type { PortForwardingMode } from "./path-selector.ts";
 export type { ServiceNameResolver } from "./service-names.ts";
 export { TrafficRouter, type TrafficRouterOptions } from "./traffic.ts";

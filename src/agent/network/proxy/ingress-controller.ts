@@ -5,26 +5,20 @@ import type {
   ServiceRoutingInfo,
 } from "../../../model/workload/index.ts";
 import type { ProxyBackend } from "./balancer.ts";
-import type { IngressOptions, IngressProxy } from "./interfaces.ts";
-import { getBackends } from "./table.ts";
+import { EMPTY_PROXY_STATE, type IngressPorts, type ProxyState } from "./interfaces.ts";
+import { getBackends, type RoutingTable } from "./table.ts";
 
-const NO_ROUTES: IngressProxyConfig = { routes: [], certificates: [] };
+const NO_ROUTES = EMPTY_PROXY_STATE.ingress.config;
 
-/** Holds the cluster's HTTP routes, and loads the ingress proxy when the first route is added. */
-export class IngressController implements Disposable {
-  readonly #options: IngressOptions;
-  readonly #load: ((options: IngressOptions) => Promise<IngressProxy>) | undefined;
-  #config = NO_ROUTES;
-  #loading: Promise<IngressProxy> | undefined;
-  #proxy: IngressProxy | undefined;
-  #disposed = false;
+/** Holds the cluster's HTTP routes, and derives the ports, networks and services that they need. */
+export class IngressController {
+  readonly #ports: IngressPorts;
+  readonly #table: RoutingTable;
+  #config: IngressProxyConfig = NO_ROUTES;
 
-  constructor(
-    options: IngressOptions,
-    load: ((options: IngressOptions) => Promise<IngressProxy>) | undefined,
-  ) {
-    this.#options = options;
-    this.#load = load;
+  constructor(ports: IngressPorts, table: RoutingTable) {
+    this.#ports = ports;
+    this.#table = table;
   }
 
   get routes(): readonly IngressRoute[] {
@@ -35,7 +29,7 @@ export class IngressController implements Disposable {
   get ports(): readonly number[] {
     const { routes, certificates, needsTls } = this.#config;
     if (routes.length === 0) return [];
-    const { http, https } = this.#options.ports;
+    const { http, https } = this.#ports;
     const hasTls = certificates.length > 0 || needsTls === true;
     return (hasTls ? [http, https] : [http]).filter((port) => port > 0);
   }
@@ -44,35 +38,24 @@ export class IngressController implements Disposable {
   get networkIds(): readonly string[] {
     if (this.ports.length === 0) return [];
     return this.routes.flatMap(({ backend }) => {
-      const service = backend && this.#options.findService(backend.id);
+      const service = backend && this.#table.get(backend.id);
       return (backend && service && findRouteNetwork(service, backend.port)) ?? [];
     });
-  }
-
-  /** IDs of the tasks that have requests in progress. */
-  get activeTasks(): readonly string[] {
-    return [...(this.#proxy?.activeTasks ?? [])];
   }
 
   setConfig({ whole, ingress }: Pick<RoutingTableUpdate, "whole" | "ingress">): void {
     this.#config = ingress ?? (whole ? NO_ROUTES : this.#config);
   }
 
-  /**
-   * Applies the ingress configuration and opens the ingress ports, except for any port that a
-   * service publishes.
-   */
-  async sync(isPublished: (port: number) => boolean): Promise<void> {
-    if (this.ports.length > 0) this.#loading ??= this.#load?.(this.#options);
-    this.#proxy = await this.#loading;
-    if (this.#disposed) return;
+  /** Returns the proxy's state for the routes. A port that a service publishes stays closed. */
+  getState(isPublished: (port: number) => boolean): Pick<ProxyState, "ingress" | "services"> {
+    const services = new Map<string, ServiceRoutingInfo>();
+    for (const { backend } of this.routes) {
+      const service = backend && this.#table.get(backend.id);
+      if (service !== undefined) services.set(service.id, service);
+    }
     const openPorts = this.ports.filter((port) => !isPublished(port));
-    await this.#proxy?.update({ config: this.#config, openPorts });
-  }
-
-  [Symbol.dispose](): void {
-    this.#disposed = true;
-    this.#proxy?.[Symbol.dispose]();
+    return { services, ingress: { config: this.#config, openPorts } };
   }
 }
 

@@ -5,6 +5,9 @@ import type {
   RoutingUpdateRequest,
   ServiceRoutingInfo,
 } from "../../../model/workload/index.ts";
+import type { ProxyBackend } from "./balancer.ts";
+import type { ListenFunction } from "./listen.ts";
+import type { ProxyProtocol } from "./proxy-header.ts";
 
 /** The cluster operations that the proxy depends on. */
 export interface RoutingTableClient {
@@ -21,6 +24,8 @@ export interface RoutingTableClient {
 export interface HostOverlayConnector {
   /** Sets the networks to join. Failures are logged and retried. */
   setNetworks(ids: ReadonlySet<string>): Promise<void>;
+  /** Leaves the links in place when the agent stops, because the proxy still uses them. */
+  keepLinks(): void;
 }
 
 /** The virtual IPs of services. Each one balances across all tasks of its service. */
@@ -41,6 +46,7 @@ export interface IngressOptions {
   readonly clock: Clock;
   readonly random: RandomSource;
   readonly logger: Logger;
+  readonly listen: ListenFunction;
   /** Candidate listen addresses. The first one that can be bound is used. */
   readonly hosts: readonly string[];
   readonly ports: IngressPorts;
@@ -59,6 +65,59 @@ export interface IngressState {
 export interface IngressProxy extends Disposable {
   /** IDs of the tasks that have requests in progress. */
   readonly activeTasks: Iterable<string>;
+  /** The number of client connections. */
+  readonly connections: number;
   /** Resolves once each port is open or known to be unavailable. */
   update(state: IngressState): Promise<void>;
+  /** Closes the ports for good, and closes each connection after its current requests. */
+  drain(): void;
+}
+
+/** A port that the proxy opens for a service or an endpoint. */
+export interface PublishedPort {
+  readonly protocol: "tcp" | "udp";
+  readonly port: number;
+  /** Candidate listen addresses. The first one that can be bound is used. */
+  readonly hosts: readonly string[];
+  readonly serviceName: string;
+  readonly backends: readonly ProxyBackend[];
+  readonly isSticky: boolean;
+  readonly proxyProtocol: ProxyProtocol | undefined;
+}
+
+/** Everything that the proxy serves. Parts that have not changed keep their object identity. */
+export interface ProxyState {
+  /** The published ports by key, such as `8080/tcp`. */
+  readonly ports: ReadonlyMap<string, PublishedPort>;
+  /** The services and endpoints behind HTTP routes, by ID. */
+  readonly services: ReadonlyMap<string, ServiceRoutingInfo>;
+  readonly ingress: IngressState;
+}
+
+export const EMPTY_PROXY_STATE: ProxyState = {
+  ports: new Map(),
+  services: new Map(),
+  ingress: { config: { routes: [], certificates: [] }, openPorts: [] },
+};
+
+export interface ProxyStatus {
+  /** For each key of a published port, the reason why it is closed, or empty if it is open. */
+  readonly ports: Readonly<Record<string, string>>;
+  /** IDs of the tasks that a client is waiting for. */
+  readonly activeTasks: readonly string[];
+  /** The number of client connections. */
+  readonly connections: number;
+}
+
+/** Serves published ports and HTTP routes, in the agent's process or in a separate one. */
+export interface TrafficProxy {
+  /**
+   * Resolves once removed tasks receive no new connections, and each port is open or known to be
+   * unavailable. A state that was saved to disk may be outdated and has no keys, so it never
+   * replaces the state of a proxy that has outlived the previous agent.
+   */
+  apply(state: ProxyState, source: "leader" | "disk"): Promise<void>;
+  getStatus(): Promise<ProxyStatus>;
+  /** Ends the agent's use of the proxy. With `keep`, a separate process may continue to serve. */
+  close(wish: "keep" | "stop"): Promise<"kept" | "stopped">;
 }

@@ -20,7 +20,7 @@ export interface KernelForwarderOptions {
 
 /**
  * Forwards connections from other machines to tasks with iptables. This is faster than proxying,
- * but bypasses the agent's metrics. The agent still listens on the ports: it handles local clients,
+ * but bypasses the proxy's metrics. The proxy still listens on the ports: it handles local clients,
  * and also remote clients while no task is available.
  */
 export class KernelForwarder implements Disposable {

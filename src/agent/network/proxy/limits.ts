@@ -13,7 +13,7 @@ export const BACKEND_RETRY_DELAY_MS = 100;
 /** How long the load balancer deprioritizes a task after a failed connection. */
 export const FAILED_BACKEND_PENALTY_MS = 2_000;
 /**
- * Maximum number of concurrent proxied connections per agent. Each uses two file descriptors and
+ * Maximum number of concurrent proxied connections per process. Each uses two file descriptors and
  * about 10 KB.
  */
 export const MAX_PROXIED_CONNECTIONS = 16_384;

@@ -5,8 +5,8 @@ import {
   formatAddress,
   type HostPort,
 } from "../../../lib/platform/index.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { ACCEPT_BACKLOG, CONNECT_TIMEOUT_MS, CONNECTION_IDLE_MS } from "./limits.ts";
+import { CONNECT_TIMEOUT_MS, CONNECTION_IDLE_MS } from "./limits.ts";
+import type { ListenFunction } from "./listen.ts";
 import type { ConnectionEndpoints } from "./proxy-header.ts";
 import type {
   ProxiedConnection,
@@ -17,6 +17,7 @@ import type {
 
 export interface TcpRelayOptions extends RelayListenerOptions {
   readonly clock: Clock;
+  readonly listen: ListenFunction;
 }
 
 /** Listens on a published TCP port and creates a relay for each connection. */
@@ -31,22 +32,10 @@ export class TcpRelayListener implements RelayListener {
   }
 
   /** Rejects with code `unavailable` if the port is in use. */
-  static async open({ host, port }: HostPort, options: TcpRelayOptions): Promise<TcpRelayListener> {
+  static async open(at: HostPort, options: TcpRelayOptions): Promise<TcpRelayListener> {
     const opened = new TcpRelayListener(options);
     const server = opened.#server;
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", (error) => {
-        reject(
-          new KvorumError(
-            "unavailable",
-            `Cannot listen on ${formatAddress(host, port)}: ${getErrorMessage(error)}`,
-            { cause: error },
-          ),
-        );
-      });
-      server.listen({ host, port, backlog: ACCEPT_BACKLOG }, resolve);
-    });
-    server.removeAllListeners("error");
+    await options.listen(server, at);
     server.on("error", () => undefined); // a failed accept affects only that client
     return opened;
   }

@@ -9,6 +9,7 @@ import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { BatchedByteCounter } from "./byte-counts.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import { BACKEND_RETRY_DELAY_MS, BACKEND_WAIT_TIMEOUT_MS } from "./limits.ts";
+import type { ListenFunction } from "./listen.ts";
 import { TcpRelayListener } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
 import type { ProxiedConnection, RelayListener } from "./relay.ts";
@@ -17,6 +18,7 @@ import type { PublishedPortRoute } from "./route.ts";
 export interface TcpPortProxyOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly listen: ListenFunction;
   readonly route: PublishedPortRoute;
   readonly relays: ProxiedConnectionTracker;
 }
@@ -36,9 +38,10 @@ export class TcpPortProxy implements AsyncDisposable {
   /** Rejects with code `unavailable` if the port is in use. */
   static async open(at: HostPort, options: TcpPortProxyOptions): Promise<TcpPortProxy> {
     const opened = new TcpPortProxy(options);
-    const { clock, relays } = options;
+    const { clock, listen, relays } = options;
     const handlers = {
       clock,
+      listen,
       onClient: (relay: ProxiedConnection) => opened.#accept(relay),
       onClosed: (relay: ProxiedConnection) => relays.remove(relay),
     };

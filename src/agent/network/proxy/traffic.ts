@@ -11,9 +11,9 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import { Backoff } from "../../../lib/util/backoff.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
-import { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";
 import type {
@@ -21,7 +21,9 @@ import type {
   IngressOptions,
   IngressPorts,
   IngressProxy,
+  ProxyStatus,
   RoutingTableClient,
+  TrafficProxy,
   VirtualIpBalancer,
 } from "./interfaces.ts";
 import {
@@ -34,8 +36,11 @@ import {
   ROUTING_THROTTLE_FACTOR,
   ROUTING_THROTTLE_MAX_MS,
 } from "./limits.ts";
+import { listenOnPort } from "./listen.ts";
+import { LocalProxy } from "./local-proxy.ts";
+import { createTrafficMetrics } from "./metrics.ts";
 import { ForwardingPathSelector, type PortForwardingMode } from "./path-selector.ts";
-import { PublishedPortManager } from "./published-ports.ts";
+import { PublishedPortPlanner } from "./published-ports.ts";
 import { type RoutingSnapshot, RoutingTableStore } from "./routing-table-store.ts";
 import type { ServiceNameResolver } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
@@ -76,14 +81,18 @@ export interface TrafficRouterOptions {
     /** Called when the first route appears. */
     readonly load: (options: IngressOptions) => Promise<IngressProxy>;
   };
+  /** The proxy in a separate process. If absent, the router runs the proxy in this one. */
+  readonly proxy?: TrafficProxy | undefined;
 }
+
+const NO_INGRESS_PORTS: IngressPorts = { http: 0, https: 0 };
 
 /** Routes connections from published ports to the tasks of their services. */
 export class TrafficRouter implements AsyncDisposable {
   readonly #options: TrafficRouterOptions;
   readonly #table: RoutingTable;
-  readonly #relays = new ProxiedConnectionTracker();
-  readonly #ports: PublishedPortManager;
+  readonly #proxy: TrafficProxy;
+  readonly #ports: PublishedPortPlanner;
   readonly #ingress: IngressController;
   readonly #saved: RoutingTableStore;
   readonly #fallbackTimer: Disposable;
@@ -106,15 +115,17 @@ export class TrafficRouter implements AsyncDisposable {
    * ignored until a complete table arrives.
    */
   #generation = 0;
+  /** The proxy's last report on the published ports, or `undefined` until a table is applied. */
+  #portResults: ProxyStatus["ports"] | undefined;
+  #isLeaving = false;
+  #disposing: Promise<void> | undefined;
 
   constructor(options: TrafficRouterOptions) {
     this.#options = options;
     this.#table = new RoutingTable(options.virtualAddresses);
-    const onOpen = (): void => runInBackground(this.#updateKernelRoutes(), this.#logError);
-    this.#ports = new PublishedPortManager({ ...options, relays: this.#relays, onOpen });
-    const { ports = { http: 0, https: 0 }, load, trustedProxies = [] } = options.ingress ?? {};
-    const findService = (id: string) => this.#table.get(id);
-    this.#ingress = new IngressController({ ...options, ports, trustedProxies, findService }, load);
+    this.#proxy = options.proxy ?? createLocalProxy(options);
+    this.#ports = new PublishedPortPlanner(options);
+    this.#ingress = new IngressController(options.ingress?.ports ?? NO_INGRESS_PORTS, this.#table);
     this.#saved = new RoutingTableStore(options);
     const saved = this.#saved.read();
     // Without a data directory, tasks stop when the agent stops, so the firewall rules are removed
@@ -176,19 +187,28 @@ export class TrafficRouter implements AsyncDisposable {
       Promise.resolve(this.#options.virtualAddresses?.update(nothing, "")),
       this.#logError,
     );
-    runInBackground(this.#updateKernelRoutes(), this.#logError);
+    runInBackground(this.#updateDataPaths("leader"), this.#logError);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Makes the proxy stop together with the agent. Called when the agent is not going to return. */
+  prepareToLeave(): void {
+    this.#isLeaving = true;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    this.#disposing ??= this.#dispose();
+    return this.#disposing;
+  }
+
+  async #dispose(): Promise<void> {
     this.#fallbackTimer[Symbol.dispose]();
     // Stop the firewall reconcilers first, so that closing the ports does not remove their rules.
     await Promise.all([
       this.#pathSelector?.[Symbol.asyncDispose](),
       this.#guard?.[Symbol.asyncDispose](),
     ]);
-    await this.#ports[Symbol.asyncDispose]();
-    this.#relays.closeAll();
-    this.#ingress[Symbol.dispose]();
+    const outcome = await this.#proxy.close(this.#isLeaving ? "stop" : "keep");
+    if (outcome === "kept") this.#options.hostLinks?.keepLinks();
     await this.#saved.flush();
   }
 
@@ -199,14 +219,17 @@ export class TrafficRouter implements AsyncDisposable {
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
     while (!signal.aborted) {
       try {
+        const { activeTasks, ports } = await this.#proxy.getStatus();
+        // The proxy opens a port by itself once another program has released it.
+        if (this.#portResults !== undefined && !deepEqual(ports, this.#portResults))
+          await this.#updateKernelRoutes(ports);
         const busy = [
-          ...this.#relays.busy((taskId) => this.#table.has(taskId)),
-          ...this.#ingress.activeTasks.filter((taskId) => !this.#table.has(taskId)),
+          ...new Set(activeTasks.filter((taskId) => !this.#table.has(taskId))),
           ...(this.#pathSelector?.busy ?? []),
         ];
-        const { closed, opening } = this.#ports;
+        const closed = this.#ports.listErrors(ports);
         const pauseMs =
-          busy.length > 0 || opening
+          busy.length > 0
             ? DRAIN_POLL_TIMEOUT_MS
             : Object.keys(closed).length > 0
               ? BIND_ERROR_POLL_TIMEOUT_MS
@@ -248,9 +271,9 @@ export class TrafficRouter implements AsyncDisposable {
         this.#apply(changes, port.nodeId);
         tookMs += clock.now();
         this.#save();
-        // Update the kernel first, because the next request tells the leader that removed tasks no
-        // longer receive new connections.
-        await this.#updateKernelRoutes();
+        // Update the proxy and the kernel first, because the next request tells the leader that
+        // removed tasks no longer receive new connections.
+        await this.#updateDataPaths("leader");
         seen = changes.seen;
         await this.#throttle(ROUTING_THROTTLE_FACTOR * tookMs, signal);
       } catch (error) {
@@ -269,12 +292,6 @@ export class TrafficRouter implements AsyncDisposable {
     this.#table.apply(changes);
     this.#ingress.setConfig(changes);
     this.#ports.update(changes, nodeId, this.#ingress.ports);
-    // Wait for pending listen attempts, because an endpoint may still be opening a port that the
-    // ingress now needs.
-    const syncing = this.#ports
-      .settled()
-      .then(() => this.#ingress.sync((port) => this.#ports.isPublishedByService(port)));
-    runInBackground(syncing, this.#logError);
     const networks = new Set([...this.endpointNames.networkIds, ...this.#ingress.networkIds]);
     if (hostLinks !== undefined) runInBackground(hostLinks.setNetworks(networks), this.#logError);
   }
@@ -300,6 +317,7 @@ export class TrafficRouter implements AsyncDisposable {
     this.names.clients = saved.services.flatMap(({ tasks }) =>
       tasks.filter(({ nodeId }) => nodeId === saved.nodeId),
     );
+    await this.#updateDataPaths("disk");
   }
 
   #save(): void {
@@ -320,13 +338,31 @@ export class TrafficRouter implements AsyncDisposable {
       error: getErrorMessage(error),
     });
 
-  async #updateKernelRoutes(): Promise<void> {
-    if (this.#pathSelector === undefined) return;
-    // Wait for pending listen attempts. Otherwise, after a restart, the iptables rules of a port
-    // that is not open yet would briefly be removed.
-    await this.#ports.settled();
-    await this.#pathSelector.update((only) => this.#ports.kernelRoutes(only));
+  /** Passes the routing table to the proxy, and then to the kernel. */
+  async #updateDataPaths(source: "leader" | "disk"): Promise<void> {
+    const routes = this.#ingress.getState((port) => this.#ports.isPublishedByService(port));
+    await this.#proxy.apply({ ...routes, ports: this.#ports.listPorts() }, source);
+    if (this.#pathSelector !== undefined)
+      await this.#updateKernelRoutes((await this.#proxy.getStatus()).ports);
   }
+
+  /** Lets the kernel forward the ports that the proxy has opened. */
+  async #updateKernelRoutes(results: ProxyStatus["ports"]): Promise<void> {
+    this.#portResults = results;
+    await this.#pathSelector?.update((only) => this.#ports.listKernelRoutes(only, results));
+  }
+}
+
+function createLocalProxy(options: TrafficRouterOptions): LocalProxy {
+  const { ports = NO_INGRESS_PORTS, trustedProxies = [], load } = options.ingress ?? {};
+  return new LocalProxy({
+    ...options,
+    ports,
+    trustedProxies,
+    listen: listenOnPort,
+    loadIngress: load,
+    getMetrics: (service) => createTrafficMetrics(options.metrics, service),
+  });
 }
 
 function isEmpty({ whole, services, removed, ingress }: RoutingTableUpdate): boolean {

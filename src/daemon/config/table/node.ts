@@ -204,6 +204,16 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
     "Network (CIDR) of a load balancer whose `X-Forwarded-` headers the [HTTP routes](networking.md#http-routes) trust.",
     { own: true },
   ),
+  intSetting(
+    "proxy_processes",
+    "Number of [processes](networking.md#the-proxy-process) that serve published ports and HTTP routes. Each uses up to one core.",
+    { default: 1, own: true },
+  ),
+  durationSetting(
+    "proxy_grace_period",
+    "How long the [proxy](networking.md#the-proxy-process) keeps serving without its agent. With `0s`, it stops with the agent.",
+    { default: "5m", own: true },
+  ),
   stringListSetting(
     "task_port_allowed_cidrs",
     "Network (CIDR) that may connect to the ports of tasks behind published ports, in addition to the cluster's nodes. See [networking](networking.md#task-ports).",

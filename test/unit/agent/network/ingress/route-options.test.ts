@@ -8,6 +8,7 @@ import { buffer, text } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { HttpIngressProxy } from "../../../../../src/agent/network/ingress/index.ts";
 import { BODY_IDLE_TIMEOUT_MS } from "../../../../../src/agent/network/ingress/limits.ts";
+import { listenOnPort } from "../../../../../src/agent/network/proxy/index.ts";
 import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { type RouteOptions, readPasswordFile } from "../../../../../src/model/workload/index.ts";
@@ -55,7 +56,9 @@ async function start(
   });
   const ports = { http: HTTP_PORT, https: HTTPS_PORT };
   const common = { clock, random, logger: log.logger, hosts: [host], ports, trustedProxies };
-  const proxy = scope.use(new HttpIngressProxy({ ...common, findService: () => web }));
+  const proxy = scope.use(
+    new HttpIngressProxy({ ...common, listen: listenOnPort, findService: () => web }),
+  );
   const lines = Object.entries(HASHES).map((user) => user.join(":"));
   const file = readPasswordFile(BasicAuth, { Data: btoa(lines.join("\n")) });
   assert.ok("users" in file);

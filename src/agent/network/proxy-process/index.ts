@@ -1,0 +1,1 @@
+export { ProxyProcessClient } from "./client.ts";

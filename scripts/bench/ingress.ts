@@ -17,12 +17,14 @@ import { alternate, type BenchContext } from "./contestants.ts";
 import type { LoadJob, LoadResult } from "./load.ts";
 
 const CONNECTIONS = 64;
+/** HTTP/2 keeps as many requests in progress, on fewer connections. */
+const HTTP2_STREAMS = 8;
 /**
  * The warm-up is a number of requests rather than a duration, because Node.js optimizes code based
  * on call counts.
  */
 const WARM_UP_REQUESTS = 20_000;
-const PROTOCOLS = ["HTTP", "HTTPS"] as const;
+const PROTOCOLS = ["HTTP", "HTTPS", "HTTP/2"] as const;
 type Protocol = (typeof PROTOCOLS)[number];
 
 const REQUEST = [
@@ -33,6 +35,13 @@ const REQUEST = [
   "Accept-Encoding: gzip, deflate",
   "\r\n",
 ].join("\r\n");
+const HTTP2_REQUEST = {
+  ":path": "/api/items?page=2",
+  ":authority": "localhost",
+  "user-agent": "kvorum-bench",
+  accept: "application/json",
+  "accept-encoding": "gzip, deflate",
+};
 
 /** A web server that responds with 1 KiB, and reports its port in a header. */
 const BACKEND_SCRIPT = `
@@ -45,7 +54,7 @@ interface ProxyUnderTest {
   /** Column in the results table. */
   readonly at: number;
   readonly process: RunningProgram;
-  readonly ports: Readonly<Record<Protocol, number>>;
+  readonly ports: Readonly<Record<"HTTP" | "HTTPS", number>>;
 }
 
 /** The network namespace in which both proxies and the backend run. */
@@ -57,7 +66,7 @@ interface ProxyHost {
 
 /**
  * Compares the ingress proxy of a dev agent with Traefik. Both proxies forward the same keep-alive
- * requests to the same backend. CPU time is measured for each proxy's whole process.
+ * requests to the same backend. Kvorum's CPU time is that of the agent and its proxy process.
  */
 export async function benchIngress(bench: BenchContext): Promise<void> {
   const missing = findMissingNetworkRequirement();
@@ -81,7 +90,8 @@ export async function benchIngress(bench: BenchContext): Promise<void> {
     await alternate(bench.rounds, proxies, async (proxy) => {
       const { perSecond, perCpuSecond, p99Ms } = await measure(bench, host, proxy, protocol);
       const { figures } = bench;
-      const label = `${protocol} requests, ${CONNECTIONS} connections`;
+      const unit = protocol === "HTTP/2" ? "streams" : "connections";
+      const label = `${protocol} requests, ${CONNECTIONS} ${unit}`;
       figures.add(proxy.at, label, "per second", "more", perSecond);
       figures.add(proxy.at, `${label}: p99 latency`, "ms", "less", p99Ms);
       figures.add(proxy.at, `${label}: efficiency`, "per CPU second", "more", perCpuSecond);
@@ -95,21 +105,24 @@ async function measure(
   proxy: ProxyUnderTest,
   protocol: Protocol,
 ): Promise<LoadResult & { readonly perCpuSecond: number }> {
+  const isHttp2 = protocol === "HTTP/2";
   const job: LoadJob = {
     host: address,
-    port: proxy.ports[protocol],
+    port: proxy.ports[isHttp2 ? "HTTPS" : protocol],
     useTls: protocol === "HTTPS",
-    operation: { requests: [Buffer.from(REQUEST).toString("base64")] },
+    operation: isHttp2
+      ? { http2: HTTP2_REQUEST, streams: HTTP2_STREAMS }
+      : { requests: [Buffer.from(REQUEST).toString("base64")] },
     query: "",
-    connections: CONNECTIONS,
+    connections: isHttp2 ? CONNECTIONS / HTTP2_STREAMS : CONNECTIONS,
     seconds,
     valueBytes: 0,
     keys: 1,
   };
-  const cpuBeforeMs = proxy.process.cpuTimeMs();
+  const cpuBeforeMs = proxy.process.cpuTimeWithProxyMs();
   const result = await loader.run(job);
   if (result.errors > 0) throw new Error(`${result.errors} requests to port ${job.port} failed`);
-  const cpuSeconds = (proxy.process.cpuTimeMs() - cpuBeforeMs) / 1000;
+  const cpuSeconds = (proxy.process.cpuTimeWithProxyMs() - cpuBeforeMs) / 1000;
   return { ...result, perCpuSecond: result.count / cpuSeconds };
 }
 

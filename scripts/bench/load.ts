@@ -1,4 +1,6 @@
 // Load generator process. Runs jobs from its parent one at a time and returns the results.
+import { once } from "node:events";
+import { connect, type OutgoingHttpHeaders } from "node:http2";
 import { keyName } from "./fill.ts";
 import { RawConnection, requestBytes } from "./raw-connection.ts";
 
@@ -10,13 +12,15 @@ export interface LoadJob {
   readonly useTls?: boolean;
   /**
    * The operation to repeat. With `path`, every request reads that path. With `requests`, the
-   * base64-encoded raw requests are distributed across the connections.
+   * base64-encoded raw requests are distributed across the connections. With `http2`, each
+   * connection uses TLS and keeps `streams` requests with those headers in progress.
    */
   readonly operation:
     | "put"
     | "get"
     | { readonly path: string }
-    | { readonly requests: readonly string[] };
+    | { readonly requests: readonly string[] }
+    | Http2Operation;
   /** Query string: `stale`, `consistent` or empty. */
   readonly query: string;
   readonly connections: number;
@@ -24,6 +28,11 @@ export interface LoadJob {
   readonly valueBytes: number;
   /** Number of distinct keys to cycle through. */
   readonly keys: number;
+}
+
+interface Http2Operation {
+  readonly http2: OutgoingHttpHeaders;
+  readonly streams: number;
 }
 
 export interface LoadResult {
@@ -38,6 +47,8 @@ export interface LoadResult {
 const PREPARED = 64;
 
 async function run(job: LoadJob): Promise<LoadResult> {
+  if (typeof job.operation === "object" && "http2" in job.operation)
+    return runHttp2(job, job.operation);
   const latencies: number[] = [];
   let errors = 0;
   let stopAt = Number.POSITIVE_INFINITY;
@@ -79,6 +90,37 @@ async function run(job: LoadJob): Promise<LoadResult> {
   );
   const elapsedSeconds = (performance.now() - begun) / 1000;
   for (const loop of loops) loop.connection?.close();
+  return summarize(latencies, errors, elapsedSeconds);
+}
+
+async function runHttp2(job: LoadJob, { http2, streams }: Http2Operation): Promise<LoadResult> {
+  const tls = { servername: "localhost", rejectUnauthorized: false };
+  const sessions = Array.from({ length: job.connections }, () =>
+    connect(`https://${job.host}:${job.port}`, tls),
+  );
+  await Promise.all(sessions.map((session) => once(session, "connect")));
+  const latencies: number[] = [];
+  let errors = 0;
+  const begun = performance.now();
+  const loops = sessions.flatMap((session) =>
+    Array.from({ length: streams }, async () => {
+      for (let sentAt = begun; sentAt < begun + job.seconds * 1000; sentAt = performance.now()) {
+        const stream = session.request(http2);
+        const [[headers]] = await Promise.all([
+          once(stream, "response"),
+          once(stream.resume(), "end"),
+        ]);
+        if (headers[":status"] === 200) latencies.push(performance.now() - sentAt);
+        else errors++;
+      }
+    }),
+  );
+  await Promise.all(loops);
+  for (const session of sessions) session.close();
+  return summarize(latencies, errors, (performance.now() - begun) / 1000);
+}
+
+function summarize(latencies: number[], errors: number, elapsedSeconds: number): LoadResult {
   latencies.sort((a, b) => a - b);
   const at = (share: number): number =>
     latencies[Math.min(latencies.length - 1, Math.floor(latencies.length * share))] ?? Number.NaN;
@@ -109,7 +151,8 @@ function send(
 function requestFor(job: LoadJob, key: number): Buffer {
   if (typeof job.operation === "object") {
     if ("path" in job.operation) return requestBytes("GET", job.operation.path);
-    return Buffer.from(job.operation.requests[key % job.operation.requests.length] ?? "", "base64");
+    const requests = "requests" in job.operation ? job.operation.requests : [];
+    return Buffer.from(requests[key % requests.length] ?? "", "base64");
   }
   const path = `/v1/kv/${keyName("load", key)}${job.query === "" ? "" : `?${job.query}`}`;
   // Vary the value, because a write that changes nothing is a no-op.

@@ -151,12 +151,32 @@ export class RunningProgram {
 
   /** Returns the total user and system CPU time in milliseconds. */
   cpuTimeMs(): number {
-    const fields = readFileSync(`/proc/${this.pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
-    const total = (Number(fields[11]) + Number(fields[12])) * 10; // One clock tick is 10 ms.
-    // Read the total for the whole process, because per-thread counters omit threads that have
-    // exited.
-    return Math.max(total, getThreadCpuTimeMs(this.pid));
+    return getCpuTimeMs(this.pid);
   }
+
+  /** Like `cpuTimeMs`, but includes the proxy process that an agent has started. */
+  cpuTimeWithProxyMs(): number {
+    const proxies = readFileSync(`/proc/${this.pid}/task/${this.pid}/children`, "utf8")
+      .split(" ")
+      .filter((pid) => pid !== "" && isProxy(Number(pid)));
+    return proxies.reduce((sum, pid) => sum + getCpuTimeMs(Number(pid)), this.cpuTimeMs());
+  }
+}
+
+function isProxy(pid: number): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/comm`, "utf8").startsWith("kvorum: proxy");
+  } catch {
+    return false; // the process has just exited
+  }
+}
+
+function getCpuTimeMs(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
+  const total = (Number(fields[11]) + Number(fields[12])) * 10; // One clock tick is 10 ms.
+  // Read the total for the whole process, because per-thread counters omit threads that have
+  // exited.
+  return Math.max(total, getThreadCpuTimeMs(pid));
 }
 
 /**

@@ -22,7 +22,7 @@ const INGRESS_PORT = 18_081;
 const TASK_SCRIPT = `
   const { PORT_80, PORT_53 } = process.env;
   http.createServer({ keepAliveTimeout: 0 }, (_, response) => response.end("ok")).listen(PORT_80);
-  const udp = dgram.createSocket("udp4").bind(PORT_53);
+  const udp = dgram.createSocket("udp4").bind(Number(PORT_53), process.argv[2]);
   udp.on("message", (data, from) => udp.send(data, from.port, from.address));
   setInterval(() => fs.existsSync(process.argv[1]) || process.exit(), 200);`;
 
@@ -100,7 +100,7 @@ describe("the proxy process", { timeout: 300_000 }, () => {
       kvorum(
         ...["service", "create", "--detach", "--name=web", "--label=kvorum.route=/:80"],
         ...[`--publish=${PUBLISHED_PORT}:80`, `--publish=${PUBLISHED_PORT}:53/udp`],
-        ...["process", process.execPath, "-e", TASK_SCRIPT, directory],
+        ...["process", process.execPath, "-e", TASK_SCRIPT, directory, server.address],
       ),
     );
     await waitUntilServed();

@@ -58,7 +58,7 @@ upgrade() {
 }
 
 features() {
-  local since agent process
+  local since agent process proxy
   since=$(date +%s)
   printf hunter2 | kvorum secret create password - > /dev/null
   kvorum network create --subnet 10.80.1.0/24 plain > /dev/null
@@ -92,14 +92,18 @@ features() {
   rm /etc/kvorum/wrong.hcl
   eventually "errors have their journal priority" 'journal_since $since -p err | grep "Cannot reload"'
 
+  proxy=$(pgrep -u kvorum -f '^kvorum: proxy')
+  check "the proxy has no administrative capability" 'grep -q "CapEff:.0000000000000400" /proc/$proxy/status'
   printf 'engine_api = "unix:///run/kvorum/docker.sock"\npublish_path = "kernel"\n' >> /etc/kvorum/check.hcl
   since=$(date +%s)
   systemctl stop kvorum
+  check "the proxy serves without the agent" '[ "$(curl -m 5 -s http://127.0.0.1:8080/password)" = hunter2 ]'
   systemctl start --no-block kvorum
   until journal_since "$since" | grep -q '==> Starting'; do sleep 0.1; done
   check "a stop during startup is clean" 'systemctl stop kvorum; ! systemctl -q is-failed kvorum'
   systemctl start kvorum
   eventually "a restart keeps processes" '[ "$(pid_of limited)" = $process ] && kill -0 $process'
+  eventually "the new agent adopts the proxy" 'journal_since $since | grep "running proxy: pid=$proxy"'
   check "systemd sees no leftover processes" '! journal_since $since | grep -iE "left-over|remains running"'
   check "the banner shows the settings in effect" 'journal_since $since | grep -q "Gossip: true, TLS-Outgoing: true"'
   eventually "the Engine API listens in the runtime directory" 'test -S /run/kvorum/docker.sock'

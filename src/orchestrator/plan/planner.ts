@@ -138,7 +138,6 @@ export class Planner {
       if (after === undefined) this.#planState.nodeLoads.deleteNode(key);
       else this.#planState.putNode(after);
       this.#planState.volumes.inventories.put(key, after);
-      this.#needsUpkeep = true;
       for (const task of view.tasksOfNode(key)) {
         this.#tasks.get(task.serviceId)?.markDirty(task);
         this.#planState.volumes.checkedTasks.delete(task);
@@ -146,6 +145,7 @@ export class Planner {
       }
       const labels = listChangedLabels(old, after);
       if (labels === undefined) woken.add(this.#waiting);
+      this.#needsUpkeep ||= labels === undefined;
       for (const label of labels ?? []) changedLabels.add(label);
       woken.add(this.#global).add(this.#balanced).add(this.#dependents);
       yield;

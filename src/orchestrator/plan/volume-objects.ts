@@ -78,6 +78,10 @@ export class VolumeRegistry {
   readonly checkedTasks = new WeakSet<TaskRow>();
   readonly #names = new Map<string, string>();
   readonly #rows = new Map<string, VolumeRow>();
+  /** The rows that are bound to a node, by ID. */
+  readonly #bound = new Map<string, VolumeRow>();
+  /** The rows by the name of the service that owns them, and then by ID. */
+  readonly #owned = new Map<string, Map<string, VolumeRow>>();
   /** The places by local name, and then by machine key. */
   readonly #places = new Map<string, Map<string, VolumePlace>>();
   /** IDs of the volumes that the current batch writes. */
@@ -97,8 +101,12 @@ export class VolumeRegistry {
     return this.#rows.get(id);
   }
 
-  rows(): Iterable<VolumeRow> {
-    return this.#rows.values();
+  listBoundRows(): readonly VolumeRow[] {
+    return [...this.#bound.values()];
+  }
+
+  listOwnedRows(serviceName: string): readonly VolumeRow[] {
+    return [...(this.#owned.get(serviceName)?.values() ?? [])];
   }
 
   findPlace(localName: string, node: VolumeNodeRef): VolumePlace | undefined {
@@ -150,6 +158,9 @@ export class VolumeRegistry {
     if (row === undefined) return;
     this.#rows.set(id, row);
     this.#names.set(row.spec.Name.toLowerCase(), id);
+    if (row.binding?.nodeId) this.#bound.set(id, row);
+    if (row.service !== undefined)
+      this.#owned.set(row.service, (this.#owned.get(row.service) ?? new Map()).set(id, row));
     const localName = getVolumeLocalName(row);
     for (const place of listPlacesOf(row)) {
       const places = this.#places.get(localName) ?? new Map<string, VolumePlace>();
@@ -159,6 +170,9 @@ export class VolumeRegistry {
 
   #unindex(row: VolumeRow): void {
     this.#rows.delete(row.id);
+    this.#bound.delete(row.id);
+    const owned = this.#owned.get(row.service ?? "");
+    if (owned?.delete(row.id) && owned.size === 0) this.#owned.delete(row.service ?? "");
     const name = row.spec.Name.toLowerCase();
     if (this.#names.get(name) === row.id) this.#names.delete(name);
     const places = this.#places.get(getVolumeLocalName(row));

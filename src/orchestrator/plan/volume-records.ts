@@ -243,10 +243,9 @@ export function recordImageVolumes(draft: ServiceDraft): void {
   );
   // The rows also cover data that is missing. Only a service that is starting up can need them.
   const isNew = service.volumeBindings === undefined || service.adoptedVolumes !== undefined;
-  const rows = draft.settled === 0 && isNew ? [...planState.volumes.rows()] : [];
-  const recorded = rows
-    .filter((row) => row.service === service.spec.Name)
-    .flatMap(({ spec }) => spec.Labels[ENGINE_VOLUME_LABELS.target] ?? []);
+  const rows =
+    draft.settled === 0 && isNew ? planState.volumes.listOwnedRows(service.spec.Name) : [];
+  const recorded = rows.flatMap(({ spec }) => spec.Labels[ENGINE_VOLUME_LABELS.target] ?? []);
   const found = listUncoveredTargets(draft.view.taskSpec, [...reported, ...recorded]);
   const imageVolumes = [...new Set([...stored, ...found])].slice(0, MAX_IMAGE_VOLUMES);
   if (imageVolumes.length > stored.length) draft.changeService({ imageVolumes });

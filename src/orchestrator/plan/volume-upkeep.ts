@@ -21,7 +21,7 @@ export function* planVolumeUpkeep(
 ): Generator<void, boolean> {
   const { volumes, nodeLoads } = state;
   let successors: SuccessorFinder | undefined;
-  for (const row of [...volumes.rows()]) {
+  for (const row of volumes.listBoundRows()) {
     if (volumes.isFull) return false;
     const { binding, staleCopies = [] } = row;
     if (!binding?.nodeId || row.removing === true) continue;

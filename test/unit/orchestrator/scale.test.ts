@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { READ_ROUTES } from "../../../src/api/docker/swarm/routes.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import type { WorkloadChange, WorkloadTable } from "../../../src/model/workload/index.ts";
 import { MAX_ENTRY_CHANGES } from "../../../src/orchestrator/limits.ts";
+import { Planner } from "../../../src/orchestrator/plan/index.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import { buildTaskSpec, MeteredSwarm } from "./support/metered-swarm.ts";
 
@@ -139,6 +141,23 @@ describe("the orchestrator with many applications", () => {
           assert.equal(status, 200, JSON.stringify(body));
         });
     });
+
+  it("checks the bound volumes after a node's drain, but not after its relabeling", () => {
+    const { swarm } = few;
+    const binding = { nodeId: "n1", agentId: "", hostname: "n1", index: 1 };
+    const put = { ...swarm.view.volumes.get("app1"), binding };
+    swarm.write([{ table: "volumes", seen: undefined, put } as WorkloadChange]);
+    const planner = new Planner({} as ConstructorParameters<typeof Planner>[0]);
+    const countChecks = () => {
+      runAllSteps(planner.applyView(swarm.view));
+      return [...planner.volumes(0, true)].length;
+    };
+    countChecks();
+    swarm.setNode("n1", { Labels: { zone: "b" } });
+    assert.equal(countChecks(), 0);
+    swarm.setNode("n1", { Availability: "drain" });
+    assert.notEqual(countChecks(), 0);
+  });
 
   it("yields while it summarizes the workloads", () =>
     assertYields("the summary", () => many.leader.summarize()));

@@ -18,6 +18,7 @@ export type * from "./coordinate.ts";
 export type * from "./discovery.ts";
 export {
   computeEventIndex,
+  DELIVERY_REQUEST_EVENT,
   REMOTE_EXEC_EVENT,
   TASK_LOG_REQUEST_EVENT,
   TASK_STREAM_REQUEST_EVENT,

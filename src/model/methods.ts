@@ -94,6 +94,7 @@ import type {
   NodeReportResult,
 } from "./workload/calls.ts";
 import { CONTROL_METHODS } from "./workload/control-methods.ts";
+import { DELIVERY_METHODS } from "./workload/deliveries.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
 import type { PolicyUpdate } from "./workload/network-policy.ts";
 import { QUERY_METHODS } from "./workload/queries.ts";
@@ -187,6 +188,7 @@ export const RPC_METHODS = {
   ...RESOURCE_METHODS,
   ...STREAM_METHODS,
   ...TRANSFER_METHODS,
+  ...DELIVERY_METHODS,
   ...USAGE_METHODS,
   "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, declareResponseType<boolean>()),
   "KV.Get": defineReadMethod({ key: byteStringSchema }, declareResponseType<KvEntry | undefined>()),

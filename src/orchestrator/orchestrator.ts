@@ -12,6 +12,7 @@ import { bootstrapSwarm, type ClusterOptions } from "./bootstrap.ts";
 import { watchCaRotation } from "./ca-rotation.ts";
 import { handleControlRequest } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
+import { DeliveryBroker } from "./delivery-broker.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
 import { TaskLogBroker } from "./log-broker.ts";
@@ -66,6 +67,7 @@ export function createOrchestrator(
   const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
   const transfers = new VolumeTransferManager(context);
+  const deliveries = new DeliveryBroker(context.platform.clock);
   const traffic = new RoutingTablePublisher(context);
   const volumeSizes = new VolumeSizeCache();
   const sources = {
@@ -121,6 +123,10 @@ export function createOrchestrator(
       "Transfer.Get": onceReady(async ({ volume }) => transfers.get(volume)),
       "Transfer.Cancel": onceReady((request) => transfers.cancel(request)),
       "Transfer.Sync": onceReady(async (request) => transfers.sync(request)),
+    },
+    deliveries: {
+      request: onceReady(async (request, ask) => deliveries.request(context.view(), request, ask)),
+      offer: onceReady(async (request) => deliveries.offer(context.view(), request)),
     },
     attach: onceReady((request) => attachments.attach(request)),
     nameAttached: onceReady((request) => attachments.name(request)),

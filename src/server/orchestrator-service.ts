@@ -105,6 +105,14 @@ export interface OrchestratorService {
   }): Promise<readonly TaskLogChunk[]>;
   readonly streams: StreamService;
   readonly transfers: TransferService;
+  readonly deliveries: {
+    /** `ask` makes the given nodes call `Delivery.Offer`. */
+    request(
+      request: MethodRequest<"Delivery.Request">,
+      ask: (nodeIds: readonly string[]) => void,
+    ): Promise<MethodResponse<"Delivery.Request">>;
+    offer(request: MethodRequest<"Delivery.Offer">): Promise<MethodResponse<"Delivery.Offer">>;
+  };
   /** Allocates a network address for a standalone container. */
   attach(request: {
     readonly nodeId: string;

@@ -69,6 +69,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   ],
   "orchestrator/plan": ["model", "server/state"],
   "agent/backup": ["lib/platform", "model", "agent/transfer"],
+  "agent/delivery": ["lib/platform", "model", "lib/archive", "lib/docker-client"],
   "agent/discovery": [
     "lib/platform",
     "model",
@@ -141,6 +142,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "orchestrator",
     "agent/tasks",
     "agent/backup",
+    "agent/delivery",
     "agent/transfer",
     "agent/network/ingress",
     "agent/network/overlay",

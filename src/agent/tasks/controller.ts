@@ -3,7 +3,12 @@ import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { mayReceiveTraffic, type TaskState, type TaskStatus } from "../../model/workload/index.ts";
+import {
+  listDeliveries,
+  mayReceiveTraffic,
+  type TaskState,
+  type TaskStatus,
+} from "../../model/workload/index.ts";
 import {
   formatExitError,
   formatSlowStartError,
@@ -15,6 +20,7 @@ import type { HostShutdownTracker } from "./host-shutdown.ts";
 import { toTaskInstance } from "./instance.ts";
 import type {
   TaskAssignment,
+  TaskDeliveries,
   TaskExit,
   TaskLifecycle,
   TaskProgress,
@@ -34,6 +40,7 @@ export interface TaskControllerOptions {
   readonly logger: Logger;
   readonly driver: TaskLifecycle;
   readonly registrations: TaskRegistrar;
+  readonly deliveries?: TaskDeliveries | undefined;
   /**
    * Whether the task was assigned before the agent restarted. If so, the task may be further along
    * than its recorded status shows.
@@ -203,6 +210,7 @@ export class TaskController {
     switch (kind) {
       case "prepare":
         host?.assertRunning();
+        for (const name of listDeliveries(work.task.spec)) await this.#fetch(name, signal);
         await driver.prepare(work, signal);
         this.#isInherited = false;
         this.#transition("ready", { message: "prepared" });
@@ -246,6 +254,14 @@ export class TaskController {
         });
       }
     }
+  }
+
+  /** Gets a delivery from another node, and reports the progress in the task's status. */
+  async #fetch(name: string, signal: AbortSignal): Promise<void> {
+    const reason = await this.#options.deliveries?.fetch(name, signal, (message) => {
+      if (message !== this.#status.message) this.#transition("preparing", { message });
+    });
+    if (reason !== undefined) throw new TaskError(reason, { isWaitingForData: true });
   }
 
   async #finish(exit: TaskExit): Promise<void> {

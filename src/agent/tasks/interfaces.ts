@@ -273,3 +273,18 @@ export interface TaskDriver extends TaskLifecycle {
   /** Returns the optional features that the driver lacks on this node. Polled periodically. */
   missingCapabilities?(): Promise<MissingCapabilities>;
 }
+
+/** The images and project files that nodes copy from each other. See `listDeliveries`. */
+export interface TaskDeliveries {
+  /**
+   * Resolves with `undefined` once this node has a delivery, or with the reason why it cannot get
+   * it now.
+   */
+  fetch(
+    name: string,
+    signal: AbortSignal,
+    onProgress: (message: string) => void,
+  ): Promise<string | undefined>;
+  /** Removes the deliveries that no service needs. */
+  removeUnused(): Promise<void>;
+}

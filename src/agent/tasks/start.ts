@@ -36,6 +36,7 @@ import { FileVolumeWriter } from "./file-volumes.ts";
 import { createHostProbe, type HostProbe, HostShutdownTracker } from "./host-shutdown.ts";
 import type {
   OverlayNetworkProvider,
+  TaskDeliveries,
   TaskDispatcherClient,
   TaskDriver,
   TaskRegistrar,
@@ -98,6 +99,7 @@ export interface TaskRunnerOptions {
    * available.
    */
   readonly directory: string;
+  readonly deliveries?: TaskDeliveries | undefined;
   /** Omits a volume from the node's inventory. */
   readonly isVolumeHidden?: ((localName: string) => boolean) | undefined;
   /** Defaults to the probe for this machine. */
@@ -155,7 +157,7 @@ const NO_ENGINE =
  * runner adopts them.
  */
 export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskRunner {
-  const { platform, logger, nodeId, port, registrations } = options;
+  const { platform, logger, nodeId, port, registrations, deliveries } = options;
   const { tls = () => undefined } = options;
   const { clock } = platform;
   // Disable the listener limit, because every task that waits for a retry listens to this signal.
@@ -210,7 +212,8 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     directory: options.directory,
     ready: monitor?.probed,
     getEngineDirectory: () => monitor?.localDirectory,
-    removeImages: async (isNeeded) => pulledImages?.removeUnused(isNeeded),
+    removeImages: async (isNeeded) =>
+      void (await Promise.all([deliveries?.removeUnused(), pulledImages?.removeUnused(isNeeded)])),
     onChange: () => description.refresh(),
   });
   const description: NodeDescriber = new NodeDescriber(scope, {
@@ -235,6 +238,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     registrations,
     reporter,
     inventory,
+    deliveries,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
     ...createTaskServices(options, { taskFiles, containers, getDriver }),

@@ -18,6 +18,7 @@ import { isTransient } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
 import type {
   TaskAssignment,
+  TaskDeliveries,
   TaskDispatcherClient,
   TaskDriver,
   TaskLifecycle,
@@ -42,6 +43,7 @@ export interface TaskManagerOptions {
   readonly port: TaskDispatcherClient;
   readonly registrations: TaskRegistrar;
   readonly reporter: TaskStatusReporter;
+  readonly deliveries?: TaskDeliveries | undefined;
   readonly drivers: readonly TaskDriver[];
   /** Returns the driver that runs a task. */
   getDriver(task: TaskRow): TaskDriver;
@@ -338,7 +340,7 @@ export class TaskManager {
     work: TaskAssignment,
     start: Pick<TaskControllerOptions, "status" | "isInherited">,
   ): TaskController {
-    const { clock, logger, registrations, reporter, host } = this.#options;
+    const { clock, logger, registrations, reporter, host, deliveries } = this.#options;
     const { task } = work;
     const isRestored = start.status !== undefined;
     const controller: TaskController = new TaskController(work, {
@@ -347,6 +349,7 @@ export class TaskManager {
       logger,
       registrations,
       host,
+      deliveries,
       driver: this.#options.createLifecycle(work),
       waitForSlot: (signal) => this.#waitForSlot(task, isRestored, signal),
       onStatus: () => {

@@ -7,6 +7,7 @@ export {
 } from "./diagnostics.ts";
 export { followReplacements, isTargeted } from "./lifecycle.ts";
 export {
+  IMAGE_ID_LABEL,
   isProjectObject,
   planCleanup,
   planComposeDown,
@@ -21,7 +22,6 @@ export type { ProjectOptions } from "./project/discover.ts";
 export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./project/files.ts";
 export { type ComposeProject, findProjectName, loadComposeProject } from "./project/load.ts";
 export { loadStackProject } from "./project/load-stack.ts";
-
 export {
   getServiceProgress,
   hasContainerStarted,

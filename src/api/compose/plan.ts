@@ -11,6 +11,8 @@ import {
   type NamespaceContents,
   type ObjectOwner,
   type ObjectRemovalRequest,
+  type Platform,
+  parseDeliveredImage,
   parseVolumeRenewal,
   ROUTE_SECRET_LABELS,
   SERVICE_OPTION_LABELS,
@@ -47,13 +49,15 @@ import type { TranslatedProject, TranslatedService } from "./translate/project.t
 const ADDRESS_FILTERING_PORTS = [22, 25, 53, 465, 587];
 
 /** Container label that changes whenever an image without a digest is rebuilt. */
-const IMAGE_ID_LABEL = "com.docker.stack.image-id";
+export const IMAGE_ID_LABEL = "com.docker.stack.image-id";
 
 export interface ResolvedImage {
   /** The image, with a digest if a registry has it. */
   readonly reference: string;
   /** The image's ID, if it exists only in the engine of the local node. */
   readonly localId?: string;
+  /** The platforms of the nodes that can run a delivered image. */
+  readonly platforms?: readonly Platform[];
   /** Credentials in the format of `X-Registry-Auth`. */
   readonly registryAuth?: string | undefined;
 }
@@ -103,7 +107,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
         );
       volumes.set(volume.Name, keepExistingVolume(volume, translated, current, diagnostics));
     }
-    const spec = withImage(translated.spec, options.images?.get(translated.key));
+    const spec = withImage(translated.spec, options.images?.get(translated.key), row);
     const TaskTemplate: TaskSpec = {
       ...spec.TaskTemplate,
       ...withAnonymousVolumes(
@@ -111,7 +115,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
         row,
         isTargeted(translated.key, options) ? options : { current },
       ),
-      ...buildLocalPlacement(workload, translated, options, diagnostics),
+      ...buildLocalPlacement(workload, { ...translated, spec }, options, diagnostics),
       ...omitEmpty({
         Volumes: own.map(({ Name }, index) => ({ Name: `volume-${index}`, Persistent: { Name } })),
       }),
@@ -165,12 +169,19 @@ function toSpecs({ networks, secrets, configs }: TranslatedProject): ApplyReques
   };
 }
 
-function withImage(spec: ServiceSpec, image: ResolvedImage | undefined): ServiceSpec {
+function withImage(
+  spec: ServiceSpec,
+  image: ResolvedImage | undefined,
+  row?: ServiceRow,
+): ServiceSpec {
   if (image === undefined) return spec;
   const { ContainerSpec: main = {}, InitContainers = [] } = spec.TaskTemplate;
   const { reference, localId, registryAuth } = image;
+  const isDelivered = parseDeliveredImage(reference) !== undefined;
+  const Platforms = image.platforms ?? row?.spec.TaskTemplate.Placement?.Platforms ?? [];
   const change = {
     Image: reference,
+    ...(isDelivered && { PullPolicy: "never" as const }),
     ...(registryAuth === undefined ? {} : { PullOptions: { RegistryAuth: registryAuth } }),
     ...(localId === undefined
       ? {}
@@ -182,6 +193,7 @@ function withImage(spec: ServiceSpec, image: ResolvedImage | undefined): Service
   const containers = {
     ContainerSpec: { ...main, ...change },
     ...omitEmpty({ InitContainers: inits }),
+    ...(isDelivered && { Placement: { ...spec.TaskTemplate.Placement, Platforms } }),
   };
   return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ...containers } };
 }
@@ -273,7 +285,7 @@ function buildLocalPlacement(
   if (images?.get(key)?.localId !== undefined)
     diagnostics.warn(
       getKeyLocation(service, "build"),
-      `the image is in no registry, ${effect}; push it with kvorum compose build --push`,
+      `the image is in no registry, ${effect}; to spread it, upgrade all nodes and run up --force-recreate ${key}`,
     );
   else if (projectMount !== undefined && nodeCount > 1 && Constraints.length === 0)
     diagnostics.warn(

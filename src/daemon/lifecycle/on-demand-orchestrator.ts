@@ -119,6 +119,10 @@ export function createOnDemandOrchestrator(
       "Transfer.Cancel": async (request) => (await get()).transfers["Transfer.Cancel"](request),
       "Transfer.Sync": async (request) => (await get()).transfers["Transfer.Sync"](request),
     },
+    deliveries: {
+      request: async (request, ask) => (await get()).deliveries.request(request, ask),
+      offer: async (request) => (await get()).deliveries.offer(request),
+    },
     streams: {
       open: async (request, hooks) => (await get()).streams.open(request, hooks),
       accept: async (nodeId) => (await get()).streams.accept(nodeId),

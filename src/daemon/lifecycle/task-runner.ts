@@ -17,6 +17,7 @@ import type { NodeDescription, TaskRow } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { getTaskDirectory } from "./activation.ts";
 import type { AssignmentWatcher } from "./assignment-watcher.ts";
+import { startDeliveries } from "./deliveries.ts";
 import { NODE_DRAIN_POLL_INTERVAL_MS, NODE_DRAIN_TIMEOUT_MS } from "./limits.ts";
 import { LogSender } from "./log-sender.ts";
 import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
@@ -156,6 +157,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     registrations,
     tls: () => undefined,
     engine: engineAddress,
+    deliveries: startDeliveries(scope, { ...options, engine: engineAddress }),
     isVolumeHidden: (name) => transfers?.runner.isPendingCopy(name) === true,
     missingCapabilities: () =>
       overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },

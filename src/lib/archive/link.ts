@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { enableTcpKeepAlive, formatAddress, getSystemErrorCode } from "../platform/index.ts";
+import { raceWithAbortSignal } from "../util/abort.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { list, nonNegativeIntSchema, optional, record, stringSchema } from "../util/schema.ts";
 import { ByteReader } from "./byte-reader.ts";
@@ -151,11 +152,13 @@ class BrokenLinkError extends KvorumError {
 
 /**
  * Listens on a free port of `host`, or of all addresses if `host` is not local, as behind NAT.
- * Resolves with the first connection that proves knowledge of the key.
+ * Resolves with the first connection that proves knowledge of the key. The signal closes the port
+ * and that connection.
  */
 export async function acceptLink(
   { host, key }: Omit<LinkEndpoint, "port">,
   onListening: (endpoint: LinkEndpoint) => void,
+  signal?: AbortSignal,
 ): Promise<ArchiveLink> {
   const server = createServer({
     ...TLS_OPTIONS,
@@ -171,9 +174,13 @@ export async function acceptLink(
   const bound = server.address();
   const accepted = new Promise<TLSSocket>((resolve) => server.once("secureConnection", resolve));
   onListening({ host, key, port: typeof bound === "object" && bound !== null ? bound.port : 0 });
-  const link = new ArchiveLink(await accepted);
-  server.close();
-  return link;
+  try {
+    const socket = await (signal ? raceWithAbortSignal(accepted, signal) : accepted);
+    signal?.addEventListener("abort", () => socket.destroy());
+    return new ArchiveLink(socket);
+  } finally {
+    server.on("secureConnection", (late) => late.destroy()).close();
+  }
 }
 
 /** Connects to an endpoint. Rejects with code `unavailable`. */

@@ -16,3 +16,4 @@ export {
   encodeDockerFrame,
   stripFrameHeaders,
 } from "./frames.ts";
+export { confineImageArchive, readConfigDigest } from "./image-archive.ts";

@@ -16,6 +16,7 @@ export * from "./certificates.ts";
 export type * from "./container.ts";
 export * from "./control.ts";
 export * from "./control-methods.ts";
+export * from "./deliveries.ts";
 export type * from "./engine-json.ts";
 export {
   buildTaskName,

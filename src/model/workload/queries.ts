@@ -113,6 +113,8 @@ export interface ClusterInventory {
   }[];
   /** The names of the networks, without the predefined ones. */
   readonly networks: readonly string[];
+  /** Whether every node can receive images and project files from other nodes. */
+  readonly supportsDeliveries?: boolean;
 }
 
 /** The response of `GET /v1/workload/cluster`. */

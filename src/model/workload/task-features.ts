@@ -1,15 +1,18 @@
 import type { SecretOrConfigRef } from "./container.ts";
+import { listDeliveries } from "./deliveries.ts";
 import { listContainers } from "./instances.ts";
 import type { TaskRow } from "./rows.ts";
 import { awaitsClient } from "./run-state.ts";
 import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
-export const TASK_FEATURE_LEVEL = 2;
+export const TASK_FEATURE_LEVEL = 3;
 /** The feature level at which an agent obeys the cluster's network isolation settings. */
 export const ISOLATION_FEATURE_LEVEL = 2;
 /** The feature level at which an agent serves an `EngineAction`. */
 export const ENGINE_ACTION_FEATURE_LEVEL = 2;
+/** The feature level at which an agent exchanges images and project files with other nodes. */
+export const DELIVERY_FEATURE_LEVEL = 3;
 
 const LEVEL_1_TASK_FIELDS = [
   "Instance",
@@ -40,6 +43,7 @@ const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
 
 /** Returns the lowest feature level at which an agent applies all options of a task. */
 export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
+  if (listDeliveries(spec).length > 0) return DELIVERY_FEATURE_LEVEL;
   if (spec.Volumes?.some(({ Nfs }) => Nfs !== undefined)) return 2;
   const container = spec.ContainerSpec ?? {};
   if (awaitsClient(container)) return ENGINE_ACTION_FEATURE_LEVEL;

@@ -25,7 +25,7 @@ export type TransferRequest =
     };
 
 /** Where a node waits for the other side of a transfer, and the secret for that connection. */
-interface TransferEndpoint {
+export interface TransferEndpoint {
   readonly host: string;
   readonly port: number;
   readonly key: string;

@@ -9,6 +9,7 @@ import {
   type WorkloadQueryValue,
 } from "../../model/workload/index.ts";
 import { getNodeHostname } from "../control/index.ts";
+import { supportsDeliveries } from "../delivery-broker.ts";
 import { listBackupStatuses } from "./backup-status.ts";
 import type { LeaderQuerySources, QueryContext } from "./context.ts";
 import { explainPort, explainWorkload } from "./explain.ts";
@@ -53,14 +54,16 @@ export async function handleQuery<M extends WorkloadQueryMethod>(
 function* listInventory({ view }: QueryContext): Generator<void, ClusterInventory> {
   const nodes: ClusterInventory["nodes"][number][] = [];
   const networks: string[] = [];
+  let hasOldNode = false;
   for (const [id, node] of view.nodes.entries()) {
     const isDown = node.status.state === "down";
     nodes.push({ id, hostname: getNodeHostname(node), ...(isDown && { isDown }) });
+    hasOldNode ||= node.description !== undefined && !supportsDeliveries(node);
     yield;
   }
   for (const [, network] of view.networks.entries()) {
     if (!isPredefinedNetwork(network)) networks.push(network.spec.Name);
     yield;
   }
-  return { nodes, networks };
+  return { nodes, networks, supportsDeliveries: !hasOldNode };
 }

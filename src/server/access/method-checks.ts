@@ -285,6 +285,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Transfer.Get": { authorize: checkTransferAccess },
   "Transfer.Cancel": { authorize: checkTransferCancel },
   "Transfer.Sync": { authorize: checkKnownNode },
+  "Delivery.Request": { authorize: checkKnownNode },
+  "Delivery.Offer": { authorize: checkKnownNode },
   "Swarm.Traffic": { authorize: checkKnownNode },
   "Swarm.Policies": {
     authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),

@@ -1,5 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  DELIVERY_REQUEST_EVENT,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -209,6 +210,11 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Transfer.Cancel": (deps, request) =>
     requireOrchestrator(deps).transfers["Transfer.Cancel"](request),
   "Transfer.Sync": (deps, request) => requireOrchestrator(deps).transfers["Transfer.Sync"](request),
+  "Delivery.Request": (deps, request) =>
+    requireOrchestrator(deps).deliveries.request(request, (nodeIds) =>
+      deps.context.pools.fireEvent(DELIVERY_REQUEST_EVENT, Buffer.from(nodeIds.join())),
+    ),
+  "Delivery.Offer": (deps, request) => requireOrchestrator(deps).deliveries.offer(request),
   "Usage.Report": ({ context }, request) => context.usage.record(request),
   "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
   "Usage.Nodes": async ({ context, orchestrator }, { options }) => {

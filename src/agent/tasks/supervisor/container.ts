@@ -1,4 +1,5 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { createChildAbortController } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
@@ -31,7 +32,6 @@ import {
   START_FAILED_EXIT_CODE,
 } from "../limits.ts";
 import type { ContainerActionDeps } from "./actions.ts";
-import { createChildAbortController } from "./link-abort.ts";
 import { monitorContainer, runHooks } from "./probes.ts";
 import type { ContainerRecord } from "./record.ts";
 

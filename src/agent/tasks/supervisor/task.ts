@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { createChildAbortController } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
@@ -29,7 +30,6 @@ import {
   type ContainerSupervisorDeps,
   isFailedContainerExit,
 } from "./container.ts";
-import { createChildAbortController } from "./link-abort.ts";
 import type { TaskOutcome, TaskRecord, TaskRecordStore } from "./record.ts";
 
 export interface TaskSupervisorOptions extends ContainerActionDeps {

@@ -8,7 +8,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { mapConcurrently } from "../../../lib/util/map-concurrently.ts";
-import { isProcessImage } from "../../../model/workload/index.ts";
+import { isProcessImage, parseDeliveredImage } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { findRegistryAuth } from "../registry-auth.ts";
 import { buildImage } from "./build.ts";
@@ -33,6 +33,8 @@ export interface ImageResolutionOptions {
   readonly named?: readonly string[];
   readonly build: "always" | "missing" | "never";
   readonly sendsAuth: boolean;
+  /** Whether nodes can get an image from the local engine, so that it needs no digest. */
+  readonly supportsDeliveries?: boolean;
   readonly isDryRun?: boolean;
   readonly isQuiet?: boolean;
   /** The deployed services, by name. */
@@ -108,9 +110,12 @@ class ImageResolver {
       return this.#withAuth(current);
     const digest = await this.#findDigest(image);
     if (typeof digest === "string") return this.#withAuth(`${image}@${digest}`);
-    const effect = current?.includes("@")
-      ? "the deployed version remains"
-      : "each node resolves the tag itself";
+    if (!current?.includes("@") && (await this.#canDeliver(translated)))
+      return this.#withAuth(image);
+    const effect =
+      current?.includes("@") || parseDeliveredImage(current ?? "") !== undefined
+        ? "the deployed version remains"
+        : "each node resolves the tag itself";
     this.#warn(at, `cannot resolve ${image} to a digest, so ${effect}: ${digest.message}`);
     return this.#withAuth(current ?? image);
   }
@@ -146,13 +151,17 @@ class ImageResolver {
   }
 
   async #buildIfNeeded(translated: TranslatedService, image: string): Promise<ResolvedImage> {
-    const { service, at } = translated;
+    const { service } = translated;
     const { build, isDryRun, isQuiet = false } = this.#options;
     const isForced = build === "always" || (build !== "never" && service.pull_policy === "build");
     let local = await this.#engine.findImage(image).catch(toKvorumError);
     if (local instanceof KvorumError) {
-      if (isForced || !service.image) throw local;
-      this.#warn(at, `cannot build ${image}: ${local.message}`);
+      // Without an engine, it is unknown whether the image exists, so it may need a build.
+      if (build !== "never" || !service.image)
+        throw new KvorumError(
+          local.code,
+          `Cannot build ${image}: ${local.message}${service.image ? "; to run the registry's image instead, add --no-build" : ""}`,
+        );
       return this.#withAuth(image);
     }
     const digest =
@@ -173,6 +182,13 @@ class ImageResolver {
     if (isInRegistry && !prefersLocal && (!isForced || local?.digests.includes(digest)))
       return this.#withAuth(`${image}@${digest}`);
     return local === undefined ? this.#withAuth(image) : { reference: image, localId: local.id };
+  }
+
+  async #canDeliver(translated: TranslatedService): Promise<boolean> {
+    if (!this.#options.supportsDeliveries || translated.service.pull_policy === "always")
+      return false;
+    const local = await this.#engine.findImage(getImage(translated)).catch(toKvorumError);
+    return local !== undefined && !(local instanceof KvorumError);
   }
 
   #findDigest(image: string): Promise<string | KvorumError> {

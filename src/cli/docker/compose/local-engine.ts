@@ -4,13 +4,17 @@ import {
   DEFAULT_DOCKER_HOST,
   DockerClient,
   parseDockerHost,
+  readConfigDigest,
 } from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { normalizeArchitecture, type Platform } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 
 /** How long a registry may take to resolve a tag. */
 const REGISTRY_TIMEOUT_MS = 20_000;
+/** How long the engine may take to start exporting an image. */
+const EXPORT_TIMEOUT_MS = 300_000;
 
 interface ImageDistribution {
   readonly Descriptor?: { readonly digest?: string };
@@ -18,11 +22,16 @@ interface ImageDistribution {
 
 interface InspectedImage {
   readonly Id: string;
+  readonly Os: string;
+  readonly Architecture: string;
+  readonly RepoTags?: readonly string[] | null;
   readonly RepoDigests?: readonly string[] | null;
 }
 
 export interface LocalImage {
   readonly id: string;
+  readonly tags: readonly string[];
+  readonly platform: Platform;
   /** The digests under which the image was pushed or pulled. */
   readonly digests: readonly string[];
 }
@@ -63,8 +72,42 @@ export class LocalDockerClient implements Disposable {
     const found: InspectedImage = JSON.parse(body.toString("utf8"));
     return {
       id: found.Id,
+      tags: found.RepoTags ?? [],
+      platform: { OS: found.Os, Architecture: found.Architecture },
       digests: found.RepoDigests?.map((each) => each.split("@")[1] ?? "") ?? [],
     };
+  }
+
+  /**
+   * Returns the SHA-256 of an image's configuration, in hex. It is the image's ID in the classic
+   * store. The containerd store reveals it only in an export.
+   */
+  async readConfigDigest({ id }: LocalImage): Promise<string> {
+    const engine = await this.#connect();
+    const { DriverStatus } = await engine.object({ method: "GET", path: "/info" });
+    if (!String(DriverStatus).includes("io.containerd.snapshotter")) return id.replace(/^.*:/, "");
+    const path = `/images/${id}/get`;
+    return readConfigDigest(
+      await engine.stream({ method: "GET", path, timeoutMs: EXPORT_TIMEOUT_MS }),
+    );
+  }
+
+  /** Returns the image's platform and, if it differs, that of this engine, which may emulate it. */
+  async listPlatforms({ platform }: LocalImage): Promise<readonly Platform[]> {
+    const engine = await this.#connect();
+    const info = await engine.object({ method: "GET", path: "/info" });
+    const own = { OS: String(info["OSType"]), Architecture: String(info["Architecture"]) };
+    const isSame =
+      normalizeArchitecture(own.Architecture) ===
+      normalizeArchitecture(platform.Architecture ?? "");
+    return isSame ? [platform] : [platform, own];
+  }
+
+  async tagImage(id: string, reference: string): Promise<void> {
+    const engine = await this.#connect();
+    const [repo = "", tag = ""] = reference.split(":");
+    const path = `/images/${id}/tag?${new URLSearchParams({ repo, tag })}`;
+    await engine.request({ method: "POST", path });
   }
 
   /** Runs the docker CLI, which supports BuildKit and `.dockerignore`, and prints its output. */

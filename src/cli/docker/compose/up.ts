@@ -17,6 +17,7 @@ import { attachToProject } from "./attach.ts";
 import { resolveImages } from "./images.ts";
 import { LOG_FORMAT_FLAGS } from "./logs.ts";
 import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
+import { publishImages } from "./publish-images.ts";
 import { pollNamespace, waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
@@ -176,9 +177,11 @@ async function deployProject(
   if (workload.services.length === 0)
     throw new BadRequestError("No service is selected; define one, or enable one with --profile");
   const current = await readNamespace(api, project.name);
-  const { nodes, networks, localNodeId: id } = await readClusterInventory(api);
+  const inventory = await readClusterInventory(api);
+  const { nodes, networks, localNodeId: id, supportsDeliveries = false } = inventory;
   checkExternalNetworks(workload, networks);
-  const images = await resolveImages(call, workload, {
+  const resolved = await resolveImages(call, workload, {
+    supportsDeliveries,
     resolve,
     named: args,
     build: flags.bool("build") ? "always" : flags.bool("no-build") ? "never" : "missing",
@@ -195,6 +198,13 @@ async function deployProject(
       ]),
     ),
   });
+  const delivery = {
+    current,
+    supportsDeliveries,
+    isDryRun,
+    forced: flags.bool("force-recreate") ? args : undefined,
+  };
+  const images = await publishImages(call, workload, resolved, delivery);
   const lifecycle = {
     current: {
       ...current,

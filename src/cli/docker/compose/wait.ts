@@ -18,6 +18,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
+import { printDeliveryProgress } from "./delivery-progress.ts";
 import { getComposeServiceName } from "./project.ts";
 import { readNamespace, WorkloadApiMissingError } from "./workload-api.ts";
 
@@ -104,12 +105,14 @@ export async function waitForServices(
   const { project, goal, timeoutMs } = options;
   const reported = new Map<string, string>();
   const knownVolumes = new Set(options.before.volumes.map(getVolumeLocalName));
+  const printedProgress = new Set<string>();
   const start = realClock.now();
   let lastActive = start;
   for (;;) {
     const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
     const contents = await pollNamespace(api, terminal, project, leftMs);
     const states = listServiceStates(contents, options.services, options.before);
+    printDeliveryProgress(terminal, contents, printedProgress);
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
       if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))

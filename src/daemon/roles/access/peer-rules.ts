@@ -175,6 +175,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Transfer.Get": createAdminOnlyRule,
   "Transfer.Cancel": createAdminOnlyRule,
   "Transfer.Sync": ownNode,
+  "Delivery.Request": ownNode,
+  "Delivery.Offer": ownNode,
 
   "Usage.Report": ({ agentId }) => ({ kind: "agent", agentId }),
   "Usage.Backfill": ({ agentId }) => ({ kind: "agent", agentId }),

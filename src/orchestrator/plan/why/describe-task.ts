@@ -1,4 +1,5 @@
 import {
+  DELIVERY_PROGRESS_PREFIX,
   isTaskEngineUnreachable,
   type NodeRow,
   type TaskDecisionSource,
@@ -43,7 +44,8 @@ function describeProgress({ status, desiredState, notBefore }: TaskRow, name: st
       : `Is ready on ${name} and starts when the restart delay is over`;
   if (status.state === "assigned") return `Was assigned to ${name}, which has not accepted it yet`;
   if (status.cause === "unhealthy") return `Runs on ${name}, but ${status.error}`;
-  return `Is being started on ${name} (${status.state})`;
+  const step = status.message.startsWith(DELIVERY_PROGRESS_PREFIX) ? status.message : status.state;
+  return `Is being started on ${name} (${status.error || step})`;
 }
 
 function describeEnded({ status, reason }: TaskRow, name: string): string {

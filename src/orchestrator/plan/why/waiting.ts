@@ -26,6 +26,8 @@ export function listServiceBlockers(
     unready.length > 0 && `${unready.length} ${unready.length === 1 ? "is" : "are"} not ready`,
     active.find(({ status }) => status.cause === "unhealthy")?.status.error ??
       troubled.flatMap(describeContainers)[0],
+    troubled.find(({ status }) => status.state === "preparing" && status.error !== "")?.status
+      .error,
     identity === "ordered" &&
       isShortOfReplicas &&
       "each replica starts when all lower ones are ready and its previous task has ended",

@@ -141,6 +141,8 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       "Swarm.TellLogs",
       "Stream.Accept",
       "Transfer.Sync",
+      "Delivery.Request",
+      "Delivery.Offer",
       "Swarm.Attach",
       "Swarm.NameAttached",
       "Swarm.Detach",

@@ -231,6 +231,8 @@ const DEFAULTS: Required<Script> = {
   }),
   "Transfer.Cancel": () => undefined,
   "Transfer.Sync": () => ({ jobs: [], committed: [], abandoned: [] }),
+  "Delivery.Request": () => ({ state: "missing" }),
+  "Delivery.Offer": () => [],
   "Stream.Open": () => "",
   "Stream.Accept": () => [],
   "Stream.Send": () => "closed",

@@ -175,7 +175,13 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   ],
   "has one short row per volume": ["Volume.List"],
   "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
-  "describes the work of one node": ["Swarm.Assignments", "Swarm.Networks", "Transfer.Sync"],
+  "describes the work of one node": [
+    "Swarm.Assignments",
+    "Swarm.Networks",
+    "Transfer.Sync",
+    "Delivery.Request",
+    "Delivery.Offer",
+  ],
   "is computed in time slices, and has short rows": [
     "Internal.Overview",
     "Backup.Status",

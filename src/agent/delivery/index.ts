@@ -1,0 +1,4 @@
+export { DeliveredImageStore } from "./image-store.ts";
+export { DeliveryReceiver } from "./receiver.ts";
+export { DeliverySender } from "./sender.ts";
+export { DeliverySweeper } from "./sweeper.ts";

@@ -1,0 +1,17 @@
+export interface DeliveryArchive {
+  readonly chunks: AsyncIterable<Uint8Array>;
+  /** The approximate size, for progress reports. */
+  readonly totalBytes: number;
+}
+
+/** Holds this node's deliveries of one kind. */
+export interface DeliveryStore {
+  /** Returns how messages refer to a delivery, or `undefined` if the name is of another kind. */
+  describe(name: string): string | undefined;
+  list(): Promise<readonly string[]>;
+  has(name: string): Promise<boolean>;
+  read(name: string, signal: AbortSignal): Promise<DeliveryArchive>;
+  /** Stores what another node has read. Rejects, and stores nothing, unless it matches the name. */
+  write(name: string, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
+  remove(name: string): Promise<void>;
+}

@@ -1,0 +1,84 @@
+// Gives images that are in no registry the tag under which nodes copy them from each other.
+import {
+  IMAGE_ID_LABEL,
+  type ResolvedImage,
+  type TranslatedProject,
+  type TranslatedService,
+} from "../../../api/compose/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import {
+  type ContainerSpec,
+  formatDeliveredImage,
+  isProcessImage,
+  type NamespaceContents,
+  parseDeliveredImage,
+} from "../../../model/workload/index.ts";
+import type { DockerCommandContext } from "../command.ts";
+import { LocalDockerClient, type LocalImage } from "./local-engine.ts";
+
+export interface PublishOptions {
+  readonly current: NamespaceContents;
+  /** False while some node is too old. Only services that already get deliveries then use them. */
+  readonly supportsDeliveries: boolean;
+  /** The services whose tasks are replaced anyway. An empty list stands for all. */
+  readonly forced: readonly string[] | undefined;
+  readonly isDryRun: boolean;
+}
+
+/** Replaces each resolved image that only the local engine can provide with a delivered image. */
+export async function publishImages(
+  call: DockerCommandContext,
+  workload: TranslatedProject,
+  resolved: ReadonlyMap<string, ResolvedImage>,
+  options: PublishOptions,
+): Promise<ReadonlyMap<string, ResolvedImage>> {
+  using engine = new LocalDockerClient(call);
+  const images = new Map(resolved);
+  const digests = new Map<string, string>();
+  for (const translated of workload.services) {
+    const { key, spec } = translated;
+    const image = resolved.get(key);
+    const name = spec.TaskTemplate.ContainerSpec?.Image ?? "";
+    const row = options.current.services.find((each) => each.spec.Name === spec.Name);
+    const deployed = row?.spec.TaskTemplate.ContainerSpec;
+    if (image === undefined || !mayPublish(translated, image, deployed, options)) continue;
+    // A service with a registry's image can be deployed without a local engine.
+    const local = await engine.findImage(name).catch((error: unknown) => {
+      if (image.localId !== undefined) throw error;
+      return void crashOnBug(error);
+    });
+    if (local === undefined) {
+      // A dry run builds nothing, so the digest is unknown.
+      if (image.localId !== undefined) images.set(key, { reference: name });
+      continue;
+    }
+    const configDigest = digests.get(local.id) ?? (await findConfigDigest(engine, local));
+    digests.set(local.id, configDigest);
+    const reference = formatDeliveredImage(name, { project: workload.project.name, configDigest });
+    if (!options.isDryRun) await engine.tagImage(local.id, reference);
+    images.set(key, { reference, platforms: await engine.listPlatforms(local) });
+  }
+  return images;
+}
+
+function mayPublish(
+  { key, service }: TranslatedService,
+  { reference, localId }: ResolvedImage,
+  deployed: ContainerSpec | undefined,
+  { supportsDeliveries, forced }: PublishOptions,
+): boolean {
+  if (reference.includes("@") || isProcessImage(reference)) return false;
+  if (localId === undefined && service.pull_policy === "always") return false;
+  if (parseDeliveredImage(deployed?.Image ?? "") !== undefined) return true;
+  // A service that was deployed without deliveries must not restart until its image changes.
+  const isUnchanged =
+    deployed?.Image === reference && deployed.Labels?.[IMAGE_ID_LABEL] === localId;
+  const isForced = forced?.length === 0 || forced?.includes(key) === true;
+  return supportsDeliveries && (isForced || !isUnchanged);
+}
+
+/** Takes the digest from an earlier delivery tag if possible, because computing it can be slow. */
+async function findConfigDigest(engine: LocalDockerClient, image: LocalImage): Promise<string> {
+  const [published] = image.tags.flatMap((tag) => parseDeliveredImage(tag) ?? []);
+  return published?.configDigest ?? engine.readConfigDigest(image);
+}

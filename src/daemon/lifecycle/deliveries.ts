@@ -1,0 +1,68 @@
+import {
+  DeliveredImageStore,
+  DeliveryReceiver,
+  DeliverySender,
+  DeliverySweeper,
+} from "../../agent/delivery/index.ts";
+import type { TaskDeliveries } from "../../agent/tasks/index.ts";
+import {
+  DockerClient,
+  parseDockerHost,
+  validateDockerHost,
+} from "../../lib/docker-client/index.ts";
+import type { Logger, Platform } from "../../lib/platform/index.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import { DELIVERY_REQUEST_EVENT } from "../../model/index.ts";
+import type { RunningClient, RunningServer } from "../roles/index.ts";
+import { sendNodeReport } from "./node-calls.ts";
+
+export interface DeliveryOptions {
+  readonly agent: RunningServer | RunningClient;
+  readonly nodeId: string;
+  readonly engine: string | undefined;
+  readonly platform: Pick<Platform, "clock">;
+  readonly logger: Logger;
+}
+
+/** Starts to exchange deliveries with other nodes. Returns `undefined` without an engine. */
+export function startDeliveries(
+  scope: Scope,
+  options: DeliveryOptions,
+): TaskDeliveries | undefined {
+  const { agent, nodeId, logger } = options;
+  const { ownBackend: backend } = agent;
+  const { clock } = options.platform;
+  if (options.engine === undefined || validateDockerHost(options.engine) !== undefined)
+    return undefined;
+  const engine = scope.use(new DockerClient(parseDockerHost(options.engine), clock));
+  const common = { stores: [new DeliveredImageStore(engine)], clock, logger };
+  const caller = { nodeId, options: { datacenter: "", token: "" } };
+  const sender = new DeliverySender({
+    ...common,
+    signal: scope.signal,
+    offer: async (names, capacity) =>
+      backend.call("Delivery.Offer", { ...caller, names, capacity }),
+  });
+  const receiver = new DeliveryReceiver({
+    ...common,
+    address: agent.config.advertiseAddr,
+    request: async (name, { port, key }, avoided) =>
+      backend.call("Delivery.Request", { ...caller, name, listener: { port, key }, avoided }),
+  });
+  const sweeper = new DeliverySweeper({
+    ...common,
+    findUnused: async (images) =>
+      (await sendNodeReport(backend, { nodeId, statuses: [], images })).unusedImages,
+  });
+  scope.spawn("unused deliveries", (signal) => sweeper.run(signal));
+  if (agent.pools !== undefined)
+    scope.use(
+      agent.pools.lan.onEvent(({ name, payload }) => {
+        if (name === DELIVERY_REQUEST_EVENT && Buffer.from(payload).includes(nodeId)) sender.wake();
+      }),
+    );
+  return {
+    fetch: (name, signal, onProgress) => receiver.fetch(name, signal, onProgress),
+    removeUnused: () => sweeper.sweep(),
+  };
+}

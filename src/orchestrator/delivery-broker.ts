@@ -1,0 +1,172 @@
+import type { Clock } from "../lib/platform/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import type { MethodRequest } from "../model/index.ts";
+import {
+  DELIVERY_FEATURE_LEVEL,
+  type DeliveryJob,
+  type DeliverySearch,
+  isInImageProject,
+  listDeliveries,
+  type NodeRow,
+  parseDeliveredImage,
+  type TaskRow,
+} from "../model/workload/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
+
+/** The IDs of this many nodes fit in one gossip event. */
+const NODES_PER_EVENT = 12;
+/** A node that has not answered within this time is asked again, because gossip can lose events. */
+const ANSWER_TIMEOUT_MS = 3_000;
+const MAX_QUESTIONS_PER_NODE = 3;
+/** A search is forgotten if its receiver has not repeated the request for this long. */
+const SEARCH_EXPIRY_MS = 5_000;
+/** More than an agent runs at once. */
+const MAX_SEARCHES_PER_NODE = 8;
+
+type Request<M extends "Delivery.Request" | "Delivery.Offer"> = Omit<MethodRequest<M>, "options">;
+
+interface Candidate {
+  questions: number;
+  askedAt: number;
+}
+
+interface Search {
+  readonly job: DeliveryJob;
+  /** The nodes that may still have the delivery, by ID, the most likely first. */
+  readonly candidates: Map<string, Candidate>;
+  requestedAt: number;
+  sender?: NodeRow;
+}
+
+/** Reports whether a node's agent can send and receive deliveries. */
+export function supportsDeliveries({ description }: NodeRow): boolean {
+  return (description?.FeatureLevel ?? 0) >= DELIVERY_FEATURE_LEVEL;
+}
+
+/**
+ * Finds a sender for each node that needs a delivery. The leader stores nothing and sees none of
+ * the data. After an election, the receivers' repeated requests start new searches.
+ */
+export class DeliveryBroker {
+  readonly #clock: Pick<Clock, "now">;
+  /** The searches by receiver ID and then by the name of the delivery. */
+  readonly #searches = new Map<string, Map<string, Search>>();
+
+  constructor(clock: Pick<Clock, "now">) {
+    this.#clock = clock;
+  }
+
+  /** Handles `Delivery.Request`. `ask` makes nodes call `Delivery.Offer`. */
+  request(
+    view: WorkloadStateView,
+    request: Request<"Delivery.Request">,
+    ask: (nodeIds: readonly string[]) => void,
+  ): DeliverySearch {
+    const now = this.#clock.now();
+    const search = this.#findOrStart(view, request);
+    search.requestedAt = now;
+    const { sender, candidates } = search;
+    if (sender !== undefined) {
+      const senderName = sender.description?.Hostname || sender.id;
+      return { state: "found", senderId: sender.id, senderName };
+    }
+    const due: string[] = [];
+    for (const [id, candidate] of candidates) {
+      if (due.length === NODES_PER_EVENT) break;
+      if (now - candidate.askedAt < ANSWER_TIMEOUT_MS) continue;
+      candidate.askedAt = now;
+      if (++candidate.questions > MAX_QUESTIONS_PER_NODE) candidates.delete(id);
+      else due.push(id);
+    }
+    if (due.length > 0) ask(due);
+    return { state: candidates.size === 0 ? "missing" : "searching" };
+  }
+
+  /** Handles `Delivery.Offer`. Only one sender ever learns the key of a receiver's port. */
+  offer(
+    view: WorkloadStateView,
+    { nodeId, names, capacity }: Request<"Delivery.Offer">,
+  ): readonly DeliveryJob[] {
+    this.#expire();
+    const sender = view.nodes.get(nodeId);
+    const held = new Set(names);
+    const jobs: DeliveryJob[] = [];
+    for (const search of [...this.#searches.values()].flatMap((own) => [...own.values()])) {
+      const candidate = search.candidates.get(nodeId);
+      if (sender === undefined || candidate === undefined || search.sender !== undefined) continue;
+      if (!held.has(search.job.name)) search.candidates.delete(nodeId);
+      // A busy node remains a candidate for as long as it answers.
+      else if (jobs.length >= capacity) candidate.questions = 0;
+      else {
+        search.sender = sender;
+        jobs.push(search.job);
+      }
+    }
+    return jobs;
+  }
+
+  #findOrStart(
+    view: WorkloadStateView,
+    { nodeId, name, listener, avoided }: Request<"Delivery.Request">,
+  ): Search {
+    const known = this.#searches.get(nodeId)?.get(name);
+    if (known?.job.endpoint.key === listener.key) return known;
+    this.#expire();
+    const receiver = view.nodes.get(nodeId);
+    const task = view.tasksOfNode(nodeId).find((each) => mayReceive(each, name));
+    if (receiver === undefined || task === undefined)
+      throw new KvorumError(
+        "permission-denied",
+        "it is delivered only for tasks of the Compose project that deployed it",
+      );
+    const own = this.#searches.get(nodeId) ?? new Map<string, Search>();
+    if (known === undefined && own.size >= MAX_SEARCHES_PER_NODE)
+      throw new KvorumError("too-many-requests", "the node waits for too many deliveries");
+    const ids = listCandidates(view, task).filter((id) => id !== nodeId && !avoided.includes(id));
+    const search = {
+      job: { name, endpoint: { ...listener, host: receiver.status.address } },
+      candidates: new Map(
+        ids.map((id) => [id, { questions: 0, askedAt: Number.NEGATIVE_INFINITY }]),
+      ),
+      requestedAt: this.#clock.now(),
+    };
+    this.#searches.set(nodeId, own.set(name, search));
+    return search;
+  }
+
+  #expire(): void {
+    const oldest = this.#clock.now() - SEARCH_EXPIRY_MS;
+    for (const [nodeId, own] of this.#searches) {
+      for (const [name, { requestedAt }] of own) if (requestedAt < oldest) own.delete(name);
+      if (own.size === 0) this.#searches.delete(nodeId);
+    }
+  }
+}
+
+function mayReceive({ spec, serviceName, desiredState }: TaskRow, name: string): boolean {
+  const image = parseDeliveredImage(name);
+  return (
+    desiredState !== "shutdown" &&
+    desiredState !== "remove" &&
+    listDeliveries(spec).includes(name) &&
+    (image === undefined || isInImageProject(serviceName, image))
+  );
+}
+
+/**
+ * Returns the IDs of the reachable nodes. The nodes that run this version of the service come
+ * first, and then the managers, where most projects are deployed.
+ */
+function listCandidates(view: WorkloadStateView, { serviceId, specIndex }: TaskRow): string[] {
+  const running = view
+    .tasksOfService(serviceId)
+    .filter((task) => task.specIndex === specIndex && task.status.state === "running");
+  const holders = new Set(running.map(({ nodeId }) => nodeId));
+  const rank = ({ id, spec }: NodeRow): number =>
+    holders.has(id) ? 0 : spec.Role === "manager" ? 1 : 2;
+  return [...view.nodes.entries()]
+    .map(([, node]) => node)
+    .filter((node) => node.status.state !== "down" && supportsDeliveries(node))
+    .sort((a, b) => rank(a) - rank(b))
+    .map(({ id }) => id);
+}

@@ -1,0 +1,131 @@
+// Delivers built images and project files to three hosts that have no registry.
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { cannotRun } from "../../support/missing.ts";
+import { Network } from "../../support/network.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { PROGRAM } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
+import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
+import { Host } from "./host.ts";
+
+const DOCKERFILE = "FROM base\nCOPY version /www/version\n";
+const COMPOSE_FILE = `
+name: shop
+services:
+  app:
+    build: app
+    command: [busybox, httpd, -f, -p, "80", -h, /www]
+    ports: ["8080:80"]
+    stop_grace_period: 1s
+    healthcheck: { test: [CMD, busybox, wget, -qO-, "127.0.0.1/version"], interval: 1s }
+`;
+const missing = missingForEngine();
+
+describe("deliveries between three hosts", { timeout: 600_000 }, () => {
+  const directory = createTempDirectory("d");
+  let network: Network | undefined;
+  let hosts: readonly Host[] = [];
+  const host = (number: number): Host => hosts[number - 1] ?? assert.fail("no such host");
+  const shell = (script: string): Promise<string> => {
+    const setup = `export KVORUM_HTTP_ADDR=${host(1).address}:8500 PATH=${dirname(PROGRAM)}:$PATH`;
+    const prefix = `unset DOCKER_HOST; ${setup}; cd ${directory}/shop; exec 2>&1`;
+    return host(1)
+      .command("sh", "-ec", `${prefix}; ${script}`)
+      .catch((error: Error & { stdout?: string }) => assert.fail(`${script}: ${error.stdout}`));
+  };
+  const write = (path: string, text: string): void => {
+    mkdirSync(dirname(join(directory, "shop", path)), { recursive: true });
+    writeFileSync(join(directory, "shop", path), text);
+  };
+  const joinSwarm = async (worker: Host): Promise<void> => {
+    const token = await host(1).docker("swarm", "join-token", "-q", "worker");
+    const flags = ["--listen-addr", worker.address, "--token", token];
+    await worker.docker("swarm", "join", ...flags, `${host(1).address}:2377`);
+  };
+  /** Runs a script in a host's container of a service. */
+  const exec = async (on: Host, service: string, script: string): Promise<string> => {
+    const [id = ""] = (await on.engine("ps", "-q", `--filter=name=shop_${service}`)).split("\n");
+    return on.engine("exec", id, "busybox", "sh", "-c", script);
+  };
+
+  before(async () => {
+    if (missing !== undefined) return;
+    network = new Network(3);
+    const archive = join(directory, "base.tar");
+    await buildBusyboxArchive(archive);
+    hosts = network.hosts.map((each, at) => {
+      const name = `h${at + 1}`;
+      const stores = process.env["KVORUM_TEST_CONTAINERD_HOSTS"]?.includes(name)
+        ? ["--feature=containerd-snapshotter=true"]
+        : [];
+      const engineCommand = [engineProgram(), ...stores];
+      return new Host({ ...each, name, directory: join(directory, name), engineCommand });
+    });
+    await Promise.all(hosts.map((each) => each.start()));
+    for (const each of hosts) await each.command("ip", "route", "del", "default");
+    await host(1).engine("import", archive, "base");
+    await host(1).docker("swarm", "init", "--listen-addr", host(1).address);
+    await joinSwarm(host(2));
+    write("app/Dockerfile", DOCKERFILE);
+    write("app/version", "1");
+    write("compose.yaml", COMPOSE_FILE);
+  });
+  after(async () => {
+    await Promise.all(hosts.map((each) => each[Symbol.asyncDispose]()));
+    network?.[Symbol.dispose]();
+    removeDirectory(directory);
+  });
+
+  it("spreads a built image, and changes nothing if a rebuild gives the same image", async (t) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    const output = await shell("kvorum compose up --wait --wait-timeout 60 --scale app=2");
+    assert.doesNotMatch(output, /Warning/);
+    for (const number of [1, 2]) assert.equal(await exec(host(number), "app", "cat /www/*"), "1");
+    const tags = await host(2).engine("images", "--format={{.Repository}}");
+    assert.equal(tags, "kvorum.invalid/shop-app");
+    assert.match(await shell("kvorum compose up -d --build --scale app=2"), /is up to date/);
+  });
+
+  it("rolls out a code change without losing a request", async (t) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    write("app/version", "2");
+    let isDone = false;
+    const update = shell("kvorum compose up --wait --wait-timeout 60 --build --scale app=2");
+    const versions = new Set<string>();
+    const load = async (): Promise<void> => {
+      const url = `http://${host(1).address}:8080/version`;
+      while (!isDone) {
+        versions.add(await host(1).command("busybox", "wget", "-qO-", url));
+        await new Promise((resolve) => setTimeout(resolve, 100));
+      }
+    };
+    await Promise.all([update.finally(() => (isDone = true)), load()]);
+    assert.deepEqual([...versions], ["1", "2"]);
+  });
+
+  it("explains a missing image, and gets it from a node that did not build it", async (t) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    await shell("kvorum node update --availability drain h1");
+    await host(1).stopEngine();
+    await host(2).stopAgent();
+    await joinSwarm(host(3));
+    await shell("kvorum service scale -d shop_app=3");
+    const reason = /waits for the image shop-app \(\w+\): no reachable node has it/;
+    await until(
+      "why names the image",
+      async () => reason.test(await shell("kvorum why shop_app || :")),
+      90_000,
+      2_000,
+    );
+    await host(2).startAgent();
+    await until(
+      "h3 runs it",
+      async () => (await exec(host(3), "app", "cat /www/*")) === "2",
+      90_000,
+      1_000,
+    );
+  });
+});

@@ -31,14 +31,14 @@ export function isSelectable(task: TaskRow | undefined): task is TaskRow {
 }
 
 /**
- * Returns the routing table entry for a task as a backend of its service, or `undefined` if the
- * task must not receive traffic.
+ * Returns the routing table entry for a task as a backend of its service, or `undefined` if its
+ * node is unreachable.
  */
 export function toServiceBackend(
   view: WorkloadStateView,
   task: TaskRow,
 ): TaskRoutingInfo | undefined {
-  const node = isRoutable(task) ? findReachableNode(view, task) : undefined;
+  const node = findReachableNode(view, task);
   return (
     node && {
       id: task.id,

@@ -13,7 +13,7 @@ import {
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { IngressResolver } from "./ingress-resolver.ts";
-import { isTaskTerminal } from "./plan/index.ts";
+import { hasRunningContainer, isTaskTerminal } from "./plan/index.ts";
 import {
   isRoutable,
   isSelectable,
@@ -37,7 +37,10 @@ type Changes = Omit<RoutingTableUpdate, "seen">;
 /** A service or an endpoint. */
 interface Entry {
   head: Head;
+  /** The tasks that are ready. */
   readonly tasks: Map<string, TaskRoutingInfo>;
+  /** The tasks of a Compose service that run but are not healthy. See `getBackends`. */
+  readonly unhealthy: Map<string, TaskRoutingInfo>;
   /**
    * The cached `ServiceRoutingInfo` built from `head` and `tasks`. It is cleared when either field
    * changes.
@@ -249,7 +252,7 @@ export class VersionedRoutingTable {
       else {
         const [present, gone]: [TaskRoutingInfo[], string[]] = [[], []];
         for (const taskId of tasks) {
-          const task = entry.tasks.get(taskId);
+          const task = getBackends(entry).get(taskId);
           if (task === undefined) gone.push(taskId);
           else present.push(task);
         }
@@ -289,21 +292,26 @@ export class VersionedRoutingTable {
     if (head === undefined) this.#entries.delete(id);
     else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
     else {
-      const tasks: TaskRoutingInfo[] = [];
+      const created = createEntry(head, []);
       for (const task of view.tasksOfService(id)) {
-        const backend = this.#leaving.has(task.id) ? undefined : toServiceBackend(view, task);
-        if (backend !== undefined) tasks.push(backend);
+        const isBackend = !this.#leaving.has(task.id) && mayServe(head, task);
+        const backend = isBackend ? toServiceBackend(view, task) : undefined;
+        if (backend !== undefined)
+          (isRoutable(task) ? created.tasks : created.unhealthy).set(task.id, backend);
         yield;
       }
-      this.#entries.set(id, createEntry(head, tasks));
+      this.#entries.set(id, created);
     }
   }
 
   /** Updates a task in its service, and in the endpoints that select it now or did before. */
   #readTask(view: WorkloadStateView, task: TaskRow, previous = task): void {
     if (this.#leaving.has(task.id)) return;
-    if (this.#entries.has(task.serviceId))
-      this.#setTask(task.serviceId, task.id, toServiceBackend(view, task));
+    const head = this.#entries.get(task.serviceId)?.head;
+    if (head !== undefined) {
+      const backend = mayServe(head, task) ? toServiceBackend(view, task) : undefined;
+      this.#setTask(task.serviceId, task.id, backend, head.aliases && !isRoutable(task));
+    }
     const networkId = this.#networkId;
     for (const id of new Set([...this.#listEndpoints(previous), ...this.#listEndpoints(task)])) {
       const spec = view.endpoints.get(id)?.spec;
@@ -325,13 +333,29 @@ export class VersionedRoutingTable {
    * Stores a task's routing info under a service or endpoint. If `task` is `undefined`, removes the
    * task.
    */
-  #setTask(entryId: string, taskId: string, task: TaskRoutingInfo | undefined): void {
+  #setTask(
+    entryId: string,
+    taskId: string,
+    task: TaskRoutingInfo | undefined,
+    isUnhealthy = false,
+  ): void {
     const entry = this.#entries.get(entryId);
-    if (entry === undefined || deepEqual(entry.tasks.get(taskId), task)) return;
-    if (task === undefined) entry.tasks.delete(taskId);
-    else entry.tasks.set(taskId, task);
-    entry.service = undefined;
-    this.#history.add(entryId, taskId);
+    if (entry === undefined) return;
+    const backends = getBackends(entry);
+    const before = backends.get(taskId);
+    const [own, other] = isUnhealthy
+      ? [entry.unhealthy, entry.tasks]
+      : [entry.tasks, entry.unhealthy];
+    other.delete(taskId);
+    if (task === undefined) own.delete(taskId);
+    else own.set(taskId, task);
+    const changed = deepEqual(before, getBackends(entry).get(taskId)) ? [] : [taskId];
+    // The first healthy task displaces the unhealthy ones, which return after the last one is gone.
+    const switched = backends === getBackends(entry) ? [] : entry.unhealthy.keys();
+    for (const id of [...changed, ...switched]) {
+      entry.service = undefined;
+      this.#history.add(entryId, id);
+    }
   }
 
   #commit(): void {
@@ -344,11 +368,25 @@ function getLabelsOf(task: TaskRow): NamespacedLabels {
 }
 
 function createEntry(head: Head, tasks: readonly TaskRoutingInfo[]): Entry {
-  return { head, tasks: new Map(tasks.map((task) => [task.id, task])), service: undefined };
+  const byId = new Map(tasks.map((task) => [task.id, task]));
+  return { head, tasks: byId, unhealthy: new Map(), service: undefined };
+}
+
+/** Reports whether a task's state allows it in the entry of its service. */
+function mayServe({ aliases }: Head, task: TaskRow): boolean {
+  return aliases === undefined ? isRoutable(task) : hasRunningContainer(task);
+}
+
+/**
+ * Returns the tasks that receive traffic. Under docker compose, health does not affect traffic, so
+ * the unhealthy tasks of a Compose service receive it unless a healthy one can.
+ */
+function getBackends({ tasks, unhealthy }: Entry): ReadonlyMap<string, TaskRoutingInfo> {
+  return tasks.size > 0 ? tasks : unhealthy;
 }
 
 function toTrafficService(entry: Entry): ServiceRoutingInfo {
-  entry.service ??= { ...entry.head, tasks: [...entry.tasks.values()] };
+  entry.service ??= { ...entry.head, tasks: [...getBackends(entry).values()] };
   return entry.service;
 }
 
@@ -374,6 +412,12 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
     ports,
     virtualIps: endpoint.virtualIps,
     ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),
+    ...(spec.Owner?.FrontEnd === "compose" && {
+      aliases: networks.map(({ Target = "", Aliases = [] }) => ({
+        networkId: Target,
+        names: Aliases,
+      })),
+    }),
   };
 }
 

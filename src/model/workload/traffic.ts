@@ -14,8 +14,13 @@ export interface ServiceRoutingInfo {
   readonly ports: readonly PortConfig[];
   /** Virtual IPs including prefix lengths. Empty in `dnsrr` mode. */
   readonly virtualIps: readonly { readonly networkId: string; readonly address: string }[];
-  /** Tasks that are ready and not about to stop. */
+  /**
+   * Tasks that are ready and not about to stop. While a Compose service has none, these are its
+   * tasks that have started.
+   */
   readonly tasks: readonly TaskRoutingInfo[];
+  /** The names of a Compose service on each network. They resolve even if it has no task. */
+  readonly aliases?: readonly { readonly networkId: string; readonly names: readonly string[] }[];
   /** Set if the service runs Kubernetes pods. */
   readonly runsPods?: true;
   /** Set if the entry describes an endpoint instead of a service. */

@@ -27,6 +27,7 @@ export { haveSameWorkload } from "./spec-changes.ts";
 export { TaskSpecMatcher } from "./spec-matcher.ts";
 export {
   getTaskStateRank,
+  hasRunningContainer,
   hasSlotExhaustedRestarts,
   isRunning,
   isTaskTerminal,

@@ -30,6 +30,12 @@ export function isRunning({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running";
 }
 
+/** Reports whether a task's container runs and is to keep running, even if it is not healthy. */
+export function hasRunningContainer(task: TaskRow): boolean {
+  const { state, containerId } = task.status;
+  return shouldTaskRun(task) && (state === "running" || (state === "starting" && !!containerId));
+}
+
 /**
  * Returns whether the restart policy has given up on a slot. Such a slot counts as filled until the
  * spec changes.

@@ -58,6 +58,37 @@ describe("RoutingTablePublisher", () => {
     );
   });
 
+  it("lists the unhealthy tasks of a Compose service only while it has no healthy one", async () => {
+    let healthySlot = 0;
+    await using swarm = new FakeSwarm({ behaviour: { ready: ({ slot }) => slot === healthySlot } });
+    swarm.addCluster();
+    swarm.addNode("n1");
+    const spec = { EndpointSpec, Mode: { Replicated: { Replicas: 2 } } };
+    swarm.addService("web", {
+      ...spec,
+      Owner: { FrontEnd: "compose", Kind: "project", Name: "p" },
+    });
+    await swarm.run(1_000);
+    const directory = new RoutingTablePublisher(swarm.context);
+    const table = new RoutingTable();
+    let seen = "";
+    for (const [slot, expected] of [
+      [0, "1,2"],
+      [2, "2"],
+      [1, "1"],
+      [0, "1,2"],
+    ] as const) {
+      healthySlot = slot;
+      await swarm.run(200);
+      const request = { nodeId: "n1", seen, busy: [], partial: true, waitMs: 0 };
+      const changes = await directory.changes(request);
+      table.apply(table.expandChanges(changes));
+      seen = changes.seen;
+      const listed = table.get("web")?.tasks.map(({ name }) => name.split(".")[1]);
+      assert.equal(listed?.sort().join(), expected);
+    }
+  });
+
   it("sends the node addresses on request, and again only when they change", async () => {
     await using swarm = await createPublishedSwarm();
     const request = { nodeId: "n1", busy: [], waitMs: 60_000 };

@@ -17,11 +17,17 @@ const TASKS_PREFIX = "tasks.";
  */
 const POD_SEARCH_SUFFIX = `.${ENDPOINT_DOMAIN}`;
 
+/** A task on this node. The saved routing table does not record its service. */
+type LocalTask = Pick<TaskRoutingInfo, "networks"> & { readonly serviceId?: string };
+
 /**
  * Resolves service names, task names and aliases for containers. Results contain only addresses on
  * networks that the client shares with the target. A service name resolves to the service's virtual
  * IP. If there is no virtual IP or this node cannot load-balance, the name resolves to all task
  * addresses. Standalone containers resolve by their own names.
+ *
+ * For a task of a Compose service, the service's names resolve to the task itself, so that its
+ * health check tests no other replica and its server can listen on such a name.
  */
 export class ServiceNameResolver {
   readonly #virtualAddresses: Pick<VirtualIpBalancer, "work"> | undefined;
@@ -31,8 +37,8 @@ export class ServiceNameResolver {
    * service.
    */
   readonly #byName = new Map<string, Map<string, number>>();
-  /** Network IDs of each local container, keyed by each of its addresses. */
-  #clients: ReadonlyMap<string, readonly string[]> = new Map();
+  /** The local tasks, keyed by each of their addresses. */
+  #clients: ReadonlyMap<string, LocalTask> = new Map();
   /** Standalone containers by name. Addresses include prefix lengths. */
   #attached: ReadonlyMap<
     string,
@@ -71,14 +77,13 @@ export class ServiceNameResolver {
    * Sets this node's tasks. Tasks that are not running yet are included, because a container may
    * make DNS queries before it is healthy.
    */
-  set clients(tasks: readonly Pick<TaskRoutingInfo, "networks">[]) {
+  set clients(tasks: readonly LocalTask[]) {
     this.#clients = new Map(
-      tasks.flatMap(({ networks }) => {
-        const ids = networks.map(({ networkId }) => networkId);
-        return networks.flatMap(({ addresses }) =>
-          addresses.map((address) => [stripPrefixLength(address), ids] as const),
-        );
-      }),
+      tasks.flatMap((task) =>
+        task.networks.flatMap(({ addresses }) =>
+          addresses.map((address) => [stripPrefixLength(address), task] as const),
+        ),
+      ),
     );
   }
 
@@ -119,7 +124,9 @@ export class ServiceNameResolver {
     const ids = this.#byName.get(plain);
     const attached = this.#attached.get(query);
     if (ids === undefined && attached === undefined) return undefined;
-    const networks = this.#clients.get(address) ?? this.#findNetworksContaining(address);
+    const client = this.#clients.get(address);
+    const networks =
+      client?.networks.map(({ networkId }) => networkId) ?? this.#findNetworksContaining(address);
     const found = new Set(
       (attached ?? [])
         .filter(({ networkId }) => networks.includes(networkId))
@@ -138,16 +145,23 @@ export class ServiceNameResolver {
       if (isPodSearch && service.runsPods) continue;
       isKnown = true;
       const nameQuery = { networks, name: plain, isService: service.name.toLowerCase() === plain };
-      const own =
-        wantsTasks || this.#virtualAddresses?.work !== true
-          ? []
-          : matchVirtualIps(service, nameQuery);
-      for (const one of own.length > 0
-        ? own
-        : service.tasks.flatMap((task) => matchTaskAddresses(task, nameQuery)))
-        found.add(one);
+      const self = client?.serviceId === id && service.aliases !== undefined ? client : undefined;
+      for (const one of this.#match(service, nameQuery, { wantsTasks, self })) found.add(one);
     }
     return isKnown ? [...found] : undefined;
+  }
+
+  /** Returns a service's addresses for a name. `self` is the querying task, if it resolves to it. */
+  #match(
+    service: ServiceRoutingInfo,
+    query: NameQuery,
+    { wantsTasks, self }: { readonly wantsTasks: boolean; readonly self: LocalTask | undefined },
+  ): readonly string[] {
+    const isBalanced = !wantsTasks && this.#virtualAddresses?.work === true;
+    const virtualIps = isBalanced ? matchVirtualIps(service, query) : [];
+    const own = self ? matchTaskAddresses({ name: "", hostname: "", ...self }, query) : [];
+    if (virtualIps.length > 0) return own.length > 0 ? own : virtualIps;
+    return [...own, ...service.tasks.flatMap((task) => matchTaskAddresses(task, query))];
   }
 
   #count(name: string, serviceId: string, change: 1 | -1): void {
@@ -178,17 +192,24 @@ function listNames(
     task.hostname,
     ...task.networks.flatMap(({ aliases }) => aliases),
   ]);
-  return [service?.name ?? "", ...names]
+  const aliases = service?.aliases?.flatMap((network) => network.names) ?? [];
+  return [service?.name ?? "", ...aliases, ...names]
     .filter((one) => one !== "")
     .map((one) => one.toLowerCase());
 }
 
-function isOnNetworks({ virtualIps, tasks }: ServiceRoutingInfo): boolean {
-  return virtualIps.length > 0 || tasks.some(({ networks }) => networks.length > 0);
+function isOnNetworks({ virtualIps, aliases = [], tasks }: ServiceRoutingInfo): boolean {
+  return (
+    virtualIps.length + aliases.length > 0 || tasks.some(({ networks }) => networks.length > 0)
+  );
 }
 
-function listNetworkIds({ virtualIps, tasks }: ServiceRoutingInfo): readonly string[] {
-  return [...virtualIps, ...tasks.flatMap(({ networks }) => networks)].map(
+function listNetworkIds({
+  virtualIps,
+  aliases = [],
+  tasks,
+}: ServiceRoutingInfo): readonly string[] {
+  return [...virtualIps, ...aliases, ...tasks.flatMap(({ networks }) => networks)].map(
     ({ networkId }) => networkId,
   );
 }
@@ -206,13 +227,16 @@ interface NameQuery {
  * the name refers to individual tasks.
  */
 function matchVirtualIps(
-  { virtualIps, tasks }: ServiceRoutingInfo,
+  { virtualIps, aliases = [], tasks }: ServiceRoutingInfo,
   query: NameQuery,
 ): readonly string[] {
   const matches = (networkId: string): boolean =>
     query.isService ||
+    aliases.some((one) => one.networkId === networkId && includesName(one.names, query.name)) ||
     tasks.some(({ networks }) =>
-      networks.some((network) => network.networkId === networkId && hasAlias(network, query.name)),
+      networks.some(
+        (network) => network.networkId === networkId && includesName(network.aliases, query.name),
+      ),
     );
   return virtualIps
     .filter(({ networkId }) => query.networks.includes(networkId) && matches(networkId))
@@ -224,7 +248,7 @@ function matchVirtualIps(
  * own network.
  */
 function matchTaskAddresses(
-  { name, hostname, networks }: TaskRoutingInfo,
+  { name, hostname, networks }: Pick<TaskRoutingInfo, "name" | "hostname" | "networks">,
   query: NameQuery,
 ): readonly string[] {
   const matches =
@@ -232,11 +256,12 @@ function matchTaskAddresses(
   return networks
     .filter(
       (network) =>
-        query.networks.includes(network.networkId) && (matches || hasAlias(network, query.name)),
+        query.networks.includes(network.networkId) &&
+        (matches || includesName(network.aliases, query.name)),
     )
     .flatMap(({ addresses }) => addresses.map(stripPrefixLength));
 }
 
-function hasAlias({ aliases }: TaskRoutingInfo["networks"][number], name: string): boolean {
+function includesName(aliases: readonly string[], name: string): boolean {
   return aliases.some((alias) => alias.toLowerCase() === name);
 }

@@ -55,6 +55,24 @@ describe("ServiceNameResolver", () => {
     );
   });
 
+  it("resolves a Compose service without tasks, and resolves it to itself for its own task", () => {
+    const names = new ServiceNameResolver({ work: true });
+    const aliases = [{ networkId: "front", names: ["web", "Site"] }];
+    names.update("s1", { ...service("s1", "shop_web"), aliases });
+    names.update("s2", service("s2", "api"));
+    names.clients = [
+      { ...task("a", ["front", "10.1.0.3", "web", "Site"]), serviceId: "s1" },
+      { ...task("b", ["front", "10.1.0.4"]), serviceId: "s2" },
+    ];
+    for (const name of ["web", "site", "shop_web"]) {
+      assert.deepEqual(names.find(name, "10.1.0.4"), ["10.1.0.2"]);
+      assert.deepEqual(names.find(name, "10.1.0.3"), ["10.1.0.3"]);
+    }
+    assert.deepEqual(names.find("api", "10.1.0.4"), ["10.1.0.2"], "Swarm answers the virtual IP");
+    names.update("s1", undefined);
+    assert.equal(names.find("web", "10.1.0.4"), undefined);
+  });
+
   it("does not resolve the host name that a pod has chosen", () => {
     const names = new ServiceNameResolver();
     const pod = { ...task("a", ["front", "10.1.0.3"]), hostname: "vault.service.consul" };

@@ -1,4 +1,4 @@
-import { buildTaskName, type TaskRow } from "../../model/workload/index.ts";
+import { buildTaskName, STACK_SERVICE_LABEL, type TaskRow } from "../../model/workload/index.ts";
 
 const PREFIX = "com.docker.swarm";
 export const LABEL_TASK_ID = `${PREFIX}.task.id`;
@@ -22,5 +22,24 @@ export function buildTaskLabels(task: TaskRow): Readonly<Record<string, string>>
     [LABEL_NODE_ID]: task.nodeId,
     [`${PREFIX}.service.id`]: task.serviceId,
     [`${PREFIX}.service.name`]: task.serviceName,
+  };
+}
+
+/**
+ * Returns the labels by which tools group the containers of a Compose project. Docker compose
+ * starts or removes only containers that also have its `oneoff` or `config-hash` label, so those
+ * are left out.
+ */
+export function buildComposeLabels({
+  serviceLabels,
+  slot,
+}: TaskRow): Readonly<Record<string, string>> {
+  const project = serviceLabels["com.docker.stack.namespace"];
+  const service = serviceLabels[STACK_SERVICE_LABEL];
+  if (project === undefined || service === undefined) return {};
+  return {
+    "com.docker.compose.project": project,
+    "com.docker.compose.service": service,
+    "com.docker.compose.container-number": String(Math.max(1, slot)),
   };
 }

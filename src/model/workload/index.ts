@@ -30,6 +30,7 @@ export type {
   VolumeReleaseResponse,
   WorkloadExplainResponse,
 } from "./explanation.ts";
+export * from "./exposed-ports.ts";
 export { generateSwarmId, isSwarmId } from "./ids.ts";
 export * from "./ingress-annotations.ts";
 export * from "./instances.ts";

@@ -4,6 +4,7 @@ import { listContainers } from "./instances.ts";
 import type { TaskRow } from "./rows.ts";
 import { awaitsClient } from "./run-state.ts";
 import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
+import { hasExtendedTmpfsOptions } from "./tmpfs-options.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
 export const TASK_FEATURE_LEVEL = 3;
@@ -47,6 +48,7 @@ export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | 
   if (spec.Volumes?.some(({ Nfs }) => Nfs !== undefined)) return 2;
   const container = spec.ContainerSpec ?? {};
   if (awaitsClient(container)) return ENGINE_ACTION_FEATURE_LEVEL;
+  if (container.Mounts?.some((mount) => hasExtendedTmpfsOptions(container, mount))) return 2;
   const usesLevel1 =
     needsContainerSupervisor(spec) ||
     LEVEL_1_TASK_FIELDS.some((field) => spec[field] !== undefined) ||

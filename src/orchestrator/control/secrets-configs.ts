@@ -24,7 +24,7 @@ const ENTRY_KEY = /^(?!\.\.?$)[\w.-]{1,253}$/;
 /** Validates the spec of a secret or config without consulting the cluster state. */
 export function checkSecretOrConfigSpec(
   kind: SecretOrConfigKind,
-  { Name, Driver, Data, Entries }: SecretSpec,
+  { Name, Driver, Data, Entries, Owner }: SecretSpec,
 ): void {
   validateSecretOrConfigName(Name);
   if (Driver !== undefined)
@@ -37,7 +37,9 @@ export function checkSecretOrConfigSpec(
   if (values.some((value) => findInvalidBase64Offset(value) !== undefined))
     throw createInvalidSpecError(`${kind} data must be base64-encoded`);
   const size = values.reduce((sum, value) => sum + Buffer.from(value, "base64").length, 0);
-  if ((size === 0 && Entries === undefined) || size >= MAX_BYTES[kind])
+  // Swarm refuses empty data, but docker compose mounts an empty file.
+  const mayBeEmpty = Entries !== undefined || Owner?.FrontEnd === "compose";
+  if ((size === 0 && !mayBeEmpty) || size >= MAX_BYTES[kind])
     throw createInvalidSpecError(
       `${kind} data must be larger than 0 and less than ${MAX_BYTES[kind]} bytes`,
     );

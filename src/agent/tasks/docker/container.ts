@@ -2,12 +2,14 @@ import type { JsonObject } from "../../../lib/util/json.ts";
 import { omitUndefined } from "../../../lib/util/objects.ts";
 import {
   type ContainerSpec,
+  EXPOSED_PORTS_LABEL,
   listContainers,
   type PortConfig,
+  parseExposedPorts,
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { buildTaskLabels, LABEL_CONTAINER } from "../labels.ts";
+import { buildComposeLabels, buildTaskLabels, LABEL_CONTAINER } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
 import type { HostConfigMounts } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
@@ -41,6 +43,7 @@ export function buildContainerConfig(
   return {
     Image: spec.Image ?? "",
     Labels: {
+      ...buildComposeLabels(task),
       ...spec.Labels,
       ...buildTaskLabels(task),
       ...(run && { [LABEL_CONTAINER]: run.name }),
@@ -121,9 +124,11 @@ function buildNamespaceConfig(
   const ports = task.ports.map((port) =>
     port.PublishMode === "host" ? port : { ...port, PublishedPort: 0, HostIp: "" },
   );
+  const declared = parseExposedPorts(task.serviceLabels[EXPOSED_PORTS_LABEL] ?? "");
+  const exposed = [...declared, ...ports.map(formatDockerPort)];
   return {
     ...omitUndefined({ Hostname: spec.Hostname, Domainname: task.spec.Domain }),
-    ExposedPorts: Object.fromEntries(ports.map((port) => [formatDockerPort(port), {}])),
+    ExposedPorts: Object.fromEntries(exposed.map((port) => [port, {}])),
     HostConfig: omitUndefined({
       Sysctls: spec.Sysctls,
       Dns: attachments.nameServers,

@@ -39,8 +39,8 @@ function reportUnsupportedKeys(value: unknown, diagnostics: DiagnosticCollector)
   for (const { at, unsupported } of getSourceInfo(value).keys.values()) {
     if (unsupported === undefined) continue;
     const { action, reason, value: content } = unsupported;
-    if (action === "refuse" && !isNeutral(content))
-      diagnostics.error(at, `not supported: ${reason}`);
+    if (action === "accept" || isNeutral(content)) continue;
+    if (action === "refuse") diagnostics.error(at, `not supported: ${reason}`);
     else diagnostics.warn(at, `ignored: ${reason}`);
   }
 }

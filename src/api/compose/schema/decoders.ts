@@ -43,6 +43,11 @@ export function declareIgnoredKey(reason: string): LimitedField<never> {
   return { read: undefined, limitation: () => ({ action: "ignore", reason }) };
 }
 
+/** Declares a key that has no effect on a deployment, under docker compose as under Kvorum. */
+export function declareInertKey(reason: string): LimitedField<never> {
+  return { read: undefined, limitation: () => ({ action: "accept", reason }) };
+}
+
 /**
  * Declares a key that Kvorum rejects, because ignoring the key would make the service unsafe or
  * useless.

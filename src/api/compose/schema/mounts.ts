@@ -69,6 +69,8 @@ function parseShortSyntax(
   for (const option of options.split(",")) {
     if (option === "ro") fields["read_only"] = "true";
     else if (option === "nocopy") fields["volume"] = { nocopy: "true" };
+    // The engine gives every named volume the shared SELinux label.
+    else if (option === "z" && !isBind) continue;
     else if (option === "z" || option === "Z") bind["selinux"] = option;
     else if (PROPAGATIONS.includes(option)) bind["propagation"] = option;
     else if (/^(read[-_]?only|r[o0]|r)$/i.test(option.trim()))

@@ -1,4 +1,5 @@
 // Decoders for service settings with a custom syntax, such as `extra_hosts` and `devices`.
+import { parseExposedPorts } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import {
   formatSpellingSuggestion,
@@ -26,6 +27,14 @@ export const extraHostsDecoder: YamlDecoder<readonly string[]> = (value, context
     return format(host, address);
   });
   return listOf(item)(value, context);
+};
+
+/** Reads `PORT[-PORT][/PROTOCOL]`. Earlier releases ignored the key, so other text is no error. */
+export const exposedPortDecoder: YamlDecoder<string> = (value, context) => {
+  const text = stringDecoder(value, context);
+  if (parseExposedPorts(text).length === 0)
+    context.diagnostics.warn(value.at, `ignoring ${JSON.stringify(text)}, which is not a port`);
+  return text;
 };
 
 const softAndHard = withRequiredKey(

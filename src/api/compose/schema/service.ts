@@ -2,6 +2,7 @@ import { composeBuildSchema } from "./build.ts";
 import {
   declareComposeOnlyKey,
   declareIgnoredKey,
+  declareInertKey,
   declareRejectedKey,
   listOf,
   mappingOrList,
@@ -34,6 +35,7 @@ import {
 } from "./scalars.ts";
 import {
   deviceDecoder,
+  exposedPortDecoder,
   extraHostsDecoder,
   pullPolicyDecoder,
   restartPolicyDecoder,
@@ -165,7 +167,7 @@ export const SERVICE_FIELDS = {
   pre_start: listOf(initContainer),
   post_start: listOf(hook),
   pre_stop: listOf(hook),
-  develop: declareIgnoredKey("files are not watched"),
+  develop: declareInertKey("only the watch command reads it"),
   models: declareIgnoredKey("Docker Model Runner is not available in a cluster"),
   provider: declareRejectedKey("provider plugins are not available in a cluster"),
 
@@ -181,7 +183,7 @@ export const SERVICE_FIELDS = {
   dns_search: oneOrMany(stringDecoder),
   dns_opt: stringListDecoder,
   domainname: declareIgnoredKey("include the domain in hostname"),
-  expose: declareIgnoredKey("all ports are reachable from the service's networks"),
+  expose: listOf(exposedPortDecoder),
   external_links: declareIgnoredKey("attach both services to an external network"),
   mac_address: ASSIGNED_ADDRESS,
 

@@ -8,7 +8,8 @@ const ORIGINS = Symbol("origins");
 
 /** The value of an unsupported Compose key, and the reason why the key is ignored or rejected. */
 export interface UnsupportedValue {
-  readonly action: "ignore" | "refuse";
+  /** With `accept`, the key causes no warning, because docker compose would not apply it either. */
+  readonly action: "accept" | "ignore" | "refuse";
   readonly reason: string;
   readonly value: unknown;
 }

@@ -6,7 +6,7 @@ import type { ComposeService } from "../schema/service.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
 import { omitEmpty, type ServiceTranslationContext, withProjectLabel } from "./context.ts";
 import { buildPrivileges } from "./isolation.ts";
-import { buildMounts } from "./mounts.ts";
+import { buildMounts, buildTmpfsLabels } from "./mounts.ts";
 import { buildSecretAndConfigRefs, type SecretAndConfigNames } from "./secrets-configs.ts";
 
 /** Returns the image that a service runs, or that its `build` produces. */
@@ -29,7 +29,7 @@ export async function buildContainerSpec(
     hooks.map(({ command }) => ({ Exec: { Command: command } }));
   const container: ContainerSpec = {
     Image: withDefaultTag(getImageName(project, key, service)),
-    Labels: withProjectLabel(project, service.labels),
+    Labels: withProjectLabel(project, { ...service.labels, ...buildTmpfsLabels(context) }),
     ...(service.init === undefined ? {} : { Init: service.init }),
     ...omitEmpty({
       // To clear the image's entrypoint, the engine requires `[""]` rather than an empty list.

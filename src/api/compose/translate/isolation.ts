@@ -8,7 +8,7 @@ import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
  * Matches the `runtime` values that can be ignored without weakening isolation. Either the runtime
  * is no more isolated than the default one, or its images cannot run on the default runtime at all.
  */
-const ORDINARY_RUNTIME = /^(runc|crun|nvidia|io\.containerd\.(runc|wasm\w*|spin)\.v\d)$/;
+const ORDINARY_RUNTIME = /^(crun|nvidia|io\.containerd\.(runc|wasm\w*|spin)\.v\d)$/;
 const SELINUX_FIELDS = { user: "User", role: "Role", type: "Type", level: "Level" } as const;
 
 /** Translates `security_opt`. A stack applies only the options that restrict a container. */
@@ -82,10 +82,10 @@ export function buildNamespaceModes(
       diagnostics.error(at, `not supported: ${value}; remove the key to use the engine's default`);
   };
   check("pid", ["host"]);
-  check("ipc", ["host", "private"], /^shareable$/);
+  check("ipc", ["host", "private", "shareable"]);
   check("cgroup", [], /^host$/);
   check("userns_mode", [], /^host$/);
-  check("runtime", [], ORDINARY_RUNTIME);
+  check("runtime", ["runc"], ORDINARY_RUNTIME);
   return omitEmpty({
     PidMode: service.pid === "host" ? "host" : undefined,
     IpcMode: service.ipc === "host" ? "host" : undefined,

@@ -1,7 +1,12 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
-import type { Mount } from "../../../model/workload/index.ts";
+import {
+  getTmpfsOptionsLabel,
+  isTmpfsOption,
+  type Labels,
+  type Mount,
+} from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import { dedupeMergedList } from "../project/merge.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
@@ -15,8 +20,8 @@ import {
 } from "./context.ts";
 
 const DOCKER_SOCKET = "/var/run/docker.sock";
-/** The tmpfs options that Kvorum supports, including those that are always enabled. */
-const TMPFS_OPTIONS = ["ro", "size", "mode", "", "rw", "noexec", "nosuid", "nodev"];
+/** The tmpfs options that the engine applies by default. */
+const DEFAULT_TMPFS_OPTIONS = ["", "defaults", "rw", "noexec", "nosuid", "nodev"];
 const UNSUPPORTED_TYPES = {
   image: "an image cannot be mounted; use the type volume, bind or tmpfs",
   cluster: "Kvorum has no CSI plugins; use the type volume with a volume driver or NFS options",
@@ -28,7 +33,7 @@ export function buildMounts(context: ServiceTranslationContext): Mount[] {
   const socket = { Type: "bind", Source: DOCKER_SOCKET, Target: DOCKER_SOCKET };
   return [
     ...listMounts(context).map((mount) => buildMount(context, mount)),
-    ...(service.tmpfs ?? []).map((text) => buildTmpfsMount(context, text)),
+    ...(service.tmpfs ?? []).map((text) => parseTmpfs(context, text).mount),
     ...(service.use_api_socket === true ? [socket] : []),
   ];
 }
@@ -112,17 +117,34 @@ function buildVolumeSource(
   });
 }
 
-/** Builds a tmpfs mount from `PATH[:OPTION,…]`. */
-function buildTmpfsMount({ service, diagnostics }: ServiceTranslationContext, text: string): Mount {
+/** Returns the container labels that hold the tmpfs options for which `Mount` has no field. */
+export function buildTmpfsLabels(context: ServiceTranslationContext): Labels {
+  const labels = (context.service.tmpfs ?? [])
+    .map((text) => parseTmpfs(context, text))
+    .filter(({ options }) => options.length > 0)
+    .map(({ mount, options }) => [getTmpfsOptionsLabel(mount), options.join(",")]);
+  return Object.fromEntries(labels);
+}
+
+/** Parses `PATH[:OPTION,…]` into a mount and its remaining options. */
+function parseTmpfs(
+  { service, diagnostics }: ServiceTranslationContext,
+  text: string,
+): { readonly mount: Mount; readonly options: readonly string[] } {
   const at = getKeyLocation(service, "tmpfs");
   const [target = "", list = ""] = text.split(/:(.*)/s);
-  const options = new Map(
-    list.split(",").map((option) => [option.split("=")[0] ?? "", option.split("=")[1] ?? ""]),
+  // Of two options for one setting, such as `exec` and `noexec`, the later one applies.
+  const bySetting = new Map(
+    list.split(",").map((option) => [option.replace(/^no|=.*/gs, ""), option]),
   );
-  for (const name of options.keys())
-    if (!TMPFS_OPTIONS.includes(name))
-      diagnostics.warn(at, `ignoring the option ${name} of ${target}`);
-  const [size, mode] = [options.get("size"), options.get("mode")];
+  const given = [...bySetting.values()].filter((one) => !DEFAULT_TMPFS_OPTIONS.includes(one));
+  const fields = new Map<string, string>();
+  for (const option of given.filter((one) => !isTmpfsOption(one))) {
+    const [name = "", value = ""] = option.split("=");
+    if (["ro", "size", "mode"].includes(name)) fields.set(name, value);
+    else diagnostics.warn(at, `ignoring the option ${option} of ${target}`);
+  }
+  const [size, mode] = [fields.get("size"), fields.get("mode")];
   if (mode !== undefined && !/^[0-7]+$/.test(mode))
     throw createComposeError(at, `the mode must be octal, not ${JSON.stringify(mode)}`);
   try {
@@ -130,8 +152,9 @@ function buildTmpfsMount({ service, diagnostics }: ServiceTranslationContext, te
       SizeBytes: size === undefined ? undefined : parseByteSize(size),
       Mode: mode === undefined ? undefined : Number.parseInt(mode, 8),
     });
-    const optional = omitEmpty({ ReadOnly: options.has("ro"), TmpfsOptions });
-    return { Type: "tmpfs", Target: target, ...optional };
+    const optional = omitEmpty({ ReadOnly: fields.has("ro"), TmpfsOptions });
+    const mount = { Type: "tmpfs", Target: target, ...optional };
+    return { mount, options: given.filter(isTmpfsOption) };
   } catch (error) {
     throw createComposeError(at, getErrorMessage(error));
   }

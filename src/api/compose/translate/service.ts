@@ -5,7 +5,7 @@ import type {
   ServiceSpec,
   TaskSpec,
 } from "../../../model/workload/index.ts";
-import { STACK_SERVICE_LABEL } from "../../../model/workload/index.ts";
+import { EXPOSED_PORTS_LABEL, STACK_SERVICE_LABEL } from "../../../model/workload/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
@@ -54,6 +54,7 @@ export async function buildServiceSpec(
       ...resolveRouteSecrets(context, names),
       [STACK_IMAGE_LABEL]: getImageName(project, key, service),
       ...(isCompose ? { [STACK_SERVICE_LABEL]: key } : {}),
+      ...omitEmpty({ [EXPOSED_PORTS_LABEL]: service.expose?.join(",") }),
     },
     TaskTemplate: task,
     Mode,

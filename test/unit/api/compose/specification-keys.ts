@@ -1,5 +1,6 @@
 // Lists every key of the Compose Specification as of docker compose 5.5, except the obsolete
-// `version`. If a whole key is ignored or rejected, its nested keys are omitted.
+// `version`, and `develop`, which `up` does not read. If a whole key is ignored or rejected, its
+// nested keys are omitted.
 
 /**
  * A sample has a key's path, a non-default value for the key, and any other settings that the key
@@ -66,7 +67,6 @@ export const SPECIFICATION_KEYS: readonly Sample[] = [
     cpuset: "0",
     credential_spec: { file: "f" },
     depends_on: ["other"],
-    develop: { watch: [] },
     device_cgroup_rules: ["c 1:3 r"],
     dns: "10.0.0.1",
     dns_opt: ["ndots:1"],

@@ -9,7 +9,11 @@ import type {
   TaskSpec,
   UpdateStatus,
 } from "../../../../model/workload/index.ts";
-import { getTmpfsOptions, getTmpfsOptionsLabel } from "../../../../model/workload/index.ts";
+import {
+  getTmpfsOptions,
+  getTmpfsOptionsLabel,
+  hasExtendedTmpfsOptions,
+} from "../../../../model/workload/index.ts";
 import { selectKnownFields } from "../schemas/go-schema.ts";
 import { endpointSpecGoSchema, serviceSpecGoSchema, taskSpecGoSchema } from "../schemas/service.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
@@ -82,13 +86,16 @@ export function serializeTaskSpec(spec: TaskSpec): TaskSpec {
 /** Moves the options of tmpfs mounts from the container's labels to the mounts. */
 function showTmpfsOptions(container: ContainerSpec): ContainerSpec {
   const { Labels = {}, Mounts = [], ...rest } = container;
-  const withOptions = Mounts.filter((mount) => getTmpfsOptions(container, mount).length > 0);
+  const withOptions = Mounts.filter(
+    (mount) =>
+      getTmpfsOptions(container, mount).length > 0 && !hasExtendedTmpfsOptions(container, mount),
+  );
   if (withOptions.length === 0) return container;
   const hidden = withOptions.map(getTmpfsOptionsLabel);
   const labels = Object.entries(Labels).filter(([name]) => !hidden.includes(name));
   const mounts = Mounts.map((mount) => {
     const Options = getTmpfsOptions(container, mount).map((option) => [option]);
-    return Options.length === 0
+    return !withOptions.includes(mount)
       ? mount
       : { ...mount, TmpfsOptions: { ...mount.TmpfsOptions, Options } };
   });

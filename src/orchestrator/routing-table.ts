@@ -401,7 +401,8 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
     ({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0,
   );
   const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
-  if (ports.length === 0 && networks.length === 0 && !hasRoute) return undefined;
+  const { NetworkOwner: networkOwner } = spec.TaskTemplate;
+  if (ports.length === 0 && networks.length === 0 && !hasRoute && !networkOwner) return undefined;
   const labels = Object.fromEntries(
     Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
   );
@@ -411,6 +412,7 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
     labels,
     ports,
     virtualIps: endpoint.virtualIps,
+    ...(networkOwner && { networkOwner }),
     ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),
     ...(spec.Owner?.FrontEnd === "compose" && {
       aliases: networks.map(({ Target = "", Aliases = [] }) => ({

@@ -8,6 +8,8 @@ export const LABEL_NETWORK = "io.kvorum.network.id";
 export const LABEL_SANDBOX = "io.kvorum.sandbox";
 /** Label on a container of a supervised task, holding its name within the task. */
 export const LABEL_CONTAINER = "io.kvorum.container";
+/** Label on a sidecar's container, holding the ID of the task whose network it joins. */
+export const LABEL_NETWORK_TASK_ID = "io.kvorum.network-task.id";
 export const LABEL_NODE_ID = `${PREFIX}.node.id`;
 
 /**

@@ -253,4 +253,14 @@ export interface TaskOptions<Container> {
   readonly IpcMode?: "host";
   /** If this field is `none`, the task has only a loopback interface. */
   readonly NetworkMode?: "none";
+  /**
+   * Makes the task a sidecar, whose containers join the network namespace of a task of another
+   * service. `Aliases` resolve to that service. Requires the network mode `none`.
+   */
+  readonly NetworkOwner?: { readonly Service: string; readonly Aliases: readonly string[] };
+  /**
+   * Marks a task that routes the traffic of its sidecars, such as a VPN client. They start once it
+   * is ready and stop before it does, and their network ends with its container.
+   */
+  readonly IsGateway?: boolean;
 }

@@ -385,6 +385,8 @@ export interface TaskRow extends Row {
     /** The driver options of a shared volume, whose row is not among the node's assignments. */
     readonly options?: Labels;
   }[];
+  /** The task whose network namespace a sidecar joins, set when the sidecar is scheduled. */
+  readonly networkTaskId?: string;
   /** If true, the node mounts the slot's own volumes in place of anonymous ones. */
   readonly keepsAnonymousVolumes?: boolean;
   /** The entries of `ServiceRow.adoptedVolumes` that the task mounts. */

@@ -46,6 +46,7 @@ const LEVEL_1_PRIVILEGES = ["NoNewPrivileges", "Seccomp", "AppArmor"] as const;
 export function getRequiredFeatureLevel({ spec, ports }: Pick<TaskRow, "spec" | "ports">): number {
   if (listDeliveries(spec).length > 0) return DELIVERY_FEATURE_LEVEL;
   if (spec.Volumes?.some(({ Nfs }) => Nfs !== undefined)) return 2;
+  if (spec.NetworkOwner !== undefined || spec.IsGateway === true) return 2;
   const container = spec.ContainerSpec ?? {};
   if (awaitsClient(container)) return ENGINE_ACTION_FEATURE_LEVEL;
   if (container.Mounts?.some((mount) => hasExtendedTmpfsOptions(container, mount))) return 2;
@@ -72,10 +73,14 @@ function hasLevel1MountOptions({ VolumeOptions, BindOptions }: Mount): boolean {
  * in Swarm.
  */
 export function needsContainerSupervisor(spec: TaskSpec): boolean {
-  const { Probes, Hooks, EnvSources, PullSecrets } = spec.ContainerSpec ?? {};
+  const { Probes, Hooks, EnvSources, PullSecrets, Mounts = [] } = spec.ContainerSpec ?? {};
+  // A sandbox would keep a gateway's network up after its container has exited. Volumes that only
+  // tie the task to a node need none.
+  const avoidsSandbox = spec.IsGateway === true && Mounts.every(({ Type }) => Type !== "task");
+  const volumes = avoidsSandbox ? [] : spec.Volumes;
   return (
     (spec.ContainerRestart ?? Probes ?? Hooks) !== undefined ||
-    [spec.InitContainers, spec.Sidecars, spec.Volumes, EnvSources, PullSecrets].some(
+    [spec.InitContainers, spec.Sidecars, volumes, EnvSources, PullSecrets].some(
       (list) => list !== undefined && list.length > 0,
     )
   );

@@ -2,7 +2,7 @@ import type { PasswordFile } from "./password-file.ts";
 import type { RouteOptions } from "./route-options.ts";
 import type { EndpointPort, RouteRule } from "./routing.ts";
 import type { TaskNetwork } from "./rows.ts";
-import type { Labels, PortConfig } from "./spec.ts";
+import type { Labels, PortConfig, TaskSpec } from "./spec.ts";
 
 /** Routing information for a service: the tasks behind its published ports and DNS names. */
 export interface ServiceRoutingInfo {
@@ -21,6 +21,8 @@ export interface ServiceRoutingInfo {
   readonly tasks: readonly TaskRoutingInfo[];
   /** The names of a Compose service on each network. They resolve even if it has no task. */
   readonly aliases?: readonly { readonly networkId: string; readonly names: readonly string[] }[];
+  /** Set for a sidecar, whose name and aliases resolve like the name of `Service`. */
+  readonly networkOwner?: TaskSpec["NetworkOwner"];
   /** Set if the service runs Kubernetes pods. */
   readonly runsPods?: true;
   /** Set if the entry describes an endpoint instead of a service. */

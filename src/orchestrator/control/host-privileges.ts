@@ -64,6 +64,8 @@ function requiresHostPrivileges(
     usesHostVolume ||
     task.PidMode === "host" ||
     task.IpcMode === "host" ||
+    // The other service may be on the host's network, or belong to another user.
+    task.NetworkOwner !== undefined ||
     listContainers(task).some(isPrivilegedContainer)
   );
 }

@@ -7,6 +7,7 @@ import {
   type TaskRow,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { assertMayAdd, assertMayChange, assertMayDelete } from "./invariants.ts";
 import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
@@ -26,6 +27,8 @@ export interface PlanContext {
   readonly now: number;
   /** The store index that the plan is based on. */
   readonly index: number;
+  /** The store as of `index`. Only a sidecar and its owner read each other's rows from it. */
+  readonly view: Pick<WorkloadStateView, "services" | "tasks" | "idOf" | "tasksOfService">;
   /** The Unix time in milliseconds before which empty slots stay empty. See `mayFillSlot`. */
   readonly growthPausedUntil: number;
   /** Number of tasks retained per slot. A negative value retains all. */

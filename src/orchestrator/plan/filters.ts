@@ -18,6 +18,7 @@ export type SchedulerFilterName =
   | "disk"
   | "resources"
   | "plugins"
+  | "devices"
   | "constraints"
   | "node-selector"
   | "affinity"
@@ -61,6 +62,11 @@ const FILTERS: readonly Filter[] = [
   },
   { name: "plugins", passes: hasPlugins, explain: (count) => `missing plugin on ${nodes(count)}` },
   {
+    name: "devices",
+    passes: ({ node }, { devices }) => !devices.some((path) => lacksDevice(node, path)),
+    explain: (count) => `missing device on ${nodes(count)}`,
+  },
+  {
     name: "constraints",
     passes: ({ node }, { meetsConstraints }) => meetsConstraints(node),
     explain: (count) => `scheduling constraints not satisfied on ${nodes(count)}`,
@@ -103,6 +109,7 @@ const NODE_PROPERTY_FILTERS: ReadonlySet<string> = new Set<SchedulerFilterName>(
   "capabilities",
   "disk",
   "plugins",
+  "devices",
   "constraints",
   "node-selector",
   "platform",
@@ -182,6 +189,11 @@ export function explainMissingCapability(
     fallback ??= text;
   }
   return fallback;
+}
+
+/** Reports whether a node has looked for a device and not found it. */
+export function lacksDevice({ inventory }: NodeRow, path: string): boolean {
+  return inventory?.paths?.[path] === "absent";
 }
 
 function hasResources(

@@ -115,3 +115,9 @@ export const MAX_IMAGE_VOLUMES = 32;
  * planner does not watch Kubernetes objects, so it would miss the removal of a policy.
  */
 export const POLICY_RECHECK_INTERVAL_MS = 5_000;
+
+/** How long a new task waits for nodes to report its devices. They normally answer at once. */
+export const DEVICE_SEARCH_TIMEOUT_MS = 10_000;
+
+/** How often a task checks whether the data of its sidecars has been found. */
+export const SIDECAR_DATA_RECHECK_MS = 1_000;

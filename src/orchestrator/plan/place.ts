@@ -6,6 +6,7 @@ import {
   type VolumeNodeRef,
 } from "../../model/workload/index.ts";
 import { CandidateNodeQueue } from "./candidates.ts";
+import { getDeviceSearchDeadline } from "./devices.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { allocateTaskAddresses } from "./endpoint.ts";
 import { buildNodeFailurePredicate, type NodeFailurePredicate } from "./failure-history.ts";
@@ -20,9 +21,10 @@ import { MAX_AFFINITY_TASKS_PER_PLAN } from "./limits.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { findResumedTask } from "./resume.ts";
 import { getSlotKey } from "./service-tasks.ts";
+import { findOwnerTask, getSharedRequirements, locateSidecarData } from "./shared-network.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getNodeRanking } from "./strategy.ts";
-import { getTaskRequirements, type TaskRequirements } from "./task-requirements.ts";
+import type { TaskRequirements } from "./task-requirements.ts";
 import { type DataLocation, listTaskVolumeNames, locateTaskData } from "./volume-placement.ts";
 import { attachVolumes } from "./volume-records.ts";
 import { hasPersistentVolumes, isStateful, resolveVolumeNode, usesVolumes } from "./volumes.ts";
@@ -90,18 +92,24 @@ function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
 }
 
 /**
- * Reports whether a pending task is blocked by a dependency or by its volumes. Stopping another
- * task would not unblock it.
+ * Reports whether a pending task is blocked by a dependency, by its volumes, by the search for its
+ * devices or by the owner of its network. Stopping another task would not unblock it.
  */
 export function isPendingTaskBlocked(draft: ServiceDraft, task: TaskRow): boolean {
-  return awaitsDependency(draft, task) || locateData(draft, task).kind === "blocked";
+  return (
+    awaitsDependency(draft, task) ||
+    task.spec.NetworkOwner !== undefined ||
+    locateData(draft, task).kind === "blocked" ||
+    getDeviceSearchDeadline(draft, task, getSharedRequirements(draft, task)) !== undefined
+  );
 }
 
 function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
   const { service, planState, context } = draft;
   const { volumes, nodeLoads } = planState;
   const slot = draft.slot(getSlotKey(task));
-  return locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
+  const own = locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
+  return own.kind === "none" ? (locateSidecarData(draft, task) ?? own) : own;
 }
 
 export function needsScheduling(task: TaskRow): boolean {
@@ -121,7 +129,7 @@ function* placeGroup(
   const [first] = tasks;
   if (first === undefined) return;
   const { nodeLoads } = draft.planState;
-  const needs = getTaskRequirements(first, draft.planState);
+  const needs = getSharedRequirements(draft, first);
   const fits = (host: SchedulerNodeInfo): boolean => findFailingFilter(host, needs) === undefined;
   const failed: TaskRow[] = [];
   // Global tasks already have a node, so only check that they fit.
@@ -142,6 +150,16 @@ function* placeGroup(
     if (data.kind === "blocked") {
       markPending(draft, task, {}, data.error);
       if (data.until !== undefined) draft.scheduleReplan(data.until);
+      continue;
+    }
+    const searchDeadline = getDeviceSearchDeadline(draft, task, needs);
+    if (searchDeadline !== undefined) {
+      markPending(draft, task, {}, `looking for a node that has ${needs.devices.join(", ")}`);
+      draft.scheduleReplan(searchDeadline);
+      continue;
+    }
+    if (task.spec.NetworkOwner !== undefined) {
+      placeSidecar(draft, task, { ownerName: task.spec.NetworkOwner.Service, data, needs });
       continue;
     }
     if (task.nodeId === "") {
@@ -188,6 +206,36 @@ function* placeGroup(
   if (failed.length > 0) markUnschedulable(draft, failed, needs);
 }
 
+/** Assigns a task to the node of the task whose network it joins, or leaves it pending. */
+function placeSidecar(
+  draft: ServiceDraft,
+  task: TaskRow,
+  {
+    ownerName,
+    data,
+    needs,
+  }: {
+    readonly ownerName: string;
+    readonly data: Exclude<DataLocation, { readonly kind: "blocked" }>;
+    readonly needs: TaskRequirements;
+  },
+): void {
+  const { nodeLoads } = draft.planState;
+  const owner = findOwnerTask(draft, task, ownerName);
+  if ("error" in owner) return markPending(draft, task, {}, owner.error);
+  const host = nodeLoads.host(owner.nodeId);
+  const excluded = countNodesExcludedByFilter(host ? [host] : [], { ...needs, isPinned: true });
+  const hasData =
+    data.kind === "node"
+      ? resolveVolumeNode(data.node, nodeLoads) === host
+      : !data.excluded.has(owner.nodeId);
+  if (host !== undefined && hasData && Object.keys(excluded).length === 0)
+    return assign(draft, { ...task, networkTaskId: owner.id }, { host, needs, candidates: 1 });
+  const problem = hasData ? formatUnschedulableError(excluded) : "its data is on another node";
+  const place = `it must run beside ${ownerName} on ${host?.node.description?.Hostname}`;
+  markPending(draft, task, excluded, `${problem}: ${place}; recreate that service to move both`);
+}
+
 /** Assigns a task to the node that holds its data, or leaves it pending. */
 function placeBound(
   draft: ServiceDraft,
@@ -202,7 +250,7 @@ function placeBound(
   const volumes = listTaskVolumeNames(draft.service, task);
   const subject =
     volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
-  const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
+  const binding = `${volumes.length === 0 ? "the data of its sidecar is" : subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
   const cause = host?.available === true ? explainMissingCapability([host], needs) : undefined;
   markPending(
     draft,

@@ -1,8 +1,9 @@
-import type {
-  NodeRow,
-  ServiceRow,
-  TaskDecisionSource,
-  TaskRow,
+import {
+  getServiceView,
+  type NodeRow,
+  type ServiceRow,
+  type TaskDecisionSource,
+  type TaskRow,
 } from "../../model/workload/index.ts";
 import type { CapabilityClusterState } from "./capabilities.ts";
 import {
@@ -30,6 +31,8 @@ export class PlanState {
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();
+  /** The services that join another one's network, by ID. */
+  readonly #sidecars = new Map<string, ServiceRow>();
 
   /** Number of tasks that replace a task on a lost node and are still starting. */
   #recovering = 0;
@@ -73,10 +76,20 @@ export class PlanState {
       this.networks.mark(networkId, addresses, true);
   }
 
+  /** Lists the services that join the network of the named service. */
+  listSidecars(ownerName: string): readonly ServiceRow[] {
+    return [...this.#sidecars.values()].filter(
+      ({ spec }) => getServiceView(spec).taskSpec.NetworkOwner?.Service === ownerName,
+    );
+  }
+
   putService(id: string, service: ServiceRow | undefined): void {
     const before = this.#services.get(id);
     if (service === undefined) this.#services.delete(id);
     else this.#services.set(id, service);
+    if (service && getServiceView(service.spec).taskSpec.NetworkOwner)
+      this.#sidecars.set(id, service);
+    else this.#sidecars.delete(id);
     this.ports.change(id, before, service);
     for (const { networkId, address } of before?.endpoint.virtualIps ?? [])
       this.networks.mark(networkId, [address], false);

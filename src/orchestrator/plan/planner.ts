@@ -63,7 +63,7 @@ export class Planner {
   readonly #awaitingVolume = new Set<string>();
   /** The only node labels that matter to a service in `#waiting`, if they are known. */
   readonly #awaitedLabels = new Map<string, ReadonlySet<string>>();
-  /** Services with an unmet dependency. */
+  /** Services with an unmet dependency, and sidecars, which always follow another service. */
   readonly #dependents = new Set<string>();
   /** Global services and global jobs. */
   readonly #global = new Set<string>();
@@ -185,8 +185,8 @@ export class Planner {
         // stopped.
         if (after === undefined && isTaskScheduled(old)) this.#queue.add(old.serviceId);
       }
+      if (this.#dependents.size > 0) changed.add((after ?? old)?.serviceId ?? "");
       if (after !== undefined) {
-        if (this.#dependents.size > 0) changed.add(after.serviceId);
         if (
           getTaskView(after.spec).isSubjectToAffinity &&
           isTaskScheduled(after) &&
@@ -221,8 +221,10 @@ export class Planner {
   #queueDependents(view: WorkloadStateView, changed: ReadonlySet<string>): void {
     for (const id of this.#dependents) {
       const service = view.services.get(id);
-      const dependencies = service === undefined ? [] : getServiceView(service.spec).dependencies;
-      if (dependencies.some(({ Service }) => changed.has(view.idOf("services", Service) ?? "")))
+      if (service === undefined) continue;
+      const { dependencies, taskSpec } = getServiceView(service.spec);
+      const awaited = [...dependencies, ...(taskSpec.NetworkOwner ? [taskSpec.NetworkOwner] : [])];
+      if (awaited.some(({ Service }) => changed.has(view.idOf("services", Service) ?? "")))
         this.#queue.add(id);
     }
   }
@@ -349,6 +351,7 @@ export class Planner {
         now,
         growthPausedUntil,
         index: view.index,
+        view,
         taskHistory,
         findUnmetDependency: (row) => findUnmetDependency(view, row, tasks.slots.values()),
         ...this.#options,
@@ -387,7 +390,8 @@ export class Planner {
       service.id,
       hasAffinities && this.#waiting.has(service.id),
     );
-    setMembership(this.#dependents, service.id, draft.unmetDependency !== undefined);
+    const awaited = draft.unmetDependency ?? draft.view.taskSpec.NetworkOwner;
+    setMembership(this.#dependents, service.id, awaited !== undefined);
     setMembership(this.#awaitingStart, service.id, isChanging || handovers.length > 0);
     setMembership(
       this.#awaitingFailover,

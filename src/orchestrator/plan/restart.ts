@@ -26,8 +26,9 @@ export function planRestarts(draft: ServiceDraft): void {
         if (isTaskTerminal(task))
           draft.stop(task, { by: "restart", message: "another task has followed it" });
       if (isTaskTerminal(newest)) replaceEndedTask(draft, newest);
-      // A global task cannot move to another node.
-      else if (newest.slot !== 0) relocateTask(draft, newest, draft.getFitness(newest));
+      // A global task cannot move to another node, and a sidecar moves only after its owner.
+      else if (newest.slot !== 0 && newest.networkTaskId === undefined)
+        relocateTask(draft, newest, draft.getFitness(newest));
     }
   }
 }

@@ -12,6 +12,7 @@ import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { planScheduledJobRun } from "./schedule.ts";
+import { replaceOrphanedSidecars } from "./shared-network.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./surge-update.ts";
 import { planUpdate } from "./update.ts";
 import { getCurrentStrategy } from "./update-config.ts";
@@ -48,6 +49,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
 function planJobTasks(draft: ServiceDraft): void {
   planScheduledJobRun(draft);
   if (enforceFailureLimit(draft)) return;
+  replaceOrphanedSidecars(draft);
   planRestarts(draft);
   planJob(draft);
 }
@@ -55,6 +57,7 @@ function planJobTasks(draft: ServiceDraft): void {
 function planServiceTasks(draft: ServiceDraft): void {
   const { mode } = draft.view;
   dropSupersededTasks(draft);
+  replaceOrphanedSidecars(draft);
   planRestarts(draft);
   if (mode.kind === "replicated") planReplicas(draft, mode.replicas);
   else planGlobalService(draft);

@@ -1,4 +1,9 @@
-import { TASK_STATES, type TaskRow, type TaskState } from "../../model/workload/index.ts";
+import {
+  isTaskAwaitingHealth,
+  TASK_STATES,
+  type TaskRow,
+  type TaskState,
+} from "../../model/workload/index.ts";
 
 const RANK: ReadonlyMap<TaskState, number> = new Map(TASK_STATES.map((state, at) => [state, at]));
 
@@ -32,8 +37,7 @@ export function isRunning({ status }: Pick<TaskRow, "status">): boolean {
 
 /** Reports whether a task's container runs and is to keep running, even if it is not healthy. */
 export function hasRunningContainer(task: TaskRow): boolean {
-  const { state, containerId } = task.status;
-  return shouldTaskRun(task) && (state === "running" || (state === "starting" && !!containerId));
+  return shouldTaskRun(task) && (isRunning(task) || isTaskAwaitingHealth(task));
 }
 
 /**

@@ -38,6 +38,8 @@ export interface TaskRequirements {
   readonly ports: readonly string[];
   /** The name of an exclusive volume that another task uses, if the task needs one. */
   readonly busyVolume: string | undefined;
+  /** The paths of the devices that the node must have. */
+  readonly devices: readonly string[];
   /** Plugins as `Type/Name`. */
   readonly plugins: readonly string[];
 }
@@ -82,11 +84,18 @@ export function getTaskRequirements(
     generic: getReservedAmounts(reserved?.GenericResources ?? []),
     ports: ports.filter(isHostPort).flatMap(listHostPortConflicts),
     busyVolume: findBusyVolume(task, cluster),
+    devices: listDevicePaths(spec),
     plugins: [
       ...volumes.filter((name) => !BUILT_IN.has(name)).map((name) => `Volume/${name}`),
       ...(log === "" || log === "none" ? [] : [`Log/${log}`]),
     ],
   };
+}
+
+export function listDevicePaths(spec: TaskRow["spec"]): readonly string[] {
+  return getTaskView(spec).containers.flatMap(({ spec: { Devices = [] } }) =>
+    Devices.map(({ Source }) => Source),
+  );
 }
 
 function findBusyVolume(

@@ -21,6 +21,7 @@ import {
   type VolumeNodeRef,
   type VolumeRow,
 } from "../../model/workload/index.ts";
+import { listSearchedDevices } from "./devices.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { MAX_IMAGE_VOLUMES } from "./limits.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
@@ -251,14 +252,18 @@ export function recordImageVolumes(draft: ServiceDraft): void {
   if (imageVolumes.length > stored.length) draft.changeService({ imageVolumes });
 }
 
-/** Asks the nodes about the bind mounts of the unscheduled tasks whose slots have no node. */
+/**
+ * Asks the nodes about the devices of unscheduled tasks, and about their bind mounts if their slots
+ * have no node.
+ */
 export function recordSearchedPaths(draft: ServiceDraft): void {
   const { service, planState } = draft;
+  const devices = planState.volumes.isTracking ? listSearchedDevices(draft) : [];
   const isSearching = planState.volumes.isTracking && hasComposeStorage(service);
-  if (!isSearching && service.searchedPaths === undefined) return;
+  if (!isSearching && devices.length === 0 && service.searchedPaths === undefined) return;
   const tasks = draft
     .openSlots()
-    .flatMap(([key, slot]) => (service.volumeBindings?.[key] === undefined ? slot : []))
+    .flatMap(([key, slot]) => (isSearching && !service.volumeBindings?.[key] ? slot : []))
     .filter((task) => shouldTaskRun(task) && !isTaskScheduled(task));
   const declared = tasks.flatMap((task) =>
     listDeclaredDirectories({ service, volumes: planState.volumes }, task),
@@ -266,7 +271,7 @@ export function recordSearchedPaths(draft: ServiceDraft): void {
   const paths = tasks
     .flatMap((task) => listSlotStorage(service, task))
     .flatMap(({ kind, localName }) => (kind === "bind" ? [localName] : []));
-  const searchedPaths = [...new Set([...paths, ...declared])].sort();
+  const searchedPaths = [...new Set([...paths, ...declared, ...devices])].sort();
   if (deepEqual(searchedPaths, service.searchedPaths ?? [])) return;
   draft.changeService({ searchedPaths: searchedPaths.length === 0 ? undefined : searchedPaths });
 }

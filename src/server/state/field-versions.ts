@@ -128,6 +128,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "tasks/keepsAnonymousVolumes": [4, "reject"],
   "tasks/adoptedVolumes": [4, "reject"],
   ...declareKept(4, ["tasks/"], ["stopGraceMs", "isResumable", "resumes"]),
+  "tasks/networkTaskId": [4, "reject"],
+  ...declareRequired(4, TASK_SPECS, ["NetworkOwner", "IsGateway"]),
   "tasks/volumes.options": [4, "keep"],
   ...declareRequired(4, TASK_SPECS, ["Volumes.Nfs"]),
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),

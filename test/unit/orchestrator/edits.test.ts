@@ -129,6 +129,8 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   PidMode: "task",
   IpcMode: "host",
   NetworkMode: "none",
+  NetworkOwner: { Service: "a", Aliases: [] },
+  IsGateway: true,
 };
 /**
  * Sample edits, by spec field, that must not replace tasks or rerun jobs. `Suspended` is excluded,

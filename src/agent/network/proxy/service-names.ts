@@ -60,7 +60,7 @@ export class ServiceNameResolver {
   update(id: string, service: ServiceRoutingInfo | undefined): void {
     const before = this.#services.get(id);
     // A service without networks cannot be resolved by any container.
-    const after = service !== undefined && isOnNetworks(service) ? service : undefined;
+    const after = service && (service.networkOwner || isOnNetworks(service)) ? service : undefined;
     const { removed, added } = diffTasks(before, after);
     for (const name of listNames(before, removed)) this.#count(name, id, -1);
     for (const name of listNames(after, added)) this.#count(name, id, 1);
@@ -134,7 +134,9 @@ export class ServiceNameResolver {
     );
     let isKnown = found.size > 0;
     for (const id of ids?.keys() ?? []) {
-      const service = this.#services.get(id);
+      const named = this.#services.get(id);
+      const ownerName = named?.networkOwner?.Service.toLowerCase();
+      const service = ownerName === undefined ? named : this.#findService(ownerName);
       if (
         service === undefined ||
         !listNetworkIds(service).some((network) => networks.includes(network))
@@ -144,11 +146,19 @@ export class ServiceNameResolver {
       // Service.
       if (isPodSearch && service.runsPods) continue;
       isKnown = true;
-      const nameQuery = { networks, name: plain, isService: service.name.toLowerCase() === plain };
-      const self = client?.serviceId === id && service.aliases !== undefined ? client : undefined;
+      const isService = service.name.toLowerCase() === (ownerName ?? plain);
+      const nameQuery = { networks, name: plain, isService };
+      const self =
+        client?.serviceId === service.id && service.aliases !== undefined ? client : undefined;
       for (const one of this.#match(service, nameQuery, { wantsTasks, self })) found.add(one);
     }
     return isKnown ? [...found] : undefined;
+  }
+
+  #findService(name: string): ServiceRoutingInfo | undefined {
+    return [...(this.#byName.get(name)?.keys() ?? [])]
+      .map((id) => this.#services.get(id))
+      .find((service) => service?.name.toLowerCase() === name);
   }
 
   /** Returns a service's addresses for a name. `self` is the querying task, if it resolves to it. */
@@ -192,7 +202,8 @@ function listNames(
     task.hostname,
     ...task.networks.flatMap(({ aliases }) => aliases),
   ]);
-  const aliases = service?.aliases?.flatMap((network) => network.names) ?? [];
+  const aliases =
+    service?.networkOwner?.Aliases ?? service?.aliases?.flatMap((network) => network.names) ?? [];
   return [service?.name ?? "", ...aliases, ...names]
     .filter((one) => one !== "")
     .map((one) => one.toLowerCase());

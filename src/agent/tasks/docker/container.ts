@@ -9,7 +9,12 @@ import {
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { buildComposeLabels, buildTaskLabels, LABEL_CONTAINER } from "../labels.ts";
+import {
+  buildComposeLabels,
+  buildTaskLabels,
+  LABEL_CONTAINER,
+  LABEL_NETWORK_TASK_ID,
+} from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
 import type { HostConfigMounts } from "./mounts.ts";
 import { getSandboxName } from "./names.ts";
@@ -30,7 +35,10 @@ export function buildContainerConfig(
     mounts,
     attachments,
     logConfig,
+    networkContainer,
   }: {
+    /** The container whose network a sidecar joins. */
+    readonly networkContainer?: string | undefined;
     readonly spec: ContainerSpec;
     readonly logConfig?: JsonObject | undefined;
     readonly mounts: HostConfigMounts;
@@ -47,6 +55,7 @@ export function buildContainerConfig(
       ...spec.Labels,
       ...buildTaskLabels(task),
       ...(run && { [LABEL_CONTAINER]: run.name }),
+      ...(task.networkTaskId && { [LABEL_NETWORK_TASK_ID]: task.networkTaskId }),
     },
     Env: [...(spec.Env ?? []), ...buildGenericResourceEnv(task)],
     ...(command.length > 0 && { Entrypoint: command }),
@@ -65,6 +74,7 @@ export function buildContainerConfig(
       ...buildHostConfig(task, spec),
       ...buildResources(task, spec),
       ...namespaces.HostConfig,
+      ...(networkContainer && { NetworkMode: `container:${networkContainer}` }),
       ...mounts,
       ...(logConfig && { LogConfig: logConfig }),
     },

@@ -65,6 +65,7 @@ import {
   needsImageUser,
   resolveUser,
 } from "./security-options.ts";
+import { NETWORK_OWNER_ENDED, SidecarCoordinator } from "./shared-network.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
@@ -101,6 +102,7 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #guard: VolumeDataGuard;
   readonly #mounts: ContainerMountBuilder;
   readonly #commands: ContainerCommandRunner;
+  readonly #sidecars: SidecarCoordinator;
   /** Names of newly created containers, which are known not to have started yet. */
   readonly #fresh = new Set<string>();
   /** The tasks that have an image of the container that they resume, but perhaps no container. */
@@ -119,6 +121,7 @@ export class DockerTaskDriver implements TaskDriver {
     this.#volumes = new DockerVolumeManager({ ...options, watch: this.#watch, guard: this.#guard });
     this.#mounts = new ContainerMountBuilder(options);
     this.#commands = new ContainerCommandRunner(engine);
+    this.#sidecars = new SidecarCoordinator(engine, this.#watch);
     this.sandboxes = new DockerSandboxDriver({
       ...options,
       networks: this.#networks,
@@ -171,6 +174,7 @@ export class DockerTaskDriver implements TaskDriver {
     if (state === undefined || !state.started) {
       if (awaitsClient(getContainerSpec(work)))
         await this.#options.clients.wait(work.task.id, signal);
+      if (this.#sidecars.isGatewayClosed(work.task)) throw new TaskError(NETWORK_OWNER_ENDED);
       const expansion = expandTemplates(work, await this.#options.node());
       await this.#writePayloads(work, expansion);
       const call = { method: "POST", path: `/containers/${name}/start`, signal };
@@ -202,7 +206,7 @@ export class DockerTaskDriver implements TaskDriver {
   }
 
   async ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
-    using changes = this.#watch.subscribe(work.task.id);
+    using changes = this.#watch.subscribe(work.task.id, work.task.networkTaskId);
     let error = "";
     let isUnhealthy = false;
     for (;;) {
@@ -212,6 +216,7 @@ export class DockerTaskDriver implements TaskDriver {
         inspectRemoved(error, work.task, work.run === undefined ? changes.exitCode : undefined),
       );
       if (!state.running) {
+        if (this.#sidecars.isGatewayClosed(work.task)) error = NETWORK_OWNER_ENDED;
         if (error === "" && (await this.#wasStoppedByEngine(work.task, state, signal)))
           error = ENGINE_STOPPED_REASON;
         await this.#release(work);
@@ -226,29 +231,23 @@ export class DockerTaskDriver implements TaskDriver {
         // The error of a Swarm task must match Docker's.
         if (isComposeTask(work.task)) error += `: ${state.healthOutput}`;
         isUnhealthy = true;
-        await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
+        await this.#stopTask(work);
+      } else if (await this.#sidecars.hasLostNetwork(work.task, state)) {
+        error = NETWORK_OWNER_ENDED;
+        await this.#stopTask(work);
       } else if (
         state.sandbox !== undefined &&
         (await inspectContainer(this.#engine, state.sandbox))?.running !== true
       ) {
         error = "the sandbox that held its network has ended";
-        await this.#stopContainer(getDockerContainerName(work), getContainerSpec(work));
+        await this.#stopTask(work);
       } else await changes.next(signal);
     }
   }
 
   async stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
     try {
-      const name = getDockerContainerName(work);
-      const spec = getContainerSpec(work);
-      const { stopGraceMs } = work.task;
-      // The status is ignored, because the container may not be running.
-      if (stopGraceMs === 0)
-        await this.#engine.call({ method: "POST", path: `/containers/${name}/kill` });
-      await this.#stopContainer(
-        name,
-        stopGraceMs === undefined ? spec : withStopGrace(spec, stopGraceMs),
-      );
+      await this.#stopTask(work);
       const state = await this.#inspect(work, undefined);
       await this.#release(work);
       return state.started ? state.info : undefined;
@@ -303,6 +302,7 @@ export class DockerTaskDriver implements TaskDriver {
       containers.some(({ image }) => image === getResumedImageName(taskId))
     )
       await removeResumedImage(this.#engine, taskId);
+    this.#sidecars.forget(taskId);
     await this.#volumes.removeScratch(taskId);
     await this.#options.files.remove(taskId);
   }
@@ -372,7 +372,14 @@ export class DockerTaskDriver implements TaskDriver {
       watch: this.#watch,
       signal,
     });
-    const config = buildContainerConfig(work, { spec, mounts, attachments, logConfig });
+    const networkContainer = await this.#sidecars.findOwnerContainer(work.task);
+    const config = buildContainerConfig(work, {
+      spec,
+      mounts,
+      attachments,
+      logConfig,
+      networkContainer,
+    });
     const isNew = await createContainer(this.#engine, {
       name,
       body: image === undefined ? config : { ...config, Image: image },
@@ -414,6 +421,23 @@ export class DockerTaskDriver implements TaskDriver {
     return hasEngineRestartedSince(finishedAt, { ...this.#options, signal });
   }
 
+  /** Stops the container that `work` selects, after the sidecars that depend on its routes. */
+  async #stopTask(work: TaskAssignment): Promise<void> {
+    const name = getDockerContainerName(work);
+    const { stopGraceMs } = work.task;
+    const own = getContainerSpec(work);
+    const spec = stopGraceMs === undefined ? own : withStopGrace(own, stopGraceMs);
+    await this.#sidecars.closeGateway(work.task, (id) =>
+      this.#stopContainer(id, spec).catch((error: unknown) => {
+        if (!isDockerErrorWithStatus(error, 404)) throw error;
+      }),
+    );
+    // The status is ignored, because the container may not be running.
+    if (stopGraceMs === 0)
+      await this.#engine.call({ method: "POST", path: `/containers/${name}/kill` });
+    await this.#stopContainer(name, spec);
+  }
+
   async #stopContainer(container: string, spec: ContainerSpec): Promise<void> {
     const graceMs = getStopGraceMs(spec);
     await this.#engine.request({
@@ -444,7 +468,7 @@ export class DockerTaskDriver implements TaskDriver {
 
 type ExitState = Pick<
   ContainerState,
-  "running" | "health" | "healthOutput" | "finishedAt" | "error" | "sandbox" | "info"
+  "running" | "health" | "healthOutput" | "startedAt" | "finishedAt" | "error" | "sandbox" | "info"
 >;
 
 const START_FAILED = "starting container failed: ";
@@ -472,6 +496,7 @@ function inspectRemoved(
     health: "none",
     healthOutput: "",
     finishedAt: Number.POSITIVE_INFINITY,
+    startedAt: "",
     error: "",
     sandbox: undefined,
     info,

@@ -25,7 +25,7 @@ export interface TaskContainer {
 /** Lists this node's task containers and notifies subscribers of their events. */
 export class ContainerWatcher {
   readonly #options: ContainerWatcherOptions;
-  readonly #subscribers = new Map<string, Set<ContainerSubscription>>();
+  readonly #subscribers = new Map<string, Set<Pick<ContainerSubscription, "notify">>>();
 
   constructor(scope: Scope, options: ContainerWatcherOptions) {
     this.#options = options;
@@ -53,16 +53,33 @@ export class ContainerWatcher {
     );
   }
 
-  /** Subscribes to a task's container events until disposed. */
-  subscribe(taskId: string): ContainerSubscription {
+  /**
+   * Subscribes to a task's container events until disposed, and to those of the task whose network
+   * it joins.
+   */
+  subscribe(taskId: string, networkTaskId?: string): ContainerSubscription {
     const changes = new ContainerSubscription(() => {
-      subscribers.delete(changes);
+      stopOwn();
+      stopOwner?.();
+    });
+    const stopOwn = this.#listen(taskId, changes);
+    // The exit code of the other task is not passed on.
+    const stopOwner =
+      networkTaskId === undefined
+        ? undefined
+        : this.#listen(networkTaskId, { notify: () => changes.notify() });
+    return changes;
+  }
+
+  /** Adds a subscriber, and returns a function that removes it. */
+  #listen(taskId: string, subscriber: Pick<ContainerSubscription, "notify">): () => void {
+    const subscribers = this.#subscribers.get(taskId) ?? new Set();
+    this.#subscribers.set(taskId, subscribers.add(subscriber));
+    return () => {
+      subscribers.delete(subscriber);
       if (subscribers.size === 0 && this.#subscribers.get(taskId) === subscribers)
         this.#subscribers.delete(taskId);
-    });
-    const subscribers = this.#subscribers.get(taskId) ?? new Set();
-    this.#subscribers.set(taskId, subscribers.add(changes));
-    return changes;
+    };
   }
 
   notify(taskId: string, exitCode?: string): void {

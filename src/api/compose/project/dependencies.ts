@@ -14,9 +14,17 @@ export interface ComposeServiceDependency {
   readonly at: SourceLocation;
 }
 
+/** Returns the service that `network_mode: service:NAME` names. A stack ignores the key. */
+export function getNetworkModeService(
+  { network_mode: mode = "" }: ComposeService,
+  dialect: ComposeDialect,
+): string | undefined {
+  return dialect === "compose" ? /^service:(.*)$/s.exec(mode)?.[1] : undefined;
+}
+
 /**
- * Lists the services that a service waits for, including those that `links` and `volumes_from`
- * imply. Like docker stack, a stack ignores the list form of `depends_on`.
+ * Lists the services that a service waits for, including those that `links`, `volumes_from` and
+ * `network_mode` imply. Like docker stack, a stack ignores the list form of `depends_on`.
  */
 export function listDependencies(
   service: ComposeService,
@@ -32,6 +40,11 @@ export function listDependencies(
           isRequired: true,
           at: getKeyLocation(service, field),
         });
+  const owner = getNetworkModeService(service, dialect);
+  if (owner !== undefined) {
+    const at = getKeyLocation(service, "network_mode");
+    all.set(owner, { key: owner, condition: "service_started", isRequired: true, at });
+  }
   const declared = service.depends_on ?? {};
   for (const [key, { condition, required = true }] of Object.entries(declared))
     if (dialect === "compose" || condition !== undefined)

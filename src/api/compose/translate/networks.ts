@@ -1,6 +1,7 @@
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/workload/index.ts";
 import { createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
+import { getNetworkModeService } from "../project/dependencies.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeNetwork } from "../schema/file.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
@@ -32,7 +33,9 @@ function getNetworkMode({
   service,
   diagnostics,
 }: ServiceTranslationContext): string | undefined {
-  const { network_mode: mode = "" } = service;
+  // A sidecar has no network of its own.
+  const isSidecar = getNetworkModeService(service, project.dialect) !== undefined;
+  const mode = isSidecar ? "none" : (service.network_mode ?? "");
   const at = getKeyLocation(service, "network_mode");
   if (mode === "" || mode === "default") return undefined;
   // Stacks ignore `network_mode`, except for `none`. Ignoring `none` would give the task network
@@ -44,7 +47,7 @@ function getNetworkMode({
   if (mode !== "none" && !PREDEFINED_NETWORKS.includes(mode))
     throw createComposeError(
       at,
-      "not supported: use host, bridge or none, or list networks instead",
+      "not supported: use host, bridge, none or service:NAME, or list networks instead",
     );
   if (Object.keys(service.networks ?? {}).length > 0)
     throw createComposeError(at, "cannot be combined with networks");

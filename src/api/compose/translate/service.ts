@@ -26,6 +26,7 @@ import {
   buildUpdateConfig,
 } from "./policies.ts";
 import { resolveRouteSecrets, type SecretAndConfigNames } from "./secrets-configs.ts";
+import { buildSharedNetwork, isSidecar, listSidecars } from "./sidecars.ts";
 
 const CONDITIONS = {
   service_started: "started",
@@ -46,7 +47,12 @@ export async function buildServiceSpec(
   const ports = buildPorts(context);
   const Mode = buildServiceMode(context, scale);
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
-  const order = isCompose && !isJob && canOverlap(task, ports) ? "start-first" : "stop-first";
+  // Two tasks of a sidecar would compete for its ports, and an owner may need its sidecars to be
+  // healthy.
+  const sharesNetwork =
+    isSidecar(context) || listSidecars(context, project.document.services).length > 0;
+  const order =
+    isCompose && !isJob && !sharesNetwork && canOverlap(task, ports) ? "start-first" : "stop-first";
   return {
     Name: getServiceName(project, key),
     Labels: {
@@ -54,7 +60,7 @@ export async function buildServiceSpec(
       ...resolveRouteSecrets(context, names),
       [STACK_IMAGE_LABEL]: getImageName(project, key, service),
       ...(isCompose ? { [STACK_SERVICE_LABEL]: key } : {}),
-      ...omitEmpty({ [EXPOSED_PORTS_LABEL]: service.expose?.join(",") }),
+      ...omitEmpty({ [EXPOSED_PORTS_LABEL]: isSidecar(context) ? "" : service.expose?.join(",") }),
     },
     TaskTemplate: task,
     Mode,
@@ -91,16 +97,21 @@ async function buildTaskSpec(
     }),
     Networks: buildNetworkAttachments(context),
     ...buildNamespaceModes(context),
+    ...buildSharedNetwork(context),
     ForceUpdate: 0,
   };
 }
 
-function buildPorts({ service, diagnostics }: ServiceTranslationContext): PortConfig[] {
-  if (service.network_mode === "none" && (service.ports ?? []).length > 0) {
+/** Returns the ports to publish. The owner of a network also publishes those of its sidecars. */
+function buildPorts(context: ServiceTranslationContext): PortConfig[] {
+  const { service, diagnostics } = context;
+  if (isSidecar(context)) return [];
+  const ports = [service, ...listSidecars(context)].flatMap((one) => one.ports ?? []);
+  if (service.network_mode === "none" && ports.length > 0) {
     diagnostics.warn(getKeyLocation(service, "ports"), "ignored: network_mode is none");
     return [];
   }
-  return (service.ports ?? [])
+  return ports
     .toSorted((a, b) => (a.published ?? 0) - (b.published ?? 0))
     .map(({ name, target, published, protocol, mode, host_ip: address }) => ({
       Protocol: protocol,

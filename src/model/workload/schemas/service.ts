@@ -119,6 +119,10 @@ const taskSpec = record<TaskSpec>({
   PidMode: optional(oneOf("host", "task")),
   IpcMode: optional(oneOf("host")),
   NetworkMode: optional(oneOf("none")),
+  NetworkOwner: optional(
+    record({ Service: nonEmptyStringSchema, Aliases: list(nonEmptyStringSchema) }),
+  ),
+  IsGateway: optionalBooleanSchema,
 });
 
 const mode = record<ServiceMode>({

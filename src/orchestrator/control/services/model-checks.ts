@@ -48,6 +48,11 @@ export function checkExtendedServiceFields(spec: ServiceSpec): void {
       HostIp === undefined || isIP(HostIp) !== 0,
       `invalid host address "${HostIp}"`,
     );
+  assertSpecCondition(
+    task.NetworkOwner === undefined ||
+      (task.NetworkMode === "none" && task.NetworkOwner.Service !== spec.Name),
+    'NetworkOwner requires another service and the network mode "none"',
+  );
   checkContainers(task);
   checkVolumes(task);
   checkSwap(task);

@@ -7,7 +7,7 @@ import { satisfiesAffinity } from "../affinity.ts";
 import { findMissingCapability } from "../capabilities.ts";
 import { parseConstraint } from "../constraint.ts";
 import { compileConstraints } from "../constraint-match.ts";
-import { listFailingFilters, type SchedulerFilterName } from "../filters.ts";
+import { lacksDevice, listFailingFilters, type SchedulerFilterName } from "../filters.ts";
 import { getFreeGenericResources } from "../generic-resources.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
 import type { SchedulerNodeInfo } from "../node-loads.ts";
@@ -97,6 +97,12 @@ const REMEDIES: Readonly<
   plugins: ({ needs, names }) => [
     `Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`,
   ],
+  devices: ({ needs, hosts, names }) => {
+    const missing = needs.devices.filter((path) =>
+      hosts.some(({ node }) => lacksDevice(node, path)),
+    );
+    return [`Attach ${missing.join(", ")} to ${names}, or add a node that has it`];
+  },
   constraints: ({ needs, hosts }) =>
     needs.placement.Constraints.flatMap((text) => {
       const meets = compileConstraints([text]);

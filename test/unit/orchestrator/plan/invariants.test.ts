@@ -13,6 +13,7 @@ import { buildNewService } from "../../../../src/orchestrator/plan/index.ts";
 import { PlanState } from "../../../../src/orchestrator/plan/plan-state.ts";
 import { planService } from "../../../../src/orchestrator/plan/service.ts";
 import { ServiceTaskIndex } from "../../../../src/orchestrator/plan/service-tasks.ts";
+import { StateStore } from "../../../../src/server/state/index.ts";
 import { seeded } from "../support/fake-swarm.ts";
 
 /** Set `SEEDS=100000` to run more seeds. */
@@ -67,6 +68,8 @@ function createTask(
   };
 }
 
+const EMPTY_VIEW = new StateStore({ pause: async () => undefined }).workloads.view();
+
 function createDraft(
   service: ServiceRow,
   nodes: readonly NodeRow[],
@@ -84,6 +87,7 @@ function createDraft(
   const context: PlanContext = {
     now: NOW,
     index: 100,
+    view: EMPTY_VIEW,
     growthPausedUntil: 0,
     taskHistory: 1,
     silentAgents: () => new Set(),

@@ -31,7 +31,7 @@ export interface ReadOptions {
 }
 
 export interface WriteOptions {
-  /** As in `ReadOptions`. Only `Swarm.Request` responds in pages. */
+  /** As in `ReadOptions`. It applies to the leader's methods in `PAGED_METHODS`. */
   readonly acceptsPages?: boolean;
   readonly datacenter: string;
   readonly token: string;

@@ -4,6 +4,7 @@ import type { CatalogNodeDetails } from "./discovery.ts";
 import type { MethodName, MethodResponse } from "./methods.ts";
 import { NAMESPACE_TABLES, type NamespaceContents } from "./workload/apply.ts";
 import type { EngineResponse } from "./workload/calls.ts";
+import type { WorkloadQueryValue } from "./workload/queries.ts";
 
 /** The type of one page of a method's result, which is also the type of the whole result. */
 export type MethodPage<M extends MethodName> =
@@ -15,7 +16,9 @@ export type MethodPage<M extends MethodName> =
         ? Page
         : M extends "Swarm.Request"
           ? Uint8Array
-          : never;
+          : M extends "Volume.List" | "Backup.Status"
+            ? WorkloadQueryValue<M>
+            : never;
 
 interface PageFormat<Page> {
   /** The member of the response that holds the first page. The default is `value`. */
@@ -101,6 +104,8 @@ const FORMATS = {
   "Swarm.Tasks": LIST,
   "Swarm.Nodes": LIST,
   "Network.List": LIST,
+  "Volume.List": listIn("volumes"),
+  "Backup.Status": LIST,
   "Workload.List": {
     countRows: (page) => Object.values(page).reduce((sum, rows) => sum + rows.length, 0),
     join: (pages) => {

@@ -22,7 +22,8 @@ export const volumeExportCommand: DockerCommand = {
 Without FILE, or with "-", the archive goes to standard output. A FILE that ends in .gz or .tgz is
 compressed. FILE is replaced only by a complete archive.
 
-Tasks keep running, so the archive of a database can be inconsistent unless you use --stop.`,
+Tasks keep running, so the archive of a database can be inconsistent unless you use --stop.
+VOLUME can be a stale copy, as NAME@NODE.`,
   flags: [{ name: "stop", kind: "bool", help: "Stop the volume's tasks during the export" }],
   minArgs: 1,
   maxArgs: 2,

@@ -7,7 +7,7 @@ import {
   stringSchema,
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
-import type { ControlResult } from "./control.ts";
+import type { ControlResult, PagedControlResult } from "./control.ts";
 import type { BackupJob, BackupOutcome, VolumeRow } from "./rows.ts";
 
 /** A job, and the hold of a backup, lapse this long after their node's last renewal. */
@@ -113,7 +113,7 @@ export const BACKUP_QUERY_METHODS = {
   /** Describes one volume, or with an empty `target`, all that have backup labels or a backup. */
   "Backup.Status": defineLeaderQueryMethod(
     { target: stringSchema },
-    yields<readonly VolumeBackupStatus[]>(),
+    declareResponseType<PagedControlResult<readonly VolumeBackupStatus[]>>(),
   ),
 } as const;
 

@@ -1,4 +1,5 @@
 import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
+import type { PageStream } from "../../lib/util/page-stream.ts";
 import type { ObjectReference } from "./apply.ts";
 
 /** Maps each control error code to its general error code. This table is append-only. */
@@ -43,6 +44,9 @@ export interface ControlFailure {
  * code and message survive RPC forwarding. Authorization and transport errors are thrown.
  */
 export type ControlResult<T> = { readonly value: T } | { readonly error: ControlFailure };
+
+/** The result of a query that has a long list. See `ReadResponse.more`. */
+export type PagedControlResult<T> = ControlResult<T> & { readonly more?: PageStream<T> };
 
 /** The leader rejected a change to the workload model, and wrote nothing. */
 export class ControlError extends KvorumError {

@@ -7,7 +7,7 @@ import {
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
 import { BACKUP_QUERY_METHODS } from "./backup-methods.ts";
-import type { ControlResult } from "./control.ts";
+import type { ControlResult, PagedControlResult } from "./control.ts";
 import type { ServiceTaskCounts } from "./engine-json.ts";
 import type { WorkloadExplainResponse } from "./explanation.ts";
 import type { OwnershipMetadata } from "./ownership.ts";
@@ -149,7 +149,7 @@ export const QUERY_METHODS = {
     yields<WorkloadExplainResponse>(),
   ),
   "Cluster.Inventory": defineLeaderQueryMethod({}, yields<ClusterInventory>()),
-  "Volume.List": defineLeaderQueryMethod({}, yields<VolumeList>()),
+  "Volume.List": defineLeaderQueryMethod({}, declareResponseType<PagedControlResult<VolumeList>>()),
   "Network.Describe": defineLeaderQueryMethod(
     { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
     yields<NetworkDetails>(),

@@ -591,6 +591,8 @@ export interface VolumeTransfer {
     | "discarding"
     | "done"
     | "failed";
+  /** For the export of a stale copy, the node that has it. */
+  readonly staleCopy?: VolumeNodeRef;
   /** False for an export of a volume that stays in use. */
   readonly stopsTasks: boolean;
   /** The node to which the volume is bound once it has the data. */

@@ -1,5 +1,5 @@
 import type { FrozenTree } from "../../lib/util/cow-tree.ts";
-import type { NodeRow, VolumeNodeRef, VolumeRow } from "./rows.ts";
+import type { NodeRow, StaleVolumeCopy, VolumeNodeRef, VolumeRow } from "./rows.ts";
 import type { Labels } from "./spec.ts";
 
 /** The log version from which every volume has a row, and nodes report their volumes. */
@@ -9,6 +9,8 @@ export const VOLUME_TRACKING_LOG_VERSION = 4;
 export const MAX_REPORTED_VOLUMES = 1_000;
 /** Maximum length of a label's value in an inventory. A claim's qualified name is the longest. */
 export const MAX_VOLUME_LABEL_LENGTH = 320;
+/** An ID prefix with several matches is an error, whose message needs only a few of them. */
+const MAX_ID_PREFIX_MATCHES = 10;
 
 /** One copy of a volume's data, as `volume ls` shows it. */
 export interface VolumeDetails {
@@ -133,19 +135,52 @@ export function isSameMachine(a: VolumeNodeRef, b: VolumeNodeRef): boolean {
   return a.nodeId === b.nodeId || (a.agentId !== "" && a.agentId === b.agentId);
 }
 
+/** The part of a view of the store that resolves references to volumes. */
+interface VolumeLookup {
+  readonly volumes: FrozenTree<VolumeRow>;
+  idOf(table: "volumes", name: string): string | undefined;
+  volumesOfLocalName(localName: string): readonly VolumeRow[];
+}
+
 /**
  * Returns the volumes that a user's reference matches. A reference is an ID, a name, `NAME@NODE` or
  * an ID prefix, in this order of precedence.
  */
-export function findVolumes(volumes: FrozenTree<VolumeRow>, text: string): readonly VolumeRow[] {
-  const exact = volumes.get(text);
+export function findVolumes(view: VolumeLookup, text: string): readonly VolumeRow[] {
+  const exact = view.volumes.get(text);
   if (exact !== undefined) return [exact];
-  const rows = [...volumes.entries("")].map(([, row]) => row);
-  const named = rows.filter((row) => {
-    const name = getVolumeDisplayName(row);
-    return text === name || text === `${name}@${row.binding?.hostname}`;
-  });
-  return named.length > 0 || text === "" ? named : rows.filter(({ id }) => id.startsWith(text));
+  const [name, hostname] = splitVolumeReference(text);
+  const onNode = listNamedVolumes(view, name).filter((row) => row.binding?.hostname === hostname);
+  const matches = [...listNamedVolumes(view, text), ...onNode];
+  if (matches.length > 0 || text === "") return matches;
+  for (const [id, row] of view.volumes.entries(text))
+    if (!id.startsWith(text) || matches.push(row) === MAX_ID_PREFIX_MATCHES) break;
+  return matches;
+}
+
+/** Returns the stale copies that `NAME@NODE` refers to, each with its volume. */
+export function findStaleCopies(
+  view: VolumeLookup,
+  text: string,
+): readonly { readonly row: VolumeRow; readonly copy: StaleVolumeCopy }[] {
+  const [name, hostname] = splitVolumeReference(text);
+  return listNamedVolumes(view, name).flatMap((row) =>
+    (row.staleCopies ?? [])
+      .filter((one) => one.hostname === hostname)
+      .map((copy) => ({ row, copy })),
+  );
+}
+
+/** Splits `NAME@NODE`. Returns empty strings for any other reference. */
+function splitVolumeReference(text: string): readonly [name: string, hostname: string] {
+  const [, name = "", hostname = ""] = /^(.+)@([^@]+)$/.exec(text) ?? [];
+  return [name, hostname];
+}
+
+function listNamedVolumes(view: VolumeLookup, name: string): readonly VolumeRow[] {
+  const declared = view.volumes.get(view.idOf("volumes", name) ?? "");
+  const rows = new Set([declared ?? [], view.volumesOfLocalName(name)].flat());
+  return [...rows].filter((row) => getVolumeDisplayName(row) === name);
 }
 
 /** Reports whether a node must delete the data that it has of a volume. */

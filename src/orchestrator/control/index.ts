@@ -14,4 +14,4 @@ export {
 } from "./references.ts";
 export { findSecretOrConfig } from "./secrets-configs.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";
-export { indexVolumeServices } from "./volumes/references.ts";
+export { iterateServiceVolumes } from "./volumes/references.ts";

@@ -4,8 +4,10 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { writeJson } from "../../lib/util/json.ts";
 import type { RowInput } from "../../model/index.ts";
 import type { WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/workload/index.ts";
+import { getVolumeLocalName, isTransferActive } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView, WriteOrigin } from "../../server/state/index.ts";
+import { listVolumeNodeIds } from "../../server/state/index.ts";
 import { createBadRequestError, createOutOfSequenceError } from "./errors.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_SPEC_BYTES, MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
@@ -60,6 +62,20 @@ export class Transaction {
         this.#withChanges("volumes", this.base.volumesWithPrefix(prefix)).filter(({ spec }) =>
           spec.Name.toLowerCase().startsWith(prefix.toLowerCase()),
         ),
+      volumesOfLocalName: (localName) =>
+        this.#withChanges("volumes", this.base.volumesOfLocalName(localName)).filter(
+          (row) => getVolumeLocalName(row) === localName,
+        ),
+      volumesOfNode: (nodeId) =>
+        this.#withChanges("volumes", this.base.volumesOfNode(nodeId)).filter((row) =>
+          listVolumeNodeIds(row).includes(nodeId),
+        ),
+      volumesOfService: (name) =>
+        this.#withChanges("volumes", this.base.volumesOfService(name)).filter(
+          ({ service }) => service === name,
+        ),
+      volumesInTransfer: () =>
+        this.#withChanges("volumes", this.base.volumesInTransfer()).filter(isTransferActive),
     };
   }
 

@@ -7,7 +7,6 @@ import {
   type VolumeBackupStatus,
   type WorkloadQuery,
 } from "../../model/workload/index.ts";
-import { listRows } from "../control/references.ts";
 import { findVolume } from "../control/volumes/references.ts";
 import { isAbsentFromNode } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
@@ -17,7 +16,8 @@ export function* listBackupStatuses(
   { target }: WorkloadQuery<"Backup.Status">,
 ): Generator<void, readonly VolumeBackupStatus[]> {
   const statuses: VolumeBackupStatus[] = [];
-  for (const row of target === "" ? listRows(view.volumes) : [findVolume(view, target)]) {
+  const only = target === "" ? undefined : findVolume(view, target);
+  for (const [, row] of only === undefined ? view.volumes.entries() : [[only.id, only] as const]) {
     yield;
     const { savedAt, outcome } = row.backup ?? {};
     if (target === "" && !hasBackupLabels(row) && savedAt === undefined) continue;

@@ -10,7 +10,7 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { getNodeHostname, indexVolumeServices, listRows } from "../control/index.ts";
+import { getNodeHostname, iterateServiceVolumes, listRows } from "../control/index.ts";
 import { isAbsentFromNode } from "../plan/index.ts";
 
 /** The sizes that the nodes have last reported. They are not replicated. */
@@ -42,11 +42,11 @@ interface VolumeQueryContext {
 /** Lists every volume, every stale copy, and the volumes that only a node's engine knows. */
 export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeList> {
   const { view, now, volumeSizes } = call;
-  const users = indexVolumeServices(view);
+  const users = yield* indexVolumeUsers(view);
   const volumes: VolumeDetails[] = [];
   for (const [, row] of view.volumes.entries()) {
     const localName = getVolumeLocalName(row);
-    const services = (users.get(row.id) ?? []).map(({ spec }) => spec.Name);
+    const services = [...(users.get(row.id) ?? [])];
     const common = {
       id: row.id,
       name: getVolumeDisplayName(row),
@@ -73,11 +73,16 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
     }
     yield;
   }
-  const managed = new Set(volumes.map(({ nodeId, localName }) => `${nodeId} ${localName}`));
   const nodes = listRows(view.nodes);
   for (const node of nodes) {
+    const managed = new Set(
+      view
+        .volumesOfNode(node.id)
+        .filter((row) => isOnNode(row, node))
+        .map(getVolumeLocalName),
+    );
     for (const { localName, name, owner = "", generation = 0 } of node.inventory?.volumes ?? []) {
-      if (managed.has(`${node.id} ${localName}`)) continue;
+      if (managed.has(localName)) continue;
       const sizeBytes = volumeSizes?.get(node.id, localName);
       volumes.push({
         id: "",
@@ -99,6 +104,25 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
       ? description?.MissingCapabilities?.containers === undefined
       : inventory.isPartial === true;
   return { volumes, incompleteNodes: nodes.filter(isIncomplete).map(getNodeHostname) };
+}
+
+/** Returns the names of the services that refer to each volume, by the volume's ID. */
+function* indexVolumeUsers(
+  view: WorkloadStateView,
+): Generator<void, ReadonlyMap<string, ReadonlySet<string>>> {
+  const users = new Map<string, Set<string>>();
+  for (const [, service] of view.services.entries()) {
+    for (const { id } of iterateServiceVolumes(view, service)) {
+      users.set(id, (users.get(id) ?? new Set<string>()).add(service.spec.Name));
+      yield;
+    }
+    yield;
+  }
+  return users;
+}
+
+function isOnNode({ binding, staleCopies = [] }: VolumeRow, { id }: NodeRow): boolean {
+  return binding?.nodeId === id || staleCopies.some(({ nodeId }) => nodeId === id);
 }
 
 function getState(

@@ -26,16 +26,11 @@ export interface VolumeGroup {
   readonly obstacle: string | undefined;
 }
 
-export function listNodeVolumes(view: WorkloadStateView, node: NodeRow): readonly VolumeRow[] {
-  const machine = toVolumeNodeRef(node.id, node);
-  return listRows(view.volumes).filter(
-    ({ binding, removing }) => removing !== true && binding && isSameMachine(binding, machine),
-  );
-}
-
 /** Partitions a node's volumes into groups. */
 export function listVolumeGroups(view: WorkloadStateView, node: NodeRow): readonly VolumeGroup[] {
-  const rows = listNodeVolumes(view, node);
+  const rows = view
+    .volumesOfNode(node.id)
+    .filter(({ binding, removing }) => removing !== true && binding?.nodeId === node.id);
   const groups = new Map(rows.map((row) => [row.id, toGroup(row)]));
   for (const replica of listReplicaGroups(view, node, rows)) {
     const parts = [replica, ...new Set(replica.rows.flatMap(({ id }) => groups.get(id) ?? []))];
@@ -99,7 +94,9 @@ function* listReplicaGroups(
       const tasks = view
         .tasksOfService(service.id)
         .filter((one) => one.slot === slot && shouldTaskRun(one) && !isTaskTerminal(one))
-        .slice(0, 1);
+        .slice(0, 1)
+        // A change of constraints does not restart a task, but applies to its replacement.
+        .map((one) => ({ ...one, spec }));
       yield { rows: used, services: [service], tasks, obstacle };
     }
   }

@@ -24,8 +24,8 @@ export function listJobs(volume: VolumeRow): readonly NodeJob[] {
   const { transfer, binding } = volume;
   if (transfer === undefined) return [];
   const actions = listActions(transfer);
-  const nodes =
-    transfer.kind === "move" ? [binding, transfer.target] : [transfer.target ?? binding];
+  const { kind, target, staleCopy } = transfer;
+  const nodes = kind === "move" ? [binding, target] : [target ?? staleCopy ?? binding];
   return nodes.flatMap((node, at) => {
     const action = actions[at];
     return node && action ? [{ action, volume, transfer, node }] : [];

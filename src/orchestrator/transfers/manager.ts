@@ -1,6 +1,4 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { diffTrees } from "../../lib/util/cow-diff.ts";
-import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { MethodRequest } from "../../model/index.ts";
@@ -20,7 +18,7 @@ import {
 import type { OrchestratorContext } from "../../server/index.ts";
 import { createNotFoundError, createPreconditionError } from "../control/errors.ts";
 import { runTransaction } from "../control/transaction.ts";
-import { findVolume } from "../control/volumes/references.ts";
+import { findVolumeCopy } from "../control/volumes/references.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "../limits.ts";
 import { JobTracker, listJobs } from "./jobs.ts";
@@ -39,9 +37,6 @@ type Request<M extends "Transfer.Cancel" | "Transfer.Sync"> = Omit<MethodRequest
 export class VolumeTransferManager {
   readonly #context: OrchestratorContext;
   readonly #tracker: JobTracker;
-  /** The volumes with a transfer in progress, as of `#volumes`. */
-  readonly #active = new Map<string, VolumeRow>();
-  #volumes: FrozenTree<VolumeRow> = new CowTree<VolumeRow>().freeze();
   #wake = (): void => undefined;
 
   constructor(context: OrchestratorContext) {
@@ -68,7 +63,7 @@ export class VolumeTransferManager {
           });
           await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
         }
-        const isIdle = this.#active.size === 0;
+        const isIdle = this.#listActive().length === 0;
         await sleeper.sleep(isIdle ? Number.POSITIVE_INFINITY : TRANSFER_CHECK_INTERVAL_MS);
       }
     });
@@ -82,17 +77,17 @@ export class VolumeTransferManager {
   }
 
   get(volume: string): TransferStatus {
-    const row = findVolume(this.#context.view(), volume);
+    const { row } = findVolumeCopy(this.#context.view(), volume);
     if (row.transfer === undefined)
       throw createNotFoundError(`volume ${volume} has not been moved, exported or imported`);
-    const { id, kind, phase, error, warnings = [], target } = row.transfer;
+    const { id, kind, phase, error, warnings = [], target, staleCopy } = row.transfer;
     const report = this.#tracker.getReport(listJobs(row).at(-1));
     const { bytes = row.transfer.bytes, totalBytes } = report ?? {};
     return {
       ...{ id, kind, phase, warnings, bytes, totalBytes, volumeId: row.id },
       ...(error !== undefined && { error }),
       name: getVolumeDisplayName(row),
-      node: row.binding?.hostname ?? "",
+      node: (staleCopy ?? row.binding)?.hostname ?? "",
       target: target?.hostname,
       endpoint: bytes === undefined ? report?.endpoint : undefined,
     };
@@ -101,7 +96,7 @@ export class VolumeTransferManager {
   cancel({ volume, id, reason }: Request<"Transfer.Cancel">): Promise<void> {
     return runTransaction(this.#context, undefined, (tx) => {
       tx.origin = "leader";
-      const row = findVolume(tx.view, volume);
+      const { row } = findVolumeCopy(tx.view, volume);
       const name = formatVolumeReference(row);
       const active = this.#listActive().find(({ rows }) => rows.includes(row));
       const phase = active?.transfer.phase;
@@ -133,9 +128,10 @@ export class VolumeTransferManager {
         jobs.push({ action: awaitsSender ? "prepare" : action, volume, transfer, from });
       }
     }
+    const { volumes } = this.#context.view();
     const select = (wanted: CopyFate): string[] =>
       copies
-        .filter((copy) => getFate(copy, this.#volumes.get(copy.volumeId), nodeId) === wanted)
+        .filter((copy) => getFate(copy, volumes.get(copy.volumeId), nodeId) === wanted)
         .map(({ volumeId }) => volumeId);
     return { jobs, committed: select("committed"), abandoned: select("abandoned") };
   }
@@ -156,12 +152,7 @@ export class VolumeTransferManager {
   }
 
   #listActive(): readonly ActiveTransfer[] {
-    const { volumes } = this.#context.view();
-    for (const { key, after } of diffTrees(this.#volumes, volumes))
-      if (after !== undefined && isTransferActive(after)) this.#active.set(key, after);
-      else this.#active.delete(key);
-    this.#volumes = volumes;
-    return groupActiveTransfers(this.#active.values());
+    return groupActiveTransfers(this.#context.view().volumesInTransfer());
   }
 }
 

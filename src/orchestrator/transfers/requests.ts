@@ -2,9 +2,11 @@ import { assertNever } from "../../lib/util/assert.ts";
 import {
   formatVolumeReference,
   generateSwarmId,
+  getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
   type NodeRow,
+  type StaleVolumeCopy,
   type TransferRequest,
   toVolumeNodeRef,
   VOLUME_TRACKING_LOG_VERSION,
@@ -17,6 +19,7 @@ import type { Transaction } from "../control/transaction.ts";
 import {
   checkVolumeIsIdle,
   findVolume,
+  findVolumeCopy,
   listVolumeServices,
 } from "../control/volumes/references.ts";
 import { omitStoreMetadata, RelocationChecker } from "../plan/index.ts";
@@ -32,13 +35,16 @@ export function startTransfers(
   if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
     throw createPreconditionError("upgrade all servers before you move, export or import a volume");
   if (request.kind === "drain") return startDrain(tx, findNode(tx.view, request.node));
-  const row = findVolume(tx.view, request.volume);
+  const { row, copy } =
+    request.kind === "export"
+      ? findVolumeCopy(tx.view, request.volume)
+      : { row: findVolume(tx.view, request.volume), copy: undefined };
   switch (request.kind) {
     case "move":
       return { volumeIds: startMove(tx, row, request.node), warnings: [] };
     case "export":
-      requireVolumeNode(tx, row);
-      enqueue(tx, [row], { kind: "export", stopsTasks: request.stopsTasks });
+      if (copy === undefined) startExport(tx, row, request.stopsTasks);
+      else startStaleCopyExport(tx, row, copy);
       break;
     case "import":
       startImport(tx, row, request);
@@ -47,6 +53,22 @@ export function startTransfers(
       assertNever(request);
   }
   return { volumeIds: [row.id], warnings: [] };
+}
+
+function startExport(tx: Transaction, row: VolumeRow, stopsTasks: boolean): void {
+  requireVolumeNode(tx, row);
+  enqueue(tx, [row], { kind: "export", stopsTasks });
+}
+
+/** No task mounts a stale copy, so its export stops none. */
+function startStaleCopyExport(tx: Transaction, row: VolumeRow, copy: StaleVolumeCopy): void {
+  const subject = `the stale copy of volume ${getVolumeDisplayName(row)} on ${copy.hostname}`;
+  const node = tx.view.nodes.get(copy.nodeId);
+  if (node === undefined) throw createPreconditionError(`${subject} left with its node`);
+  if (copy.removing === true) throw createPreconditionError(`${subject} is being removed`);
+  requireAvailable(node);
+  const staleCopy = toVolumeNodeRef(node.id, node);
+  enqueue(tx, [row], { kind: "export", stopsTasks: false, staleCopy });
 }
 
 function startMove(tx: Transaction, row: VolumeRow, nodeName: string | undefined): string[] {

@@ -10,7 +10,6 @@ import {
   type VolumeTransfer,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { listRows } from "../control/index.ts";
 import type { Transaction } from "../control/transaction.ts";
 import { rebindVolumes } from "../control/volumes/rebind.ts";
 import { listVolumeTasks } from "../control/volumes/references.ts";
@@ -210,9 +209,7 @@ function explainChangedMove(
 /** Returns the unfinished moves of the drain that a transfer belongs to. */
 function listDrainMoves(view: WorkloadStateView, { drainId }: VolumeTransfer): VolumeRow[] {
   if (drainId === undefined) return [];
-  return listRows(view.volumes).filter(
-    (row) => isTransferActive(row) && row.transfer?.drainId === drainId,
-  );
+  return view.volumesInTransfer().filter(({ transfer }) => transfer?.drainId === drainId);
 }
 
 type PhaseChange = Pick<VolumeTransfer, "phase" | "error" | "bytes" | "warnings">;

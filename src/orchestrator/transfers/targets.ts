@@ -10,9 +10,9 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { createPreconditionError } from "../control/errors.ts";
-import { getNodeHostname, listRows } from "../control/index.ts";
+import { getNodeHostname } from "../control/index.ts";
 import { compilePlacement, isAbsentFromNode, RelocationChecker } from "../plan/index.ts";
-import { listNodeVolumes, type VolumeGroup } from "./groups.ts";
+import type { VolumeGroup } from "./groups.ts";
 
 /** Returns why a node cannot take part in a transfer, or `undefined` if it can. */
 export function explainUnavailableNode(node: NodeRow): string | undefined {
@@ -32,9 +32,11 @@ export function chooseTarget(
   candidates: readonly NodeRow[],
   placements = new RelocationChecker(view, group.tasks),
 ): NodeRow {
-  const counts = new Map<string | undefined, number>();
-  for (const row of listRows(view.volumes)) {
-    const { nodeId } = (isTransferActive(row) ? row.transfer?.target : row.binding) ?? {};
+  const counts = new Map(
+    candidates.map(({ id, inventory }) => [id, inventory?.volumes.length ?? 0]),
+  );
+  for (const { transfer } of view.volumesInTransfer()) {
+    const nodeId = transfer?.target?.nodeId ?? "";
     counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1);
   }
   const byCount = candidates.toSorted((a, b) => (counts.get(a.id) ?? 0) - (counts.get(b.id) ?? 0));
@@ -44,7 +46,7 @@ export function chooseTarget(
     if (reason === undefined) return node;
     reasons.push(`${getNodeHostname(node)} ${reason}`);
   }
-  const name = group.rows[0] && getVolumeLocalName(group.rows[0]);
+  const name = group.rows[0] && getVolumeDisplayName(group.rows[0]);
   throw createPreconditionError(
     `no node can receive volume ${name}: ${reasons.slice(0, 5).join("; ") || "there is no other node"}`,
   );
@@ -89,15 +91,15 @@ function findTakenName(
   node: NodeRow,
 ): string | undefined {
   const machine = toVolumeNodeRef(node.id, node);
-  const incoming = listRows(view.volumes).filter(
-    (row) => isTransferActive(row) && row.transfer?.target?.nodeId === node.id,
-  );
-  const others = [...listNodeVolumes(view, node), ...incoming].filter(
-    (other) => !rows.some(({ id }) => id === other.id),
-  );
+  const isInTheWay = (other: VolumeRow): boolean => {
+    const { binding, removing, transfer } = other;
+    if (rows.some(({ id }) => id === other.id)) return false;
+    if (isTransferActive(other) && transfer?.target?.nodeId === node.id) return true;
+    return removing !== true && binding !== undefined && isSameMachine(binding, machine);
+  };
   const taken = rows.find((row) => {
     const name = getVolumeLocalName(row);
-    if (others.some((other) => getVolumeLocalName(other) === name)) return true;
+    if (view.volumesOfLocalName(name).some(isInTheWay)) return true;
     const found = node.inventory?.volumes.find(({ localName }) => localName === name);
     const stale = row.staleCopies?.find((copy) => isSameMachine(copy, machine));
     if (stale !== undefined) return stale.removing === true;

@@ -15,7 +15,7 @@ export const BACKUP_ACL_CHECKS: { readonly [M in UserMethod]: MethodAclChecks<M>
   },
   "Backup.Status": {
     authorize({ authorizer, state }, { target }) {
-      const matches = target === "" ? [] : findVolumes(state.workloads.view().volumes, target);
+      const matches = target === "" ? [] : findVolumes(state.workloads.view(), target);
       const specs = matches.length > 0 ? matches.map(({ spec }) => spec) : [undefined];
       requirePermission(specs.every((spec) => canAccessVolume(authorizer, spec, "read")));
     },

@@ -1,4 +1,10 @@
-import { findVolumes, type TransferRequest } from "../../model/workload/index.ts";
+import {
+  findStaleCopies,
+  findVolumes,
+  type TransferRequest,
+  type VolumeRow,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../state/index.ts";
 import { type AuthorizationContext, requirePermission } from "./authorization.ts";
 import { canRunHostAccessPods } from "./resources.ts";
 import { checkVolumeDataAccess } from "./volumes.ts";
@@ -24,7 +30,7 @@ export function checkTransferAccess(
   { authorizer, state }: AuthorizationContext,
   { volume }: { readonly volume: string },
 ): void {
-  const rows = findVolumes(state.workloads.view().volumes, volume);
+  const rows = listReferencedVolumes(state.workloads.view(), volume);
   for (const row of rows.length === 0 ? [undefined] : rows) checkVolumeDataAccess(authorizer, row);
 }
 
@@ -33,7 +39,12 @@ export function checkTransferCancel(
   request: { readonly volume: string },
 ): void {
   checkTransferAccess(requester, request);
-  const rows = findVolumes(requester.state.workloads.view().volumes, request.volume);
+  const rows = listReferencedVolumes(requester.state.workloads.view(), request.volume);
   if (rows.some(({ transfer }) => transfer?.kind === "move"))
     requirePermission(requester.authorizer.allowsGlobal("operator", "write"));
+}
+
+/** Includes the volume of a stale copy, because an export can read that copy. */
+function listReferencedVolumes(view: WorkloadStateView, text: string): readonly VolumeRow[] {
+  return [...findVolumes(view, text), ...findStaleCopies(view, text).map(({ row }) => row)];
 }

@@ -1,7 +1,9 @@
+import { mapPages } from "../../lib/util/page-stream.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
+import { listResources } from "../../model/index.ts";
 import {
-  type ControlResult,
   isEngineManagedVolume,
+  type PagedControlResult,
   type VolumeList,
   type VolumeRow,
 } from "../../model/workload/index.ts";
@@ -34,21 +36,24 @@ export function checkVolumeDataAccess(authorizer: Authorizer, row: VolumeRow | u
     requirePermission(canRunHostAccessPods(authorizer));
 }
 
-/** Throws unless a token may read at least one volume, or has the `operator` rule. */
+/** Throws unless a token has the `operator` rule, or may read a Kubernetes namespace. */
 export function checkVolumeListAccess({ authorizer, state }: AuthorizationContext): void {
   if (authorizer.allowsGlobal("operator", "read")) return;
-  const rows = state.workloads.list("volumes").value;
-  requirePermission(rows.some(({ spec }) => canAccessVolume(authorizer, spec, "read")));
+  const namespaces = listResources(state.workloads.view().resources, "Namespace");
+  const names = ["default", ...namespaces.map(({ object }) => object.metadata.name)];
+  requirePermission(names.some((name) => authorizer.allows("kubernetes_namespace", name, "read")));
 }
 
 /** Hides the volumes that a token may not read. Unmanaged ones need the `operator` rule. */
 export function filterVolumeList(
   { authorizer }: AuthorizationContext,
-  result: ControlResult<VolumeList>,
-): ControlResult<VolumeList> {
+  result: PagedControlResult<VolumeList>,
+): PagedControlResult<VolumeList> {
   if ("error" in result || authorizer.allowsGlobal("operator", "read")) return result;
-  const volumes = result.value.volumes.filter(({ spec }) =>
-    canAccessVolume(authorizer, spec, "read"),
-  );
-  return { value: { volumes, incompleteNodes: [] } };
+  const filterPage = ({ volumes }: VolumeList): VolumeList => ({
+    volumes: volumes.filter(({ spec }) => canAccessVolume(authorizer, spec, "read")),
+    incompleteNodes: [],
+  });
+  const { value, more } = result;
+  return { value: filterPage(value), ...(more && { more: mapPages(more, filterPage) }) };
 }

@@ -2,7 +2,6 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   type ServiceRow,
-  type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 
@@ -10,12 +9,13 @@ import type { WorkloadStateView } from "../state/index.ts";
 const MAX_NAMES = 50;
 
 /** Describes the workloads that a restore has stopped and the volumes that it has forgotten. */
-export function describeRestoreLosses(
+export function* describeRestoreLosses(
   before: Pick<WorkloadStateView, "services" | "volumes">,
   after: WorkloadStateView,
-): readonly string[] {
+): Generator<void, readonly string[]> {
   const stopped: string[] = [];
   for (const [id, service] of before.services.entries()) {
+    yield;
     // A service that was removed and created again is in the snapshot under another ID.
     const restored = after.services.get(after.idOf("services", service.spec.Name) ?? id);
     const was = service.spec.Mode.Replicated?.Replicas ?? 0;
@@ -24,11 +24,12 @@ export function describeRestoreLosses(
     else if (is < was) stopped.push(`${describeWorkload(service)} (from ${was} replicas to ${is})`);
   }
   const forgotten: string[] = [];
-  const kept = new Set([...after.volumes.entries()].map(([, row]) => formatLocation(row)));
   for (const [id, row] of before.volumes.entries()) {
+    yield;
     const { binding, removing } = row;
     if (binding === undefined || removing === true || after.volumes.get(id)?.binding) continue;
-    if (!kept.has(formatLocation(row)))
+    const namesakes = after.volumesOfLocalName(getVolumeLocalName(row));
+    if (!namesakes.some((one) => one.binding?.nodeId === binding.nodeId))
       forgotten.push(`${getVolumeDisplayName(row)} on ${binding.hostname}`);
   }
   return [
@@ -39,10 +40,6 @@ export function describeRestoreLosses(
       ". Their data stays on the nodes, and a workload that is deployed again adopts it. If a claim waits for missing data instead, use kvorum volume adopt",
     ),
   ];
-}
-
-function formatLocation(row: VolumeRow): string {
-  return `${row.binding?.nodeId} ${getVolumeLocalName(row)}`;
 }
 
 function describeWorkload({ spec: { Name, Namespace, Owner } }: ServiceRow): string {

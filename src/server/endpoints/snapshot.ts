@@ -2,6 +2,7 @@ import {
   type Clock,
   DiskSpaceGuard,
   MAX_LOG_COMPACTION_BYTES,
+  TimeSlicer,
   waitForTimeSlice,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
@@ -133,9 +134,8 @@ export class SnapshotEndpoint {
     await this.#replicate(id, converter?.convert(archive.chunks()) ?? archive.chunks(), tokenId);
     await this.#duties.started;
     logger.info("Snapshot restored", { id: archive.header.id });
-    const losses = describeRestoreLosses(
-      { services, volumes },
-      this.#context.state.workloads.view(),
+    const losses = await new TimeSlicer(this.#context.platform.clock).drive(
+      describeRestoreLosses({ services, volumes }, this.#context.state.workloads.view()),
     );
     const warnings = [...(converter?.warnings ?? []), ...losses];
     for (const warning of warnings) logger.warn(warning, { id: archive.header.id });

@@ -49,6 +49,7 @@ import { fetchRaftServerStates, traceEntry } from "./raft.ts";
 import { enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
+import { listBackupStatuses, listVolumes } from "./volume-lists.ts";
 
 /**
  * Methods that the receiving server handles without forwarding. `Query.Execute` is composed of
@@ -150,7 +151,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Acl.Logout": ({ context }, request) => logout(context, request),
   ...CONTROL_HANDLERS,
   "Backup.Authorize": ({ context }, { options }) => context.access.checkSnapshots(options.token),
-  "Backup.Status": (deps, request) => requireOrchestrator(deps).query("Backup.Status", request),
+  "Backup.Status": (deps, request) =>
+    listBackupStatuses({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
   "Service.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Service.Describe", request),
   "Service.CountReplicas": (deps, request) =>
@@ -161,7 +163,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     requireOrchestrator(deps).query("Workload.ExplainPort", request),
   "Cluster.Inventory": (deps, request) =>
     requireOrchestrator(deps).query("Cluster.Inventory", request),
-  "Volume.List": (deps, request) => requireOrchestrator(deps).query("Volume.List", request),
+  "Volume.List": (deps, request) =>
+    listVolumes({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
   "Network.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Network.Describe", request),
   "Swarm.Request": (deps, { request, options }) =>

@@ -12,7 +12,7 @@ export {
   READ_PAGE_BYTES,
 } from "./limits.ts";
 export { LOG_VERSION } from "./log-version.ts";
-
+export { listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore-step.ts";
 export { measureKvEntry, measureValue } from "./size.ts";
@@ -28,7 +28,6 @@ export { measureSnapshot } from "./snapshot-size.ts";
 export { RECORD_HEADER_BYTES } from "./snapshot-writer.ts";
 export type { PagePosition, StateRead } from "./state-read.ts";
 export { type CommandObserver, StateStore } from "./store.ts";
-
 export { findCheck } from "./tables/checks.ts";
 export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";

@@ -106,7 +106,10 @@ describe("a volume with data", () => {
       swarm.control("Volume.Remove", { target: "data" }),
       /in use by service db/,
     );
-    assert.throws(() => findVolume(swarm.view, "data@h1"), /is a stale copy; to save it/);
+    assert.throws(
+      () => findVolume(swarm.view, "data@h1"),
+      /is a stale copy; .* volume export data@h1/,
+    );
     await swarm.control("Volume.Remove", { target: "data@h1" });
     await swarm.run(200);
     assert.deepEqual(swarm.ls(), ["data h2 in-use"]);

@@ -6,7 +6,7 @@ import {
   VOLUME_TRACKING_LOG_VERSION,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { getNodeHostname, listRows } from "../references.ts";
+import { getNodeHostname } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 
 /** Returns the volumes that a removed Compose service with the same name had adopted. */
@@ -15,7 +15,7 @@ export function inheritAdoptedVolumes(
   spec: ServiceSpec,
 ): Pick<ServiceRow, "adoptedVolumes"> {
   if (!hasComposeStorage({ spec })) return {};
-  const entries = listAdoptedVolumes(spec.Name, listRows(view.volumes));
+  const entries = listAdoptedVolumes(spec.Name, view.volumesOfService(spec.Name));
   return entries.length === 0 ? {} : { adoptedVolumes: Object.fromEntries(entries) };
 }
 

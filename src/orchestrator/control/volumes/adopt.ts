@@ -40,7 +40,7 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
 }
 
 function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): VolumeChange {
-  const matches = findVolumes(tx.view.volumes, target);
+  const matches = findVolumes(tx.view, target);
   // `NAME@NODE` can also refer to a stale or unmanaged copy.
   const [, name, hostname] = /^(.+)@([^@/]+)$/.exec(target) ?? [];
   if (matches.length === 0 && name !== undefined && request.node === undefined)
@@ -130,7 +130,7 @@ function chooseNode(
 function bindWaitingSlots(tx: Transaction, localName: string, node: NodeRow): boolean {
   const { view } = tx;
   const binding = { ...toRef(node), index: view.index };
-  const rows = findVolumes(view.volumes, localName);
+  const rows = findVolumes(view, localName);
   // A snapshot can bind a slot to a node of another cluster, with no row to say what it held.
   const isOpen = (bound: VolumeNodeRef | undefined): boolean =>
     !bound?.nodeId ||

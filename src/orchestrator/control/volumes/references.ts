@@ -1,8 +1,8 @@
 import {
+  findStaleCopies,
   findVolumes,
   formatVolumeReference,
   getServiceView,
-  getVolumeDisplayName,
   getVolumeLocalName,
   isSameMachine,
   isTransferActive,
@@ -10,6 +10,7 @@ import {
   listSlotStorage,
   type NodeRow,
   type ServiceRow,
+  type StaleVolumeCopy,
   type TaskRow,
   toVolumeNodeRef,
   type VolumeRow,
@@ -21,7 +22,7 @@ import { listRows } from "../references.ts";
 
 /** Resolves a user's reference to a volume. Throws if there is no match or more than one. */
 export function findVolume(view: WorkloadStateView, text: string): VolumeRow {
-  const [first, ...others] = findVolumes(view.volumes, text);
+  const [first, ...others] = findVolumes(view, text);
   if (first === undefined)
     throw createNotFoundError(describeStaleCopy(view, text) ?? `volume ${text} not found`);
   if (others.length === 0) return first;
@@ -29,13 +30,19 @@ export function findVolume(view: WorkloadStateView, text: string): VolumeRow {
   throw createBadRequestError(`volume ${text} is ambiguous: use one of ${names.join(", ")}`);
 }
 
+/** Like `findVolume`, but `NAME@NODE` can also refer to a stale copy, which is then in `copy`. */
+export function findVolumeCopy(
+  view: WorkloadStateView,
+  text: string,
+): { readonly row: VolumeRow; readonly copy?: StaleVolumeCopy } {
+  const stale = findVolumes(view, text).length === 0 ? findStaleCopies(view, text) : [];
+  const reachable = stale.find(({ copy }) => view.nodes.get(copy.nodeId) !== undefined);
+  return reachable ?? stale[0] ?? { row: findVolume(view, text) };
+}
+
 function describeStaleCopy(view: WorkloadStateView, text: string): string | undefined {
-  const row = listRows(view.volumes).find((one) =>
-    one.staleCopies?.some(({ hostname }) => text === `${getVolumeDisplayName(one)}@${hostname}`),
-  );
-  if (row === undefined) return undefined;
-  const command = `docker run --rm -v ${getVolumeLocalName(row)}:/v:ro busybox tar -cC /v . > stale.tar`;
-  return `volume ${text} is a stale copy; to save it, run on its node: ${command}`;
+  if (findStaleCopies(view, text).length === 0) return undefined;
+  return `volume ${text} is a stale copy; to save it, run: kvorum volume export ${text} stale.tar`;
 }
 
 /** Returns the scheduled tasks that use a volume and have not ended. */
@@ -76,50 +83,53 @@ export function listVolumeServices(view: WorkloadStateView, row: VolumeRow): rea
   return listRows(view.services).filter(
     (service) =>
       running.has(service.id) ||
-      listDeclaredVolumes(view, service).some(({ id }) => id === row.id) ||
+      declaresVolume(service, row) ||
       listBoundSlots(view, service, row).length > 0,
   );
 }
 
-/** Like `listVolumeServices`, but for all volumes at once. The keys are volume IDs. */
-export function indexVolumeServices(
+/**
+ * Yields the volumes that a service refers to, whether or not its tasks are running. A volume can
+ * appear more than once.
+ */
+export function* iterateServiceVolumes(
   view: WorkloadStateView,
-): ReadonlyMap<string, readonly ServiceRow[]> {
-  const byPlace = new Map(
-    listRows(view.volumes).map((row) => [`${row.binding?.nodeId} ${getVolumeLocalName(row)}`, row]),
-  );
-  const users = new Map<string, ServiceRow[]>();
-  for (const service of listRows(view.services)) {
-    const spec = service.spec.TaskTemplate;
-    if (!usesVolumes(service, { slot: 1, spec })) continue;
-    const slots = [
-      ...Object.entries(service.volumeBindings ?? {}).map(([slot, { nodeId }]) => ({
-        slot: Number(slot),
-        nodeId,
-        spec,
-        serviceId: service.id,
-      })),
-      ...view.tasksOfService(service.id).filter((task) => !isTaskTerminal(task)),
-    ];
-    const mounted = slots.flatMap((task) =>
-      listSlotStorage(service, task, view.nodes.get(task.nodeId)).flatMap(
-        ({ localName }) => byPlace.get(`${task.nodeId} ${localName}`) ?? [],
-      ),
-    );
-    for (const { id } of new Set([...mounted, ...listDeclaredVolumes(view, service)]))
-      users.set(id, [...(users.get(id) ?? []), service]);
+  service: ServiceRow,
+): Generator<VolumeRow> {
+  const spec = service.spec.TaskTemplate;
+  if (!usesVolumes(service, { slot: 1, spec })) return;
+  const slots = [
+    ...Object.entries(service.volumeBindings ?? {}).map(([slot, { nodeId }]) => ({
+      slot: Number(slot),
+      nodeId,
+      spec,
+      serviceId: service.id,
+    })),
+    ...view.tasksOfService(service.id).filter((task) => !isTaskTerminal(task)),
+  ];
+  // A service can have a volume of one name on every node, so each name is looked up only once.
+  const nodeIds = new Map<string, Set<string | undefined>>();
+  for (const task of slots)
+    for (const { localName } of listSlotStorage(service, task, view.nodes.get(task.nodeId)))
+      nodeIds.set(localName, (nodeIds.get(localName) ?? new Set()).add(task.nodeId));
+  for (const [localName, ids] of nodeIds)
+    yield* view.volumesOfLocalName(localName).filter(({ binding }) => ids.has(binding?.nodeId));
+  for (const storage of getServiceView(service.spec).task.storage) {
+    if (storage.kind !== "persistent") continue;
+    const { volumeName, perSlot } = storage;
+    const rows = perSlot
+      ? view.volumesWithPrefix(`${volumeName}-`)
+      : [view.volumes.get(view.idOf("volumes", volumeName) ?? "") ?? []].flat();
+    for (const row of rows) if (declaresVolume(service, row)) yield row;
   }
-  return users;
 }
 
-function listDeclaredVolumes(view: WorkloadStateView, { spec }: ServiceRow): readonly VolumeRow[] {
-  return getServiceView(spec).task.storage.flatMap((storage) => {
-    if (storage.kind !== "persistent") return [];
-    const { volumeName, perSlot } = storage;
-    if (!perSlot) return view.volumes.get(view.idOf("volumes", volumeName) ?? "") ?? [];
-    return view
-      .volumesWithPrefix(volumeName)
-      .filter((row) => /^-\d+$/.test(row.spec.Name.slice(volumeName.length)));
+/** Reports whether a service refers to a volume object by its name, as to a claim. */
+function declaresVolume({ spec }: ServiceRow, row: VolumeRow): boolean {
+  return getServiceView(spec).task.storage.some((storage) => {
+    if (storage.kind !== "persistent") return false;
+    const name = storage.perSlot ? /^(.*)-\d+$/.exec(row.spec.Name)?.[1] : row.spec.Name;
+    return name?.toLowerCase() === storage.volumeName.toLowerCase();
   });
 }
 
@@ -130,11 +140,11 @@ export function findVolumeOnNode(
   node: NodeRow,
 ): VolumeRow | undefined {
   const ref = toVolumeNodeRef(node.id, node);
-  return listRows(view.volumes).find(
-    (row) =>
-      getVolumeLocalName(row) === localName &&
-      [row.binding ?? [], row.staleCopies ?? []].flat().some((place) => isSameMachine(place, ref)),
-  );
+  return view
+    .volumesOfLocalName(localName)
+    .find(({ binding = [], staleCopies = [] }) =>
+      [binding, staleCopies].flat().some((place) => isSameMachine(place, ref)),
+    );
 }
 
 /** Throws if a volume is being removed or transferred, or is held by another operation. */

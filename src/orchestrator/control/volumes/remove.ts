@@ -1,9 +1,11 @@
 import { buildResourceId } from "../../../model/index.ts";
 import {
   type ControlRequest,
+  findStaleCopies,
   findVolumes,
   formatVolumeReference,
   getVolumeDisplayName,
+  isTransferActive,
   isVolumeHeld,
   type ServiceRow,
   toVolumeNodeRef,
@@ -20,7 +22,7 @@ import type { Transaction } from "../transaction.ts";
 import {
   checkVolumeIsIdle,
   findVolume,
-  indexVolumeServices,
+  iterateServiceVolumes,
   listVolumeServices,
 } from "./references.ts";
 
@@ -30,7 +32,7 @@ export function removeVolume(
   { target }: ControlRequest<"Volume.Remove">,
 ): VolumeChange {
   const { view } = tx;
-  if (findVolumes(view.volumes, target).length === 0) {
+  if (findVolumes(view, target).length === 0) {
     const removed = removeStaleCopy(tx, target);
     if (removed !== undefined) return removed;
     rejectUnmanaged(view, target);
@@ -52,12 +54,10 @@ export function removeVolume(
 }
 
 function removeStaleCopy(tx: Transaction, target: string): VolumeChange | undefined {
-  for (const row of listRows(tx.view.volumes)) {
-    const name = getVolumeDisplayName(row);
-    const stale = row.staleCopies?.find(
-      ({ nodeId, hostname }) => target === `${name}@${hostname}` && tx.view.nodes.get(nodeId),
-    );
-    if (stale === undefined) continue;
+  for (const { row, copy: stale } of findStaleCopies(tx.view, target)) {
+    if (tx.view.nodes.get(stale.nodeId) === undefined) continue;
+    if (isTransferActive(row) && row.transfer?.staleCopy?.nodeId === stale.nodeId)
+      checkVolumeIsIdle(row, tx.now);
     const node = tx.view.nodes.get(row.binding?.nodeId ?? "");
     if (row.binding !== undefined && (node === undefined || isAbsentFromNode(row, node)))
       throw createPreconditionError(
@@ -66,7 +66,7 @@ function removeStaleCopy(tx: Transaction, target: string): VolumeChange | undefi
     const staleCopies =
       row.staleCopies?.map((copy) => (copy === stale ? { ...copy, removing: true } : copy)) ?? [];
     tx.put("volumes", { ...omitStoreMetadata(row), staleCopies });
-    return { name, node: stale.hostname };
+    return { name: getVolumeDisplayName(row), node: stale.hostname };
   }
   return undefined;
 }
@@ -118,14 +118,18 @@ export function deleteVolume(tx: Transaction, row: VolumeRow): void {
 export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): void {
   const isTracking = tx.context.logVersion() >= VOLUME_TRACKING_LOG_VERSION;
   if (!isTracking || !usesVolumes(service, { slot: 1, spec: service.spec.TaskTemplate })) return;
-  const users = indexVolumeServices(tx.view);
-  const released = listRows(tx.view.volumes).filter((row) => {
-    const services = users.get(row.id) ?? [];
-    const isOwn = services.length > 0 || row.service === service.spec.Name;
-    const isIdle = row.binding !== undefined && row.removing !== true && !isVolumeHeld(row, tx.now);
-    return isOwn && isIdle && services.every(({ id }) => id === service.id);
-  });
-  for (const row of released.slice(0, MAX_VOLUMES_RELEASED_WITH_SERVICE)) {
+  const used = [
+    ...tx.view.volumesOfService(service.spec.Name),
+    ...iterateServiceVolumes(tx.view, service),
+  ];
+  const idle = used.filter(
+    (row) => row.binding !== undefined && row.removing !== true && !isVolumeHeld(row, tx.now),
+  );
+  const released = new Map(idle.map((row) => [row.id, row]));
+  for (const other of released.size === 0 ? [] : listRows(tx.view.services))
+    if (other.id !== service.id)
+      for (const { id } of iterateServiceVolumes(tx.view, other)) released.delete(id);
+  for (const row of [...released.values()].slice(0, MAX_VOLUMES_RELEASED_WITH_SERVICE)) {
     if (row.spec.HostPath !== undefined) tx.remove("volumes", row.id);
     // Data that is already missing was not deleted on purpose.
     else if (!isMissing(tx.view, row))

@@ -51,6 +51,7 @@ export function* explainPlacement(
   const remedies = new Map<string, readonly string[]>();
   const explained: TaskPlacementExplanation[] = [];
   const boundSlots = new VolumeBindingExplainer(view, now);
+  yield* boundSlots.prepare(shown);
   for (const task of shown) {
     const bound = boundSlots.remediesFor(task, nodeLoads);
     if (bound !== undefined) {

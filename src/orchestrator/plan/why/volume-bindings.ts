@@ -26,11 +26,24 @@ export class VolumeBindingExplainer {
   readonly #view: WorkloadStateView;
   readonly #now: number;
   readonly #slotsByService = new Map<string, ReadonlyMap<SlotKey, SlotTaskList>>();
-  #registry: VolumeRegistry | undefined;
+  readonly #registry = new VolumeRegistry();
 
   constructor(view: WorkloadStateView, now: number) {
     this.#view = view;
     this.#now = now;
+  }
+
+  /** Indexes the volumes if any of the tasks may be waiting for one. Call this first. */
+  *prepare(tasks: readonly TaskRow[]): Generator<void, void> {
+    const { services, volumes, nodes } = this.#view;
+    const mayWait = (task: TaskRow): boolean => {
+      const service = services.get(task.serviceId);
+      return service !== undefined && needsScheduling(task) && usesVolumes(service, task);
+    };
+    if (!tasks.some(mayWait)) return;
+    this.#registry.isTracking = true;
+    for (const [id, row] of volumes.entries()) yield this.#registry.put(id, row);
+    for (const [id, node] of nodes.entries()) yield this.#registry.inventories.put(id, node);
   }
 
   /** Returns how to unblock a task, or `undefined` if it is not waiting for its data. */
@@ -45,7 +58,7 @@ export class VolumeBindingExplainer {
       return [suggestRelease(service, task, node?.description?.Hostname ?? task.nodeId)];
     }
     if (!usesVolumes(service, task)) return undefined;
-    const volumes = this.#getRegistry();
+    const volumes = this.#registry;
     const slot = this.#getSlot(task);
     const data = locateTaskData({ service, slot, volumes, nodeLoads, now: this.#now }, task);
     if (data.kind === "blocked") return data.remedies;
@@ -65,7 +78,7 @@ export class VolumeBindingExplainer {
     node: VolumeNodeRef,
     isReachable: boolean,
   ): readonly string[] {
-    const volumes = this.#getRegistry();
+    const volumes = this.#registry;
     const declared = listPersistentVolumes(task).flatMap(
       (one) => volumes.find(one.volumeName) ?? [],
     );
@@ -97,8 +110,8 @@ export class VolumeBindingExplainer {
 
   /** Describes the volumes of the same name on other nodes, in parentheses. */
   #describeOtherCopies(row: VolumeRow, node: VolumeNodeRef): string {
-    const copies = this.#getRegistry()
-      .inventories.list("localName", getVolumeLocalName(row))
+    const copies = this.#registry.inventories
+      .list("localName", getVolumeLocalName(row))
       .filter(({ nodeId }) => nodeId !== node.nodeId)
       .slice(0, MAX_NODES_IN_EXPLANATION)
       .map(({ nodeId }) => {
@@ -108,15 +121,6 @@ export class VolumeBindingExplainer {
           : `a volume of that name is on ${hostname}`;
       });
     return copies.length === 0 ? "" : ` (${copies.join("; ")})`;
-  }
-
-  #getRegistry(): VolumeRegistry {
-    if (this.#registry !== undefined) return this.#registry;
-    this.#registry = new VolumeRegistry();
-    this.#registry.isTracking = true;
-    for (const [id, row] of this.#view.volumes.entries()) this.#registry.put(id, row);
-    for (const [id, node] of this.#view.nodes.entries()) this.#registry.inventories.put(id, node);
-    return this.#registry;
   }
 
   #getSlot(task: TaskRow): SlotTaskList {

@@ -1,6 +1,7 @@
 import { expectObject, type Schema, stringSchema } from "../../../lib/util/schema.ts";
 import {
   getSecretOrConfigKey,
+  getVolumeLocalName,
   isTransferActive,
   listSecretAndConfigRefs,
   type NetworkRow,
@@ -64,15 +65,21 @@ export const WORKLOAD_TABLE_DEFINITIONS: {
   networks: { ...byName, topics: networkRowTopics },
   secrets: byName,
   configs: byName,
-  volumes: {
-    ...byName,
-    groups: (row) => listVolumeNodeIds(row).map((nodeId) => ["node", nodeId] as const),
-  },
+  volumes: { ...byName, groups: listVolumeGroups },
   endpoints: byName,
   routes: byName,
   resources: RESOURCE_TABLE,
   certificates: { since: 4, schema: expectObject },
 };
+
+function listVolumeGroups(row: VolumeRow): readonly (readonly [string, string])[] {
+  return [
+    ...listVolumeNodeIds(row).map((nodeId) => ["node", nodeId] as const),
+    ["local", getVolumeLocalName(row)],
+    ...(row.service ? [["service", row.service] as const] : []),
+    ...(isTransferActive(row) ? [["transfer", "active"] as const] : []),
+  ];
+}
 
 /** Returns the IDs of the nodes whose assignments include a volume. */
 export function listVolumeNodeIds(row: VolumeRow): readonly string[] {

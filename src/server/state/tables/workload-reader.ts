@@ -58,6 +58,14 @@ export interface WorkloadStateView {
   tasksOfNetwork(networkId: string): readonly TaskRow[];
   /** Returns the volumes whose names start with a prefix, ignoring case. */
   volumesWithPrefix(prefix: string): readonly VolumeRow[];
+  /** Returns the volumes with this name in an engine, or this directory, on any node. */
+  volumesOfLocalName(localName: string): readonly VolumeRow[];
+  /** Returns the volumes that are bound to a node, have a stale copy on it, or are moving to it. */
+  volumesOfNode(nodeId: string): readonly VolumeRow[];
+  /** Returns the volumes whose `service` is this name. */
+  volumesOfService(name: string): readonly VolumeRow[];
+  /** Returns the volumes with an unfinished move, export or import. */
+  volumesInTransfer(): readonly VolumeRow[];
   /** Returns the Swarm services that request or hold a published port, with any protocol. */
   servicesOfPort(port: number): readonly ServiceRow[];
   /** Returns the Kubernetes services that open a port on the nodes. */
@@ -107,6 +115,8 @@ export class WorkloadReader {
     const services = rows.services.freeze();
     const resources = rows.resources.freeze();
     const volumes = rows.volumes.freeze();
+    const listVolumes = (group: string, of: string): readonly VolumeRow[] =>
+      listRowsByIndexGroup({ ...byGroup, rows: volumes }, "volumes", group, of);
     return {
       index: lastIndex,
       cluster: getCluster(tables),
@@ -129,6 +139,10 @@ export class WorkloadReader {
         const entries = [...byName.entries(from, getPrefixRangeEnd(from))];
         return entries.flatMap(([, id]) => volumes.get(id) ?? []);
       },
+      volumesOfLocalName: (localName) => listVolumes("local", localName),
+      volumesOfNode: (nodeId) => listVolumes("node", nodeId),
+      volumesOfService: (name) => listVolumes("service", name),
+      volumesInTransfer: () => listVolumes("transfer", "active"),
       servicesOfPort: (port) =>
         listRowsByIndexGroup({ ...byGroup, rows: services }, "services", "port", String(port)),
       resourcesOfPort: (port) =>

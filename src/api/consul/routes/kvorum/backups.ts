@@ -4,9 +4,9 @@ import {
   type ControlRequest,
   listVolumeBackups,
   unwrapControlResult,
-  type VolumeBackupStatus,
 } from "../../../../model/workload/index.ts";
 import type { BackupStore } from "../../interfaces.ts";
+import { respondWithList } from "../../list-response.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import {
@@ -44,7 +44,8 @@ export const backupRoutes: readonly Route[] = [
     async handle(call, context) {
       if (call.query.get("volume") === "")
         return toResponse(await (await openWholeRepository(call, context)).list());
-      const [volume] = await readStatuses(call, context);
+      const request = { target: call.query.get("volume"), options: getOptions(call) };
+      const [volume] = unwrapControlResult(await context.backend.call("Backup.Status", request));
       const backups = await requireRepository(context).list();
       return toResponse(volume === undefined ? [] : listVolumeBackups(backups, volume));
     },
@@ -68,7 +69,7 @@ export const backupRoutes: readonly Route[] = [
     parameters: [VOLUME],
     body: NO_BODY,
     responses: { 200: "Each volume's last backup, running job and last outcome" },
-    handle: async (call, context) => toResponse(await readStatuses(call, context)),
+    handle: listStatuses,
   },
   {
     method: "POST",
@@ -106,12 +107,12 @@ function getOptions({ token }: HttpApiRequest): WriteOptions {
   return { datacenter: "", token };
 }
 
-async function readStatuses(
-  call: HttpApiRequest,
-  { backend }: RouteContext,
-): Promise<readonly VolumeBackupStatus[]> {
-  const request = { target: call.query.get("volume"), options: getOptions(call) };
-  return unwrapControlResult(await backend.call("Backup.Status", request));
+async function listStatuses(call: HttpApiRequest, context: RouteContext): Promise<RouteResponse> {
+  const options = { ...getOptions(call), acceptsPages: true };
+  const target = call.query.get("volume");
+  const result = await context.backend.call("Backup.Status", { target, options });
+  const rows = { value: unwrapControlResult(result), more: result.more };
+  return respondWithList(context, rows, { writeRow: (status) => JSON.stringify(status) }, []);
 }
 
 async function requestJob(

@@ -1,6 +1,11 @@
 import { KvorumError } from "../../../../lib/util/errors.ts";
-import { unwrapControlResult, type VolumeList } from "../../../../model/workload/index.ts";
-
+import { unwrapControlResult, type VolumeDetails } from "../../../../model/workload/index.ts";
+import {
+  forEachPage,
+  type ListRows,
+  respondWithList,
+  selectListRows,
+} from "../../list-response.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
@@ -17,7 +22,12 @@ export const volumeObjectRoutes: readonly Route[] = [
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
     responses: { 200: "`volumes`, and the `incompleteNodes` that may hold more" },
-    handle: async (call, context) => jsonResponse(JSON.stringify(await listVolumes(call, context))),
+    async handle(call, context) {
+      const { rows, incompleteNodes } = await listVolumes(call, context);
+      const close = `],"incompleteNodes":${JSON.stringify(incompleteNodes)}}`;
+      const format = { writeRow: toJson, open: '{"volumes":[', close };
+      return respondWithList(context, rows, format, []);
+    },
   },
   {
     method: "GET",
@@ -27,14 +37,21 @@ export const volumeObjectRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A list with one entry for each copy", 404: "No volume matches" },
     async handle(call, context) {
-      const { volumes } = await listVolumes(call, context);
-      const named = volumes.filter(({ name, localName, node }) =>
-        [name, localName, `${name}@${node}`, `${localName}@${node}`].includes(call.name),
-      );
-      const found = named.length > 0 ? named : volumes.filter(({ id }) => id.startsWith(call.name));
+      const { rows } = await listVolumes(call, context);
+      const named: VolumeDetails[] = [];
+      const prefixed: VolumeDetails[] = [];
+      await forEachPage(context, rows, (page) => {
+        for (const row of page) {
+          const { id, name, localName, node } = row;
+          const references = [name, localName, `${name}@${node}`, `${localName}@${node}`];
+          if (references.includes(call.name)) named.push(row);
+          else if (id.startsWith(call.name)) prefixed.push(row);
+        }
+      });
+      const found = named.length > 0 ? named : prefixed;
       if (found.length === 0 || call.name === "")
         throw new KvorumError("not-found", `volume ${call.name} not found`);
-      return jsonResponse(JSON.stringify(found));
+      return respondWithList(context, { value: found }, { writeRow: toJson }, []);
     },
   },
   {
@@ -79,7 +96,17 @@ export const volumeObjectRoutes: readonly Route[] = [
   },
 ];
 
-async function listVolumes(call: HttpApiRequest, context: RouteContext): Promise<VolumeList> {
-  const options = parseWriteOptions(call, context);
-  return unwrapControlResult(await context.backend.call("Volume.List", { options }));
+async function listVolumes(
+  call: HttpApiRequest,
+  context: RouteContext,
+): Promise<{ rows: ListRows<VolumeDetails>; incompleteNodes: readonly string[] }> {
+  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
+  const result = await context.backend.call("Volume.List", { options });
+  const value = unwrapControlResult(result);
+  const rows = selectListRows({ value, more: result.more }, ({ volumes }) => volumes);
+  return { rows, incompleteNodes: value.incompleteNodes };
+}
+
+function toJson(volume: VolumeDetails): string {
+  return JSON.stringify(volume);
 }

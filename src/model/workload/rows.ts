@@ -696,7 +696,7 @@ export interface EngineVolume {
 export interface VolumeWriter {
   readonly localName: string;
   readonly container: string;
-  /** For a directory, which unrelated containers often share, the docker compose service. */
+  /** The container's Swarm service, or its docker compose service as `PROJECT_SERVICE`. */
   readonly service?: string;
 }
 

@@ -29,6 +29,9 @@ type StorageTask = Pick<TaskRow, "slot" | "spec"> & Partial<Pick<TaskRow, "servi
 /** Container label whose value changes when a user asks for new anonymous volumes. */
 export const ANONYMOUS_VOLUMES_LABEL = "io.kvorum.anonymous-volumes";
 
+/** Label that holds the name of an object's stack or Compose project. */
+export const STACK_NAMESPACE_LABEL = "com.docker.stack.namespace";
+
 /** Label of a Compose service that holds the service's key in the file. */
 export const STACK_SERVICE_LABEL = "com.docker.stack.service";
 

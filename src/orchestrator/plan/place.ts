@@ -3,7 +3,6 @@ import {
   hasComposeStorage,
   type NodeRow,
   type TaskRow,
-  type VolumeNodeRef,
 } from "../../model/workload/index.ts";
 import { CandidateNodeQueue } from "./candidates.ts";
 import { getDeviceSearchDeadline } from "./devices.ts";
@@ -164,7 +163,7 @@ function* placeGroup(
     }
     if (task.nodeId === "") {
       const lastHost = isResuming ? nodeLoads.host(resumed.nodeId) : undefined;
-      if (data.kind === "node") placeBound(draft, task, data.node, { ...needs, isPinned: true });
+      if (data.kind === "node") placeBound(draft, task, data, { ...needs, isPinned: true });
       else if (lastHost && fits(lastHost) && ![...data.excluded].includes(lastHost.node.id))
         assign(draft, task, { host: lastHost, needs, candidates: 1 });
       else {
@@ -240,13 +239,13 @@ function placeSidecar(
 function placeBound(
   draft: ServiceDraft,
   task: TaskRow,
-  dataNode: VolumeNodeRef,
+  { node: dataNode, warning }: Extract<DataLocation, { readonly kind: "node" }>,
   needs: TaskRequirements,
 ): void {
   const host = resolveVolumeNode(dataNode, draft.planState.nodeLoads);
   const excluded = countNodesExcludedByFilter(host === undefined ? [] : [host], needs);
   if (host !== undefined && Object.keys(excluded).length === 0)
-    return assign(draft, task, { host, needs, candidates: 1 });
+    return assign(draft, task, { host, needs, candidates: 1, warning });
   const volumes = listTaskVolumeNames(draft.service, task);
   const subject =
     volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
@@ -306,15 +305,18 @@ function assign(
     host,
     needs,
     candidates,
+    warning,
   }: {
     readonly host: SchedulerNodeInfo;
     readonly needs: TaskRequirements;
     readonly candidates: number;
+    readonly warning?: string | undefined;
   },
 ): void {
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
   const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
+  const message = [cause.message, warning].filter(Boolean).join("; ");
   draft.put({
     ...task,
     ...attachVolumes(draft, task, host.node),
@@ -328,7 +330,7 @@ function assign(
       message: "scheduler assigned task to node",
       error: "",
     },
-    reason: { kind: "placed", at: now, index, by: cause.by, message: cause.message, candidates },
+    reason: { kind: "placed", at: now, index, by: cause.by, message, candidates },
   });
 }
 

@@ -47,7 +47,7 @@ import {
 export type DataLocation =
   /** The task has no data yet. It may run on any node whose ID is not in `excluded`. */
   | { readonly kind: "none"; readonly excluded: ReadonlySet<string> }
-  | { readonly kind: "node"; readonly node: VolumeNodeRef }
+  | { readonly kind: "node"; readonly node: VolumeNodeRef; readonly warning?: string }
   | DataObstacle;
 
 interface DataObstacle {
@@ -102,7 +102,8 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
   if (found !== undefined && "kind" in found) return found;
   if (found === undefined) return { kind: "none", excluded: listBlockedNodes(context, task, rows) };
   const node = resolveVolumeNode(found, nodeLoads)?.node;
-  return (node && findObstacle(context, task, rows, node)) ?? { kind: "node", node: found };
+  if (node === undefined) return { kind: "node", node: found };
+  return findObstacle(context, task, rows, node) ?? checkWriters(context, task, rows, node, found);
 }
 
 /** Lists the names of the volumes and directories that tie a task to a node. */
@@ -264,10 +265,19 @@ function chooseHolder(
   return block(
     isDoubtful
       ? `the data for ${name} on ${listHostnames(candidates)} may be outdated, because a volume of that name has moved`
-      : `several nodes have data for ${name}: ${listHostnames(candidates)}`,
+      : `several nodes have data for ${name}: ${listHostnames(candidates)}${describeLastMove(candidates)}`,
     `Choose a copy with${isDoubtful ? "" : " a placement constraint, or with"}: kvorum volume adopt --node NODE ${name}`,
     `If it is the same data on a shared file system, list it in the service label ${SERVICE_OPTION_LABELS.sharedMounts}`,
   );
+}
+
+/** Names the copy that a forgotten move has made last, if the copies' labels show one. */
+function describeLastMove(holders: readonly DataHolder[]): string {
+  const getGeneration = ({ reported }: DataHolder): number => reported?.generation ?? 0;
+  const [newest, next] = holders.toSorted((a, b) => getGeneration(b) - getGeneration(a));
+  if (!newest || !next || getGeneration(newest) === getGeneration(next)) return "";
+  const outage = newest.node.status.state === "down" ? ", which is down" : "";
+  return `; the other copies are probably stale, because it last moved to ${toRef(newest).hostname}${outage}`;
 }
 
 /** Returns the holders that match, or all of them if none does. */
@@ -323,14 +333,27 @@ function findObstacle(
     const obstacle = place && checkPlace(place, node, now);
     if (obstacle !== undefined) return obstacle;
   }
-  const writer = findForeignWriter({ service, volumes }, task, rows, node);
-  if (writer === undefined) return undefined;
-  const { container, localName } = writer;
+  return undefined;
+}
+
+/** Returns the location `found`, unless a container outside the cluster must stop first. */
+function checkWriters(
+  context: VolumeContext,
+  task: TaskRow,
+  rows: readonly VolumeRow[],
+  node: NodeRow,
+  found: VolumeNodeRef,
+): DataLocation {
+  const writer = findForeignWriter(context, task, rows, node);
+  if (writer === undefined) return { kind: "node", node: found };
+  const { container, localName, isBlocking } = writer;
+  const warning = `warning: it started while container ${container} could also write to ${localName}`;
+  if (!isBlocking) return { kind: "node", node: found, warning };
   const hostname = listHostnames([{ node }]);
   const override = `To let both write to it, run: kvorum volume adopt --node ${hostname} ${localName}`;
   return block(
     `container ${container} on ${hostname} is still using ${localName}; stop it first`,
-    `On ${hostname}, run docker compose down, or: docker stop ${container}`,
+    `On ${hostname}, run docker compose down, or remove the Swarm service or stack`,
     ...(isDockerAnonymousName(localName) ? [] : [override]),
   );
 }

@@ -5,16 +5,20 @@ import {
   getTaskView,
   getVolumeLocalName,
   hasComposeStorage,
+  isDockerAnonymousName,
   listSlotStorage,
   listTakeoverNames,
   mayReplaceVolume,
   type NodeRow,
+  type ServiceRow,
   type SlotStorage,
+  STACK_NAMESPACE_LABEL,
   type TaskRow,
   toVolumeNodeRef,
   type VolumeRow,
   type VolumeWriter,
 } from "../../model/workload/index.ts";
+import { compilePlacement } from "./constraint-match.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import { type ReportedVolume, willReportVolumes } from "./volume-inventories.ts";
@@ -95,16 +99,19 @@ export function findUnreportedNode(context: VolumeContext): NodeRow | undefined 
   return isAwaited && node.inventory === undefined ? node : undefined;
 }
 
-/**
- * Returns a container outside the cluster that still writes data which a task would be the first
- * to adopt. `declared` are the task's volume objects.
- */
+/** A container outside the cluster that writes data which a task would be the first to adopt. */
+interface ForeignWriter extends VolumeWriter {
+  /** Whether the task must wait for the container to stop. Otherwise it starts with a warning. */
+  readonly isBlocking: boolean;
+}
+
+/** Returns a task's foreign writer on a node, if any. `declared` are the task's volume objects. */
 export function findForeignWriter(
-  context: ServiceVolumes,
+  context: VolumeContext,
   task: TaskRow,
   declared: readonly VolumeRow[],
   node: NodeRow,
-): VolumeWriter | undefined {
+): ForeignWriter | undefined {
   const { service, volumes } = context;
   const writers = node.inventory?.writers;
   // A global service commonly shares a volume with each node's own containers.
@@ -125,10 +132,33 @@ export function findForeignWriter(
       .filter((storage) => !hasRun(storage))
       .map((storage) => (findSubstitute(context, storage, node) ?? storage).localName),
   ].filter((name) => findRow(name)?.data !== "required" && !isReadOnly(name));
-  const serviceNames = listTakeoverNames(service.spec);
-  return writers.find(
-    (writer) =>
-      names.includes(writer.localName) &&
-      (writer.service === undefined || serviceNames.includes(writer.service)),
-  );
+  const found = writers
+    .filter(({ localName }) => names.includes(localName))
+    .filter((writer) => !writer.localName.startsWith("/") || isPredecessor(service, writer))
+    .map((writer) => ({ ...writer, isBlocking: isTakeover(context, task, writer) }));
+  return found.find(({ isBlocking }) => isBlocking) ?? found[0];
+}
+
+/** Reports whether a container belongs to the service, or to the project, that a service replaces. */
+function isPredecessor({ spec }: ServiceRow, { localName, service = "" }: VolumeWriter): boolean {
+  if (listTakeoverNames(spec).includes(service)) return true;
+  const project = spec.Namespace ?? spec.Labels[STACK_NAMESPACE_LABEL];
+  return project !== undefined && !localName.startsWith("/") && service.startsWith(`${project}_`);
+}
+
+/**
+ * Reports whether only the search for its data brings a task to the volume of its predecessor. A
+ * task that mounts the volume by name and can run nowhere else started in earlier releases, and so
+ * it still does.
+ */
+function isTakeover(
+  { service, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  writer: VolumeWriter,
+): boolean {
+  if (!isPredecessor(service, writer)) return false;
+  if (isDockerAnonymousName(writer.localName)) return true;
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
+  const hosts = [...nodeLoads.hosts()];
+  return hosts.filter(({ available, node }) => available && isEligible(node)).length > 1;
 }

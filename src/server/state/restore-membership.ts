@@ -13,6 +13,7 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
+import { replaceEmptyClaimVolumes } from "./restore-claims.ts";
 import { keepSlotVolumes } from "./restore-volumes.ts";
 import type { Steps } from "./steps.ts";
 import type { StateTables } from "./tables/tables.ts";
@@ -44,6 +45,7 @@ export function* preserveMembershipOnRestore(transfer: PreserveMembershipOptions
   yield* keepTokens(transfer);
   yield* detachAbsentNodes(transfer);
   yield* keepVolumeLocations(transfer);
+  yield* replaceEmptyClaimVolumes(transfer, (row) => putRow(transfer, "volumes", row));
   yield* dropFinishedRemovals(transfer);
   yield* keepSlotVolumes({
     ...transfer,

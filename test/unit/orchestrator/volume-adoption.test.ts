@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { ANONYMOUS_VOLUMES_LABEL } from "../../../src/model/workload/index.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
 import { findVolume } from "../../../src/orchestrator/control/volumes/references.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { describeRestoreLosses } from "../../../src/server/endpoints/restore-losses.ts";
 import {
   bind,
@@ -9,6 +11,7 @@ import {
   buildStatefulSet,
   CLAIM_SPEC,
   type DeployOptions,
+  runToEnd,
   VolumeSwarm,
   volume,
 } from "./support/volume-swarm.ts";
@@ -247,7 +250,7 @@ describe("a restore of an older snapshot", () => {
     const [before, volumes] = [swarm.view, swarm.ls()];
     swarm.restore(snapshot);
     swarm.restartControllers();
-    const [stopped, forgotten] = describeRestoreLosses(before, swarm.view);
+    const [stopped, forgotten] = runToEnd(describeRestoreLosses(before, swarm.view));
     assert.match(stopped ?? "", /StatefulSet default\/set \(from 2 replicas to 1\), db$/);
     assert.match(forgotten ?? "", /data on h\d, default\/data-set-1 on h\d\./);
     await swarm.run(500);
@@ -280,6 +283,31 @@ describe("a restore of an older snapshot", () => {
       assert.equal(findVolume(swarm.view, claim).spec.LocalName, "new");
     });
 
+  for (const target of ["h1", "h2"])
+    it(`gives a claim whose volume is empty the data of a later claim on ${target}`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      const claim = "default/data-set-0";
+      swarm.seed("h1", "old");
+      swarm.apply("PersistentVolumeClaim", "data-set-0", { spec: CLAIM_SPEC });
+      await swarm.run(500);
+      await swarm.control("Volume.Adopt", { targets: [claim], from: "old" });
+      swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+      await swarm.run(500);
+      const snapshot = swarm.save();
+      const data = swarm.disk("h1").get("old") ?? assert.fail();
+      swarm.disk(target).set("new", { ...data, labels: { name: claim } });
+      swarm.disk("h1").set("old", { labels: { name: claim, isEmpty: true }, markers: new Map() });
+      swarm.counts.clear();
+      await swarm.run(100);
+      swarm.counts.clear();
+      swarm.restore(snapshot);
+      swarm.restartControllers();
+      await swarm.run(1_000);
+      const { spec, binding } = findVolume(swarm.view, claim);
+      assert.deepEqual([spec.LocalName, binding?.hostname], ["new", target]);
+      assert.equal(swarm.hosts(listRows(swarm.view.services)[0]?.spec.Name ?? ""), target);
+    });
+
   it("names nothing that the snapshot has under an earlier ID", async () => {
     await using swarm = await VolumeSwarm.create();
     const options = { project: "shop", mounts: [bind("/srv/data")] };
@@ -290,7 +318,7 @@ describe("a restore of an older snapshot", () => {
     await deploy(swarm, options);
     const before = swarm.view;
     swarm.restore(snapshot);
-    assert.deepEqual(describeRestoreLosses(before, swarm.view), []);
+    assert.deepEqual(runToEnd(describeRestoreLosses(before, swarm.view)), []);
   });
 
   it("does not repeat a deletion, which would hit a newer volume of the same name", async () => {
@@ -305,5 +333,44 @@ describe("a restore of an older snapshot", () => {
     swarm.restore(snapshot);
     await swarm.run(500);
     assert.deepEqual(swarm.ls(), ["data h1 unmanaged"]);
+  });
+});
+
+describe("the anonymous volumes of compose up -V", () => {
+  it("no longer belong to a service that was rolled back and removed", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const options = { project: "shop", mounts: [volume("")] };
+    for (const renewal of ["first", "second", "first"]) {
+      await deploy(swarm, { ...options, replicas: 0 });
+      swarm.counts.clear();
+      await deploy(swarm, { ...options, containerLabels: { [ANONYMOUS_VOLUMES_LABEL]: renewal } });
+    }
+    await swarm.composeDown("shop", false);
+    const names = swarm.view.volumesOfService("db").map(({ spec }) => spec.LocalName);
+    assert.deepEqual(names, ["db.1.first_data"]);
+    await swarm.composeDown("shop", true);
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), []);
+  });
+});
+
+describe("why", () => {
+  it("names the copy that a forgotten move has made", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h1", "data");
+    swarm.seed("h3", "data", { generation: 1 });
+    await swarm.run(100);
+    assert.equal(await deploy(swarm, SHOP), "");
+    assert.match(why(swarm), /h1, h3; the other copies are probably stale, .* last moved to h3/);
+  });
+
+  it("does not count a pod whose container waits for its data as running", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await deploy(swarm, SHOP);
+    const task = omitStoreMetadata(listRows(swarm.view.tasks)[0] ?? assert.fail());
+    const container = { name: "main", containerId: "", started: false, ready: false, restarts: 0 };
+    const status = { ...task.status, containers: [{ ...container, state: "waiting" as const }] };
+    swarm.write([{ table: "tasks", seen: undefined, put: { ...task, status } }]);
+    assert.match(why(swarm), /^0 of 1 replica runs/);
   });
 });

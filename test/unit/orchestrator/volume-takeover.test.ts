@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { warnAboutForeignWriters } from "../../../src/orchestrator/control/services/foreign-writers.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { bind, type DeployOptions, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+import { explain } from "./support/workloads.ts";
 
 const HEX = "a".repeat(64);
 const OTHER_HEX = "b".repeat(64);
@@ -15,6 +17,8 @@ async function deploy(swarm: VolumeSwarm, options: DeployOptions): Promise<strin
   await swarm.run(600);
   return swarm.hosts("db");
 }
+
+const why = (swarm: VolumeSwarm): string => explain(swarm, swarm.view.idOf("services", "db") ?? "");
 
 /** Reports whether the service's last write went to the volume `name` of a host. */
 function isWrittenTo(swarm: VolumeSwarm, host: string, name: string): boolean {
@@ -56,7 +60,7 @@ describe("an anonymous volume of docker compose", () => {
   it("waits until its container has stopped", async () => {
     await using swarm = await VolumeSwarm.create();
     swarm.seed("h3", HEX, ORIGIN);
-    swarm.writers.set("h3", [{ localName: HEX, container: "shop-db-1" }]);
+    swarm.writers.set("h3", [{ localName: HEX, container: "shop-db-1", service: "db" }]);
     assert.equal(await deploy(swarm, STATEFUL), "");
     swarm.writers.clear();
     await swarm.run(500);
@@ -92,27 +96,47 @@ describe("an anonymous volume of a task from before an upgrade", () => {
 });
 
 describe("data that a container outside the cluster writes", () => {
-  const CASES: Readonly<Record<string, readonly [string, DeployOptions, service?: string]>> = {
-    "a Swarm service": ["data", { mounts: [volume("data")] }],
-    "a project": ["data", { project: "shop", mounts: [volume("data")] }],
+  const CASES: Readonly<Record<string, readonly [string, DeployOptions, service: string]>> = {
+    "a Swarm service": ["data", { mounts: [volume("data")] }, "db"],
+    "a project": ["data", { project: "shop", mounts: [volume("data")] }, "shop_web"],
     "a bind mount": ["/srv/db", { project: "shop", mounts: [bind("/srv/db")] }, "db"],
   };
-  for (const [kind, [localName, options, service]] of Object.entries(CASES))
-    it(`is adopted by ${kind} only on request`, async () => {
+  for (const [kind, [localName, options, service]] of Object.entries(CASES)) {
+    it(`is shared with a warning by ${kind} that can run nowhere else`, async () => {
       await using swarm = await VolumeSwarm.create();
       swarm.seed("h2", localName);
-      swarm.writers.set("h2", [{ localName, container: "legacy", ...(service && { service }) }]);
+      swarm.writers.set("h2", [{ localName, container: "legacy", service }]);
+      assert.equal(await deploy(swarm, { ...options, constraints: ["node.hostname==h2"] }), "h2");
+      assert.match(why(swarm), /warning: it started while container legacy could also write/);
+    });
+
+    it(`is taken from its predecessor by ${kind} only on request`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      swarm.seed("h2", localName);
+      swarm.writers.set("h2", [{ localName, container: "legacy", service }]);
       assert.equal(await deploy(swarm, options), "");
       assert.match(swarm.pending(), /container legacy on h2 is still using/);
       await swarm.control("Volume.Adopt", { targets: [localName], node: "h2" });
       await swarm.run(500);
       assert.equal(swarm.hosts("db"), "h2");
     });
+  }
+
+  it("is shared with a warning if the container is not a predecessor", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h2", "data");
+    swarm.writers.set("h2", [{ localName: "data", container: "legacy", service: "other" }]);
+    assert.equal(await deploy(swarm, { mounts: [volume("data")] }), "h2");
+    assert.match(why(swarm), /warning: it started while container legacy could also write/);
+    const { spec } = listRows(swarm.view.services)[0] ?? assert.fail();
+    assert.match(warnAboutForeignWriters(swarm.view, spec, undefined).join(), /legacy on h2/);
+    assert.deepEqual(warnAboutForeignWriters(swarm.view, spec, spec), []);
+  });
 
   it("may be mounted read-only", async () => {
     await using swarm = await VolumeSwarm.create();
     swarm.seed("h2", "data");
-    swarm.writers.set("h2", [{ localName: "data", container: "legacy" }]);
+    swarm.writers.set("h2", [{ localName: "data", container: "legacy", service: "db" }]);
     assert.equal(await deploy(swarm, { mounts: [{ ...volume("data"), ReadOnly: true }] }), "h2");
   });
 });

@@ -14,6 +14,7 @@ import { getObjectField } from "./container-state.ts";
 /** The replica that an anonymous volume belongs to, and its path in the container. */
 type VolumeOrigin = Pick<EngineVolume, "owner" | "service" | "slot" | "target" | "taskId">;
 
+const SWARM_SERVICE_LABEL = "com.docker.swarm.service.name";
 const ACTIVE_STATES: readonly unknown[] = ["running", "paused", "restarting"];
 
 /**
@@ -73,7 +74,7 @@ export function mountsDockerVolumes(task: TaskRow): boolean {
   return isComposeTask(task) && task.slot > 0 && task.keepsAnonymousVolumes !== true;
 }
 
-/** Returns a running container that is not this node's for each name or path that has one. */
+/** Returns a running container that is not this node's for each name or path, and each service. */
 export function listForeignWriters(
   containers: readonly JsonObject[],
   localNames: ReadonlySet<string>,
@@ -86,12 +87,17 @@ export function listForeignWriters(
     if (isHelper || labels[LABEL_NODE_ID] === nodeId || !ACTIVE_STATES.includes(one["State"]))
       continue;
     const container = String(one["Names"]).slice(1, MAX_VOLUME_LABEL_LENGTH);
-    const { service } = findComposeReplica(one) ?? {};
+    const swarmService = String(labels[SWARM_SERVICE_LABEL] ?? "").slice(
+      0,
+      MAX_VOLUME_LABEL_LENGTH,
+    );
+    const service = findComposeReplica(one)?.service ?? swarmService;
     for (const { Type, Name, Source, RW } of listContainerMounts(one)) {
       const localName = String(Type === "bind" ? Source : Name);
       if (RW === false || !localNames.has(localName)) continue;
-      if (Type !== "bind") writers.set(localName, { localName, container });
-      else if (service) writers.set(`${localName} ${service}`, { localName, container, service });
+      if (service) writers.set(`${localName} ${service}`, { localName, container, service });
+      // Unrelated containers often share a directory.
+      else if (Type !== "bind") writers.set(localName, { localName, container });
     }
   }
   return [...writers].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, writer]) => writer);

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
-import type { Labels } from "../../../model/workload/index.ts";
+import { type Labels, STACK_NAMESPACE_LABEL } from "../../../model/workload/index.ts";
 import type { DiagnosticCollector } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeResource } from "../schema/file.ts";
 import type { ComposeService } from "../schema/service.ts";
 
-/** Label that holds the name of the stack or project that an object belongs to. */
-export const STACK_NAMESPACE_LABEL = "com.docker.stack.namespace";
+export { STACK_NAMESPACE_LABEL };
+
 /** Service label that holds the image reference as written in the Compose file. */
 export const STACK_IMAGE_LABEL = "com.docker.stack.image";
 

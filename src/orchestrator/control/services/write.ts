@@ -11,7 +11,7 @@ import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
 import { releaseServiceVolumes } from "../volumes/remove.ts";
-import { inheritAdoptedVolumes } from "./anonymous-volumes.ts";
+import { disownOtherRenewals, inheritAdoptedVolumes } from "./anonymous-volumes.ts";
 import { checkAutoscaling } from "./autoscaling.ts";
 import { checkServiceSpec } from "./checks.ts";
 import {
@@ -24,6 +24,7 @@ import {
   checkReferencedObjectsExist,
   mapContainers,
 } from "./dependencies.ts";
+import { warnAboutForeignWriters } from "./foreign-writers.ts";
 import { checkLabels, checkRouteOptionSupport } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 import { checkProcessOptions } from "./process-options.ts";
@@ -44,6 +45,7 @@ export function validateService(
     ...checkLabels(spec, tx.now, stored?.spec.Labels),
     ...checkAutoscaling(view, spec),
     ...checkProcessOptions(view, spec, stored?.spec),
+    ...warnAboutForeignWriters(view, spec, stored?.spec),
   ];
   checkRouteOptionSupport(spec.Labels, tx.context.logVersion(), stored?.spec.Labels);
   checkServiceSizeLimits(view, spec);
@@ -100,6 +102,7 @@ export function deleteService(tx: Transaction, row: ServiceRow): void {
   checkOwner("service", row.spec);
   retainVolumeBindings(tx, row);
   releaseServiceVolumes(tx, row);
+  disownOtherRenewals(tx, row);
   tx.remove("services", row.id);
 }
 

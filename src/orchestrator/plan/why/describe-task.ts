@@ -15,7 +15,8 @@ import { describeContainers } from "./containers.ts";
  */
 export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: number): string {
   const name = node?.description?.Hostname || task.nodeId;
-  if (isTaskTerminal(task)) return describeEnded(task, name);
+  const isRemoved = node === undefined && task.nodeId !== "";
+  if (isTaskTerminal(task)) return describeEnded(task, isRemoved ? "a removed node" : name);
   if (!shouldTaskRun(task)) {
     if (task.nodeId === "") return `Was cancelled before it was scheduled${formatReason(task)}`;
     if (node === undefined) return `Was on node ${name}, which was removed${formatReason(task)}`;

@@ -187,7 +187,12 @@ function summarizeService(
   const isLost = (task: TaskRow): boolean =>
     !isTaskTerminal(task) && isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const wanted = tasks.filter((task) => shouldTaskRun(task) && !isLost(task));
-  const running = wanted.filter(isRunning).length;
+  // A pod keeps the state `running` while its containers wait, for example for their data.
+  const running = wanted
+    .filter(isRunning)
+    .filter(
+      ({ status }) => status.containers?.some(({ state }) => state === "running") ?? true,
+    ).length;
   const lost = tasks.filter(
     (task) => shouldTaskRun(task) && isRunning(task) && isLost(task),
   ).length;

@@ -137,7 +137,7 @@ export class VolumeSwarm extends KubeSwarm {
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: options.order ?? "stop-first" },
       Mode: { Replicated: { Replicas: replicas } },
       TaskTemplate: {
-        ContainerSpec: { Image: image, Mounts: mounts },
+        ContainerSpec: { Image: image, Mounts: mounts, Labels: options.containerLabels },
         Placement: { Constraints: options.constraints ?? [] },
         ...(Volumes.length > 0 && { Volumes }),
       },
@@ -247,10 +247,8 @@ export class VolumeSwarm extends KubeSwarm {
 
   /** Returns `volume ls` as sorted lines of name, node and state. */
   ls(): readonly string[] {
-    const steps = listVolumes({ view: this.view, now: this.clock.wall() });
-    let step = steps.next();
-    while (step.done !== true) step = steps.next();
-    return step.value.volumes.map(({ name, node, state }) => `${name} ${node} ${state}`).sort();
+    const { volumes } = runToEnd(listVolumes({ view: this.view, now: this.clock.wall() }));
+    return volumes.map(({ name, node, state }) => `${name} ${node} ${state}`).sort();
   }
 
   protected override async stepAgent(nodeId: string): Promise<void> {
@@ -364,6 +362,13 @@ export interface DeployOptions {
   readonly order?: "start-first";
   readonly constraints?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;
+  readonly containerLabels?: Readonly<Record<string, string>>;
+}
+
+export function runToEnd<T>(steps: Generator<void, T>): T {
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
 }
 
 export function volume(Source: string, Target = "/data"): Mount {

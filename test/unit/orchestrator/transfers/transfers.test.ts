@@ -64,6 +64,33 @@ describe("a move", () => {
     assert.equal(await settle(world), "n1");
   });
 
+  it("leaves a stale copy that can be exported while the service runs", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    await settle(world);
+    const running = world.swarm.nodes.get("n2")?.running.join();
+    await world.transfers.start({ ...EXPORT, volume: "data@n1" });
+    const getStatus = () => world.transfers.get("data@n1");
+    await world.runUntil("the sender listens", () => getStatus().endpoint !== undefined);
+    assert.equal(getStatus().endpoint?.host, "n1");
+    assert.equal(await settle(world), "n2");
+    assert.equal(getStatus().phase, "done");
+    assert.equal(world.swarm.nodes.get("n2")?.running.join(), running);
+  });
+
+  it("ignores a constraint that the service has lost since its task started", async () => {
+    const Placement = { Constraints: ["node.id==n1"] };
+    await using world = await startDatabase(1, (one) =>
+      one.addService("log", ["log"], { Placement }),
+    );
+    const { spec, ...service } = omitStoreMetadata(world.swarm.service("log"));
+    const TaskTemplate = { ...spec.TaskTemplate, Placement: {} };
+    const put = { ...service, spec: { ...spec, TaskTemplate } };
+    world.swarm.write([{ table: "services", seen: undefined, put }]);
+    await world.transfers.start({ ...MOVE, volume: "log" });
+    await world.runUntil("log runs on n2", () => world.swarm.running("log").join() === "1@n2");
+  });
+
   it("does not replace a stale copy that an adoption left behind", async () => {
     await using world = await startDatabase();
     await world.transfers.start(MOVE);
@@ -92,7 +119,7 @@ describe("a move", () => {
     await world.run(100);
     await assert.rejects(
       world.transfers.start({ kind: "move", volume: "data" }),
-      /n2 already has another volume named wal; n3 has the availability pause/,
+      /n3 has the availability pause; n2 already has another volume named wal/,
     );
     await assert.rejects(world.transfers.start({ ...MOVE, node: "n1" }), /already on n1/);
     const node = world.swarm.view.nodes.get("n2");

@@ -18,6 +18,8 @@ const REQUESTS: Readonly<Record<string, TransferRequest>> = {
   setuid: { kind: "import", volume: "own", keepsSetuid: true },
   other: { kind: "export", volume: "other", stopsTasks: false },
   host: { kind: "export", volume: "host", stopsTasks: false },
+  stale: { kind: "export", volume: "own@old", stopsTasks: false },
+  staleHost: { kind: "export", volume: "host@old", stopsTasks: false },
   move: { kind: "move", volume: "own" },
   drain: { kind: "drain", node: "n1" },
 };
@@ -25,7 +27,14 @@ const REQUESTS: Readonly<Record<string, TransferRequest>> = {
 describe("the ACL check of a transfer", () => {
   it("limits a tenant to the files of its own volumes", async () => {
     await using swarm = new FakeSwarm();
-    swarm.write(SPECS.map((spec) => ({ table: "volumes", seen: 0, put: { id: spec.Name, spec } })));
+    const staleCopies = [{ nodeId: "old", agentId: "old", hostname: "old", since: 0 }];
+    swarm.write(
+      SPECS.map((spec) => ({
+        table: "volumes",
+        seen: 0,
+        put: { id: spec.Name, spec, staleCopies },
+      })),
+    );
     const listAllowed = (rules: string): string => {
       const authorizer = createAuthorizer([parseAclRules(rules)], "deny");
       const requester = { authorizer, state: swarm.store } as unknown as AuthorizationContext;
@@ -42,10 +51,13 @@ describe("the ACL check of a transfer", () => {
     };
     assert.equal(listAllowed('operator = "read"'), "");
     assert.equal(listAllowed('kubernetes_namespace "team" { policy = "read" }'), "");
-    assert.equal(listAllowed('kubernetes_namespace "team" { policy = "write" }'), "export import");
+    assert.equal(
+      listAllowed('kubernetes_namespace "team" { policy = "write" }'),
+      "export import stale",
+    );
     assert.equal(
       listAllowed('operator = "write"\nhost = "deny"'),
-      "export import other move drain",
+      "export import other stale move drain",
     );
     assert.equal(
       listAllowed('operator = "write"\nhost = "write"'),

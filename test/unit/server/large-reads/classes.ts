@@ -11,7 +11,16 @@ export const WORKLOAD_METHODS = [
   "Swarm.Request",
 ] as const satisfies readonly PagedMethodName[];
 
-export type SampledMethod = Exclude<PagedMethodName, (typeof WORKLOAD_METHODS)[number]>;
+/** The paged methods that `volumes.test.ts` covers. */
+export const VOLUME_METHODS = [
+  "Volume.List",
+  "Backup.Status",
+] as const satisfies readonly PagedMethodName[];
+
+export type SampledMethod = Exclude<
+  PagedMethodName,
+  (typeof WORKLOAD_METHODS | typeof VOLUME_METHODS)[number]
+>;
 
 /** A request whose result is large in the test cluster. */
 export interface Sample {
@@ -125,8 +134,9 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/agent/host /v1/agent/services /v1/agent/service/*id /v1/agent/checks
     /v1/agent/check/transitions/*id /v1/agent/health/service/id/*id
     /v1/agent/health/service/name/*name /v1/event/list /debug/pprof/*profile`),
-  "has one short row per volume or backup": words(`
-    /v1/volumes /v1/volume/info/*name /v1/backups /v1/backup/volumes`),
+  "is paged, as `volumes.test.ts` checks": words(`
+    /v1/volumes /v1/volume/info/*name /v1/backup/volumes`),
+  "has one short row per backup in the repository": ["/v1/backups"],
   "is constant": words(`
     /v1/catalog/gateway-services/*name /v1/health/ingress/*name /v1/acl/templated-policies
     /v1/internal/ui/gateway-services-nodes/*name /v1/internal/federation-states
@@ -173,7 +183,6 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.RaftConfiguration",
     "Operator.AutopilotHealth",
   ],
-  "has one short row per volume": ["Volume.List"],
   "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
   "describes the work of one node": [
     "Swarm.Assignments",
@@ -184,7 +193,6 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   ],
   "is computed in time slices, and has short rows": [
     "Internal.Overview",
-    "Backup.Status",
     "Service.Describe",
     "Service.CountReplicas",
     "Workload.Explain",

@@ -26,6 +26,7 @@ import {
   type SampledMethod,
   STREAMED_ROUTES,
   UNSAMPLED_METHODS,
+  VOLUME_METHODS,
   WORKLOAD_METHODS,
 } from "./classes.ts";
 import { keyName, LargeCluster, ROOT } from "./large-cluster.ts";
@@ -60,6 +61,7 @@ describe("the classification of reads", () => {
     const sampled = new Set([
       ...SAMPLES.map(({ method }) => method),
       ...UNSAMPLED_METHODS,
+      ...VOLUME_METHODS,
       ...WORKLOAD_METHODS,
     ]);
     assert.deepEqual([...sampled].sort(), paged);

@@ -145,7 +145,7 @@ export function openRepository(
 export function findBackup(backups: readonly StoredBackup[], id: string): StoredBackup {
   const [found, ...others] = backups.filter((backup) => backup.id.startsWith(id));
   if (found === undefined || id === "")
-    throw new KvorumError("not-found", `backup ${id} not found; see kvorum backup ls`);
+    throw new KvorumError("not-found", `backup ${id} not found; see kvorum backup ls [VOLUME]`);
   if (others.length > 0) throw new KvorumError("bad-request", `backup ID ${id} is ambiguous`);
   return found;
 }

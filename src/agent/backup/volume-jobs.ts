@@ -92,8 +92,10 @@ export async function backUpVolume(
       signal,
     );
     const hasCluster = stored.some((one) => one.kind === "cluster" && one.clusterId === clusterId);
-    const sharing = repository.isDirectory ? " Do all nodes mount the same directory?" : "";
-    const warning = `The repository has no snapshot of this cluster yet.${sharing}`;
+    const sharing = repository.isDirectory
+      ? " If this persists, check that all nodes mount the same directory."
+      : "";
+    const warning = `The repository has no snapshot of this cluster yet; the leader saves one every backup.interval.${sharing}`;
     return { backupId, warnings: hasCluster ? warnings : [warning, ...warnings] };
   });
 }
@@ -104,7 +106,7 @@ export async function backUpVolume(
  */
 export function restoreVolume(
   context: JobContext,
-  { volume, job }: BackupGrant,
+  { volume, job, notBefore = 0 }: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
   const { repository, volumes } = context;
@@ -119,6 +121,11 @@ export function restoreVolume(
   return context.queue.run(async () => {
     await checkExists();
     const backup = chooseBackup(await repository.list(signal), volume, job.backupId);
+    if (backup.volumeId !== volume.id && backup.time < notBefore)
+      throw new KvorumError(
+        "conflict",
+        "the backup is older than the claim's namespace; an operator can use it with --earlier-namespace",
+      );
     await volumes.prepare();
     // Hold first, because waiting tasks start as soon as the engine has the volume.
     await stopUsers(context, localName, lease);

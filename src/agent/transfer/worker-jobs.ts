@@ -157,6 +157,8 @@ export class WorkerJobRunner {
       const extractor = this.#track(new TreeExtractor(staged, { keepsSetuid }));
       await extractFrom(link, extractor);
       warnings = extractor.warnings.list();
+      if (readdirSync(staged.root).length === 0)
+        warnings = [...warnings, "the archive has no files, so the volume is now empty"];
     });
     await link.sendMessage({});
     return warnings;

@@ -1,4 +1,5 @@
 import { type Query, sleepUnlessAborted } from "../../api/client/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type {
   BackupOutcome,
   BackupResult,
@@ -49,6 +50,11 @@ Interrupting this command does not cancel the restore.
     $ kvorum volume restore --force --backup 4f2a shop_data  back to an earlier state`,
   flags: [
     { name: "backup", kind: "string", value: "id", help: "Backup to use instead of the newest" },
+    {
+      name: "earlier-namespace",
+      kind: "bool",
+      help: "Allow a backup that is older than the claim's namespace. Needs operator:write",
+    },
     { name: "force", short: "f", kind: "bool", help: "Replace the volume's current data" },
     { name: "missing", kind: "bool", help: "Restore all backed-up volumes whose data is missing" },
     {
@@ -67,7 +73,7 @@ Interrupting this command does not cancel the restore.
       throw new FlagError("--backup needs exactly one volume");
     const volumes = flags.bool("missing")
       ? (await readStatuses(api, "")).filter(({ isMissing }) => isMissing)
-      : await findVolumes(context);
+      : await findVolumes(context).catch(explainDeletedVolume);
     if (volumes.length === 0)
       terminal.print(
         "No volume with a backup label or a recorded backup is missing its data. Restore any other by name.",
@@ -77,9 +83,19 @@ Interrupting this command does not cancel the restore.
       backup: flags.string("backup") || undefined,
       node: flags.string("node") || undefined,
       force: flags.bool("force"),
+      "earlier-namespace": flags.bool("earlier-namespace"),
     });
   },
 };
+
+/** Rethrows an error. If a volume does not exist, adds how to restore it before a task starts. */
+function explainDeletedVolume(error: unknown): never {
+  if (!(error instanceof EngineResponseError) || error.status !== 404) throw error;
+  throw new KvorumError(
+    "not-found",
+    `${error.message}; if it was deleted, create it without tasks (kvorum compose up --no-start, or apply only the claim), and restore it with --node`,
+  );
+}
 
 /** Names the other missing volumes. The repository can have backups that a snapshot predates. */
 async function warnOfSkippedVolumes(

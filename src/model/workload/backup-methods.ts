@@ -57,6 +57,11 @@ export interface BackupGrant {
   readonly job: BackupJob;
   readonly clusterId: string;
   readonly series: string;
+  /**
+   * For the restore of a claim, the Unix time in milliseconds at which its namespace was created.
+   * Older backups of other volumes belong to an earlier namespace of that name.
+   */
+  readonly notBefore?: number | undefined;
   /** Where a backup's hook must run, or why it cannot. */
   readonly hook?:
     | { readonly taskId: string; readonly container: string }
@@ -81,6 +86,7 @@ export const BACKUP_CONTROL_METHODS = {
       kind: oneOf("backup", "restore"),
       backupId: optional(stringSchema),
       replaces: optional(booleanSchema),
+      allowsEarlierNamespace: optional(booleanSchema),
       node: optional(stringSchema),
     },
     yields<string>(),

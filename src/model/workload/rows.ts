@@ -636,6 +636,8 @@ export interface BackupJob {
   readonly backupId?: string;
   /** Allows a restore into a volume that exists. */
   readonly replaces?: boolean;
+  /** Lets a claim use a backup from before its namespace was created. */
+  readonly allowsEarlierNamespace?: boolean;
   /** The node that the volume left for this restore. It returns there if the restore fails. */
   readonly previousNodeId?: string;
 }

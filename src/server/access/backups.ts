@@ -7,10 +7,12 @@ type UserMethod = "Backup.Authorize" | "Backup.Request" | "Backup.Status";
 export const BACKUP_ACL_CHECKS: { readonly [M in UserMethod]: MethodAclChecks<M> } = {
   "Backup.Authorize": {}, // the handler makes the same check as for a snapshot
   "Backup.Request": {
-    authorize({ authorizer, state }, { volumeId, node }) {
+    authorize({ authorizer, state }, { volumeId, node, allowsEarlierNamespace }) {
       checkVolumeDataAccess(authorizer, state.workloads.view().volumes.get(volumeId));
       // A new node makes the data on an unreachable one stale, which only an operator may decide.
       if (node) requirePermission(authorizer.allowsGlobal("operator", "write"));
+      // An earlier namespace of the same name may have been another tenant's.
+      if (allowsEarlierNamespace) requirePermission(authorizer.allowsGlobal("operator", "write"));
     },
   },
   "Backup.Status": {

@@ -1,6 +1,7 @@
 // The steps that a node reports while it runs a backup or a restore. The leader keeps nothing in
 // memory, so a job continues after a leader change.
 import { getNextCronTime } from "../../../lib/platform/index.ts";
+import { buildResourceId } from "../../../model/index.ts";
 import {
   BACKUP_LABELS,
   BACKUP_LEASE_MS,
@@ -57,7 +58,10 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
   const series = { id: isSameData ? previous.id : job.id, agentId };
   tx.put("volumes", { ...omitStoreMetadata(row), backup: { ...row.backup, job, series } });
   const hook = job.kind === "backup" ? locateHook(view, row) : undefined;
-  return { volume: row, job, clusterId: view.cluster?.id ?? "", series: series.id, hook };
+  const namespace = view.resources.get(buildResourceId("Namespace", "", getVolumeTenant(row)));
+  const notBefore = job.allowsEarlierNamespace ? undefined : namespace?.createdAt;
+  const clusterId = view.cluster?.id ?? "";
+  return { volume: row, job, clusterId, series: series.id, hook, notBefore };
 }
 
 export function renewBackupJob(

@@ -23,8 +23,9 @@ import { checkVolumeIsIdle } from "../volumes/references.ts";
 
 export function requestBackupJob(
   tx: Transaction,
-  { volumeId, kind, backupId, replaces, node: nodeName }: ControlRequest<"Backup.Request">,
+  request: ControlRequest<"Backup.Request">,
 ): string {
+  const { volumeId, kind, backupId, replaces, allowsEarlierNamespace, node: nodeName } = request;
   const stored = requireVolume(tx.view, volumeId);
   if (!isEngineManagedVolume(stored)) throw createBadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
@@ -42,6 +43,7 @@ export function requestBackupJob(
     expiresAt: tx.now + BACKUP_LEASE_MS,
     ...(backupId && { backupId: checkBackupId(backupId) }),
     ...(replaces && { replaces }),
+    ...(allowsEarlierNamespace && { allowsEarlierNamespace }),
     ...(isMove && previousNodeId && { previousNodeId }),
   };
   tx.put("volumes", { ...omitStoreMetadata(row), backup: { ...row.backup, job } });
@@ -81,7 +83,7 @@ function checkNode(node: NodeRow): void {
 
 function checkBackupId(id: string): string {
   if (/^[0-9a-f]{4,64}$/.test(id)) return id;
-  throw createBadRequestError("a backup ID has 4 to 64 hexadecimal digits; see kvorum backup ls");
+  throw createBadRequestError("a backup ID has 4 to 64 hexadecimal digits");
 }
 
 /** Binds a volume to another node, unless that would abandon data that is still usable. */

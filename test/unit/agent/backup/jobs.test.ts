@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import { VolumeBackupRunner } from "../../../../src/agent/backup/index.ts";
-import type { JobContext } from "../../../../src/agent/backup/volume-jobs.ts";
+import { type JobContext, restoreVolume } from "../../../../src/agent/backup/volume-jobs.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { createAuthorizer, parseAclRules } from "../../../../src/model/acl/index.ts";
@@ -386,6 +386,43 @@ describe("a restore", () => {
     assert.equal(fixture.host, host);
   });
 
+  it("refuses another claim's backup from before its namespace was created", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(500);
+    const row = listRows(swarm.view.volumes)[0] ?? assert.fail("no claim");
+    const begin = async (allowsEarlierNamespace: boolean) => {
+      const nodeId = row.binding?.nodeId ?? "";
+      const expiresAt = Number.MAX_SAFE_INTEGER;
+      const job = { id: "job", kind: "restore", nodeId, expiresAt, replaces: true } as const;
+      const put = {
+        ...omitStoreMetadata(row),
+        backup: { job: { ...job, allowsEarlierNamespace } },
+      };
+      swarm.write([{ table: "volumes", seen: undefined, put }]);
+      return swarm.control("Backup.Begin", { nodeId, volumeId: row.id, jobId: job.id });
+    };
+    assert.equal((await begin(true)).notBefore, undefined);
+    const grant = await begin(false);
+    const time = (grant.notBefore ?? assert.fail("no limit")) - 1;
+    const backup = {
+      kind: "volume",
+      name: row.spec.Name,
+      tenant: "default",
+      volumeId: "old",
+      time,
+    };
+    const context = {
+      repository: { list: async () => [backup] },
+      volumes: { getLabels: async () => undefined },
+      queue: { run: (work: () => unknown) => work() },
+    };
+    await assert.rejects(
+      restoreVolume(context as never, grant, {} as never),
+      /--earlier-namespace/,
+    );
+  });
+
   it("is open to a tenant only for the claims of its namespace", async () => {
     await using swarm = await VolumeSwarm.create();
     swarm.apply("StatefulSet", "set", buildStatefulSet(1));
@@ -397,17 +434,20 @@ describe("a restore", () => {
       const authorizer = createAuthorizer([rules], "deny");
       return { authorizer, state: swarm.store } as AuthorizationContext;
     };
-    const restore = (namespace: string, node?: string) => () =>
-      BACKUP_ACL_CHECKS["Backup.Request"].authorize?.(asTenant(namespace), {
-        ...{ volumeId, node, options },
-        kind: "restore",
-      });
+    const restore =
+      (namespace: string, node?: string, allowsEarlierNamespace = false) =>
+      () =>
+        BACKUP_ACL_CHECKS["Backup.Request"].authorize?.(asTenant(namespace), {
+          ...{ volumeId, node, allowsEarlierNamespace, options },
+          kind: "restore",
+        });
     const read = (namespace: string, target: string) => () =>
       BACKUP_ACL_CHECKS["Backup.Status"].authorize?.(asTenant(namespace), { target, options });
     for (const allowed of [restore("default"), read("default", volumeId)]) allowed();
     for (const denied of [
       restore("other"),
       restore("default", "h2"),
+      restore("default", undefined, true),
       read("other", volumeId),
       read("default", ""),
     ])

@@ -53,6 +53,15 @@ describe("a volume worker", { concurrency: true }, () => {
       assert.equal((await result)?.error, "b: the copy differs from the original");
   });
 
+  it("warns of an archive without files", async () => {
+    using scratch = new Scratch();
+    const tree = scratch.createTree("tree", "touch old");
+    const job = new Job("a", tree, { kind: "stage", id: "1", keepsSetuid: false });
+    using link = await dialLink(await job.getEndpoint());
+    await link.sendArchive(toChunks(Buffer.alloc(10_240)));
+    assert.match((await job.result)?.warnings?.join() ?? "", /has no files/);
+  });
+
   it("stages nothing if the sender disconnects, even after a whole archive", async () => {
     using scratch = new Scratch();
     const tree = scratch.createTree("tree", "touch old");

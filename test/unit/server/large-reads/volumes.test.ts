@@ -21,9 +21,9 @@ import { RowCounter } from "./large-cluster.ts";
 
 const CLAIMS = 1_500;
 
+/** The volume has no owner, because the controllers would delete one whose claim does not exist. */
 function buildClaim(at: number): VolumeRow {
-  const Owner = { FrontEnd: "kubernetes", Kind: "PersistentVolumeClaim", Name: `c${at}` } as const;
-  const spec = { Name: `team/c${at}`, Labels: { "kvorum.backup": "1h" }, Namespace: "team", Owner };
+  const spec = { Name: `team/c${at}`, Labels: { "kvorum.backup": "1h" } };
   return { id: `id${at}`, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0, spec };
 }
 
@@ -168,5 +168,6 @@ describe("with many claims", () => {
         if (!(error instanceof ControlError)) throw error;
       }
       assert.equal(counter.total, 0);
+      assert.ok(swarm.view.volumes.get(`id${CLAIMS - 1}`), "the claims still exist");
     });
 });

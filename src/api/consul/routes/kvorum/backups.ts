@@ -89,6 +89,7 @@ export const backupRoutes: readonly Route[] = [
       queryParam("backup", "text", "The backup's ID. Defaults to the volume's newest backup"),
       queryParam("node", "text", "The new node of a volume whose data is unavailable"),
       queryParam("force", "presence", "Replace the volume's current data"),
+      queryParam("earlier-namespace", "presence", "Allow a backup older than the namespace"),
     ],
     body: NO_BODY,
     responses: JOB,
@@ -98,6 +99,7 @@ export const backupRoutes: readonly Route[] = [
         backupId: call.query.get("backup"),
         node: call.query.get("node"),
         replaces: call.query.has("force"),
+        allowsEarlierNamespace: call.query.has("earlier-namespace"),
       }),
   },
 ];

@@ -5,7 +5,7 @@ export {
   type Diagnostic,
   formatDiagnostic,
 } from "./diagnostics.ts";
-export { followReplacements, isTargeted } from "./lifecycle.ts";
+export { followReplacements, hasExitedReplica, isTargeted } from "./lifecycle.ts";
 export {
   IMAGE_ID_LABEL,
   isProjectObject,

@@ -98,7 +98,7 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   const ready = count(isTaskReady);
   // One early exit pauses even an update that has replaced every task. The service may recover.
   const isRetrying = newest.some(
-    (task) => task.restarts !== undefined && isTaskLive(task) && !isTaskReady(task),
+    (task) => (task.restarts?.count ?? 0) >= 2 && isTaskLive(task) && !hasContainerStarted(task),
   );
   if (updateStatus?.state.endsWith("paused") && (hasOldTasks || isRetrying))
     return {

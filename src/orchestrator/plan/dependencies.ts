@@ -82,6 +82,8 @@ function getProgress(
     isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const hasReached = (task: TaskRow): boolean => {
     const isComplete = task.status.state === "complete";
+    // A service that was stopped has to start again.
+    if (task.status.state === "shutdown") return false;
     if (Condition === "started")
       return isComplete || task.status.startedAt !== undefined || isTaskAwaitingHealth(task);
     if (isComplete) return Condition === "completed" || service.job !== undefined;

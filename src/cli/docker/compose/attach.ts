@@ -80,22 +80,19 @@ export async function attachToProject(
     await stopServices(call, request, targets, () => interrupts > 1 || realClock.now() >= deadline);
     await sleepUnlessAborted(LOG_DRAIN_MS);
     if (source === undefined || interrupts > 0) return code;
-    const [{ lastExit } = { lastExit: undefined }] = listServiceStates(
-      atAbort,
-      [source.spec.Name],
-      before,
-    );
-    const stopped = listNewestTasks((await read()).tasks).find(
-      ({ serviceId }) => serviceId === source.id,
-    );
-    if (lastExit !== undefined) return lastExit.status.exitCode ?? 1;
-    // A source that was still running reports how it reacted to being stopped.
-    const hasRun = stopped !== undefined && !isTaskLive(stopped) && hasContainerStarted(stopped);
-    return hasRun ? (stopped.status.exitCode ?? code) : code;
+    const [state] = listServiceStates(atAbort, [source.spec.Name], before);
+    if (state?.lastExit !== undefined) return state.lastExit.status.exitCode ?? 1;
+    return getStopExitCode(source, await read()) ?? code;
   } finally {
     stopLogs.abort();
     await logs;
   }
+}
+
+/** Returns the exit code with which a running service reacted to being stopped. */
+function getStopExitCode({ id }: ServiceRow, { tasks }: NamespaceContents): number | undefined {
+  const task = listNewestTasks(tasks).find(({ serviceId }) => serviceId === id);
+  return task && !isTaskLive(task) && hasContainerStarted(task) ? task.status.exitCode : undefined;
 }
 
 /** Returns the exit code if the command should end. */

@@ -2,12 +2,17 @@ import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import { isProjectObject, planComposeDown } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { DockerCommand } from "../command.ts";
+import type { ApplyResult, ServiceRow } from "../../../model/workload/index.ts";
+import type { DockerCommand, DockerCommandContext } from "../command.ts";
+import type { EngineApiClient } from "../engine-api.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
-import { POLL_INTERVAL_MS } from "./wait.ts";
-import { printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
+import { setRunState, splitIntoWaves } from "./run-state.ts";
+import { selectServices } from "./selection.ts";
+import { POLL_INTERVAL_MS, pollNamespace } from "./wait.ts";
+import { printChanges, sendApplyRequest, WorkloadApiMissingError } from "./workload-api.ts";
 
-const DEFAULT_TIMEOUT_SECONDS = 60;
+/** How long to wait for the nodes to remove one group of services. */
+const REMOVAL_TIMEOUT_MS = 60_000;
 
 export const composeDownCommand: DockerCommand = {
   usage: "compose down [OPTIONS] [SERVICE...]",
@@ -35,7 +40,7 @@ export const composeDownCommand: DockerCommand = {
       name: "timeout",
       short: "t",
       kind: "int",
-      help: "Seconds to wait for the tasks to stop (default 60)",
+      help: "Seconds before a container is killed, instead of its stop_grace_period",
     },
   ],
   minArgs: 0,
@@ -45,33 +50,77 @@ export const composeDownCommand: DockerCommand = {
       throw new BadRequestError(
         "--rmi is not supported, because each node stores its own images. Nothing was removed. Run the command without --rmi, then `docker image rm` or `docker image prune --all` on the nodes",
       );
-    const { name, contents, services } = await readDeployedProject(call);
+    const select = args.length === 0 ? readDeployedProject : selectServices;
+    const { name, contents, services } = await select(call);
     const dryRun = flags.bool("dry-run");
-    const request = planComposeDown(name, contents, {
+    const { remove = [], ...request } = planComposeDown(name, contents, {
       services: args.length === 0 ? undefined : services.map(({ spec }) => spec.Name),
       removesVolumes: flags.bool("volumes"),
     });
-    if (request.remove?.length === 0) {
+    if (remove.length === 0) {
       terminal.error(`Nothing to remove in the project ${name}`);
       return 0;
     }
-    printChanges(terminal, await sendApplyRequest(api, { ...request, dryRun }), dryRun);
-    if (dryRun) return 0;
-    const ids = new Set(services.map(({ id }) => id));
-    const deadline = realClock.now() + flags.int("timeout", DEFAULT_TIMEOUT_SECONDS) * 1000;
-    for (;;) {
-      const { tasks, volumes } = await readNamespace(api, name);
-      const isBusy =
-        tasks.some(({ serviceId }) => ids.has(serviceId)) ||
-        volumes.some((volume) => volume.removing === true && isProjectObject(name, volume));
-      if (!isBusy) return 0;
-      if (realClock.now() >= deadline) {
-        terminal.error(
-          "Warning: some nodes have not finished; the removal continues in the background",
-        );
-        return 0;
-      }
-      await sleepUnlessAborted(POLL_INTERVAL_MS);
+    const apply = async (some: typeof remove, isDryRun: boolean): Promise<ApplyResult> =>
+      sendApplyRequest(api, { ...request, remove: some, dryRun: isDryRun });
+    // The removal takes several requests, so first check that the leader accepts all of it.
+    const plan = await apply(remove, true);
+    if (dryRun) {
+      printChanges(terminal, plan, true);
+      return 0;
     }
+    const graceMs = flags.has("timeout") ? Math.max(0, flags.int("timeout", 0)) * 1000 : undefined;
+    const removeAndWait = async (some: typeof remove, rows: readonly ServiceRow[]) => {
+      if (graceMs !== undefined) await stopWithin(api, rows, graceMs);
+      printChanges(terminal, await apply(some, false));
+      await waitForRemoval(call, name, rows, (graceMs ?? 0) + REMOVAL_TIMEOUT_MS);
+    };
+    // A service may need its dependencies while it shuts down, so they are removed after it.
+    const [last = [], ...earlier] = splitIntoWaves(services);
+    let remaining = remove;
+    for (const wave of earlier.reverse()) {
+      const own = remaining.filter(
+        (one) => one.kind === "service" && wave.some(({ spec }) => spec.Name === one.name),
+      );
+      remaining = remaining.filter((one) => !own.includes(one));
+      await removeAndWait(own, wave);
+    }
+    await removeAndWait(remaining, last);
+    return 0;
   },
 };
+
+/** Stops services with another grace period. An older leader keeps that of each service. */
+async function stopWithin(
+  api: EngineApiClient,
+  rows: readonly ServiceRow[],
+  graceMs: number,
+): Promise<void> {
+  try {
+    await setRunState(api, rows, "stop", graceMs);
+  } catch (error) {
+    if (!(error instanceof WorkloadApiMissingError)) throw error;
+  }
+}
+
+/** Waits until the tasks of `rows` and the project's removed volumes are gone, or warns. */
+async function waitForRemoval(
+  { api, terminal }: DockerCommandContext,
+  project: string,
+  rows: readonly ServiceRow[],
+  timeoutMs: number,
+): Promise<void> {
+  const deadline = realClock.now() + timeoutMs;
+  for (;;) {
+    const { tasks, volumes } = await pollNamespace(api, terminal, project);
+    const isBusy =
+      tasks.some(({ serviceId }) => rows.some(({ id }) => id === serviceId)) ||
+      volumes.some((volume) => volume.removing === true && isProjectObject(project, volume));
+    if (!isBusy) return;
+    if (realClock.now() >= deadline)
+      return terminal.error(
+        "Warning: some nodes have not finished; the removal continues in the background",
+      );
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
+  }
+}

@@ -269,7 +269,7 @@ function addRelated(
 }
 
 /** Groups services so that each one's dependencies are in earlier groups. */
-function splitIntoWaves(services: readonly ServiceRow[]): (readonly ServiceRow[])[] {
+export function splitIntoWaves(services: readonly ServiceRow[]): (readonly ServiceRow[])[] {
   const later = services.filter((row) => services.some((other) => dependsOn(row, other)));
   if (later.length === 0 || later.length === services.length) return [services];
   return [services.filter((row) => !later.includes(row)), ...splitIntoWaves(later)];

@@ -1,6 +1,7 @@
 import {
   type ComposeProject,
   followReplacements,
+  hasExitedReplica,
   isProjectObject,
   planCleanup,
   planComposeUp,
@@ -18,6 +19,7 @@ import { resolveImages } from "./images.ts";
 import { LOG_FORMAT_FLAGS } from "./logs.ts";
 import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
 import { publishImages } from "./publish-images.ts";
+import { setRunState } from "./run-state.ts";
 import { pollNamespace, waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
@@ -25,6 +27,7 @@ import {
   readClusterInventory,
   readNamespace,
   sendApplyRequest,
+  WorkloadApiMissingError,
 } from "./workload-api.ts";
 
 const FLAGS: readonly DockerFlag[] = [
@@ -138,7 +141,9 @@ export const composeUpCommand: DockerCommand = {
     const project = await loadProjectFromFlags(call);
     const { request, before } = await deployProject({ ...call, terminal }, project);
     if (flags.bool("dry-run") || flags.bool("no-start")) return 0;
-    const cleanup = planCleanup(project.name, await pollNamespace(api, terminal, project.name));
+    const deployed = await pollNamespace(api, terminal, project.name);
+    await startExitedReplicas({ ...call, terminal }, request, before, deployed);
+    const cleanup = planCleanup(project.name, deployed);
     if (cleanup.remove?.length) printChanges(terminal, await sendApplyRequest(api, cleanup));
     if (!flags.bool("detach") && !flags.bool("wait"))
       return attachToProject(call, project, request, before);
@@ -213,6 +218,7 @@ async function deployProject(
     named: args,
     recreate: getRecreateMode(flags),
     recreatesDependencies: flags.bool("always-recreate-deps"),
+    skipsExited: true,
     skipsStart: flags.bool("no-start"),
   };
   const plan = planComposeUp(workload, {
@@ -237,6 +243,33 @@ async function deployProject(
     isDryRun,
   );
   return { request, before: current };
+}
+
+/** Starts the replicas that had exited before the deployment, and that it has not replaced. */
+async function startExitedReplicas(
+  { api, terminal }: DockerCommandContext,
+  request: ApplyRequest,
+  before: NamespaceContents,
+  after: NamespaceContents,
+): Promise<void> {
+  const exited = after.services.filter(
+    (row) =>
+      request.services?.some(({ Name }) => Name === row.spec.Name) &&
+      hasExitedReplica(row, before) &&
+      hasExitedReplica(row, after),
+  );
+  for (const { spec } of exited) terminal.print(`Starting service ${spec.Name}`);
+  try {
+    await setRunState(api, exited, "start");
+  } catch (error) {
+    if (!(error instanceof WorkloadApiMissingError)) throw error;
+    // An older leader can only replace all tasks of a service.
+    const services = exited.map(({ spec }) => ({
+      ...spec,
+      TaskTemplate: { ...spec.TaskTemplate, ForceUpdate: spec.TaskTemplate.ForceUpdate + 1 },
+    }));
+    await sendApplyRequest(api, { ...request, services, remove: [] });
+  }
 }
 
 function getRecreateMode(flags: FlagSet): "always" | "changed" | "never" {

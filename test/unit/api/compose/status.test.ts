@@ -24,6 +24,16 @@ describe("the progress of a service", () => {
     assert.equal(getProgress({ state: "failed", containers: [{ startedAt: 1 }] }), "started");
   });
 
+  it("is not failed if its update paused after one exit, and the replacement runs", () => {
+    const paused = { ...SERVICE, updateStatus: { state: "paused", message: "paused" } };
+    const getState = (state: string, count: number): string => {
+      const status = { state, error: "", containerId: "" };
+      const task = { serviceId: "s1", slot: 1, specIndex: 1, status, restarts: { count } };
+      return getServiceProgress(paused as ServiceRow, [task as TaskRow]).state;
+    };
+    assert.deepEqual([getState("running", 1), getState("ready", 2)], ["ready", "failed"]);
+  });
+
   it("is blocked while its node waits for data", () => {
     assert.equal(
       getProgress({ state: "preparing", error: "no directory" }),

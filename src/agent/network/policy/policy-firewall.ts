@@ -1,4 +1,10 @@
-import type { Firewall, IptablesRuleSet, IptablesTables } from "../host/index.ts";
+import {
+  type Firewall,
+  type IptablesRuleSet,
+  type IptablesTables,
+  planIptablesChanges,
+} from "../host/index.ts";
+import { isPolicyChain } from "./chains.ts";
 
 /** Writes rule sets to a firewall, and reads the kernel's rules only when asked to verify them. */
 export class PolicyFirewall {
@@ -12,10 +18,14 @@ export class PolicyFirewall {
     this.#firewall = firewall;
   }
 
-  /** Applies the rules, and returns true if any changed. Fails with code `unavailable`. */
+  /**
+   * Applies the rules. Returns true if it restored rules that another program had changed. Fails
+   * with code `unavailable`.
+   */
   async apply(desired: IptablesRuleSet, verify: boolean): Promise<boolean> {
     const isEmpty = desired.hooks.length === 0;
-    const assumed = verify && !isEmpty ? undefined : this.#written;
+    const before = this.#written;
+    const assumed = verify && !isEmpty ? undefined : before;
     this.#written = undefined;
     let changed = false;
     try {
@@ -27,6 +37,7 @@ export class PolicyFirewall {
     this.#hasRules = !isEmpty;
     const hooks = desired.hooks.map(({ chain, rule }) => [chain, [rule]] as const);
     this.#written = { mangle: new Map([...(desired.chains["mangle"] ?? []), ...hooks]) };
-    return changed;
+    // A container that stops changes the desired rules before its own pass is requested.
+    return changed && planIptablesChanges(before ?? {}, desired, isPolicyChain).length === 0;
   }
 }

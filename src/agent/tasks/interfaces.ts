@@ -60,6 +60,12 @@ export interface TaskRegistrar {
   retire(task: TaskRow): Promise<void>;
 }
 
+/** A container's addresses on one network. The IP addresses have no prefix lengths. */
+export interface ContainerInterface {
+  readonly mac: string;
+  readonly addresses: readonly string[];
+}
+
 /** Provides overlay networks, which connect containers across nodes. */
 export interface OverlayNetworkProvider {
   /** Path of the network namespace from which the agent can reach this node's containers. */
@@ -83,9 +89,18 @@ export interface OverlayNetworkProvider {
   adopt(listed: readonly JsonObject[]): Promise<void>;
   /**
    * Notifies the provider that a task container is about to be created with this IP address. The
-   * address has no prefix length.
+   * address has no prefix length. If `isConfined` is true, the container cannot send from other
+   * addresses on that network.
    */
-  expect(networkId: string, address: string): void;
+  expect(networkId: string, address: string, isConfined: boolean): void;
+  /**
+   * Limits a running container to its own addresses, on its overlay networks and on the engine's
+   * gateway bridge. A failure is only logged.
+   */
+  confine(
+    overlays: readonly (ContainerInterface & { readonly endpointId: string })[],
+    gateway: (ContainerInterface & { readonly bridge: string }) | undefined,
+  ): Promise<void>;
   /**
    * Resolves once the network policies of a pod apply. Rejects with code `unavailable` if they
    * cannot be enforced now.

@@ -166,7 +166,8 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       namespace: overlay.namespace,
       getDriverSettings: (network) => overlay.getEngineSettings(network),
       adopt: (listed) => overlay.adopt(listed),
-      expect: (networkId, address) => overlay.expect(networkId, address),
+      expect: (networkId, address, isConfined) => overlay.expect(networkId, address, isConfined),
+      confine: (overlays, gateway) => overlay.confine(overlays, gateway),
       admitPod: (task) => overlay.admitPod(task),
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
       nameAttached: async (networkId, address, names) =>

@@ -17,3 +17,4 @@ export {
   stripFrameHeaders,
 } from "./frames.ts";
 export { confineImageArchive, readConfigDigest } from "./image-archive.ts";
+export { GATEWAY_NETWORK, getBridgeDevice, inspectOrEmpty } from "./inspect.ts";

@@ -14,6 +14,7 @@ import {
 } from "./isolation-cluster.ts";
 
 const CLUSTER_IP = "10.96.0.50";
+const VXLAN_PORT = 4789;
 const selectApp = (app: string): object => ({ podSelector: { matchLabels: { app } } });
 const selectSystem = (app: string): object => ({
   namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "kube-system" } },
@@ -31,6 +32,16 @@ const INGRESS = {
   metadata: { namespace: "default", name: "db" },
   spec: { defaultBackend: { service: { name: "db", port: { number: 80 } } } },
 };
+
+/** Reads a counter of the network stack, such as `IcmpInEchos`. */
+async function readCounter(source: Source, name: string): Promise<number> {
+  const lines = (await source("cat /proc/net/snmp")).split("\n").map((line) => line.split(/:? /));
+  for (const [row, [protocol, ...fields]] of lines.entries()) {
+    const column = fields.findIndex((field) => `${protocol}${field}` === name);
+    if (column >= 0) return Number(lines[row + 1]?.[column + 1]);
+  }
+  assert.fail(`no counter ${name}`);
+}
 
 describe("network policies across real hosts", { timeout: 400_000 }, () => {
   let cluster: IsolationCluster;
@@ -91,6 +102,53 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
     ]);
   });
   after(() => cluster?.[Symbol.asyncDispose]());
+
+  clusterTest("cannot be bypassed with a source address that is not the pod's", async () => {
+    const { worker } = cluster;
+    const capabilities = { add: ["NET_ADMIN"] };
+    await cluster.apply(buildPod("other/router", worker, { securityContext: { capabilities } }));
+    const router = await cluster.findTask(worker, "router-other", "kubernetes");
+    /** Pings from the pod's own address and then from a spare one, and counts what arrives. */
+    const countArrivals = async (pod: Pod, device: string, target: Source, address: string) => {
+      const [own = ""] = /[\d.]+(?=\/)/.exec(await pod.run(`ip -4 -o addr show ${device}`)) ?? [];
+      const spare = own.replace(/\d+\.\d+$/, "200.200");
+      const before = await readCounter(target, "IcmpInEchos");
+      await worker.engine(
+        ...["run", "--rm", `--network=container:${pod.id}`, "--cap-add=NET_ADMIN", "busybox:1"],
+        ...["sh", "-c"],
+        `ping -c1 ${address} && ip addr add ${spare}/32 dev ${device} &&
+          { ping -c1 -W1 -I ${spare} ${address}; ip addr del ${spare}/32 dev ${device}; }`,
+      );
+      return (await readCounter(target, "IcmpInEchos")) - before;
+    };
+    // `db` has a sandbox, `stranger` has none, and `router` may manage its own addresses.
+    const arrivals: number[][] = [];
+    for (const pod of [pods.db, pods.stranger, router])
+      arrivals.push([
+        await countArrivals(pod, "eth0", pods.web.run, pods.web.address),
+        await countArrivals(pod, "eth1", outsider, cluster.outside.address),
+      ]);
+    assert.deepEqual(arrivals.flat(), [1, 1, 1, 1, 2, 2]);
+
+    const answersArp = (pod: Pod): Promise<string> =>
+      worker.engine(
+        ...["run", "--rm", `--network=container:${pod.id}`, "--cap-add=NET_ADMIN", "busybox:1"],
+        ...["sh", "-c"],
+        `ip addr add 10.244.200.201/32 dev eth0 &&
+          { arping -q -c1 -w2 -I eth0 -s 10.244.200.201 ${pods.db.address} && echo answered;
+            ip addr del 10.244.200.201/32 dev eth0; }`,
+      );
+    assert.deepEqual([await answersArp(pods.stranger), await answersArp(router)], ["", "answered"]);
+
+    const sendUdp = async (port: number): Promise<number> => {
+      const before = await readCounter(outsider, "UdpNoPorts");
+      await pods.stranger.run(`timeout 1 nslookup a.test. ${cluster.outside.address}:${port}; :`);
+      return (await readCounter(outsider, "UdpNoPorts")) - before;
+    };
+    assert.equal(await sendUdp(VXLAN_PORT), 0);
+    assert((await sendUdp(VXLAN_PORT - 1)) > 0);
+    assert.doesNotMatch(worker.readAgentLog(), /Failed to filter a container/);
+  });
 
   clusterTest("admit only the selected pods on a named port, also through a Service", async () => {
     const ingress = [{ from: [selectApp("web")], ports: [{ port: "sql" }] }];

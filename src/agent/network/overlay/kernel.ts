@@ -147,6 +147,24 @@ export class KernelNetworkClient {
     );
   }
 
+  /**
+   * Returns the port of a bridge on the host that leads into the same container as `overlayPort`,
+   * if there is one. Each namespace has its own IDs for the others, so the ID must be translated.
+   */
+  async findHostPort(overlayPort: string, bridge: string): Promise<string | undefined> {
+    const [[port], namespaces, hostPorts] = await Promise.all([
+      this.#list("ip", "-n", OVERLAY_NAMESPACE, "link", "show", "dev", overlayPort),
+      this.#list("ip", "netns", "list"),
+      this.#list("ip", "link", "show", "master", bridge),
+    ]);
+    const overlayId = namespaces.find(({ name }) => name === OVERLAY_NAMESPACE)?.["id"];
+    const ids = await this.#list("ip", "netns", "list-id", "target-nsid", String(overlayId));
+    const idOnHost = ids.find(({ nsid }) => nsid === port?.["link_netnsid"])?.["current-nsid"];
+    if (idOnHost === undefined) return undefined;
+    const found = hostPorts.find(({ link_netnsid }) => link_netnsid === idOnHost);
+    return found && String(found["ifname"]);
+  }
+
   /** Returns the static neighbor and forwarding entries of the VXLAN devices, by device name. */
   async reach(): Promise<ReadonlyMap<string, ForwardingTable>> {
     const forwarding = (await this.#list("bridge", "-n", OVERLAY_NAMESPACE, "fdb", "show")).filter(

@@ -32,8 +32,11 @@ export interface ContainerAddressTrackerOptions {
  */
 export class ContainerAddressTracker implements IpamBackend {
   readonly #options: ContainerAddressTrackerOptions;
-  /** Network and address of each task container that the task runner has registered. */
-  readonly #tasks = new Set<string>();
+  /**
+   * Network and address of each task container that the task runner has registered, and whether
+   * the container is limited to that address.
+   */
+  readonly #tasks = new Map<string, boolean>();
   /** Network and address of each standalone container started during this run of the agent. */
   readonly #allocated = new Set<string>();
   /** Addresses to release as soon as a server is reachable. */
@@ -52,8 +55,13 @@ export class ContainerAddressTracker implements IpamBackend {
   /**
    * Registers the address (without prefix length) of a task container that is about to be created.
    */
-  expect(networkId: string, address: string): void {
-    this.#tasks.add(`${networkId} ${address}`);
+  expect(networkId: string, address: string, isConfined = false): void {
+    this.#tasks.set(`${networkId} ${address}`, isConfined);
+  }
+
+  /** Reports whether the container with this address may send only from its own addresses. */
+  isConfined(networkId: string, address: string): boolean {
+    return this.#tasks.get(`${networkId} ${address}`) === true;
   }
 
   isTaskAddress(networkId: string, address: string): boolean {

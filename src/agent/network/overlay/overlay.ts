@@ -35,7 +35,11 @@ import {
   decodeDockerNetworkListItem,
   type EngineNetwork,
 } from "./engine-network.ts";
-import { buildForwardingTables, type ForwardingTable } from "./forwarding-table.ts";
+import {
+  buildForwardingTables,
+  deriveContainerMac,
+  type ForwardingTable,
+} from "./forwarding-table.ts";
 import { HostLinkAccess } from "./host-access.ts";
 import { HostVethManager } from "./host-veth.ts";
 import { getNetworkNamespacePath, KernelNetworkClient } from "./kernel.ts";
@@ -54,6 +58,7 @@ import { createIpamDriver } from "./plugin/ipam-driver.ts";
 import { createNetworkDriver, type NetworkDriverBackend } from "./plugin/network-driver.ts";
 import { buildPluginError, servePlugin } from "./plugin/server.ts";
 import type { LocalOverlayNetwork } from "./service-rules.ts";
+import { type GatewayInterface, type OverlayInterface, SourceGuard } from "./source-guard.ts";
 import { isWireGuardKey, WireGuardTunnel } from "./tunnel.ts";
 import { IptablesVirtualIpBalancer } from "./virtual-ips.ts";
 
@@ -114,6 +119,7 @@ export class OverlayNetworkManager {
   readonly #kernel: KernelNetworkClient;
   readonly #devices: OverlayDeviceManager;
   readonly #tunnel: WireGuardTunnel;
+  readonly #sourceGuard: SourceGuard;
   readonly #known: OverlayNetworkStore;
   /** Forwarding tables from the latest cluster update, by network ID. */
   #forwardingTables: ReadonlyMap<string, ForwardingTable> = new Map();
@@ -148,6 +154,7 @@ export class OverlayNetworkManager {
       encryptsAll: () => known.encryptsAll,
     });
     this.#tunnel = new WireGuardTunnel(this.#kernel, clock);
+    this.#sourceGuard = new SourceGuard(this.#kernel, logger);
     this.#addresses = new ContainerAddressTracker({
       clock,
       cluster: () => this.#cluster(),
@@ -341,9 +348,25 @@ export class OverlayNetworkManager {
 
   /**
    * Registers the address (without prefix length) of a task container that is about to be created.
+   * If `isConfined` is true, the container cannot send from other addresses on that network.
    */
-  expect(networkId: string, address: string): void {
-    this.#addresses.expect(networkId, address);
+  expect(networkId: string, address: string, isConfined: boolean): void {
+    this.#addresses.expect(networkId, address, isConfined);
+  }
+
+  /**
+   * Limits a running container to its own addresses. This repeats the work of `expect`, which is
+   * forgotten if the agent restarts before the container starts. A failure is only logged.
+   */
+  async confine(
+    overlays: readonly OverlayInterface[],
+    gateway: GatewayInterface | undefined,
+  ): Promise<void> {
+    const [first] = overlays;
+    const vxlanPort = this.#devices.networks[0]?.port ?? this.#port;
+    if (first !== undefined && gateway !== undefined)
+      await this.#sourceGuard.confineGatewayPort(first.endpointId, gateway, vxlanPort);
+    for (const own of overlays) await this.#sourceGuard.confineOverlayPort(own);
   }
 
   /**
@@ -517,9 +540,14 @@ export class OverlayNetworkManager {
   async #joinContainer(
     network: EngineNetwork,
     endpointId: string,
-    [address = ""]: readonly string[],
+    addresses: readonly string[],
   ): ReturnType<NetworkDriverBackend["joins"]> {
     const joined = await this.#join(network, endpointId);
+    const [address = ""] = addresses;
+    if (this.#addresses.isConfined(network.id, address)) {
+      const mac = deriveContainerMac(addresses);
+      await this.#sourceGuard.confineOverlayPort({ endpointId, mac, addresses });
+    }
     const isPodNetwork = network.routes?.includes(ENDPOINT_SUBNET) === true;
     // A container on an internal network gets no gateway address.
     if (isPodNetwork && !network.internal) await this.#policies?.join(endpointId, address);

@@ -1,12 +1,13 @@
-import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import {
+  type DockerClient,
+  GATEWAY_NETWORK,
+  getBridgeDevice,
+  inspectOrEmpty,
+} from "../../../lib/docker-client/index.ts";
 import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import { ENDPOINT_NETWORK } from "../../../model/workload/index.ts";
 import type { GatewayState } from "./rule-sets.ts";
-
-/** The network that the engine adds to a container whose other networks have no gateway. */
-const GATEWAY_NETWORK = "docker_gwbridge";
-const BRIDGE_NAME_OPTION = "com.docker.network.bridge.name";
 
 /** The overlay devices of this node's containers. */
 export interface LocalEndpoints {
@@ -48,9 +49,9 @@ export class GatewayTracker {
   async refresh(engine: DockerClient): Promise<void> {
     const endpoints: Endpoint[] = [];
     const networks = await Promise.all(
-      this.#local.listNetworks().map((id) => inspectNetwork(engine, id)),
+      this.#local.listNetworks().map((id) => inspectOrEmpty(engine, `/networks/${id}`)),
     );
-    const gateway = await inspectNetwork(engine, GATEWAY_NETWORK);
+    const gateway = await inspectOrEmpty(engine, `/networks/${GATEWAY_NETWORK}`);
     const getAddress = (network: JsonObject, containerId: string): string | undefined => {
       const { IPv4Address } = asJsonObject(asJsonObject(network["Containers"])[containerId]);
       return (typeof IPv4Address === "string" && stripPrefixLength(IPv4Address)) || undefined;
@@ -63,9 +64,7 @@ export class GatewayTracker {
           gatewayAddress: getAddress(gateway, id),
         });
     this.#endpoints = endpoints;
-    if (typeof gateway["Id"] !== "string") return;
-    const name = asJsonObject(gateway["Options"])[BRIDGE_NAME_OPTION];
-    this.#device = String(name ?? `br-${gateway["Id"].slice(0, 12)}`);
+    this.#device = getBridgeDevice(gateway) ?? this.#device;
   }
 
   /** Returns the current state, or `undefined` if the engine has never responded. */
@@ -82,15 +81,5 @@ export class GatewayTracker {
       .filter(([id, address]) => !pods.has(address) && this.#local.isAttached(id))
       .map(([, address]) => address);
     return { device: this.#device, addresses: [...addresses], pods, starting: new Set(starting) };
-  }
-}
-
-/** Returns an empty object if the network does not exist. */
-async function inspectNetwork(engine: DockerClient, network: string): Promise<JsonObject> {
-  try {
-    return await engine.object({ method: "GET", path: `/networks/${network}` });
-  } catch (error) {
-    if (error instanceof DockerApiError && error.status === 404) return {};
-    throw error;
   }
 }

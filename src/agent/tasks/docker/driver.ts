@@ -184,6 +184,7 @@ export class DockerTaskDriver implements TaskDriver {
       });
       state = await this.#inspect(work, signal);
     }
+    if (state.running && state.sandbox === undefined) await this.#networks.confine(work, name);
     const mayStartSlowly = isComposeTask(work.task) && work.task.status.state !== "running";
     let reported: ContainerState["health"] | undefined;
     while (

@@ -9,6 +9,7 @@ import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import { ATTACHABLE_NETWORK_CHECK_INTERVAL_MS, ATTACHABLE_NETWORK_RETRY_MS } from "../limits.ts";
+import { isConfined, readInterfaces } from "./confinement.ts";
 import { chooseNameServers } from "./name-servers.ts";
 import { buildNetworkDriverSettings } from "./network-settings.ts";
 
@@ -126,7 +127,7 @@ export class DockerNetworkManager {
         await this.#shared?.admitPod(task);
       mode ??= name;
       const bare = addresses.map((one) => one.slice(0, one.indexOf("/")));
-      for (const one of bare) this.#shared?.expect(networkId, one);
+      for (const one of bare) this.#shared?.expect(networkId, one, isConfined(task.spec));
       // Use the agent's resolver on overlay networks, because Docker's embedded DNS resolves only
       // local containers.
       const gateways = isShared ? this.#getResolvers(network) : [];
@@ -153,6 +154,24 @@ export class DockerNetworkManager {
         getTaskView(task.spec).main.DNSConfig,
       ),
     };
+  }
+
+  /** Returns the names of a task's networks that the agent's overlay driver provides. */
+  listOverlayNames({ task, assigned }: TaskAssignment): readonly string[] {
+    if (this.#shared === undefined) return [];
+    return assigned.networks
+      .filter(({ id }) => task.networks.some(({ networkId }) => networkId === id))
+      .filter(({ spec }) => spec.Driver === "overlay" && !spec.Ingress)
+      .map(({ spec }) => spec.Name);
+  }
+
+  /** Limits the started container that owns a task's network namespace to its own addresses. */
+  async confine(work: TaskAssignment, container: string): Promise<void> {
+    const shared = this.#shared;
+    const networks = this.listOverlayNames(work);
+    if (shared === undefined || networks.length === 0 || !isConfined(work.task.spec)) return;
+    const [overlays, gateway] = await readInterfaces(this.#engine, container, networks);
+    await shared.confine(overlays, gateway);
   }
 
   #getResolvers({ spec, ipam }: NetworkRow): readonly string[] {

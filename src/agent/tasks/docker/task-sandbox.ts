@@ -109,6 +109,7 @@ export class DockerSandboxDriver implements SandboxDriver {
     await wrapDockerErrors(() => engine.request(start), {
       prefix: "starting the sandbox failed: ",
     });
+    await networks.confine(work, name);
     await setVolumePermissions(this.#options, work, signal);
     const sandbox = await this.find(work);
     if (sandbox === undefined) throw new TaskError("the sandbox ended right after its start");

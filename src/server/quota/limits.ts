@@ -42,6 +42,11 @@ export const ELECTION_TOKEN_SHARES = { divided: 0.05, perToken: 0.0125 } as cons
  * leaves in the quota. The rest stays free for keys, the catalog and operators.
  */
 export const TENANT_SHARES = { data: 0.7, generated: 0.75, upkeep: 0.85 } as const;
+/**
+ * The part of the tenants' share that a namespace's new data must leave free, as a fraction of the
+ * namespace's size. It thus gets at most 80% of what the others leave, and smaller ones can grow.
+ */
+export const TENANT_HEADROOM_RATIO = 0.25;
 /** Fraction of the quota up to which tenants' pods are replaced even in a full store. */
 export const MIN_TENANT_UPKEEP_RATIO = 0.5;
 /**

@@ -283,8 +283,9 @@ export class StoreQuota implements Disposable {
     });
   }
 
-  #exceedsTenantShare(growth: Growth, earlierBytes = 0): boolean {
-    return this.#tenants.isExceeded(growth, this.#quota.bytes, this.#pendingBytes + earlierBytes);
+  #exceedsTenantShare(growth: Growth, earlierBytes = 0, namespace?: string): boolean {
+    const pendingBytes = this.#pendingBytes + earlierBytes;
+    return this.#tenants.isExceeded(growth, this.#quota.bytes, pendingBytes, namespace);
   }
 
   /** Throws an error with code `quota` if a change of the batch exceeds the tenants' share. */
@@ -307,9 +308,9 @@ export class StoreQuota implements Disposable {
     growth: Growth,
     earlierBytes: number,
   ): string | undefined {
-    return this.#exceedsTenantShare(growth, earlierBytes)
-      ? this.#tenants.findTenant(change)
-      : undefined;
+    if (!this.#exceedsTenantShare(growth, earlierBytes)) return undefined;
+    const tenant = this.#tenants.findTenant(change);
+    return this.#exceedsTenantShare(growth, earlierBytes, tenant) ? tenant : undefined;
   }
 
   /** Takes the lowest limits among this server and the others in the Raft configuration. */

@@ -1,8 +1,8 @@
 import { type NamedRule, parseAclRules } from "../../model/acl/index.ts";
 import type { AclPolicyRow } from "../../model/index.ts";
 import { WORKLOAD_TABLES, type WorkloadChange } from "../../model/workload/index.ts";
-import type { Growth, StateStore } from "../state/index.ts";
-import { MIN_TENANT_UPKEEP_RATIO, TENANT_SHARES } from "./limits.ts";
+import { findRowNamespace, type Growth, type StateStore } from "../state/index.ts";
+import { MIN_TENANT_UPKEEP_RATIO, TENANT_HEADROOM_RATIO, TENANT_SHARES } from "./limits.ts";
 
 /**
  * Keeps tenants from filling the store. A tenant is a namespace that an ACL policy lets a
@@ -17,22 +17,35 @@ export class TenantShare {
     this.#state = state;
   }
 
-  /** Reports whether all workloads together would exceed the size up to which tenants may write. */
-  isExceeded({ bytes, priority }: Growth, quotaBytes: number, pendingBytes: number): boolean {
+  /**
+   * Reports whether a namespace's growth would exceed the tenants' share, or leave too little of it
+   * for smaller namespaces. Without `namespace`, reports whether that is possible for any of them.
+   */
+  isExceeded(
+    { bytes, priority }: Growth,
+    quotaBytes: number,
+    pendingBytes: number,
+    namespace?: string,
+  ): boolean {
     if (bytes === 0) return false;
     const { tables, sizeBytes } = this.#state;
     const usedBytes = WORKLOAD_TABLES.reduce((sum, of) => sum + tables.objects.rows[of].bytes, 0);
     const roomBytes = quotaBytes - (sizeBytes - usedBytes);
-    const limitBytes =
-      priority === "data" || priority === "generated"
-        ? roomBytes * TENANT_SHARES[priority]
-        : Math.max(roomBytes * TENANT_SHARES.upkeep, quotaBytes * MIN_TENANT_UPKEEP_RATIO);
-    return usedBytes + pendingBytes + bytes > limitBytes;
+    const totalBytes = usedBytes + pendingBytes + bytes;
+    if (priority !== "data" && priority !== "generated")
+      return (
+        totalBytes >
+        Math.max(roomBytes * TENANT_SHARES.upkeep, quotaBytes * MIN_TENANT_UPKEEP_RATIO)
+      );
+    const ownBytes =
+      namespace === undefined ? usedBytes : (tables.objects.namespaceBytes.get(namespace) ?? 0);
+    const headroomBytes = (ownBytes + bytes) * TENANT_HEADROOM_RATIO;
+    return totalBytes + headroomBytes > roomBytes * TENANT_SHARES[priority];
   }
 
   /** Returns the tenant to which a change adds or updates a row, if any. */
   findTenant(change: WorkloadChange): string | undefined {
-    const namespace = findNamespace(change);
+    const namespace = "put" in change ? findRowNamespace(change.table, change.put) : undefined;
     if (namespace === undefined) return undefined;
     const isDelegated = this.#listRules().some(({ name, isPrefix }) =>
       isPrefix ? namespace.startsWith(name) : namespace === name,
@@ -62,20 +75,4 @@ export class TenantShare {
     this.#rulesByPolicy.set(policy, rules);
     return rules;
   }
-}
-
-function findNamespace(change: WorkloadChange): string | undefined {
-  if (!("put" in change) || change.table === "clusters" || change.table === "nodes")
-    return undefined;
-  if (change.table === "certificates") return undefined;
-  if (change.table === "resources") {
-    const { kind, metadata } = change.put.object;
-    return kind === "Namespace" ? metadata.name : metadata.namespace;
-  }
-  // A Compose project can have the same name as a namespace.
-  const isKubernetes =
-    change.table === "tasks"
-      ? change.put.spec.Instance !== undefined
-      : change.put.spec.Owner?.FrontEnd === "kubernetes";
-  return isKubernetes ? change.put.spec.Namespace : undefined;
 }

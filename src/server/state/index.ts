@@ -12,6 +12,7 @@ export {
   READ_PAGE_BYTES,
 } from "./limits.ts";
 export { LOG_VERSION } from "./log-version.ts";
+export { findRowNamespace } from "./objects/namespaces.ts";
 export { listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore-step.ts";

@@ -364,7 +364,9 @@ describe("the store quota", () => {
     const spec = { ...PLACED.spec, Namespace: "team-a", Instance: {}, Labels: data } as never;
     const addPod = (at: number) => task(`pod-${at}`, { slot: 2, spec });
     for (let at = 0; bench.submit("swarm.write", batch(add("team-a", `a${at}`))); at++);
-    assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES * 0.6);
+    assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES * 0.5);
+    for (let at = 0; at < 10; at++)
+      assert.ok(bench.submit("swarm.write", batch(add("team-b", `b${at}`))), "another tenant");
     for (let at = 0; bench.submit("swarm.write", batch(addPod(at)), "leader"); at++);
     assert.ok(bench.harness.store.sizeBytes < QUOTA_BYTES * 0.9);
     const other = add("default", "b");

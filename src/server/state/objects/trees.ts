@@ -5,6 +5,7 @@ import { measureIndexEntry, measureObjectRow } from "../size.ts";
 import type { SnapshotChunkWriter } from "../snapshot-writer.ts";
 import { createRowWriter, type SnapshotTable } from "../tables/table.ts";
 import { AssignmentHistory } from "./assignment-history.ts";
+import { findRowNamespace } from "./namespaces.ts";
 import { decodeObjectRecord } from "./record.ts";
 import { ResourceHistory } from "./resource-history.ts";
 import { RowEncoder } from "./row-encoder.ts";
@@ -33,6 +34,8 @@ export class ObjectTableStore implements SnapshotTable {
    * than rows, so most row updates do not modify the index.
    */
   readonly groups = new CowTree<string>(undefined, measureIndexEntry);
+  /** The size of each Kubernetes namespace's rows, in bytes. */
+  readonly namespaceBytes = new CowTree<number>();
   readonly history = new AssignmentHistory(this.rows.nodes);
   readonly resourceHistory = new ResourceHistory();
   /**
@@ -42,7 +45,12 @@ export class ObjectTableStore implements SnapshotTable {
   #loaded: Row | undefined;
 
   get trees(): readonly CowTree<unknown>[] {
-    return [...Object.values(this.rows), this.names, this.groups] as CowTree<unknown>[];
+    return [
+      ...Object.values(this.rows),
+      this.names,
+      this.groups,
+      this.namespaceBytes,
+    ] as CowTree<unknown>[];
   }
 
   /** Freezes the tables and returns a writer that emits each row with its table name. */
@@ -67,6 +75,8 @@ export class ObjectTableStore implements SnapshotTable {
   /** Stores a row and updates its indexes. Returns the row that it replaces. */
   put(table: ObjectTableName, row: Row): Row | undefined {
     const before = (this.rows[table] as CowTree<Row>).set(row.id, row);
+    if (before !== undefined) this.#countBytes(table, before, -1);
+    this.#countBytes(table, row, 1);
     const { unique, groups } = getObjectTable(table);
     const names = unique?.(row) ?? [];
     const groupEntries = groups?.(row) ?? [];
@@ -85,8 +95,18 @@ export class ObjectTableStore implements SnapshotTable {
 
   remove(table: ObjectTableName, id: string): Row | undefined {
     const before = (this.rows[table] as CowTree<Row>).delete(id);
-    if (before !== undefined) this.#unindex(table, before);
+    if (before === undefined) return undefined;
+    this.#unindex(table, before);
+    this.#countBytes(table, before, -1);
     return before;
+  }
+
+  #countBytes(table: ObjectTableName, row: Row, sign: 1 | -1): void {
+    const namespace = findRowNamespace(table, row);
+    if (namespace === undefined) return;
+    const bytes = (this.namespaceBytes.get(namespace) ?? 0) + sign * measureObjectRow(row.id, row);
+    if (bytes === 0) this.namespaceBytes.delete(namespace);
+    else this.namespaceBytes.set(namespace, bytes);
   }
 
   /** Returns the ID of the row with this name, secret or other unique value. */

@@ -161,8 +161,12 @@ export function buildPublishedPortRules(
   const dispatch = ["-i docker+ -j RETURN"];
   for (const [name, { protocol, port, backends, isLocal }] of ports) {
     const targets = backends.filter((backend) => hasIpVersion(backend, version));
+    // Responses of local tasks pass this node anyway, so they can see the client's address. Clients
+    // on the engine's bridges stay masqueraded, because the engine isolates its bridges.
+    const keepsClient = !isLocal && targets.every((backend) => backend.isLocal);
     nat.set(name, [
       `-j CONNMARK --set-xmark ${isLocal ? CONNECTION_MARKS.local : CONNECTION_MARKS.masqueraded}`,
+      ...(keepsClient ? [`! -i br-+ -j CONNMARK --set-xmark ${CONNECTION_MARKS.local}`] : []),
       ...buildRoundRobinRules(protocol, targets),
     ]);
     dispatch.push(`-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);

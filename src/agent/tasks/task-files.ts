@@ -92,10 +92,12 @@ export class TaskFileStore {
   readonly getIdOffset: TaskFileStoreOptions["getIdOffset"];
   readonly #files: PrivateFileWriter;
   readonly #directory: Promise<string>;
+  readonly #onDisk: string;
 
   constructor(files: PrivateFileWriter, { nodeId, onDisk, getIdOffset }: TaskFileStoreOptions) {
     this.getIdOffset = getIdOffset;
     this.#files = files;
+    this.#onDisk = onDisk;
     this.#directory = files
       .createMemoryDirectory(`kvorum-${nodeId}`)
       .then((inMemory) => inMemory ?? onDisk);
@@ -188,6 +190,22 @@ export class TaskFileStore {
     });
   }
 
+  /**
+   * Writes a container's `/etc/hosts` and returns its path. The file is on disk, because the
+   * container can write to it and must not fill the memory that holds the secrets.
+   */
+  async writeHosts(task: TaskRow, container: string, text: string): Promise<string> {
+    const path = `${this.#onDisk}/hosts/${task.id}/${container}`;
+    const owner = this.fixedOwner ?? (await this.getIdOffset(task));
+    await this.#files.write(path, Buffer.from(text), { mode: 0o644, ...owner });
+    return path;
+  }
+
+  /** Removes the `/etc/hosts` of one container, or by default of all containers of a task. */
+  async removeHosts(taskId: string, container = ""): Promise<void> {
+    await this.#files.remove(`${this.#onDisk}/hosts/${taskId}/${container}`);
+  }
+
   async remove(taskId: string): Promise<void> {
     await this.#files.remove(await this.getDirectory(taskId));
   }
@@ -195,6 +213,7 @@ export class TaskFileStore {
   /** Removes the files of all tasks. Called when the node stops running tasks. */
   async removeAll(): Promise<void> {
     await this.#files.remove(await this.#directory);
+    await this.#files.remove(`${this.#onDisk}/hosts`);
   }
 }
 

@@ -14,6 +14,7 @@ import {
 } from "./isolation-cluster.ts";
 
 const CLUSTER_IP = "10.96.0.50";
+const HOST_PORT = { ports: [{ containerPort: 80, hostPort: 7000 }] };
 const AS_NOBODY = ["--reuid=65534", "--regid=65534", "--clear-groups", "sh", "-c"];
 const PLAINTEXT_MATCH = ["--algo", "bm", "--string", "plaintext"];
 const FLUSH = "for table in filter nat mangle raw; do iptables -w -t $table -F; done";
@@ -125,6 +126,19 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
 
   clusterTest("is limited to a network's members without routes and ports", () => checkMatrix({}));
 
+  clusterTest("lets a task and a pod find their own IPv4 address in /etc/hosts", async () => {
+    const lookUp = `awk -v name=$(hostname) '$2 == name || $3 == name { print $1 }' /etc/hosts`;
+    await cluster.apply(buildPod("default/sandboxed", cluster.worker, HOST_PORT));
+    for (const [host, service, network] of [
+      [cluster.worker, "db", "vault"],
+      [cluster.manager, "app", "kubernetes"],
+      [cluster.worker, "sandboxed", "kubernetes"],
+    ] as const) {
+      const { run, address } = await cluster.findTask(host, service, network);
+      assert.equal(await run(`echo '# writable' >> /etc/hosts && ${lookUp}`), address, service);
+    }
+  });
+
   clusterTest("gains only the declared route and port, on both data paths", async () => {
     await cluster.createService("shop", cluster.worker, "--network", "front", "-p", "8080:80");
     const route = "kvorum.route=keys.test:80";
@@ -133,6 +147,16 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
       (await cluster.manager.command("iptables-save")).includes("KVORUM-PORT-tcp-8080"),
     );
     await checkDeclaredMatrix();
+  });
+
+  clusterTest("keeps the client's address if the kernel forwards to local tasks only", async () => {
+    const { manager, outside } = cluster;
+    await cluster.createService("solo", manager, "--network", "front", "-p", "8081:80");
+    const solo = await cluster.findTask(manager, "solo", "front");
+    await until("the task sees the client", async () => {
+      await getSource("outsider")(`timeout 2 ${fetchFrom(`${manager.address}:8081`)}`);
+      return (await solo.run("netstat -tn")).includes(`${outside.address}:`);
+    });
   });
 
   clusterTest("stays the same after a restart of the engine", async () => {

@@ -2,6 +2,7 @@ import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   awaitsClient,
@@ -47,12 +48,13 @@ import {
 } from "./engine-restart.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
+import { buildHostsFile, HOSTS_PATH, needsHostsFile } from "./hosts-file.ts";
 import { ImagePuller, type ImagePullerOptions } from "./images.ts";
 import { LogConfigBuilder } from "./log-config.ts";
 import { streamContainerLogs } from "./logs.ts";
 import type { EngineMonitor } from "./monitor.ts";
 import { ContainerMountBuilder, type ContainerMountBuilderOptions } from "./mounts.ts";
-import { getDockerContainerName } from "./names.ts";
+import { getDockerContainerName, getSandboxName } from "./names.ts";
 import { DockerNetworkManager } from "./networks.ts";
 import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
@@ -135,10 +137,7 @@ export class DockerTaskDriver implements TaskDriver {
 
   async validate({ spec }: TaskRow): Promise<void> {
     await this.#options.node();
-    const info =
-      this.#options.monitor.info?.info ??
-      (await this.#engine.object({ method: "GET", path: "/info" }));
-    checkSecurityOptionsSupported(spec, info);
+    checkSecurityOptionsSupported(spec, await this.#getEngineInfo());
   }
 
   async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
@@ -283,6 +282,7 @@ export class DockerTaskDriver implements TaskDriver {
   async removeRun(work: ContainerAssignment): Promise<void> {
     this.#fresh.delete(getDockerContainerName(work));
     await removeContainer(this.#engine, getDockerContainerName(work));
+    await this.#options.files.removeHosts(work.task.id, getDockerContainerName(work));
   }
 
   async remove(taskId: string): Promise<void> {
@@ -306,6 +306,7 @@ export class DockerTaskDriver implements TaskDriver {
     this.#sidecars.forget(taskId);
     await this.#volumes.removeScratch(taskId);
     await this.#options.files.remove(taskId);
+    await this.#options.files.removeHosts(taskId);
   }
 
   removeVolume(volume: VolumeRow): Promise<void> {
@@ -374,21 +375,46 @@ export class DockerTaskDriver implements TaskDriver {
       signal,
     });
     const networkContainer = await this.#sidecars.findOwnerContainer(work.task);
-    const config = buildContainerConfig(work, {
-      spec,
-      mounts,
-      attachments,
-      logConfig,
-      networkContainer,
-    });
-    const isNew = await createContainer(this.#engine, {
-      name,
-      body: image === undefined ? config : { ...config, Image: image },
-      platform: spec.Platform,
-      endpoints: attachments?.endpoints ?? [],
-      signal,
-    });
-    if (isNew) this.#fresh.add(name);
+    const create = async (...extraMounts: readonly JsonObject[]): Promise<void> => {
+      const allMounts = { ...mounts, Mounts: [...mounts.Mounts, ...extraMounts] };
+      const config = buildContainerConfig(work, {
+        spec,
+        mounts: allMounts,
+        attachments,
+        logConfig,
+        networkContainer,
+      });
+      const isNew = await createContainer(this.#engine, {
+        name,
+        body: image === undefined ? config : { ...config, Image: image },
+        platform: spec.Platform,
+        endpoints: attachments?.endpoints ?? [],
+        signal,
+      });
+      if (isNew) this.#fresh.add(name);
+    };
+    const isOnOverlay =
+      networkContainer === undefined && this.#networks.listOverlayNames(work).length > 0;
+    if (!isOnOverlay || !needsHostsFile(work.task, spec, await this.#getEngineInfo()))
+      return create();
+    // The file must exist before the container, but the default host name is the container's ID.
+    const { files } = this.#options;
+    const Source = await files.writeHosts(work.task, name, "");
+    try {
+      await create({ Type: "bind", Source, Target: HOSTS_PATH, ReadOnly: spec.ReadOnly === true });
+    } catch (error) {
+      // The engine does not see the data directory of an agent that runs in a container.
+      if (!getErrorMessage(error).includes(Source)) throw error;
+      return create();
+    }
+    const path = `/containers/${joinsSandbox ? getSandboxName(work.task) : name}/json`;
+    const owner = await this.#engine.object({ method: "GET", path, signal });
+    await files.writeHosts(work.task, name, buildHostsFile(work.task, owner));
+  }
+
+  async #getEngineInfo(): Promise<JsonObject> {
+    const { info } = this.#options.monitor;
+    return info?.info ?? (await this.#engine.object({ method: "GET", path: "/info" }));
   }
 
   /**

@@ -204,12 +204,20 @@ export class RoutingTablePublisher {
     return (await this.#waitForAll(({ busy }) => !busy.has(taskId), waitMs)) && isAcknowledged;
   }
 
-  /** Waits until every node has applied the store's current state, or for about `waitMs`. */
+  /**
+   * Waits until every ready node has applied the store's current state, or for about `waitMs`.
+   * This includes nodes that have not polled lately, because they may be starting their proxy.
+   */
   async waitForNodes(waitMs: number): Promise<void> {
     await this.#waitForFirstPolls(waitMs);
     await this.#refresh();
     const { version } = this.#table;
-    await this.#waitForAll(({ version: known }) => known >= version, waitMs);
+    const isApplied = (): boolean =>
+      [...this.#context.view().nodes.entries()].every(
+        ([id, { status }]) =>
+          status.state !== "ready" || (this.#subscribers.get(id)?.version ?? -1) >= version,
+      );
+    await this.#waitUntil(isApplied, { waitMs, waiters: this.#tasks });
   }
 
   async #waitForFirstPolls(waitMs: number): Promise<void> {

@@ -8,6 +8,8 @@ const HOUR_MS = 60 * MINUTE_MS;
 export const MIN_RETRY_DELAY_MS = 5 * MINUTE_MS;
 /** Let's Encrypt pauses a host that keeps failing more often than once a day. */
 export const MAX_RETRY_DELAY_MS = 24 * HOUR_MS;
+/** How often an attempt that was interrupted before its order starts again without a delay. */
+export const MAX_IMMEDIATE_RESTARTS = 3;
 /** The time between attempts for a host whose route is removed and created again. */
 export const RECREATED_RETRY_DELAY_MS = 15 * MINUTE_MS;
 

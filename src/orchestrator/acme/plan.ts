@@ -7,6 +7,7 @@ import {
   DOMAIN_LIMITS,
   DOMAIN_WINDOW_MS,
   MAX_CHANGES_PER_WRITE,
+  MAX_IMMEDIATE_RESTARTS,
   NEW_HOST_ORDER_LIMITS,
   ORDER_WINDOW_MS,
   RECREATED_RETRY_DELAY_MS,
@@ -93,7 +94,10 @@ export class CertificatePlanner {
     if (unsupported !== undefined) return { ...state, problem: unsupported };
     if (state.isRefused) return state;
     if (!isResumable(state)) {
-      if (!this.#hasPassed(Math.max(state.retryAt, state.issued?.renewAt ?? 0))) return state;
+      // A change of leader that interrupts an attempt before its order says nothing about the host.
+      const mayRestart = state.isAttempting && state.failures <= MAX_IMMEDIATE_RESTARTS;
+      const retryAt = mayRestart ? 0 : state.retryAt;
+      if (!this.#hasPassed(Math.max(retryAt, state.issued?.renewAt ?? 0))) return state;
       const wait = this.#explainWait(state, tenant);
       // The message stays until the host's turn, so that a free slot does not rewrite every row.
       if (wait !== undefined) return { ...state, problem: state.problem || wait };

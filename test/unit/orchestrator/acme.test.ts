@@ -34,6 +34,9 @@ class Site implements AsyncDisposable {
   failure: (host: string) => Error | undefined = () => undefined;
   /** If true, the leader never finishes waiting for the nodes. */
   isStalled = false;
+  /** If true, the leader never finishes opening a session with the CA. */
+  isCaSilent = false;
+  sessions = 0;
   #term = new Scope();
   /** The number of times that the manager has read the store, and whether it is in an attempt. */
   #reads = 0;
@@ -89,6 +92,9 @@ class Site implements AsyncDisposable {
           waitForNodes: async () => (this.isStalled ? waitForAbort(term.signal) : undefined),
         },
         openSession: async (_settings, _key, signal) => {
+          this.sessions += 1;
+          if (this.isCaSilent) await waitForAbort(signal);
+          signal.throwIfAborted();
           this.#attempt = signal;
           return this.#createSession();
         },
@@ -189,6 +195,17 @@ describe("ACME certificates", () => {
     site.elect();
     await site.run();
     assert.deepEqual([site.orders.length, site.ingress.certificates.length], [1, 1]);
+  });
+
+  it("start again at once, up to three times, if the leader changes before the order", async () => {
+    await using site = new Site();
+    site.isCaSilent = true;
+    site.setRoute("a", ["a.example.com"]);
+    for (let term = 0; term < 6; term++) {
+      site.elect();
+      await site.run();
+    }
+    assert.equal(site.sessions, 4);
   });
 
   it("back off after failures, even if the leader changes or the route is created again", async () => {

@@ -211,6 +211,23 @@ describe("RoutingTablePublisher", () => {
     directory.close();
   });
 
+  it("waits for a ready node to apply the store's state, even if it has not polled yet", async () => {
+    await using swarm = await createPublishedSwarm();
+    const directory = new RoutingTablePublisher(swarm.context);
+    const acknowledge = async (nodeId: string): Promise<void> => {
+      const request = { nodeId, busy: [], waitMs: 0 };
+      const { seen } = await directory.changes({ ...request, seen: "" });
+      await directory.changes({ ...request, seen });
+      await swarm.run(100);
+    };
+    let isDone = false;
+    void directory.waitForNodes(60_000).then(() => (isDone = true));
+    await acknowledge("n1");
+    assert.equal(isDone, false);
+    await acknowledge("n2");
+    assert.equal(isDone, true);
+  });
+
   it("stops waiting for a node that has stopped polling", async () => {
     await using swarm = await createPublishedSwarm();
     const directory = new RoutingTablePublisher(swarm.context);

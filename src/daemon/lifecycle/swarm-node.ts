@@ -403,6 +403,7 @@ export class SwarmNode implements AsyncDisposable {
       }),
     );
     this.#tasks = tasks;
+    let routing: Disposable | undefined;
     scope.use(
       new NodeSession({
         agent,
@@ -417,7 +418,10 @@ export class SwarmNode implements AsyncDisposable {
           );
           void this.#recordAdmission(admitted);
           if (autolock !== undefined) scope.spawn("autolock", () => autolock.follow());
-          scope.use(this.#traffic.follow(createRoutingTableClient(agent, admitted.nodeId)));
+          routing?.[Symbol.dispose]();
+          routing = scope.use(
+            this.#traffic.follow(createRoutingTableClient(agent, admitted.nodeId)),
+          );
           tasks.runAs(admitted.nodeId, work);
           this.#credentials.watchRotations(agent, { nodeId: admitted.nodeId, scope });
           if ("raft" in agent)
@@ -431,6 +435,8 @@ export class SwarmNode implements AsyncDisposable {
         previousNodeId: this.membership?.nodeId || generateSwarmId(platform.random),
         onRemoved: (nodeId) => {
           this.#logger.warn("This node was removed from the swarm; stopping its tasks");
+          // A leader without TLS would keep sending routes to a removed node.
+          routing?.[Symbol.dispose]();
           this.#traffic.forget();
           runInBackground(tasks.evict(nodeId), (error) =>
             this.#logger.error("Failed to stop the tasks of this node", {

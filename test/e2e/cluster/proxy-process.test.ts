@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { Agent, get, type IncomingMessage } from "node:http";
+import { get as getSecurely } from "node:https";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -14,10 +15,12 @@ import { freeLoopback } from "../../support/addresses.ts";
 import { createTempDirectory, isAlive, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
+import { SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { until } from "../../support/until.ts";
 
 const PUBLISHED_PORT = 18_080;
 const INGRESS_PORT = 18_081;
+const HTTPS_PORT = 18_082;
 /** Answers HTTP and UDP. It exits with the test's directory, because it outlives the agent. */
 const TASK_SCRIPT = `
   const { PORT_80, PORT_53 } = process.env;
@@ -31,7 +34,8 @@ describe("the proxy process", { timeout: 300_000 }, () => {
   let server: ServerProcess;
   before(async () => {
     const address = `${await freeLoopback()}.1`;
-    const config = { bootstrap: true, engine: "none", ingress_http_port: INGRESS_PORT };
+    const ports = { ingress_http_port: INGRESS_PORT, ingress_https_port: HTTPS_PORT };
+    const config = { bootstrap: true, engine: "none", ...ports };
     const flags = ["-enable-process-tasks"];
     server = new ServerProcess({ program: PROGRAM, name: "a", address, directory, config, flags });
     server.start();
@@ -158,6 +162,28 @@ describe("the proxy process", { timeout: 300_000 }, () => {
     await waitUntilServed();
   });
 
+  it("keeps its certificates while a new agent has only its saved table", async () => {
+    const file = join(directory, "tls.pem");
+    writeFileSync(file, SERVER_CERT + SERVER_KEY);
+    await kvorum("secret", "create", "tls", file);
+    await kvorum("service", "update", "--detach", "--label-add=kvorum.route.tls=tls", "web");
+    const requestSecurely = async (): Promise<string> => {
+      const options = { host: server.address, port: HTTPS_PORT, rejectUnauthorized: false };
+      const [response] = await once(getSecurely({ ...options, agent: false }), "response");
+      return text(response);
+    };
+    await until("HTTPS is served", async () => (await requestSecurely()) === "ok");
+    await server.stop();
+    // As a client, the agent finds no server.
+    await startAgent("-hcl=server=false bootstrap=false");
+    await until("the agent uses its saved table", () =>
+      server.process.log().includes("using the saved routing table"),
+    );
+    // A stopping agent first finishes its calls to the proxy.
+    await server.stop();
+    assert.equal(await requestSecurely(), "ok");
+  });
+
   it("exits when the control socket is deleted", async () => {
     await server.stop();
     rmSync(getControlPath());
@@ -173,8 +199,9 @@ describe("the proxy process", { timeout: 300_000 }, () => {
   it("exits when it has no ports left", async () => {
     await startAgent();
     await waitUntilServed();
+    const labels = ["--label-rm=kvorum.route", "--label-rm=kvorum.route.tls"];
     const ports = ["--publish-rm=80", "--publish-rm=53/udp"];
-    await kvorum("service", "update", "--detach", "--label-rm=kvorum.route", ...ports, "web");
+    await kvorum("service", "update", "--detach", ...labels, ...ports, "web");
     await waitForExit(getPid());
   });
 

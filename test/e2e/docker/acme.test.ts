@@ -4,17 +4,21 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, it } from "node:test";
 import type { ClusterOverview } from "../../../src/model/index.ts";
+import { printLogOnFailure } from "../../support/log-tail.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
-import { FAST_ELECTION_HCL, Host } from "./host.ts";
+import { Host } from "./host.ts";
 import { missingForPebble, Pebble } from "./pebble.ts";
 
 const KUBECTL = findCurrentProgram("kubectl");
 const LIFETIME_SECONDS = 36;
+/** Promotes voters quickly, but keeps slow elections, which a loaded machine does not trigger. */
+const CLUSTER_HCL =
+  'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 5 }';
 const SITES = ["shop.example.com", "blog.example.com"] as const;
 const SERVE = ["sh", "-c", "echo ok > /tmp/index.html; exec httpd -f -h /tmp"];
 /** Accepts an upgrade on port 81, and then echoes what it receives. */
@@ -65,7 +69,7 @@ it("keeps a Compose service and an Ingress on HTTPS, and their databases private
     });
   await using outside = createHost(4);
   const pebble = new Pebble(outside, directory);
-  const flags = [`-hcl=${FAST_ELECTION_HCL}`, `-hcl=${pebble.hcl}`];
+  const flags = [`-hcl=${CLUSTER_HCL}`, `-hcl=${pebble.hcl}`];
   await using first = createHost(1, flags);
   await using second = createHost(2, flags);
   await using third = createHost(3, flags);
@@ -76,6 +80,10 @@ it("keeps a Compose service and an Ingress on HTTPS, and their databases private
     pebble.start(LIFETIME_SECONDS),
     ...hosts.map((host) => host.start()),
   ]);
+  for (const host of hosts)
+    printLogOnFailure(host.name, host.name, () =>
+      host.readAgentLog().split("\n").slice(-40).join("\n"),
+    );
   await Promise.all(hosts.map((host) => host.engine("import", image, "busybox:1")));
   await first.docker("swarm", "init", "--listen-addr", first.address);
   const token = await first.docker("swarm", "join-token", "-q", "manager");

@@ -87,13 +87,10 @@ export class HttpIngressProxy implements IngressProxy {
 
   async update({ config, openPorts }: IngressState): Promise<void> {
     if (config !== this.#config) this.#configuring = this.#configure(config);
-    await this.#configuring;
-    if (this.#isDisposed) return;
     const { http, https } = this.#options.ports;
-    await Promise.all([
-      this.#http.setOpen(openPorts.includes(http)),
-      this.#https.setOpen(openPorts.includes(https)),
-    ]);
+    // The HTTP port does not wait for the certificates, because generating keys takes a while.
+    await Promise.all([this.#http.setOpen(openPorts.includes(http)), this.#configuring]);
+    if (!this.#isDisposed) await this.#https.setOpen(openPorts.includes(https));
   }
 
   drain(): void {

@@ -247,9 +247,10 @@ function placeBound(
   if (host !== undefined && Object.keys(excluded).length === 0)
     return assign(draft, task, { host, needs, candidates: 1, warning });
   const volumes = listTaskVolumeNames(draft.service, task);
-  const subject =
+  const own =
     volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
-  const binding = `${volumes.length === 0 ? "the data of its sidecar is" : subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
+  const subject = volumes.length === 0 ? "the data of its sidecar is" : own;
+  const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
   const cause = host?.available === true ? explainMissingCapability([host], needs) : undefined;
   markPending(
     draft,

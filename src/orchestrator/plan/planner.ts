@@ -158,6 +158,8 @@ export class Planner {
       // Dependencies refer to services by name, so renaming or removing a service affects them.
       if (old !== undefined && old.spec.Name !== after?.spec.Name) woken.add(this.#dependents);
       if (this.#dependents.size > 0) changed.add(key);
+      // A sidecar's requirements may be what keeps the owner of its network pending.
+      if (old && getServiceView(old.spec).taskSpec.NetworkOwner) woken.add(this.#waiting);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
       setMembership(this.#global, key, after !== undefined && getServiceView(after.spec).isGlobal);
@@ -378,7 +380,9 @@ export class Planner {
     const isChanging = isUpdating(service) || isBalanced(service) || followsTasks(draft.view);
     const pending = slots.flatMap((slot) => slot.filter(needsScheduling));
     setMembership(this.#waiting, service.id, pending.length > 0);
-    const labels = pending.length > 0 ? listAwaitedLabels(pending) : undefined;
+    const hasOwnNeedsOnly =
+      pending.length > 0 && this.#planState.listSidecars(service.spec.Name).length === 0;
+    const labels = hasOwnNeedsOnly ? listAwaitedLabels(pending) : undefined;
     if (labels === undefined) this.#awaitedLabels.delete(service.id);
     else this.#awaitedLabels.set(service.id, labels);
     setMembership(this.#awaitingCapacity, service.id, pending.some(mayFitWhenTaskEnds));

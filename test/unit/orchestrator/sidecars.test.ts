@@ -71,6 +71,18 @@ describe("a sidecar", () => {
     await swarm.run(2_000);
     assertPaired(swarm, 1);
   });
+
+  it("lets its owner start once a node meets its constraints", async () => {
+    await using swarm = createSwarm();
+    const Placement = { Constraints: ["node.labels.disk==big"] };
+    swarm.addService("app", withTask({ ...SIDECAR, Placement }));
+    swarm.addService("vpn");
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running("vpn"), []);
+    swarm.setNode("n2", { Labels: { disk: "big" } });
+    await swarm.run(2_000);
+    assert.deepEqual(swarm.running("app"), ["1@n2"]);
+  });
 });
 
 describe("a task with devices", () => {

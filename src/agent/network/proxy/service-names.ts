@@ -4,7 +4,9 @@ import {
   ENDPOINT_DOMAIN,
   type NetworkRow,
   type ServiceRoutingInfo,
+  TASK_STATES,
   type TaskRoutingInfo,
+  type TaskState,
 } from "../../../model/workload/index.ts";
 import type { VirtualIpBalancer } from "./interfaces.ts";
 import { diffTasks } from "./task-changes.ts";
@@ -17,8 +19,11 @@ const TASKS_PREFIX = "tasks.";
  */
 const POD_SEARCH_SUFFIX = `.${ENDPOINT_DOMAIN}`;
 
-/** A task on this node. The saved routing table does not record its service. */
-type LocalTask = Pick<TaskRoutingInfo, "networks"> & { readonly serviceId?: string };
+/** A task on this node. The saved routing table does not record its service or state. */
+interface LocalTask extends Pick<TaskRoutingInfo, "networks"> {
+  readonly serviceId?: string;
+  readonly status?: { readonly state: TaskState };
+}
 
 /**
  * Resolves service names, task names and aliases for containers. Results contain only addresses on
@@ -75,15 +80,20 @@ export class ServiceNameResolver {
 
   /**
    * Sets this node's tasks. Tasks that are not running yet are included, because a container may
-   * make DNS queries before it is healthy.
+   * make DNS queries before it is healthy. Ended tasks are skipped, because their addresses are
+   * reused.
    */
   set clients(tasks: readonly LocalTask[]) {
+    const isLive = ({ status }: LocalTask): boolean =>
+      TASK_STATES.indexOf(status?.state ?? "running") <= TASK_STATES.indexOf("running");
     this.#clients = new Map(
-      tasks.flatMap((task) =>
-        task.networks.flatMap(({ addresses }) =>
-          addresses.map((address) => [stripPrefixLength(address), task] as const),
+      tasks
+        .filter(isLive)
+        .flatMap((task) =>
+          task.networks.flatMap(({ addresses }) =>
+            addresses.map((address) => [stripPrefixLength(address), task] as const),
+          ),
         ),
-      ),
     );
   }
 
@@ -161,7 +171,7 @@ export class ServiceNameResolver {
       .find((service) => service?.name.toLowerCase() === name);
   }
 
-  /** Returns a service's addresses for a name. `self` is the querying task, if it resolves to it. */
+  /** Returns a service's addresses. `self` is set if a task asks for its own Compose service. */
   #match(
     service: ServiceRoutingInfo,
     query: NameQuery,

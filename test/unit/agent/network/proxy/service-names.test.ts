@@ -63,6 +63,7 @@ describe("ServiceNameResolver", () => {
     names.clients = [
       { ...task("a", ["front", "10.1.0.3", "web", "Site"]), serviceId: "s1" },
       { ...task("b", ["front", "10.1.0.4"]), serviceId: "s2" },
+      { ...task("c", ["front", "10.1.0.4", "web"]), serviceId: "s1", status: { state: "failed" } },
     ];
     for (const name of ["web", "site", "shop_web"]) {
       assert.deepEqual(names.find(name, "10.1.0.4"), ["10.1.0.2"]);

@@ -120,9 +120,13 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   const started = listNewestTasks(
     tasks.filter((task) => task.status.state !== "shutdown" && hasContainerStarted(task)),
   );
-  // Replicas start together, except in a rolling update, in a job, or if some have no node.
-  const startsGradually = hasOldTasks || job !== undefined || blocked !== undefined;
-  if (started.length >= (startsGradually ? 1 : desired)) return toProgress("started");
+  // The first container is enough if the others may follow much later, or never.
+  const startsTogether =
+    spec.Mode.Replicated !== undefined &&
+    !hasOldTasks &&
+    blocked === undefined &&
+    !newest.some(isTaskAbandoned);
+  if (started.length >= (startsTogether ? desired : 1)) return toProgress("started");
   return toProgress(blocked === undefined ? "pending" : "blocked");
 }
 

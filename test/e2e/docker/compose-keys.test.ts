@@ -13,6 +13,8 @@ import type { Host } from "./host.ts";
 const COMPOSE = findCurrentProgram("compose", "docker-compose");
 const missing = missingForEngine() ?? (COMPOSE === undefined ? "docker compose" : undefined);
 const WAIT_MS = 90_000;
+const NOTE_LOST_ROUTES =
+  "while grep -q eth /proc/net/route; do sleep 0.2; done; echo no route >>/v/data";
 
 /** Returns a service that serves its text on a port. */
 function serve(text: string, port: number, keys: object = {}): object {
@@ -36,6 +38,10 @@ describe("Compose keys on three hosts", { timeout: 600_000 }, () => {
     app: serve("app", 80, {
       network_mode: "service:vpn",
       volumes: ["app:/v"],
+      // The sidecar ignores its stop signal, and notes if it outlives its routes.
+      stop_signal: "SIGWINCH",
+      stop_grace_period: "5s",
+      entrypoint: ["sh", "-c", `(${NOTE_LOST_ROUTES}) & exec "$$@"`, "sh"],
     }),
   };
 
@@ -111,25 +117,21 @@ describe("Compose keys on three hosts", { timeout: 600_000 }, () => {
     assert.equal(await exec("app", "cat /v/data"), "kept");
     assert.match(await kvorum("compose", "logs", "app"), /^[^\n]*serving app\n$/);
 
-    // With the agent stopped, nothing but the engine takes the network away.
-    const vpn = await get("vpn");
-    vpn.host.signalAgent("SIGSTOP");
-    try {
-      await vpn.host.engine("exec", vpn.id, "kill", "1");
-      const hasNoRoute = async () => !(await exec("app", "cat /proc/net/route")).includes("eth");
-      await until("the sidecar has no route", hasNoRoute, WAIT_MS);
-    } finally {
-      vpn.host.signalAgent("SIGCONT");
-    }
+    const [vpn, app] = [await get("vpn"), await get("app")];
+    const inspect = (id: string, field: string) => vpn.host.engine("inspect", "-f", field, id);
+    assert.equal(await inspect(app.id, "{{.HostConfig.NetworkMode}}"), `container:${vpn.id}`);
     services["vpn"] = { ...services["vpn"], ...serve("vpn2", 81) };
     await up();
     await untilJoined("vpn2");
+    const getEnd = async (id: string) => Date.parse(await inspect(id, "{{.State.FinishedAt}}"));
+    assert.ok((await getEnd(app.id)) <= (await getEnd(vpn.id)), "the sidecar stops first");
 
     for (const key of ["app", "vpn"]) {
       const { host, id } = await get(key);
       await host.engine("kill", id);
       await untilJoined("vpn2");
     }
+    assert.match(await exec("app", "cat /v/data"), /no route/);
   });
 
   it("places a service on the node that has its device, and explains if none has", async (t) => {

@@ -1,4 +1,5 @@
 import { KvorumError } from "../lib/util/errors.ts";
+import { getOwnEntry } from "../lib/util/objects.ts";
 import { runCommand, type Terminal } from "./command.ts";
 import {
   COMMANDS,
@@ -79,6 +80,11 @@ async function dispatch(
   const [next = "", ...rest] = found.normalizeArgs?.(args) ?? args;
   const inner = Object.hasOwn(found.commands, next) ? found.commands[next] : undefined;
   if (inner !== undefined) return dispatch(next, inner, rest, terminal);
+  const alternative = getOwnEntry(found.unsupported, next);
+  if (alternative !== undefined) {
+    terminal.error(`kvorum ${name} ${next} is not supported: ${alternative}`);
+    return 1;
+  }
   const help = formatGroupHelp(found);
   if (isHelpFlag(next)) {
     terminal.write(`${help}\n`);

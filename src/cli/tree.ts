@@ -18,6 +18,8 @@ export interface CommandGroup {
   readonly help: string;
   /** Rewrites the arguments so that the name of the subcommand comes first. */
   readonly normalizeArgs?: (args: readonly string[]) => readonly string[];
+  /** The subcommands that the imitated tool has and Kvorum lacks, with what to do instead. */
+  readonly unsupported?: Readonly<Record<string, string>>;
   readonly commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>>;
 }
 

@@ -17,6 +17,7 @@ import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
+import { removeEndedOneOffs } from "./one-offs.ts";
 import type { WorkloadSummaryCache } from "./overview/cache.ts";
 import type { LeaderQuerySources } from "./queries/context.ts";
 import { handleQuery } from "./queries/handlers.ts";
@@ -149,6 +150,7 @@ export function createOrchestrator(
       syncNodeRoles(context, term);
       watchCaRotation(context, term);
       deleteOrphanedVolumes(context, term);
+      removeEndedOneOffs(context, term, (target) => control("Service.Remove", { target }));
       controllers.start(term);
       transfers.run(term);
       startKubernetesControllers(context, term, traffic);

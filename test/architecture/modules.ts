@@ -186,6 +186,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   ],
   cli: [
     "api/compose",
+    "lib/archive",
     "lib/hcl",
     "lib/platform",
     "model",

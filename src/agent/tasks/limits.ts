@@ -59,8 +59,6 @@ export const REGISTRY_BACKOFF_MS = 60_000;
  * run makes one list request.
  */
 export const RECONCILE_INTERVAL_MS = 15_000;
-/** Timeout for an image pull. Allows for several gigabytes over a slow link. */
-export const PULL_TIMEOUT_MS = 3_600_000;
 /**
  * Port range for process tasks. The range is below the ephemeral ports, so that an outgoing
  * connection cannot take a port before the process binds it. It is also below the automatically

@@ -6,6 +6,7 @@ export {
   formatDiagnostic,
 } from "./diagnostics.ts";
 export { followReplacements, hasExitedReplica, isTargeted } from "./lifecycle.ts";
+export { planOneOff } from "./one-off.ts";
 export {
   IMAGE_ID_LABEL,
   isProjectObject,
@@ -18,6 +19,7 @@ export {
 } from "./plan.ts";
 export { formatProject } from "./print.ts";
 export { formatUninterpolatedProject } from "./print-uninterpolated.ts";
+export { listDependencies } from "./project/dependencies.ts";
 export type { ProjectOptions } from "./project/discover.ts";
 export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./project/files.ts";
 export { type ComposeProject, findProjectName, loadComposeProject } from "./project/load.ts";

@@ -7,6 +7,7 @@ import {
   getServiceView,
   getVolumeLocalName,
   isMountExempt,
+  isOneOff,
   listBackupWarnings,
   type NamespaceContents,
   type ObjectOwner,
@@ -36,6 +37,7 @@ import {
 } from "./lifecycle.ts";
 import { UNKNOWN_SOURCE_LOCATION } from "./project/files.ts";
 import { getKeyLocation } from "./schema/source-info.ts";
+import { isTaskLive } from "./status.ts";
 import {
   getServiceName,
   omitEmpty,
@@ -128,7 +130,11 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
   const defined = new Set(
     Object.keys(project.allServices).map((key) => getServiceName(project, key)),
   );
-  const orphans = [...rows.keys()].filter((name) => !defined.has(name));
+  const isRunningOneOff = ({ id, spec }: ServiceRow): boolean =>
+    isOneOff(spec) && current.tasks.some((task) => task.serviceId === id && isTaskLive(task));
+  const orphans = [...rows.values()]
+    .filter((row) => !defined.has(row.spec.Name) && !isRunningOneOff(row))
+    .map(({ spec }) => spec.Name);
   const ignoresOrphans = /^(1|true)$/i.test(project.variables["COMPOSE_IGNORE_ORPHANS"] ?? "");
   if (orphans.length > 0 && !options.removesOrphans && !ignoresOrphans)
     diagnostics.warn(

@@ -5,6 +5,7 @@ import type { Terminal } from "../command.ts";
 import { withEscapedOutput } from "../escape.ts";
 import { FlagError, FlagSet, HelpRequest, type ParsedFlags } from "../flags.ts";
 import { wrapText } from "../usage.ts";
+import { findFlagAlternative } from "./compose/unsupported.ts";
 import { ENGINE_API_PREFIX, EngineApiClient, EngineResponseError } from "./engine-api.ts";
 import { type DockerFlag, parseDockerFlags } from "./flags.ts";
 
@@ -60,6 +61,8 @@ export async function runDockerCommand(
   try {
     parsed = parseDockerFlags([...command.flags, ...CONNECTION_FLAGS], args, {
       interspersed: command.runsProgram !== true,
+      findAlternative: (flag) =>
+        flag.startsWith("-") ? findFlagAlternative(name, flag) : undefined,
     });
   } catch (error) {
     if (error instanceof HelpRequest) {

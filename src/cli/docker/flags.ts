@@ -20,6 +20,8 @@ export interface FlagParserOptions {
    * own flags.
    */
   readonly interspersed: boolean;
+  /** Returns what to do instead of a flag, such as `--menu`, that only Docker supports. */
+  readonly findAlternative?: (flag: string) => string | undefined;
 }
 
 /**
@@ -30,12 +32,17 @@ export interface FlagParserOptions {
 export function parseDockerFlags(
   specs: readonly DockerFlag[],
   args: readonly string[],
-  { interspersed }: FlagParserOptions,
+  { interspersed, findAlternative }: FlagParserOptions,
 ): ParsedFlags {
   const reading = new FlagParser(specs, args);
   const rest: string[] = [];
   for (let word = reading.next(); word !== undefined; word = reading.next()) {
     if (word === "--") return { values: reading.values, rest: [...rest, ...reading.remaining()] };
+    const [flag = ""] = word.split("=");
+    const alternative = specs.some(({ name }) => `--${name}` === flag)
+      ? undefined
+      : findAlternative?.(flag);
+    if (alternative !== undefined) throw new FlagError(`${flag} is not supported: ${alternative}`);
     if (word.startsWith("-") && word !== "-") reading.flag(word);
     else if (interspersed) rest.push(word);
     else return { values: reading.values, rest: [word, ...reading.remaining()] };

@@ -1,12 +1,10 @@
-import { constants } from "node:os";
-import { runInBackground } from "../../lib/util/background.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { EngineTask, ExecAction, TaskStream } from "../../model/workload/index.ts";
-import type { Terminal } from "../command.ts";
+import type { EngineTask, ExecAction } from "../../model/workload/index.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { type EngineApiClient, type EngineCollections, EngineResponseError } from "./engine-api.ts";
 import { openHttpStream } from "./stream-api.ts";
+import { resolveVariables, runSession } from "./task-session.ts";
 
 export const serviceExecCommand: DockerCommand = {
   usage: "service exec [OPTIONS] SERVICE|SERVICE.SLOT|TASK COMMAND [ARG...]",
@@ -46,18 +44,12 @@ export const serviceExecCommand: DockerCommand = {
 };
 
 function buildAction({ args, flags, terminal }: DockerCommandContext): ExecAction {
-  // As in Docker, a name without a value copies the local variable.
-  const env = flags.strings("env").flatMap((variable) => {
-    if (variable.includes("=")) return [variable];
-    const value = terminal.env[variable];
-    return value === undefined ? [] : [`${variable}=${value}`];
-  });
   return {
     kind: "exec",
     command: args.slice(args[1] === "--" ? 2 : 1),
     stdin: flags.bool("interactive"),
     tty: flags.bool("tty"),
-    env,
+    env: resolveVariables(flags.strings("env"), terminal),
     user: flags.string("user"),
     directory: flags.string("workdir"),
   };
@@ -99,50 +91,4 @@ async function findObject<P extends "/services" | "/tasks">(
     if (error instanceof EngineResponseError && error.status === 404) return undefined;
     throw error;
   }
-}
-
-/** Connects this process's standard streams to the command, and returns its exit code. */
-async function runSession(
-  stream: TaskStream,
-  { stdin, tty }: ExecAction,
-  terminal: Terminal,
-): Promise<number> {
-  let signalCode: number | undefined;
-  const stop = (signal: keyof typeof constants.signals): void => {
-    signalCode = 128 + constants.signals[signal];
-    void stream.close();
-  };
-  using _interrupt = terminal.onInterrupt(stop);
-  const resize = (): void => {
-    const { isTTY, columns, rows } = process.stdout;
-    if (tty && isTTY) void stream.send([{ kind: "resize", columns, rows }]);
-  };
-  process.stdout.on("resize", resize);
-  resize();
-  if (stdin && tty) process.stdin.setRawMode(true);
-  if (stdin) runInBackground(forwardInput(stream), () => void stream.send([{ kind: "end" }]));
-  try {
-    return await stream.readOutput(async (frame) => {
-      if (!("data" in frame)) return;
-      const output = frame.kind === "data" ? process.stdout : process.stderr;
-      if (await new Promise((resolve) => output.write(frame.data, resolve))) stop("SIGPIPE");
-    });
-  } catch (error) {
-    if (signalCode === undefined) throw error;
-    return signalCode;
-  } finally {
-    process.stdout.off("resize", resize);
-    if (stdin && tty) process.stdin.setRawMode(false);
-    if (stdin) process.stdin.destroy();
-    await stream.close();
-  }
-}
-
-async function forwardInput(stream: TaskStream): Promise<void> {
-  const chunks: AsyncIterable<Buffer> = process.stdin;
-  for await (const data of chunks) {
-    await stream.send([{ kind: "data", data }]);
-    if (stream.signal.aborted) return;
-  }
-  await stream.send([{ kind: "end" }]);
 }

@@ -45,6 +45,8 @@ import {
 const SETUID_AND_SETGID = 0o6000;
 const IMPLIED_DIRECTORY_MODE = 0o755;
 
+type Owner = Pick<Attributes, "uid" | "gid">;
+
 /**
  * Extracts an archive into a directory that no other process changes. It uses blocking I/O, so it
  * must not run in an agent.
@@ -55,6 +57,7 @@ const IMPLIED_DIRECTORY_MODE = 0o755;
 export class TreeExtractor {
   readonly #tree: Tree;
   readonly #keepsSetuid: boolean;
+  readonly #owner: Owner | undefined;
   readonly #buffer = Buffer.allocUnsafe(CHUNK_BYTES);
   /**
    * The directories from the root to the current entry. Each gets its attributes when extraction
@@ -69,8 +72,15 @@ export class TreeExtractor {
   /** The CRC-32 of that data, as read back from each finished file. */
   checksum = 0;
 
-  /** Without `keepsSetuid`, files lose setuid, setgid and capabilities. */
-  constructor(tree: Tree, { keepsSetuid }: { readonly keepsSetuid: boolean }) {
+  /**
+   * Without `keepsSetuid`, files lose setuid, setgid and capabilities. `owner` replaces the owners
+   * that the archive names.
+   */
+  constructor(
+    tree: Tree,
+    { keepsSetuid, owner }: { readonly keepsSetuid: boolean; readonly owner?: Owner },
+  ) {
+    this.#owner = owner;
     this.#tree = tree;
     this.#keepsSetuid = keepsSetuid;
   }
@@ -79,7 +89,7 @@ export class TreeExtractor {
   async extract(archive: AsyncIterable<Uint8Array>): Promise<void> {
     this.#open.push({ path: "", attributes: statAttributes(this.#tree, "") });
     for await (const { entry, data } of readArchive(archive)) {
-      await this.#extractEntry({ ...entry, path: normalizePath(entry.path) }, data);
+      await this.#extractEntry({ ...entry, ...this.#owner, path: normalizePath(entry.path) }, data);
       await this.#countWritten(HOLE_BYTES);
     }
     while (this.#open.length > 0) this.#leaveDirectory();

@@ -1,3 +1,4 @@
+export { createPathPacker, unpackPath } from "./copy.ts";
 export { checkFreeSpace, TreeExtractor } from "./extract.ts";
 export { loadFileCalls } from "./file-calls.ts";
 export {

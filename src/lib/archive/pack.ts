@@ -20,6 +20,7 @@ const ZEROS = Buffer.alloc(HOLE_BYTES);
 /** Writes a tree as a tar archive. It uses blocking I/O, so it must not run in an agent. */
 export class TreePacker {
   readonly #tree: Tree;
+  readonly #rename: (path: string) => string;
   readonly warnings = new WarningList();
   /** The bytes of file data that have been read. */
   bytes = 0;
@@ -28,8 +29,10 @@ export class TreePacker {
   /** Whether a file changed while it was read. */
   sawChanges = false;
 
-  constructor(tree: Tree) {
+  /** `rename` returns the path that the archive gives to a path in the tree. */
+  constructor(tree: Tree, rename = (path: string): string => path) {
     this.#tree = tree;
+    this.#rename = rename;
   }
 
   /** Yields the archive in chunks of about `CHUNK_BYTES`. */
@@ -49,7 +52,7 @@ export class TreePacker {
   *#generatePieces(): Generator<Buffer> {
     const skip = (path: string): void => this.warnings.add(path, "is a device and was skipped");
     for (const { entry, stats } of listEntries(this.#tree, skip))
-      if (entry.size === 0) yield encodeHeader(entry);
+      if (entry.size === 0) yield this.#encodeHeader(entry);
       else yield* this.#packFile(entry, stats);
   }
 
@@ -64,7 +67,7 @@ export class TreePacker {
       const extents = mayHaveHoles
         ? findExtents(fd, entry.size, this.#tree.calls)
         : [{ offset: 0, length: entry.size }];
-      yield encodeHeader({ ...entry, extents });
+      yield this.#encodeHeader({ ...entry, extents });
       for (const chunk of readExtents(fd, extents)) {
         this.bytes += chunk.length;
         this.checksum = crc32(chunk, this.checksum);
@@ -80,7 +83,12 @@ export class TreePacker {
   /** A file with other hard links is stored as empty, because their entries refer to it. */
   *#omitFile(entry: Entry, { nlink }: BigIntStats): Generator<Buffer> {
     this.#reportChange(entry);
-    if (nlink > 1n) yield encodeHeader({ ...entry, size: 0 });
+    if (nlink > 1n) yield this.#encodeHeader({ ...entry, size: 0 });
+  }
+
+  #encodeHeader(entry: Entry): Buffer {
+    const target = entry.type === "link" ? this.#rename(entry.target) : entry.target;
+    return encodeHeader({ ...entry, path: this.#rename(entry.path), target });
   }
 
   #reportChange({ path }: Entry): void {

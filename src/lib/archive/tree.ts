@@ -29,6 +29,8 @@ export interface Tree {
   readonly calls: FileCalls | undefined;
   /** With userns-remap, the host's IDs of the containers' root. Archives hold container IDs. */
   readonly idOffset: { readonly uid: number; readonly gid: number };
+  /** Limits an archive of the tree to this file or directory in the root. */
+  readonly start?: string;
 }
 
 interface TreeNode {
@@ -74,7 +76,7 @@ export function* listEntries(
 ): Generator<{ readonly entry: Entry; readonly stats: BigIntStats }> {
   /** The first path of each file whose other hard links are still to come. */
   const linked = new Map<string, { readonly path: string; remaining: bigint }>();
-  for (const { path, stats } of walkTree(tree.root)) {
+  for (const { path, stats } of walkTree(tree.root, tree.start)) {
     const type = getType(stats);
     if (type === undefined) {
       if (!stats.isSocket()) onSkip(path);

@@ -18,3 +18,4 @@ export {
 } from "./frames.ts";
 export { confineImageArchive, readConfigDigest } from "./image-archive.ts";
 export { GATEWAY_NETWORK, getBridgeDevice, inspectOrEmpty } from "./inspect.ts";
+export { type PullRequest, pullImage } from "./pull.ts";

@@ -46,3 +46,19 @@ export function withDefaultTag(image: string): string {
     ? image
     : `${image}:latest`;
 }
+
+/**
+ * Splits an image reference into name and tag or digest. Defaults to `latest`, because the engine
+ * would otherwise pull all tags.
+ */
+export function splitImageReference(image: string): {
+  readonly name: string;
+  readonly tag: string;
+} {
+  const [plain = image, digest] = image.split("@");
+  if (digest !== undefined) return { name: plain, tag: digest };
+  const colon = plain.lastIndexOf(":");
+  return colon > plain.lastIndexOf("/")
+    ? { name: plain.slice(0, colon), tag: plain.slice(colon + 1) }
+    : { name: plain, tag: "latest" };
+}

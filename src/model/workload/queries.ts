@@ -117,6 +117,14 @@ export interface ClusterInventory {
   readonly supportsDeliveries?: boolean;
 }
 
+/** A Compose project, with its number of replicas in each state. */
+export interface ProjectSummary {
+  readonly name: string;
+  readonly created: number;
+  readonly running: number;
+  readonly exited: number;
+}
+
 /** The response of `GET /v1/workload/cluster`. */
 export interface AgentClusterInventory extends ClusterInventory {
   /** Empty if the agent is not a node yet. */
@@ -150,6 +158,7 @@ export const QUERY_METHODS = {
   ),
   "Cluster.Inventory": defineLeaderQueryMethod({}, yields<ClusterInventory>()),
   "Volume.List": defineLeaderQueryMethod({}, declareResponseType<PagedControlResult<VolumeList>>()),
+  "Project.List": defineLeaderQueryMethod({}, yields<readonly ProjectSummary[]>()),
   "Network.Describe": defineLeaderQueryMethod(
     { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
     yields<NetworkDetails>(),

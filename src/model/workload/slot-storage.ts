@@ -1,6 +1,7 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { expandContainerSpec } from "./expand.ts";
 import type { EngineVolume, NodeRow, ServiceRow, TaskRow, VolumeRow } from "./rows.ts";
+import { isOneOff } from "./run-state.ts";
 import { getServiceOptions } from "./service-options.ts";
 import type { Mount, TaskSpec, VolumeSpec } from "./spec.ts";
 import { getServiceView } from "./view/service.ts";
@@ -111,7 +112,11 @@ export function listSlotStorageTemplates(
   const declared = listUncoveredTargets(task.spec, isCompose ? (service.imageVolumes ?? []) : [])
     .filter((Target) => !isMountExempt(Labels, { Target }))
     .map((imagePath) => ({ ...toAnonymous(imagePath), imagePath }));
-  return [...new Map([...mounted, ...declared].map((one) => [one.localName, one])).values()];
+  // The anonymous volumes of a one-off job are deleted with its container.
+  const kept = [...mounted, ...declared].filter(
+    ({ kind }) => kind !== "anonymous" || !isOneOff(service.spec),
+  );
+  return [...new Map(kept.map((one) => [one.localName, one])).values()];
 }
 
 /** Returns the spec of the row that records a slot's volume or directory. */

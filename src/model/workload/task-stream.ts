@@ -91,6 +91,15 @@ export class TaskStream {
     throw createDisconnectedError();
   }
 
+  /** Yields the task's standard output until it exits. Rejects if the stream breaks. */
+  async *readData(): AsyncGenerator<Uint8Array> {
+    for (let frame = await this.receive(); frame?.kind !== "exit"; frame = await this.receive()) {
+      if (frame === undefined) throw createDisconnectedError();
+      if (frame.kind === "error") throw new KvorumError("unavailable", frame.message);
+      if (frame.kind === "data") yield frame.data;
+    }
+  }
+
   /**
    * Closes this end of the stream and drops unsent frames. If the leader is unreachable, this end
    * is left to time out.

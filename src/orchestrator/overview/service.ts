@@ -3,6 +3,7 @@ import type { ClusterProblem, Rollout } from "../../model/index.ts";
 import {
   findLatestFailure,
   findRolloutFailure,
+  isOneOff,
   isTaskReady,
   listTaskFailures,
 } from "../../model/workload/index.ts";
@@ -13,7 +14,7 @@ import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
 /** Returns a service's problems. A symptom is reported only if no specific cause is known. */
 export function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
-  if (state.service.spec.Suspended === true) return [];
+  if (state.service.spec.Suspended === true || isOneOff(state.service.spec)) return [];
   const failedJob = findFailedJob(state);
   const failures = listTaskFailureProblems(state).filter(
     ({ Code }) => failedJob === undefined || Code !== "task-failed",

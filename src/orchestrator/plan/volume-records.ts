@@ -9,6 +9,7 @@ import {
   getVolumeLocalName,
   hasComposeStorage,
   isEngineManagedVolume,
+  isOneOff,
   isSameMachine,
   isSharedVolume,
   isVolumeHeld,
@@ -49,7 +50,8 @@ export function attachVolumes(
   if (!isTracking) return declared.length === 0 ? {} : { volumes: declared };
   const isCompose = hasComposeStorage(service);
   const ref = toVolumeNodeRef(node.id, node);
-  const keepsAnonymousVolumes = isCompose && node.description?.ReportsVolumes === true;
+  const keepsAnonymousVolumes =
+    isCompose && !isOneOff(service.spec) && node.description?.ReportsVolumes === true;
   if (keepsAnonymousVolumes) adoptSubstitutes(draft, task, node);
   const slotStorage = listSlotStorage(draft.service, task, node);
   const adopted = slotStorage.flatMap(({ adopted, localName }) =>

@@ -14,6 +14,7 @@ import { listBackupStatuses } from "./backup-status.ts";
 import type { LeaderQuerySources, QueryContext } from "./context.ts";
 import { explainPort, explainWorkload } from "./explain.ts";
 import { describeNetwork } from "./network-details.ts";
+import { listProjects } from "./projects.ts";
 import { describeService } from "./service-details.ts";
 import { countReplicas } from "./task-counts.ts";
 import { listVolumes } from "./volumes.ts";
@@ -29,6 +30,7 @@ const HANDLERS: {
   "Service.CountReplicas": ({ view, taskCounts }) => countReplicas(view, taskCounts),
   "Workload.Explain": explainWorkload,
   "Workload.ExplainPort": explainPort,
+  "Project.List": listProjects,
   "Volume.List": listVolumes,
   "Network.Describe": describeNetwork,
   "Backup.Status": listBackupStatuses,

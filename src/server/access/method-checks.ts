@@ -238,6 +238,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Workload.Explain": operatorRead,
   "Workload.ExplainPort": operatorRead,
   "Cluster.Inventory": operatorRead,
+  "Project.List": operatorRead,
   "Volume.List": { authorize: checkVolumeListAccess, filter: filterVolumeList },
   "Network.Describe": workloadDiscovery,
   "Network.List": workloadDiscovery,

@@ -161,6 +161,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     requireOrchestrator(deps).query("Workload.Explain", request),
   "Workload.ExplainPort": (deps, request) =>
     requireOrchestrator(deps).query("Workload.ExplainPort", request),
+  "Project.List": (deps, request) => requireOrchestrator(deps).query("Project.List", request),
   "Cluster.Inventory": (deps, request) =>
     requireOrchestrator(deps).query("Cluster.Inventory", request),
   "Volume.List": (deps, request) =>

@@ -121,6 +121,14 @@ describe("a compose file", () => {
     assert.equal(agent.requests.length, 0);
   });
 
+  it("names what to use instead of a command or flag of docker compose", async () => {
+    const command = await kvorum(["compose", "-p", "shop", "create"]);
+    assert.equal(command.code, 1);
+    assert.match(command.err, /compose create is not supported: use kvorum compose up --no-start/);
+    const flag = await kvorum(["compose", "--parallel", "2", "up"]);
+    assert.match(flag.err, /--parallel is not supported: omit it/);
+  });
+
   it("deploys a stack through the Engine API if the agent has no workload API", async () => {
     mkdirSync(join(directory, "files"), { recursive: true });
     writeFixture("files/token.txt", "swordfish");

@@ -1,8 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { RunStateChange, TaskRow } from "../../../src/model/workload/index.ts";
-import { listRows } from "../../../src/orchestrator/control/index.ts";
-import { VolumeSwarm } from "./support/volume-swarm.ts";
+import { planOneOff } from "../../../src/api/compose/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import {
+  isReadOnlyAction,
+  type RunStateChange,
+  type StreamAction,
+  type TaskRow,
+} from "../../../src/model/workload/index.ts";
+import { handleControlRequest, listRows } from "../../../src/orchestrator/control/index.ts";
+import { resolveStreamTarget } from "../../../src/orchestrator/streams/target.ts";
+import { bind, VolumeSwarm } from "./support/volume-swarm.ts";
 
 const WEB = { project: "shop", replicas: 2, order: "start-first" } as const;
 
@@ -57,5 +65,41 @@ describe("Service.SetRunState", () => {
       listRunning(swarm).map(({ resumes }) => resumes),
       [undefined, undefined],
     );
+  });
+});
+
+describe("a service that mounts a directory of its host", () => {
+  const deny = (): never => {
+    throw new KvorumError("permission-denied", "missing the host rule");
+  };
+
+  it("needs the host rule to be stopped, run once or reached by a stream", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("web", { project: "shop", mounts: [bind("/srv")] });
+    await swarm.run(500);
+    const { context, view } = swarm;
+    const stop = { change: { serviceIds: ["web"], action: "stop" } } as const;
+    await assert.rejects(handleControlRequest(context, "Service.SetRunState", stop, deny), /host/);
+    const { spec } = listRows(view.services)[0] ?? assert.fail();
+    const options = { name: "job", isRemoved: true, usesAliases: false, client: undefined };
+    const apply = planOneOff({}, spec, options);
+    await assert.rejects(
+      handleControlRequest(context, "Workload.Apply", { apply }, deny),
+      /host rule/,
+    );
+    const taskId = listRunning(swarm)[0]?.id ?? "";
+    const actions: readonly StreamAction[] = [
+      { kind: "top" },
+      { kind: "signal", signal: "HUP" },
+      { kind: "run", stdin: false, endsWithClient: false },
+      { kind: "spawn", command: ["id"], stdin: false, tty: false },
+      { kind: "stat", path: "/" },
+      { kind: "download", path: "/" },
+      { kind: "upload", path: "/", asContainerUser: false },
+    ];
+    for (const action of actions) {
+      assert.equal(isReadOnlyAction(action), false);
+      assert.throws(() => resolveStreamTarget(view, { taskId, action }, deny), /host rule/);
+    }
   });
 });

@@ -1,14 +1,13 @@
-import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type DockerClient, pullImage } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { asJsonObject, isJsonObject } from "../../../lib/util/json.ts";
+import { asJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
-import { PULL_TIMEOUT_MS, REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
-import { getObjectField } from "./container-state.ts";
+import { REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
 import { type LocalImage, type PulledImageStore, parseLocalImage } from "./pulled-images.ts";
 import { getRegistryHost } from "./registry-auth.ts";
 
@@ -133,7 +132,7 @@ export class ImagePuller {
       pull.hasStarted = true;
       this.#unresponsiveUntil.delete(getRegistryHost(image));
     };
-    const result = this.#pull(request, onResponse)
+    const result = pullImage(this.#options.engine, request, onResponse)
       .then(() => this.#options.pulledImages.recordPull(image, local))
       .then(
         () => undefined,
@@ -149,29 +148,6 @@ export class ImagePuller {
   }
 
   /** Rejects with the registry's error. */
-  async #pull(
-    { image, auth, Platform: platform }: ImagePullRequest,
-    onResponse: (status: number) => void,
-  ): Promise<void> {
-    const { name, tag } = splitImageReference(image);
-    const query = new URLSearchParams({ fromImage: name, tag, ...(platform && { platform }) });
-    const headers = auth === "" ? {} : { "X-Registry-Auth": padBase64(auth) };
-    const response = await this.#options.engine.request({
-      method: "POST",
-      path: `/images/create?${query}`,
-      headers,
-      onResponse,
-      timeoutMs: PULL_TIMEOUT_MS,
-    });
-    // The status code is sent before the pull starts, so errors appear in the last lines of the
-    // body.
-    for (const line of response.body.toString("utf8").trim().split("\n").slice(-2)) {
-      const message = line === "" ? undefined : parseJson(line);
-      if (!isJsonObject(message)) continue;
-      const error = getObjectField(message, "errorDetail")["message"] ?? message["error"];
-      if (typeof error === "string") throw new DockerApiError(500, error);
-    }
-  }
 }
 
 /** Reports whether an inspected image is for a platform such as `linux/arm/v7`. */
@@ -190,23 +166,4 @@ function isFor(inspected: Buffer, platform: string): boolean {
 /** Reports whether a reference is a digest or an image ID, whose content cannot change. */
 function isPinned(image: string): boolean {
   return image.includes("@") || /^(sha256:[0-9a-f]+|[0-9a-f]{64})$/.test(image);
-}
-
-/** Adds base64 padding, because older engines ignore unpadded credentials. */
-function padBase64(auth: string): string {
-  const bare = auth.replace(/=+$/, "");
-  return bare.padEnd(Math.ceil(bare.length / 4) * 4, "=");
-}
-
-/**
- * Splits an image reference into name and tag or digest. Defaults to `latest`, because the engine
- * would otherwise pull all tags.
- */
-function splitImageReference(image: string): { readonly name: string; readonly tag: string } {
-  const [plain = image, digest] = image.split("@");
-  if (digest !== undefined) return { name: plain, tag: digest };
-  const colon = plain.lastIndexOf(":");
-  return colon > plain.lastIndexOf("/")
-    ? { name: plain.slice(0, colon), tag: plain.slice(colon + 1) }
-    : { name: plain, tag: "latest" };
 }

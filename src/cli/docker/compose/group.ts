@@ -1,4 +1,5 @@
 import { type CommandGroup, createLeafCommand } from "../../tree.ts";
+import { UNSUPPORTED_COMMANDS } from "./unsupported.ts";
 
 /** Flags without a value that can precede the command's name. */
 const SWITCHES = /^--?(dry-run|h|help|all-resources|compatibility)$/;
@@ -9,6 +10,7 @@ export const composeCommandGroup: CommandGroup = {
   usage: "compose [options] <subcommand> [options] [args]",
   help: "Reads the Compose files in the current directory as docker compose does. For example:\n\n    $ kvorum compose up -d\n    $ kvorum compose -f compose.yaml -f production.yaml up --dry-run",
   normalizeArgs: moveLeadingFlags,
+  unsupported: UNSUPPORTED_COMMANDS,
   commands: {
     build: createLeafCommand(
       "Build the images of services",
@@ -18,9 +20,21 @@ export const composeCommandGroup: CommandGroup = {
       "Validate and print the merged project",
       async () => (await import("./config.ts")).composeConfigCommand,
     ),
+    cp: createLeafCommand(
+      "Copy files to or from a service",
+      async () => (await import("./cp.ts")).composeCpCommand,
+    ),
     down: createLeafCommand(
       "Remove a project, but keep its volumes",
       async () => (await import("./down.ts")).composeDownCommand,
+    ),
+    exec: createLeafCommand(
+      "Run a command in a running service",
+      async () => (await import("./exec.ts")).composeExecCommand,
+    ),
+    images: createLeafCommand(
+      "List the images of a project",
+      async () => (await import("./lists.ts")).composeImagesCommand,
     ),
     kill: createLeafCommand(
       "Kill services, or send them a signal",
@@ -30,9 +44,21 @@ export const composeCommandGroup: CommandGroup = {
       "Print the logs of a project",
       async () => (await import("./logs.ts")).composeLogsCommand,
     ),
+    ls: createLeafCommand(
+      "List projects",
+      async () => (await import("./lists.ts")).composeLsCommand,
+    ),
+    port: createLeafCommand(
+      "Print the published address of a port",
+      async () => (await import("./lists.ts")).composePortCommand,
+    ),
     ps: createLeafCommand(
       "List the tasks of a project",
       async () => (await import("./ps.ts")).composePsCommand,
+    ),
+    pull: createLeafCommand(
+      "Pull the images of services",
+      async () => (await import("./pull.ts")).composePullCommand,
     ),
     restart: createLeafCommand(
       "Restart services",
@@ -42,6 +68,10 @@ export const composeCommandGroup: CommandGroup = {
       "Remove stopped services",
       async () => (await import("./run-state.ts")).composeRmCommand,
     ),
+    run: createLeafCommand(
+      "Run a one-off command of a service",
+      async () => (await import("./run.ts")).composeRunCommand,
+    ),
     start: createLeafCommand(
       "Start stopped services",
       async () => (await import("./run-state.ts")).composeStartCommand,
@@ -49,6 +79,10 @@ export const composeCommandGroup: CommandGroup = {
     stop: createLeafCommand(
       "Stop services",
       async () => (await import("./run-state.ts")).composeStopCommand,
+    ),
+    top: createLeafCommand(
+      "List the processes of a project",
+      async () => (await import("./lists.ts")).composeTopCommand,
     ),
     up: createLeafCommand(
       "Create or update the services of a project",

@@ -3,7 +3,9 @@ import { once } from "node:events";
 import {
   DEFAULT_DOCKER_HOST,
   DockerClient,
+  type PullRequest,
   parseDockerHost,
+  pullImage,
   readConfigDigest,
 } from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
@@ -58,6 +60,10 @@ export class LocalDockerClient implements Disposable {
     const digest = description.Descriptor?.digest ?? "";
     if (digest === "") throw new KvorumError("unavailable", "the engine returned no digest");
     return digest;
+  }
+
+  async pull(request: PullRequest): Promise<void> {
+    await pullImage(await this.#connect(), request);
   }
 
   async findImage(image: string): Promise<LocalImage | undefined> {

@@ -1,7 +1,7 @@
 import { DockerFrameReader } from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { ServiceRow } from "../../../model/workload/index.ts";
+import { isOneOff, type ServiceRow } from "../../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";
@@ -59,7 +59,8 @@ export const composeLogsCommand: DockerCommand = {
         ? realClock.after(remainingMs + LATE_LINES_MS, () => stop.abort())
         : undefined;
     const options = { follow, since, until, signal: stop.signal };
-    return (await printProjectLogs(call, name, services, options)) ? 0 : 1;
+    const regular = services.filter(({ spec }) => !isOneOff(spec));
+    return (await printProjectLogs(call, name, regular, options)) ? 0 : 1;
   },
 };
 

@@ -82,7 +82,7 @@ export const composeRestartCommand: DockerCommand = {
     const selection = await selectServices(call);
     const isFollowedBy = (row: ServiceRow, other: ServiceRow): boolean => {
       const follower = selection.project?.allServices[getComposeServiceName(other)];
-      const follows = Boolean(follower?.depends_on?.[getComposeServiceName(row)]?.restart);
+      const follows = follower?.depends_on?.[getComposeServiceName(row)]?.restart === true;
       return follows && !call.flags.bool("no-deps");
     };
     for (const wave of splitIntoWaves(addRelated(selection, isFollowedBy))) {

@@ -6,6 +6,7 @@ import {
   planCleanup,
   planComposeUp,
   STACK_IMAGE_LABEL,
+  type TranslatedProject,
   translateProject,
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
@@ -139,8 +140,10 @@ export const composeUpCommand: DockerCommand = {
     const isQuiet = flags.string("progress") === "quiet";
     const terminal = isQuiet ? { ...call.terminal, print: () => undefined } : call.terminal;
     const project = await loadProjectFromFlags(call);
-    const { request, before } = await deployProject({ ...call, terminal }, project);
-    if (flags.bool("dry-run") || flags.bool("no-start")) return 0;
+    const { request, workload, before } = await planDeployment({ ...call, terminal }, project);
+    const dryRun = flags.bool("dry-run");
+    printChanges(terminal, await sendApplyRequest(api, { ...request, dryRun }, workload), dryRun);
+    if (dryRun || flags.bool("no-start")) return 0;
     const deployed = await pollNamespace(api, terminal, project.name);
     await startExitedReplicas({ ...call, terminal }, request, before, deployed);
     const cleanup = planCleanup(project.name, deployed);
@@ -157,11 +160,17 @@ export const composeUpCommand: DockerCommand = {
   },
 };
 
-/** Builds and resolves the images, and applies the project in one request. */
-async function deployProject(
+interface Deployment {
+  readonly request: ApplyRequest;
+  readonly workload: TranslatedProject;
+  readonly before: NamespaceContents;
+}
+
+/** Builds and resolves the images, and returns the request that deploys the project. */
+export async function planDeployment(
   call: DockerCommandContext,
   project: ComposeProject,
-): Promise<{ readonly request: ApplyRequest; readonly before: NamespaceContents }> {
+): Promise<Deployment> {
   const { api, flags, terminal, args } = call;
   const isDryRun = flags.bool("dry-run");
   const [, resolve] =
@@ -237,12 +246,7 @@ async function deployProject(
     dryRun: async (each) =>
       (await sendApplyRequest(api, { ...each, dryRun: true }, workload)).objects,
   });
-  printChanges(
-    terminal,
-    await sendApplyRequest(api, { ...request, dryRun: isDryRun }, workload),
-    isDryRun,
-  );
-  return { request, before: current };
+  return { request, workload, before: current };
 }
 
 /** Starts the replicas that had exited before the deployment, and that it has not replaced. */

@@ -133,6 +133,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Backup.Finish": ownNode,
   "Workload.List": createAdminOnlyRule,
   "Cluster.Inventory": createAdminOnlyRule,
+  "Project.List": createAdminOnlyRule,
   "Service.Describe": createAdminOnlyRule,
   "Service.CountReplicas": createAdminOnlyRule,
   "Volume.List": createAdminOnlyRule,

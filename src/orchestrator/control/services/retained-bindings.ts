@@ -1,4 +1,5 @@
 import {
+  isOneOff,
   listSlotStorage,
   listSlotStorageTemplates,
   type NodeRow,
@@ -16,7 +17,7 @@ import type { Transaction } from "../transaction.ts";
 export function retainVolumeBindings(tx: Transaction, service: ServiceRow): void {
   const { cluster } = tx.view;
   if (cluster === undefined || service.volumeBindings === undefined) return;
-  if (listNamedVolumes(service.spec).length === 0) return;
+  if (listNamedVolumes(service.spec).length === 0 || isOneOff(service.spec)) return;
   const { Name } = service.spec;
   const newest = {
     serviceName: Name,

@@ -53,7 +53,7 @@ const ROUTES = {
     POST /v1/workload/apply; GET /v1/workload/namespace/*name; GET /v1/workload/cluster;
     GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
-    POST /v1/workload/run-state;
+    POST /v1/workload/run-state; GET /v1/workload/projects;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
     POST /v1/operator/raft/transfer-leader; PUT /v1/kubernetes/credentials;

@@ -205,6 +205,7 @@ const DEFAULTS: Required<Script> = {
   "Volume.List": () => ({ value: { volumes: [], incompleteNodes: [] } }),
   "Workload.Explain": rejectAsNotFound,
   "Workload.ExplainPort": rejectAsNotFound,
+  "Project.List": () => ({ value: [] }),
   "Cluster.Inventory": () => ({ value: { nodes: [], networks: [] } }),
   "Network.Describe": rejectAsNotFound,
   "Network.List": () => ({ value: [], meta: META }),

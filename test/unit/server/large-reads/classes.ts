@@ -199,6 +199,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Workload.ExplainPort",
     "Network.Describe",
     "Cluster.Inventory",
+    "Project.List",
     "Usage.Nodes",
     "Usage.Services",
     "Usage.Tasks",

@@ -86,6 +86,18 @@ export const workloadRoutes: readonly Route[] = [
   },
   {
     method: "GET",
+    path: "/v1/workload/projects",
+    description: "List the Compose projects",
+    parameters: WRITE_PARAMETERS,
+    body: NO_BODY,
+    responses: { 200: "Each `name`, with its `created`, `running` and `exited` replicas" },
+    async handle(call, context) {
+      const options = parseWriteOptions(call, context);
+      return toResponse(await context.backend.call("Project.List", { options }));
+    },
+  },
+  {
+    method: "GET",
     path: "/v1/workload/namespace/*name",
     description: "List the objects and tasks of a namespace, without secret values",
     parameters: [pathParam("name", "The namespace or Compose project"), ...READ_PARAMETERS],

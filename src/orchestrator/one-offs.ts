@@ -1,0 +1,64 @@
+import { TimeSlicer } from "../lib/platform/index.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
+import { CowTree } from "../lib/util/cow-tree.ts";
+import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
+import type { Scope } from "../lib/util/scope.ts";
+import { ONE_OFF_LABEL, type ServiceRow, type TaskRow } from "../model/workload/index.ts";
+import type { OrchestratorContext } from "../server/index.ts";
+import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
+import { isTaskScheduled, isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
+
+const CHECK_INTERVAL_MS = 2000;
+/** How long a job remains after its end, so that its client can read why it failed. */
+const ENDED_JOB_RETENTION_MS = 5000;
+/** How long a job may wait for a node. Its client has probably given up by then. */
+const UNSCHEDULED_JOB_RETENTION_MS = 600_000;
+
+/**
+ * Removes the jobs of `compose run --rm` that their clients have left behind. Runs until the
+ * leadership term ends.
+ */
+export function removeEndedOneOffs(
+  context: OrchestratorContext,
+  term: Scope,
+  remove: (serviceId: string) => Promise<unknown>,
+): void {
+  const { clock } = context.platform;
+  const wake = new InterruptibleSleeper(clock);
+  term.spawn("one-off removal", async (signal) => {
+    signal.addEventListener("abort", wake.call);
+    const jobs = new Map<string, ServiceRow>();
+    let known = new CowTree<ServiceRow>().freeze();
+    while (!signal.aborted) {
+      using _store = context.onceChanged(wake.call, ["services"]);
+      const view = context.view();
+      const slices = new TimeSlicer(clock);
+      for (const { key, after } of diffTrees(known, view.services)) {
+        if (after?.spec.Labels[ONE_OFF_LABEL] === "remove" && after.job) jobs.set(key, after);
+        else jobs.delete(key);
+        await slices.next();
+      }
+      known = view.services;
+      for (const job of jobs.values()) {
+        if (signal.aborted || !isAbandoned(job, view.tasksOfService(job.id), clock.wall()))
+          continue;
+        await remove(job.id).catch((error: unknown) => {
+          if (!(error instanceof KvorumError)) throw error;
+          context.logger.warn("Failed to remove a job; retrying", {
+            error: getErrorMessage(error),
+          });
+        });
+      }
+      await wake.sleep(jobs.size === 0 ? Number.POSITIVE_INFINITY : CHECK_INTERVAL_MS);
+    }
+  });
+}
+
+function isAbandoned({ createdAt }: ServiceRow, tasks: readonly TaskRow[], now: number): boolean {
+  if (!tasks.some(isTaskScheduled)) return now - createdAt >= UNSCHEDULED_JOB_RETENTION_MS;
+  return tasks.every(
+    (task) =>
+      (isTaskTerminal(task) || !shouldTaskRun(task)) &&
+      now - task.updatedAt >= ENDED_JOB_RETENTION_MS,
+  );
+}

@@ -1,0 +1,23 @@
+import { isOneOff, type ProjectSummary } from "../../model/workload/index.ts";
+import { groupBySlot, isRunning, isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
+import type { QueryContext } from "./context.ts";
+
+/** Lists the Compose projects by name. */
+export function* listProjects({ view }: QueryContext): Generator<void, readonly ProjectSummary[]> {
+  const projects = new Map<string, { -readonly [K in keyof ProjectSummary]: ProjectSummary[K] }>();
+  for (const [id, { spec }] of view.services.entries()) {
+    yield;
+    if (spec.Owner?.FrontEnd !== "compose" || isOneOff(spec)) continue;
+    const name = spec.Owner.Name;
+    const project = projects.get(name) ?? { name, created: 0, running: 0, exited: 0 };
+    projects.set(name, project);
+    for (const slot of groupBySlot(view.tasksOfService(id)).values()) {
+      if (slot.some(isRunning)) project.running += 1;
+      else if (slot.some((task) => shouldTaskRun(task) && !isTaskTerminal(task)))
+        project.created += 1;
+      else project.exited += 1;
+      yield;
+    }
+  }
+  return [...projects.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}

@@ -174,6 +174,11 @@ export class Host implements AsyncDisposable {
     return `${this.#options.directory}/a`;
   }
 
+  /** The address of the engine, in the format of `DOCKER_HOST`. */
+  get engineAddress(): string {
+    return this.#socket;
+  }
+
   stopEngine(): Promise<void> {
     return terminate(this.#engine);
   }

@@ -43,6 +43,7 @@ export class PostgresCluster implements AsyncDisposable {
   readonly directory: string = createTempDirectory("p");
   hosts: readonly Host[] = [];
   #network: Network | undefined;
+  #archive = "";
 
   get manager(): Host {
     return this.host("h1");
@@ -61,7 +62,7 @@ export class PostgresCluster implements AsyncDisposable {
   async startHosts(getAgentFlags?: () => readonly string[]): Promise<void> {
     this.#network = new Network(4);
     const agentFlags = getAgentFlags?.();
-    const archive = await buildPostgresArchive(this.directory);
+    this.#archive = await buildPostgresArchive(this.directory);
     this.hosts = this.#network.hosts.slice(0, 3).map((host, at) => {
       const directory = join(this.directory, `${at + 1}`);
       return new Host({
@@ -72,17 +73,21 @@ export class PostgresCluster implements AsyncDisposable {
         ...(agentFlags && { agentFlags }),
       });
     });
-    const changes = [
-      'CMD ["start-postgres"]',
-      `ENV PATH=${BIN}:/bin PGDATA=${POSTGRES_DATA} PGUSER=postgres`,
-    ].flatMap((change) => ["--change", change]);
     const start = async (host: Host): Promise<void> => {
       await host.start();
       // The hosts reach this machine and each other, but nothing else.
       await host.command("ip", "route", "del", "default");
-      await host.engine("import", ...changes, archive, POSTGRES_IMAGE);
+      await this.loadImage(host);
     };
     await Promise.all(this.hosts.map(start));
+  }
+
+  async loadImage(host: Host): Promise<void> {
+    const changes = [
+      'CMD ["start-postgres"]',
+      `ENV PATH=${BIN}:/bin PGDATA=${POSTGRES_DATA} PGUSER=postgres`,
+    ].flatMap((change) => ["--change", change]);
+    await host.engine("import", ...changes, this.#archive, POSTGRES_IMAGE);
   }
 
   async formSwarm(): Promise<void> {

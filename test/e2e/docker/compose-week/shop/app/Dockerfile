@@ -1,0 +1,3 @@
+FROM node:test
+COPY shop /shop
+ENTRYPOINT ["node", "/shop"]

@@ -58,6 +58,8 @@ export interface SwarmNodeDeps {
   readonly platform: Omit<RealPlatform, "signals">;
   readonly interfaces: () => readonly NetInterface[];
   readonly environment: AgentEnvironment;
+  /** The data directory. The configuration of a locked agent does not have it. */
+  readonly dataDir: string;
   /** The local container engine's address, if there is one. */
   readonly engine: string | undefined;
   readonly overlay: OverlayNetworkManager | undefined;
@@ -104,11 +106,12 @@ export class SwarmNode implements AsyncDisposable {
     });
     const virtualAddresses = overlay?.virtualAddresses;
     const logger = this.#logger.named("traffic");
+    const proxyConfig = { ...this.agent.config, dataDir: deps.dataDir };
     const { isStandalone = false } = deps.environment;
     this.#traffic = new TrafficRouter({
       ...platform,
       logger,
-      proxy: isStandalone ? openProxyProcess(this.agent.config, platform, logger) : undefined,
+      proxy: isStandalone ? openProxyProcess(proxyConfig, platform, logger) : undefined,
       virtualAddresses,
       hostLinks: overlay?.hostLinks,
       ...getPublishedPortOptions(this.agent.config),
@@ -419,9 +422,11 @@ export class SwarmNode implements AsyncDisposable {
           void this.#recordAdmission(admitted);
           if (autolock !== undefined) scope.spawn("autolock", () => autolock.follow());
           routing?.[Symbol.dispose]();
-          routing = scope.use(
-            this.#traffic.follow(createRoutingTableClient(agent, admitted.nodeId)),
-          );
+          // The empty table of a locked agent must not replace that of a running proxy.
+          if (this.#deps.inner.state !== "locked")
+            routing = scope.use(
+              this.#traffic.follow(createRoutingTableClient(agent, admitted.nodeId)),
+            );
           tasks.runAs(admitted.nodeId, work);
           this.#credentials.watchRotations(agent, { nodeId: admitted.nodeId, scope });
           if ("raft" in agent)

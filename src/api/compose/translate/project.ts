@@ -148,9 +148,7 @@ function translateNetworks(
     const at = getKeyLocation(definition ?? project.document);
     const name = getNetworkName(project, key);
     if (PREDEFINED_NETWORKS.includes(name)) continue;
-    // Other projects can rely on the name only if the file states it.
-    const isNamed = definition?.name !== undefined || isExternalResource(definition ?? {});
-    if (isNamed && name !== getResourceName(project, key, definition ?? {}))
+    if (name !== getResourceName(project, key, definition ?? {}))
       diagnostics.warn(
         at,
         `the network is named ${name}, because the names of cluster networks are DNS labels`,

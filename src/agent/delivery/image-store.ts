@@ -1,4 +1,5 @@
-import { confineImageArchive, type DockerClient } from "../../lib/docker-client/index.ts";
+import { confineImageArchive } from "../../lib/archive/index.ts";
+import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";

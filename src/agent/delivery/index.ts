@@ -1,3 +1,4 @@
+export { DeliveredFileStore, isDeliveryVolume } from "./file-store.ts";
 export { DeliveredImageStore } from "./image-store.ts";
 export { DeliveryReceiver } from "./receiver.ts";
 export { DeliverySender } from "./sender.ts";

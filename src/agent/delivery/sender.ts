@@ -34,7 +34,9 @@ export class DeliverySender {
 
   async #takeJobs(): Promise<void> {
     const { stores, offer } = this.#options;
-    const names = (await Promise.all(stores.map((store) => store.list()))).flat();
+    // A node whose engine is down still offers its files.
+    const lists = await Promise.all(stores.map((store) => store.list().catch(crashOnBug)));
+    const names = lists.flatMap((list) => list ?? []);
     for (const job of await offer(names, MAX_CONCURRENT_DELIVERIES - this.#running)) {
       const store = stores.find((each) => each.describe(job.name) !== undefined);
       if (store === undefined) continue;

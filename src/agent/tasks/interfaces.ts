@@ -300,6 +300,8 @@ export interface TaskDeliveries {
     signal: AbortSignal,
     onProgress: (message: string) => void,
   ): Promise<string | undefined>;
+  /** Points the mounts of delivered files to the copies on this node. */
+  redirectMounts(spec: ContainerSpec): Promise<ContainerSpec>;
   /** Removes the deliveries that no service needs. */
   removeUnused(): Promise<void>;
 }

@@ -178,9 +178,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     docker &&
     new DockerTaskDriver(scope, {
       ...docker,
-      nodeId,
-      clock,
-      logger,
+      ...{ nodeId, clock, logger, deliveries },
       clients,
       files: taskFiles,
       hostFiles: platform.files,

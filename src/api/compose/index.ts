@@ -8,6 +8,7 @@ export {
 export { followReplacements, hasExitedReplica, isTargeted } from "./lifecycle.ts";
 export { planOneOff } from "./one-off.ts";
 export {
+  getProjectOwner,
   IMAGE_ID_LABEL,
   isProjectObject,
   planCleanup,
@@ -37,6 +38,7 @@ export {
   STACK_IMAGE_LABEL,
   STACK_NAMESPACE_LABEL,
 } from "./translate/context.ts";
+export { isProjectMount } from "./translate/mounts.ts";
 export {
   type TranslatedProject,
   type TranslatedService,

@@ -4,6 +4,7 @@ import {
   ANONYMOUS_VOLUMES_LABEL,
   type ApplyRequest,
   type ControlFailure,
+  findDeliveredFiles,
   getServiceView,
   getVolumeLocalName,
   isMountExempt,
@@ -44,7 +45,7 @@ import {
   STACK_NAMESPACE_LABEL,
   withProjectLabel,
 } from "./translate/context.ts";
-import { isDockerSocket, isLocalVolume } from "./translate/mounts.ts";
+import { isDockerSocket, isLocalVolume, isProjectMount } from "./translate/mounts.ts";
 import type { TranslatedProject, TranslatedService } from "./translate/project.ts";
 
 /** The ports of SSH, SMTP, DNS and mail submission. */
@@ -83,7 +84,7 @@ export interface ComposePlan {
   readonly warnings: readonly Diagnostic[];
 }
 
-function getProjectOwner(name: string): ObjectOwner {
+export function getProjectOwner(name: string): ObjectOwner {
   return { FrontEnd: "compose", Kind: "project", Name: name };
 }
 
@@ -277,15 +278,15 @@ function findLastRenewal(name: string, { volumes }: NamespaceContents): string |
 /** Pins a service to the local node if its image or mounted files exist only there. */
 function buildLocalPlacement(
   { project }: TranslatedProject,
-  { key, service, spec }: TranslatedService,
+  { key, service, spec, pinReason }: TranslatedService,
   { images, localNode, nodeCount = 1 }: ComposeUpOptions,
   diagnostics: DiagnosticCollector,
 ): Pick<TaskSpec, "Placement"> {
   if (localNode === undefined) return {};
-  const { Placement = {}, ContainerSpec } = spec.TaskTemplate;
+  const { Placement = {}, ContainerSpec = {} } = spec.TaskTemplate;
   const { Constraints = [] } = Placement;
-  const projectMount = ContainerSpec?.Mounts?.find(
-    ({ Type, Source }) => Type === "bind" && `${Source}/`.startsWith(`${project.directory}/`),
+  const projectMount = ContainerSpec.Mounts?.find(
+    (mount) => isProjectMount(project, mount) && !findDeliveredFiles(ContainerSpec, mount),
   );
   const effect = `so placement constraints pin the service to ${localNode.name}`;
   if (images?.get(key)?.localId !== undefined)
@@ -296,7 +297,7 @@ function buildLocalPlacement(
   else if (projectMount !== undefined && nodeCount > 1 && Constraints.length === 0)
     diagnostics.warn(
       getKeyLocation(service, "volumes"),
-      `${projectMount.Source} is in the project's directory, ${effect}; use configs, or set constraints`,
+      `${projectMount.Source} is in the project's directory, ${effect}; ${pinReason ?? "use configs, or set constraints"}`,
     );
   else return {};
   return { Placement: { ...Placement, Constraints: [...Constraints, `node.id==${localNode.id}`] } };

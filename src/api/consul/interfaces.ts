@@ -175,6 +175,8 @@ export interface SwarmMember {
   needsNoToken(request: EngineRequest): boolean;
   /** Updates the leader's response with this node's local state. */
   refine?(request: EngineRequest, response: EngineResponse): Promise<EngineResponse>;
+  /** Stores an archive of project files, so that nodes can copy it. */
+  storeFiles?(name: string, archive: AsyncIterable<Uint8Array>): Promise<void>;
   /** Streams task logs from all nodes. Returns `undefined` if this is not a log request. */
   logs(
     request: EngineRequest,

@@ -1,4 +1,5 @@
 import {
+  DeliveredFileStore,
   DeliveredImageStore,
   DeliveryReceiver,
   DeliverySender,
@@ -20,22 +21,27 @@ export interface DeliveryOptions {
   readonly agent: RunningServer | RunningClient;
   readonly nodeId: string;
   readonly engine: string | undefined;
-  readonly platform: Pick<Platform, "clock">;
+  readonly platform: Pick<Platform, "clock" | "files">;
+  /** The agent's private directory for task state. */
+  readonly directory: string;
   readonly logger: Logger;
 }
 
-/** Starts to exchange deliveries with other nodes. Returns `undefined` without an engine. */
+/** Starts to exchange deliveries with other nodes. */
 export function startDeliveries(
   scope: Scope,
   options: DeliveryOptions,
-): TaskDeliveries | undefined {
+): TaskDeliveries & { removeFiles(): Promise<void> } {
   const { agent, nodeId, logger } = options;
   const { ownBackend: backend } = agent;
   const { clock } = options.platform;
-  if (options.engine === undefined || validateDockerHost(options.engine) !== undefined)
-    return undefined;
-  const engine = scope.use(new DockerClient(parseDockerHost(options.engine), clock));
-  const common = { stores: [new DeliveredImageStore(engine)], clock, logger };
+  const engine =
+    options.engine === undefined || validateDockerHost(options.engine) !== undefined
+      ? undefined
+      : scope.use(new DockerClient(parseDockerHost(options.engine), clock));
+  const files = new DeliveredFileStore(options.platform.files, options.directory, engine);
+  const stores = engine === undefined ? [files] : [files, new DeliveredImageStore(engine)];
+  const common = { stores, clock, logger };
   const caller = { nodeId, options: { datacenter: "", token: "" } };
   const sender = new DeliverySender({
     ...common,
@@ -63,6 +69,10 @@ export function startDeliveries(
     );
   return {
     fetch: (name, signal, onProgress) => receiver.fetch(name, signal, onProgress),
+    redirectMounts: (spec) => files.redirectMounts(spec),
+    async removeFiles() {
+      for (const name of await files.list()) await files.remove(name);
+    },
     removeUnused: () => sweeper.sweep(),
   };
 }

@@ -1,7 +1,9 @@
 import { stat } from "node:fs/promises";
+import { DeliveredFileStore } from "../../agent/delivery/index.ts";
 import type { SwarmMember } from "../../api/consul/index.ts";
 import { addLocalNetworkState, readLogs, startEngineApiServer } from "../../api/docker/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { getTaskDirectory } from "./activation.ts";
 import { openLocalOverlay } from "./local-overlay.ts";
 import {
   getInitialAccessToken,
@@ -24,7 +26,9 @@ export interface NodeRuntimeOptions
 export interface NodeRuntime {
   readonly node: SwarmNode;
   /** Handles the HTTP API's requests about this node. */
-  readonly member: Required<Pick<SwarmMember, "response" | "refine" | "needsNoToken">> & {
+  readonly member: Required<
+    Pick<SwarmMember, "response" | "refine" | "needsNoToken" | "storeFiles">
+  > & {
     readonly logs: (
       ...args: Parameters<SwarmMember["logs"]>
     ) => NonNullable<ReturnType<SwarmMember["logs"]>>;
@@ -59,6 +63,10 @@ export async function prepareNodeRuntime(
         refine: async (request, response) => {
           if (isUnlockKeyRequest(request)) await node.syncUnlockKey();
           return addLocalNetworkState(createApi(node), request, response);
+        },
+        storeFiles(name, archive) {
+          const directory = getTaskDirectory(inner.agent.config, environment.userId);
+          return new DeliveredFileStore(platform.files, directory).write(name, archive);
         },
         needsNoToken: (request) => isAllowedWhileLocked(createApi(node), request),
         logs: (request, { token, signal }) =>

@@ -52,6 +52,7 @@ export function createOnDemandMember(options: OnDemandMemberOptions): SwarmMembe
     },
     refine: async (request, response) =>
       (await runtime()?.member.refine(request, response)) ?? response,
+    storeFiles: async (name, archive) => (await startNode()).member.storeFiles(name, archive),
     needsNoToken: (request) => runtime()?.member.needsNoToken(request) ?? false,
     logs: (request, call) =>
       inner() !== undefined && isLogsRequest(request.method, request.path)

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { isDeliveryVolume } from "../../agent/delivery/index.ts";
 import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
 import type { PortForwardingMode, TrafficRouter } from "../../agent/network/proxy/index.ts";
 import { startTaskRunner, type TaskRunner } from "../../agent/tasks/index.ts";
@@ -112,6 +113,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     engine: engineAddress,
     refreshInventory: () => runner.refreshInventory(),
   });
+  const deliveries = startDeliveries(scope, { ...options, directory, engine: engineAddress });
   let reconciled = false;
   let ending = false;
   const backupModule =
@@ -157,8 +159,9 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     registrations,
     tls: () => undefined,
     engine: engineAddress,
-    deliveries: startDeliveries(scope, { ...options, engine: engineAddress }),
-    isVolumeHidden: (name) => transfers?.runner.isPendingCopy(name) === true,
+    deliveries,
+    isVolumeHidden: (name) =>
+      isDeliveryVolume(name) || transfers?.runner.isPendingCopy(name) === true,
     missingCapabilities: () =>
       overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {
@@ -208,6 +211,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       overlay?.withdrawAttachable();
       await runner.removeAll();
       await registrations.keepOnly(new Set());
+      await deliveries.removeFiles().catch(crashOnBug);
       await platform.files.remove(directory);
     },
   };

@@ -1,6 +1,8 @@
 export { createPathPacker, unpackPath } from "./copy.ts";
 export { checkFreeSpace, TreeExtractor } from "./extract.ts";
 export { loadFileCalls } from "./file-calls.ts";
+export { FILE_SET_ROOT, type FileSet, packFileSet, readFileSet } from "./file-set.ts";
+export { confineImageArchive, readConfigDigest } from "./image-archive.ts";
 export {
   type ArchiveLink,
   acceptLink,

@@ -16,6 +16,5 @@ export {
   encodeDockerFrame,
   stripFrameHeaders,
 } from "./frames.ts";
-export { confineImageArchive, readConfigDigest } from "./image-archive.ts";
 export { GATEWAY_NETWORK, getBridgeDevice, inspectOrEmpty } from "./inspect.ts";
 export { type PullRequest, pullImage } from "./pull.ts";

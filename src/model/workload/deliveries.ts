@@ -3,15 +3,19 @@
 import { list, nonNegativeIntSchema, record, stringSchema } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
 import { listContainers } from "./instances.ts";
-import type { TaskSpec } from "./spec.ts";
+import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 import type { TransferEndpoint } from "./volume-transfers.ts";
 
 /** The registry in the name of a delivered image. DNS never resolves `.invalid`. */
 export const DELIVERED_IMAGE_HOST = "kvorum.invalid";
+/** The name of delivered files is this prefix and their digest. */
+export const DELIVERED_FILES_PREFIX = "files-";
 /** The start of a task's status message while its node receives a delivery. */
 export const DELIVERY_PROGRESS_PREFIX = "receiving ";
 
 const DELIVERED_IMAGE = /^kvorum\.invalid\/([\w.-]+):([\w-]+)\.([0-9a-f]{64})$/;
+/** With a mount's target appended, the container label that holds the digest of its files. */
+const FILES_LABEL_PREFIX = "io.kvorum.files:";
 /** A service's name starts with at least this much of its project's name. */
 const MAX_PROJECT_LENGTH = 55;
 
@@ -44,10 +48,42 @@ export function isInImageProject(serviceName: string, { project }: DeliveredImag
   return serviceName.startsWith(project.length < MAX_PROJECT_LENGTH ? `${project}_` : project);
 }
 
+/**
+ * Returns the name of the delivery that replaces a mount's source. Only a bind mount can have one,
+ * so a token without host privileges cannot obtain the files.
+ */
+export function findDeliveredFiles({ Labels }: ContainerSpec, mount: Mount): string | undefined {
+  if (mount.Type !== "bind" || mount.ReadOnly !== true) return undefined;
+  const digest = Labels?.[FILES_LABEL_PREFIX + mount.Target] ?? "";
+  return /^[0-9a-f]{64}$/.test(digest) ? DELIVERED_FILES_PREFIX + digest : undefined;
+}
+
+/** Makes the main and init containers that have a mount use delivered files for it. */
+export function withDeliveredFiles(task: TaskSpec, mount: Mount, digest: string): TaskSpec {
+  const mark = (container: ContainerSpec): ContainerSpec =>
+    container.Mounts?.some(
+      ({ Source, Target }) => Source === mount.Source && Target === mount.Target,
+    )
+      ? {
+          ...container,
+          Labels: { ...container.Labels, [FILES_LABEL_PREFIX + mount.Target]: digest },
+        }
+      : container;
+  return {
+    ...task,
+    ContainerSpec: mark(task.ContainerSpec ?? {}),
+    ...(task.InitContainers && { InitContainers: task.InitContainers.map(mark) }),
+  };
+}
+
 /** Returns the names of the deliveries that a node needs before it can run a task. */
 export function listDeliveries(spec: TaskSpec): readonly string[] {
-  const images = listContainers(spec).map(({ Image = "" }) => Image);
-  return [...new Set(images.filter((image) => DELIVERED_IMAGE.test(image)))];
+  const names = listContainers(spec).flatMap((container) => {
+    const { Image = "", Mounts = [] } = container;
+    const files = Mounts.flatMap((mount) => findDeliveredFiles(container, mount) ?? []);
+    return DELIVERED_IMAGE.test(Image) ? [Image, ...files] : files;
+  });
+  return [...new Set(names)];
 }
 
 export type DeliverySearch =
@@ -80,6 +116,8 @@ export const DELIVERY_METHODS = {
     },
     declareResponseType<DeliverySearch>(),
   ),
+  /** Rejects unless the caller may store files on an agent for delivery. */
+  "Delivery.Authorize": defineLeaderQueryMethod({}, declareResponseType<void>()),
   /** Reports the deliveries that a node has, and returns at most `capacity` jobs. */
   "Delivery.Offer": defineLeaderQueryMethod(
     { nodeId: stringSchema, names: list(stringSchema), capacity: nonNegativeIntSchema },

@@ -17,7 +17,7 @@ import {
 } from "./authorization.ts";
 import { BACKUP_ACL_CHECKS } from "./backups.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
-import { RESOURCE_ACL_CHECKS } from "./resources.ts";
+import { canRunHostAccessPods, RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
 import { canDiscoverWorkloads, isDiscoveryRequest } from "./task-socket.ts";
 import { authorizeKvWrite, filterTxnResults } from "./transactions.ts";
@@ -287,6 +287,9 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Transfer.Cancel": { authorize: checkTransferCancel },
   "Transfer.Sync": { authorize: checkKnownNode },
   "Delivery.Request": { authorize: checkKnownNode },
+  "Delivery.Authorize": {
+    authorize: ({ authorizer }) => requirePermission(canRunHostAccessPods(authorizer)),
+  },
   "Delivery.Offer": { authorize: checkKnownNode },
   "Swarm.Traffic": { authorize: checkKnownNode },
   "Swarm.Policies": {

@@ -218,6 +218,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     requireOrchestrator(deps).deliveries.request(request, (nodeIds) =>
       deps.context.pools.fireEvent(DELIVERY_REQUEST_EVENT, Buffer.from(nodeIds.join())),
     ),
+  "Delivery.Authorize": () => undefined,
   "Delivery.Offer": (deps, request) => requireOrchestrator(deps).deliveries.offer(request),
   "Usage.Report": ({ context }, request) => context.usage.record(request),
   "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),

@@ -1,6 +1,6 @@
 // Delivers built images and project files to three hosts that have no registry.
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
@@ -19,6 +19,7 @@ services:
     build: app
     command: [busybox, httpd, -f, -p, "80", -h, /www]
     ports: ["8080:80"]
+    volumes: ["./conf:/conf:ro", "./motd:/etc/motd:ro"]
     stop_grace_period: 1s
     healthcheck: { test: [CMD, busybox, wget, -qO-, "127.0.0.1/version"], interval: 1s }
 `;
@@ -71,6 +72,14 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
     await joinSwarm(host(2));
     write("app/Dockerfile", DOCKERFILE);
     write("app/version", "1");
+    write("motd", "hello");
+    write("conf/empty", "");
+    chownSync(join(directory, "shop/conf/empty"), 12, 34);
+    chmodSync(join(directory, "shop/conf/empty"), 0o640);
+    symlinkSync("empty", join(directory, "shop/conf/link"));
+    // The hosts share a file system, so hide the project from the workers.
+    for (const each of hosts.slice(1))
+      await each.command("mount", "-t", "tmpfs", "tmpfs", join(directory, "shop"));
     write("compose.yaml", COMPOSE_FILE);
   });
   after(async () => {
@@ -87,6 +96,18 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
     const tags = await host(2).engine("images", "--format={{.Repository}}");
     assert.equal(tags, "kvorum.invalid/shop-app");
     assert.match(await shell("kvorum compose up -d --build --scale app=2"), /is up to date/);
+  });
+
+  it("copies read-only files with their modes, and delivers an edit on restart", async (t) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    const script = "busybox stat -c '%a %u:%g %s %N' /conf/*; cat /etc/motd";
+    assert.equal(
+      await exec(host(2), "app", script),
+      "640 12:34 0 /conf/empty\n777 0:0 5 '/conf/link' -> 'empty'\nhello",
+    );
+    write("motd", "edited");
+    await shell("kvorum compose restart app");
+    assert.equal(await exec(host(2), "app", "cat /etc/motd"), "edited");
   });
 
   it("rolls out a code change without losing a request", async (t) => {
@@ -123,7 +144,7 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
     await host(2).startAgent();
     await until(
       "h3 runs it",
-      async () => (await exec(host(3), "app", "cat /www/*")) === "2",
+      async () => (await exec(host(3), "app", "cat /www/* /etc/motd")) === "2edited",
       90_000,
       1_000,
     );

@@ -32,6 +32,7 @@ import type {
   ContainerAttemptLogOptions,
   OverlayNetworkProvider,
   TaskAssignment,
+  TaskDeliveries,
   TaskDriver,
   TaskExit,
   TaskRuntimeInfo,
@@ -84,6 +85,7 @@ export interface DockerTaskDriverOptions
   readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
+  readonly deliveries?: TaskDeliveries | undefined;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
   node(): Promise<NodeDescription>;
 }
@@ -366,7 +368,8 @@ export class DockerTaskDriver implements TaskDriver {
     const attachments = joinsSandbox ? undefined : await this.#networks.attach(work);
     const spec = await this.#guard.prepare(work, given);
     await this.sandboxes.holdVolumes(work, spec, signal);
-    const mounts = await this.#mounts.prepare(work, spec);
+    const redirected = (await this.#options.deliveries?.redirectMounts(spec)) ?? spec;
+    const mounts = await this.#mounts.prepare(work, redirected);
     const name = getDockerContainerName(work);
     if (work.task.resumes !== undefined) this.#resumed.add(work.task.id);
     const image = await commitResumedContainer(work, {

@@ -166,3 +166,11 @@ export function isLocalVolume({ Type, Source = "", VolumeOptions }: Mount): bool
   const isRemote = /^(nfs|cifs|smb|ceph|glusterfs)/.test(Options["type"] ?? "");
   return Type === "volume" && Source !== "" && Name === "local" && !isRemote;
 }
+
+/** Reports whether a mount binds the project's directory, or something in it. */
+export function isProjectMount(
+  { directory }: { readonly directory: string },
+  mount: Mount,
+): boolean {
+  return mount.Type === "bind" && `${mount.Source}/`.startsWith(`${directory}/`);
+}

@@ -26,6 +26,8 @@ interface SpecWithLocation<Spec> {
 }
 
 export interface TranslatedService extends SpecWithLocation<ServiceSpec> {
+  /** Why the project's files that the service mounts are not copied to other nodes. */
+  readonly pinReason?: string;
   readonly key: string;
   readonly service: ComposeService;
 }

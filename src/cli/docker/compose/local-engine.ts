@@ -1,12 +1,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { readConfigDigest } from "../../../lib/archive/index.ts";
 import {
   DEFAULT_DOCKER_HOST,
   DockerClient,
   type PullRequest,
   parseDockerHost,
   pullImage,
-  readConfigDigest,
 } from "../../../lib/docker-client/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";

@@ -65,7 +65,7 @@ function mayPublish(
   { key, service }: TranslatedService,
   { reference, localId }: ResolvedImage,
   deployed: ContainerSpec | undefined,
-  { supportsDeliveries, forced }: PublishOptions,
+  options: PublishOptions,
 ): boolean {
   if (reference.includes("@") || isProcessImage(reference)) return false;
   if (localId === undefined && service.pull_policy === "always") return false;
@@ -73,8 +73,11 @@ function mayPublish(
   // A service that was deployed without deliveries must not restart until its image changes.
   const isUnchanged =
     deployed?.Image === reference && deployed.Labels?.[IMAGE_ID_LABEL] === localId;
-  const isForced = forced?.length === 0 || forced?.includes(key) === true;
-  return supportsDeliveries && (isForced || !isUnchanged);
+  return options.supportsDeliveries && (isForced(key, options) || !isUnchanged);
+}
+
+export function isForced(key: string, { forced }: PublishOptions): boolean {
+  return forced?.length === 0 || forced?.includes(key) === true;
 }
 
 /** Takes the digest from an earlier delivery tag if possible, because computing it can be slow. */

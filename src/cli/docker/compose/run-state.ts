@@ -1,6 +1,7 @@
 // The commands that stop, start and remove services without deploying the files again.
 import { createInterface } from "node:readline";
 import {
+  getProjectOwner,
   hasContainerStarted,
   isProjectObject,
   isTaskLive,
@@ -24,9 +25,10 @@ import {
   listProjectFlagsWithout,
   PROJECT_FLAGS,
 } from "./project.ts";
+import { republishFiles } from "./publish-files.ts";
 import { isTaskRunning, type Selection, selectServices, waitForTasks } from "./selection.ts";
 import { waitForServices } from "./wait.ts";
-import { callWorkloadApi, readNamespace, sendApplyRequest } from "./workload-api.ts";
+import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
 const TIMEOUT_FLAG: DockerFlag = {
   name: "timeout",
@@ -86,7 +88,7 @@ export const composeRestartCommand: DockerCommand = {
       return follows && !call.flags.bool("no-deps");
     };
     for (const wave of splitIntoWaves(addRelated(selection, isFollowedBy))) {
-      const code = await startServices(call, selection.name, wave, "restart");
+      const code = await restartServices(call, selection, wave);
       if (code !== 0) return code;
     }
     return 0;
@@ -184,6 +186,37 @@ async function stopServices(
     await setRunState(call.api, wave, "stop", graceMs);
     await waitForTasks(call, name, wave, (tasks) => !tasks.some(isStopping));
   }
+}
+
+/**
+ * Restarts services, and returns the exit code. A service whose copied project files were edited is
+ * updated instead, because a restart in docker compose shows such edits.
+ */
+async function restartServices(
+  call: DockerCommandContext,
+  { name, project, contents }: Selection,
+  services: readonly ServiceRow[],
+): Promise<number> {
+  const { api, flags, terminal } = call;
+  const unchanged: ServiceRow[] = [];
+  for (const row of services) {
+    const edited =
+      project && !flags.bool("dry-run") && (await republishFiles(call, row, project.directory));
+    if (!edited) {
+      unchanged.push(row);
+      continue;
+    }
+    const { Suspended: _suspended, ...spec } = edited;
+    const request = { namespace: name, owner: getProjectOwner(name), services: [spec] };
+    printChanges({ ...terminal, print: terminal.error }, await sendApplyRequest(api, request));
+    const code = await waitForServices(
+      api,
+      { ...terminal, print: () => undefined },
+      { project: name, before: contents, services: [spec.Name], goal: "ready", timeoutMs: 0 },
+    );
+    if (code !== 0) return code;
+  }
+  return startServices(call, name, unchanged, "restart");
 }
 
 /** Starts or restarts the services, and waits for their new tasks. Returns the exit code. */

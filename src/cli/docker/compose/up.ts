@@ -19,6 +19,7 @@ import { attachToProject } from "./attach.ts";
 import { resolveImages } from "./images.ts";
 import { LOG_FORMAT_FLAGS } from "./logs.ts";
 import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
+import { publishFiles } from "./publish-files.ts";
 import { publishImages } from "./publish-images.ts";
 import { setRunState } from "./run-state.ts";
 import { pollNamespace, waitForServices } from "./wait.ts";
@@ -219,6 +220,8 @@ export async function planDeployment(
     forced: flags.bool("force-recreate") ? args : undefined,
   };
   const images = await publishImages(call, workload, resolved, delivery);
+  const nodeCount = nodes.length;
+  const published = await publishFiles(call, workload, { ...delivery, images, nodeCount });
   const lifecycle = {
     current: {
       ...current,
@@ -230,11 +233,11 @@ export async function planDeployment(
     skipsExited: true,
     skipsStart: flags.bool("no-start"),
   };
-  const plan = planComposeUp(workload, {
+  const plan = planComposeUp(published, {
     ...lifecycle,
     images,
     localNode: { id, name: nodes.find((node) => node.id === id)?.hostname || id },
-    nodeCount: nodes.length,
+    nodeCount,
     volumeRenewal: flags.bool("renew-anon-volumes") ? realClock.wall().toString(36) : undefined,
     removesOrphans:
       flags.bool("remove-orphans") ||

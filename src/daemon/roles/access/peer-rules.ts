@@ -177,6 +177,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Transfer.Cancel": createAdminOnlyRule,
   "Transfer.Sync": ownNode,
   "Delivery.Request": ownNode,
+  "Delivery.Authorize": createAdminOnlyRule,
   "Delivery.Offer": ownNode,
 
   "Usage.Report": ({ agentId }) => ({ kind: "agent", agentId }),

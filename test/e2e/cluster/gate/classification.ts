@@ -52,6 +52,7 @@ const ROUTES = {
   admin: `
     POST /v1/workload/apply; GET /v1/workload/namespace/*name; GET /v1/workload/cluster;
     GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
+    PUT /v1/workload/files/*digest;
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
     POST /v1/workload/run-state; GET /v1/workload/projects;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
@@ -106,7 +107,7 @@ const METHODS = {
     Service.Promote; Service.Release; Service.Rebalance; Node.Update; Node.Remove; Secret.Create;
     Secret.Update; Secret.Remove; Config.Create; Config.Update; Config.Remove; Network.Create;
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
-    Transfer.Start; Transfer.Get; Transfer.Cancel;
+    Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
     Volume.List; Volume.Adopt; Volume.Remove;
     Backup.Authorize; Backup.Request; Backup.Status;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;

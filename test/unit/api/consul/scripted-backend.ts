@@ -233,6 +233,7 @@ const DEFAULTS: Required<Script> = {
   "Transfer.Cancel": () => undefined,
   "Transfer.Sync": () => ({ jobs: [], committed: [], abandoned: [] }),
   "Delivery.Request": () => ({ state: "missing" }),
+  "Delivery.Authorize": () => undefined,
   "Delivery.Offer": () => [],
   "Stream.Open": () => "",
   "Stream.Accept": () => [],

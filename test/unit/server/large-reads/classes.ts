@@ -189,6 +189,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Swarm.Networks",
     "Transfer.Sync",
     "Delivery.Request",
+    "Delivery.Authorize",
     "Delivery.Offer",
   ],
   "is computed in time slices, and has short rows": [

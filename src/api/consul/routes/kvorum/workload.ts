@@ -9,6 +9,7 @@ import {
   applyRequestSchema,
   ControlError,
   type ControlResult,
+  DELIVERED_FILES_PREFIX,
   NAMESPACE_TABLES,
   type NamespaceContents,
   type RunStateChange,
@@ -25,7 +26,12 @@ import {
   WRITE_PARAMETERS,
 } from "../../reads.ts";
 import { NO_BODY, pathParam, type Route } from "../../route.ts";
-import { buildQueryMetaHeaders, jsonResponse, type RouteResponse } from "../../route-response.ts";
+import {
+  buildQueryMetaHeaders,
+  emptyResponse,
+  jsonResponse,
+  type RouteResponse,
+} from "../../route-response.ts";
 
 /** Routes that read and change the workload model directly. */
 export const workloadRoutes: readonly Route[] = [
@@ -66,6 +72,22 @@ export const workloadRoutes: readonly Route[] = [
         options: parseWriteOptions(call, context),
       });
       return toResponse("error" in result ? result : { value: {} });
+    },
+  },
+  {
+    method: "PUT",
+    path: "/v1/workload/files/*digest",
+    description: "Store files of a Compose project on this agent, for delivery to other nodes",
+    parameters: [pathParam("digest", "The digest of the files"), ...WRITE_PARAMETERS],
+    body: { kind: "stream", description: "A tar archive, as `compose up` creates it" },
+    responses: { 200: "The files are stored", 400: "They are too large or have another digest" },
+    async handle(call, context) {
+      const options = parseWriteOptions(call, context);
+      await context.backend.call("Delivery.Authorize", { options });
+      const { swarm } = context.agent;
+      if (swarm?.storeFiles === undefined) throw new BadRequestError("This agent runs no tasks");
+      await swarm.storeFiles(DELIVERED_FILES_PREFIX + call.name, call.stream);
+      return emptyResponse(200);
     },
   },
   {

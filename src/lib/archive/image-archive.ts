@@ -2,11 +2,12 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import { Readable } from "node:stream";
-import { extract, pack } from "tar-stream";
+import { pack } from "tar-stream";
 import { collectBytes } from "../util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { asJsonObject, isJsonArray } from "../util/json.ts";
 import { parseJson } from "../util/json-parse.ts";
+import { readEntries } from "./stream-entries.ts";
 
 const MANIFEST = "manifest.json";
 /** The largest manifest or image configuration. */
@@ -81,15 +82,11 @@ async function scanArchive(
   archive: AsyncIterable<Uint8Array>,
   consume: (file: ArchivedFile) => Promise<void>,
 ): Promise<ArchivedImage> {
-  const entries = extract();
-  Readable.from(archive, { objectMode: false })
-    .on("error", (error) => entries.destroy(error))
-    .pipe(entries);
   const files = new Map<string, { readonly index: number; readonly digest: string }>();
   const links = new Map<string, string>();
   let manifest: Buffer | undefined;
   let index = 0;
-  for await (const entry of entries) {
+  for await (const entry of readEntries(archive)) {
     const { name, type, size = 0, linkname } = entry.header;
     const chunks = entry as AsyncIterable<Uint8Array>;
     if (++index > MAX_ENTRIES) throw createInvalidError("it has too many files");

@@ -1,0 +1,146 @@
+// Hands the project's read-only files to the agent, from which other nodes copy them.
+import {
+  isProjectMount,
+  type ResolvedImage,
+  type TranslatedProject,
+  type TranslatedService,
+} from "../../../api/compose/index.ts";
+import { type FileSet, packFileSet } from "../../../lib/archive/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import {
+  type ContainerSpec,
+  DELIVERED_FILES_PREFIX,
+  findDeliveredFiles,
+  type Mount,
+  type ServiceRow,
+  type ServiceSpec,
+  withDeliveredFiles,
+} from "../../../model/workload/index.ts";
+import type { DockerCommandContext } from "../command.ts";
+import { isForced, type PublishOptions } from "./publish-images.ts";
+
+interface FilePublishOptions extends PublishOptions {
+  readonly nodeCount: number;
+  readonly images: ReadonlyMap<string, ResolvedImage>;
+}
+
+/**
+ * Marks the mounts of project files that nodes get as copies. A service whose files cannot be
+ * copied gets the reason in `pinReason`. A single node keeps its bind mounts, which show each edit.
+ */
+export async function publishFiles(
+  call: DockerCommandContext,
+  workload: TranslatedProject,
+  options: FilePublishOptions,
+): Promise<TranslatedProject> {
+  const services: TranslatedService[] = [];
+  for (const translated of workload.services) {
+    const { key, spec } = translated;
+    const { ContainerSpec: main = {}, Placement } = spec.TaskTemplate;
+    const mounts = (main.Mounts ?? []).filter((each) => isProjectMount(workload.project, each));
+    const row = options.current.services.find((each) => each.spec.Name === spec.Name);
+    const deployed = row?.spec.TaskTemplate.ContainerSpec ?? {};
+    const hasCopies = listCopiedMounts(deployed).length > 0;
+    const staysLocal =
+      mounts.length === 0 ||
+      (options.nodeCount <= 1 && !hasCopies) ||
+      (Placement?.Constraints ?? []).length > 0 ||
+      options.images.get(key)?.localId !== undefined;
+    if (staysLocal) {
+      services.push(translated);
+      continue;
+    }
+    const wasBound = deployed.Mounts?.some((each) => isProjectMount(workload.project, each));
+    const packed = findWriter(workload, mounts) ?? (await packMounts(mounts));
+    if (typeof packed === "string") services.push({ ...translated, pinReason: packed });
+    else if (!hasCopies && (!options.supportsDeliveries || (wasBound && !isForced(key, options))))
+      services.push({
+        ...translated,
+        pinReason: `to copy the project's files, upgrade all nodes and run up --force-recreate ${key}`,
+      });
+    else
+      services.push({
+        ...translated,
+        spec: await storeFiles(call, spec, packed, options.isDryRun),
+      });
+  }
+  return { ...workload, services };
+}
+
+/**
+ * Returns a deployed service's spec with the current contents of its copied mounts, or `undefined`
+ * if they are unchanged or not in `directory`. Rejects if they can no longer be copied.
+ */
+export async function republishFiles(
+  call: DockerCommandContext,
+  { spec }: ServiceRow,
+  directory: string,
+): Promise<ServiceSpec | undefined> {
+  const main = spec.TaskTemplate.ContainerSpec ?? {};
+  const mounts = listCopiedMounts(main).filter((mount) => isProjectMount({ directory }, mount));
+  const packed = await packMounts(mounts);
+  if (typeof packed === "string")
+    throw new KvorumError("bad-request", `${spec.Name}: ${packed}; run kvorum compose up`);
+  const changed = [...packed].filter(
+    ([mount, { digest }]) => findDeliveredFiles(main, mount) !== DELIVERED_FILES_PREFIX + digest,
+  );
+  return changed.length === 0 ? undefined : storeFiles(call, spec, new Map(changed), false);
+}
+
+function listCopiedMounts(container: ContainerSpec): readonly Mount[] {
+  return (container.Mounts ?? []).filter((mount) => findDeliveredFiles(container, mount));
+}
+
+/** Names a service that writes to one of the mounts. A copy would never show what it writes. */
+function findWriter({ project }: TranslatedProject, mounts: readonly Mount[]): string | undefined {
+  const overlaps = (one: string, other: string): boolean =>
+    `${one}/`.startsWith(`${other}/`) || `${other}/`.startsWith(`${one}/`);
+  for (const { Source = "", ReadOnly } of mounts) {
+    if (!ReadOnly) return `${Source} is mounted writable; add :ro to copy it to every node`;
+    for (const [key, { volumes = [] }] of Object.entries(project.allServices))
+      if (
+        volumes.some(
+          ({ type, source = "", read_only }) =>
+            type === "bind" && !read_only && overlaps(source, Source),
+        )
+      )
+        return `${key} can write to ${Source}`;
+  }
+  return undefined;
+}
+
+/** Returns the files of each mount, or the reason why one cannot be copied. */
+async function packMounts(mounts: readonly Mount[]): Promise<Map<Mount, FileSet> | string> {
+  const packed = new Map<Mount, FileSet>();
+  for (const mount of mounts)
+    try {
+      packed.set(mount, await packFileSet(mount.Source ?? ""));
+    } catch (error) {
+      crashOnBug(error);
+      return `cannot copy ${mount.Source}: ${getErrorMessage(error)}`;
+    }
+  return packed;
+}
+
+/** Uploads the files, and returns the spec that refers to them. */
+async function storeFiles(
+  { api }: DockerCommandContext,
+  spec: ServiceSpec,
+  packed: ReadonlyMap<Mount, FileSet>,
+  isDryRun: boolean,
+): Promise<ServiceSpec> {
+  let task = spec.TaskTemplate;
+  for (const [mount, { archive, digest }] of packed) {
+    task = withDeliveredFiles(task, mount, digest);
+    if (isDryRun) continue;
+    const path = `/v1/workload/files/${digest}`;
+    const { status, body } = await api.client.call("PUT", path, { body: archive });
+    if (status !== 200)
+      throw new KvorumError(
+        "unavailable",
+        `The agent refused ${mount.Source}: ${`${body}`.trim()}`,
+      );
+  }
+  return { ...spec, TaskTemplate: task };
+}

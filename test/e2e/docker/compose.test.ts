@@ -165,27 +165,4 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
     }
     await run("down");
   });
-
-  it("pins a built image that is in no registry to the local node", async (t) => {
-    if (missingForExample !== undefined) return cannotRun(t, missingForExample);
-    const build = (text: string): void =>
-      writeFileSync(
-        join(project, "Dockerfile"),
-        `FROM base:1\nCMD ["sh", "-c", "echo ${text}; exec sleep 1000"]\n`,
-      );
-    const service = { build: ".", scale: 2, stop_grace_period: "1s" };
-    writeFileSync(join(project, "local.yaml"), JSON.stringify({ services: { tool: service } }));
-    const local = (...args: readonly string[]): Promise<string> =>
-      compose("-f", "local.yaml", ...args);
-    for (const text of ["first", "second"]) {
-      build(text);
-      await local("up", "--build", "--wait");
-      await until(
-        `the tasks print ${text}`,
-        async () => (await local("logs")).includes(text),
-        60_000,
-      );
-    }
-    assert.match(await local("ps", "--format", "{{.Node}}"), /^(h1\n){2,}$/);
-  });
 });

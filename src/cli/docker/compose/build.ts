@@ -25,7 +25,7 @@ export const composeBuildCommand: DockerCommand = {
     { name: "build-arg", kind: "strings", help: "Set a build-time variable" },
     { name: "no-cache", kind: "bool", help: "Do not use the build cache" },
     { name: "pull", kind: "bool", help: "Pull newer versions of base images" },
-    { name: "push", kind: "bool", help: "Push the images, so that every node can run them" },
+    { name: "push", kind: "bool", help: "Push the images to their registry" },
     { name: "quiet", short: "q", kind: "bool", help: "Suppress the build output" },
     { name: "with-dependencies", kind: "bool", help: "Also build the services' dependencies" },
   ],

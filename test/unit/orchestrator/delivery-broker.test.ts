@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { formatDeliveredImage, withDeliveredFiles } from "../../../src/model/workload/index.ts";
+import { DeliveryBroker } from "../../../src/orchestrator/delivery-broker.ts";
+import type { WorkloadStateView } from "../../../src/server/state/index.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+
+const DIGEST = "a".repeat(64);
+const IMAGE = formatDeliveredImage("shop-app:latest", { project: "shop", configDigest: DIGEST });
+
+/** Creates a cluster of the nodes a, b, c and one with an old agent, where a has the only task. */
+function createCluster(serviceName = "shop_app", spec: object = { ContainerSpec: { Image: IMAGE } }) {
+  const createNode = (id: string): object => ({
+    id,
+    spec: {},
+    status: { state: "ready", address: `${id}.test` },
+    description: { FeatureLevel: id === "old" ? 2 : 3 },
+  });
+  const task = { serviceName, spec, desiredState: "running", status: { state: "preparing" } };
+  const view = {
+    nodes: new Map(["a", "b", "c", "old"].map((id) => [id, createNode(id)])),
+    tasksOfNode: (id: string) => (id === "a" ? [task] : []),
+    tasksOfService: () => [task],
+  } as unknown as WorkloadStateView;
+  const clock = new ManualClock();
+  const broker = new DeliveryBroker(clock);
+  const asked: string[] = [];
+  const listener = { port: 1, key: "key" };
+  return {
+    clock,
+    asked,
+    request: (nodeId = "a", name = IMAGE) =>
+      broker.request(view, { nodeId, name, listener, avoided: [] }, (ids) => asked.push(...ids)),
+    offer: (nodeId: string, names = [IMAGE], capacity = 1) =>
+      broker.offer(view, { nodeId, names, capacity }),
+  };
+}
+
+describe("the delivery broker", () => {
+  it("gives the receiver's key to one sender, and waits for a busy one", () => {
+    const { request, offer, asked } = createCluster();
+    request();
+    assert.deepEqual(asked, ["b", "c"]);
+    assert.deepEqual(offer("b", [IMAGE], 0), []);
+    assert.equal(request().state, "searching");
+    const endpoint = { host: "a.test", port: 1, key: "key" };
+    assert.deepEqual(offer("b"), [{ name: IMAGE, endpoint }]);
+    assert.deepEqual(offer("c"), []);
+    assert.equal(request().state, "found");
+  });
+
+  it("reports a missing delivery once every node has denied having it or stayed silent", () => {
+    const { request, offer, clock, asked } = createCluster();
+    request();
+    offer("b", []);
+    while (request().state === "searching") clock.advanceTo(clock.now() + 1_000);
+    assert.deepEqual(asked, ["b", "c", "c", "c"]);
+  });
+
+  it("refuses a node without such a task, another project, and files without a bind mount", () => {
+    const denied = { code: "permission-denied" };
+    assert.throws(() => createCluster().request("b"), denied);
+    assert.throws(() => createCluster("shopping_app").request(), denied);
+    const requestFiles = (Type: string): string => {
+      const mount = { Type, Source: "/p", Target: "/t", ReadOnly: true };
+      const spec = withDeliveredFiles({ ContainerSpec: { Mounts: [mount] }, ForceUpdate: 0 }, mount, DIGEST);
+      return createCluster("shop_app", spec).request("a", `files-${DIGEST}`).state;
+    };
+    assert.equal(requestFiles("bind"), "searching");
+    assert.throws(() => requestFiles("volume"), denied);
+  });
+});

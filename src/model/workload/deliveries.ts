@@ -17,7 +17,7 @@ const DELIVERED_IMAGE = /^kvorum\.invalid\/([\w.-]+):([\w-]+)\.([0-9a-f]{64})$/;
 /** With a mount's target appended, the container label that holds the digest of its files. */
 const FILES_LABEL_PREFIX = "io.kvorum.files:";
 /** A service's name starts with at least this much of its project's name. */
-const MAX_PROJECT_LENGTH = 55;
+const MAX_PROJECT_LENGTH = 48;
 
 export interface DeliveredImage {
   /** The last path component of the original name, for display. */

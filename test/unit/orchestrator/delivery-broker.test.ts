@@ -9,7 +9,10 @@ const DIGEST = "a".repeat(64);
 const IMAGE = formatDeliveredImage("shop-app:latest", { project: "shop", configDigest: DIGEST });
 
 /** Creates a cluster of the nodes a, b, c and one with an old agent, where a has the only task. */
-function createCluster(serviceName = "shop_app", spec: object = { ContainerSpec: { Image: IMAGE } }) {
+function createCluster(
+  serviceName = "shop_app",
+  spec: object = { ContainerSpec: { Image: IMAGE } },
+) {
   const createNode = (id: string): object => ({
     id,
     spec: {},
@@ -63,7 +66,11 @@ describe("the delivery broker", () => {
     assert.throws(() => createCluster("shopping_app").request(), denied);
     const requestFiles = (Type: string): string => {
       const mount = { Type, Source: "/p", Target: "/t", ReadOnly: true };
-      const spec = withDeliveredFiles({ ContainerSpec: { Mounts: [mount] }, ForceUpdate: 0 }, mount, DIGEST);
+      const spec = withDeliveredFiles(
+        { ContainerSpec: { Mounts: [mount] }, ForceUpdate: 0 },
+        mount,
+        DIGEST,
+      );
       return createCluster("shop_app", spec).request("a", `files-${DIGEST}`).state;
     };
     assert.equal(requestFiles("bind"), "searching");

@@ -1,4 +1,4 @@
-import { isTaskLive, listNewestTasks } from "../../../api/compose/index.ts";
+import { isTaskLive, listNewestTasks, STACK_IMAGE_LABEL } from "../../../api/compose/index.ts";
 import { formatGoTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
@@ -6,6 +6,7 @@ import {
   getTaskView,
   isTaskAwaitingHealth,
   type PortConfig,
+  parseDeliveredImage,
   type ServiceRow,
   type TaskRow,
 } from "../../../model/workload/index.ts";
@@ -72,7 +73,7 @@ export const composePsCommand: DockerCommand = {
       const row = {
         ID: isFull ? task.id : truncateId(task.id),
         Name: `${service.spec.Name}.${task.slot || task.nodeId}`,
-        Image: isFull ? image : image.replace(/@.*/, ""),
+        Image: isFull ? image : getShortImageName(service, image),
         Project: name,
         Service: getComposeServiceName(service),
         Node: node?.hostname ?? "",
@@ -161,4 +162,10 @@ function formatPort({
   Protocol = "tcp",
 }: PortConfig): string {
   return `${HostIp}:${PublishedPort ?? "*"}->${TargetPort}/${Protocol}`;
+}
+
+/** Returns an image's name as the Compose file has it. */
+function getShortImageName({ spec }: ServiceRow, image: string): string {
+  if (parseDeliveredImage(image) === undefined) return image.replace(/@.*/, "");
+  return spec.Labels[STACK_IMAGE_LABEL] ?? image;
 }

@@ -51,7 +51,12 @@ export async function publishFiles(
       services.push(translated);
       continue;
     }
-    const wasBound = deployed.Mounts?.some((each) => isProjectMount(workload.project, each));
+    // A service that was deployed with these bind mounts must not restart only to get copies.
+    const wasBound = mounts.every(({ Source, Target }) =>
+      deployed.Mounts?.some(
+        (old) => old.ReadOnly && old.Source === Source && old.Target === Target,
+      ),
+    );
     const packed = findWriter(workload, mounts) ?? (await packMounts(mounts));
     if (typeof packed === "string") services.push({ ...translated, pinReason: packed });
     else if (!hasCopies && (!options.supportsDeliveries || (wasBound && !isForced(key, options))))

@@ -53,18 +53,27 @@ export class DeliveredImageStore implements DeliveryStore {
   async write(name: string, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
     const image = parseDeliveredImage(name);
     assert(image !== undefined, "the store receives only its own kind");
+    // The client reports an error of the request's body as an unreachable engine.
+    let archiveError: unknown;
+    const confine = async function* (): AsyncGenerator<Uint8Array> {
+      try {
+        yield* confineImageArchive(chunks, { tag: name, configDigest: image.configDigest });
+      } catch (error) {
+        archiveError = error;
+        throw error;
+      }
+    };
     const { body } = await this.#engine
       .request({
         method: "POST",
         path: "/images/load?quiet=1",
         headers: { "Content-Type": "application/x-tar" },
-        body: confineImageArchive(chunks, { tag: name, configDigest: image.configDigest }),
+        body: confine(),
         timeoutMs: IMAGE_LOAD_TIMEOUT_MS,
         signal,
       })
       .catch((error: unknown) => {
-        // The client blames the engine for an error of the request's body.
-        throw error instanceof Error && error.cause instanceof KvorumError ? error.cause : error;
+        throw archiveError ?? error;
       });
     // The engine reports a late failure in a successful response. The containerd store even keeps
     // an image whose layers it could not unpack.

@@ -106,6 +106,10 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
       "640 12:34 0 /conf/empty\n777 0:0 5 '/conf/link' -> 'empty'\nhello",
     );
     write("motd", "edited");
+    assert.match(
+      await shell("kvorum compose exec -T app busybox true"),
+      /an earlier copy of .*motd/,
+    );
     await shell("kvorum compose restart app");
     assert.equal(await exec(host(2), "app", "cat /etc/motd"), "edited");
   });

@@ -4,6 +4,7 @@ import type { DockerFlag } from "../flags.ts";
 import { openHttpStream, runTaskAction } from "../stream-api.ts";
 import { resolveVariables, runSession } from "../task-session.ts";
 import { PROJECT_FLAGS } from "./project.ts";
+import { warnAboutEditedFiles } from "./publish-files.ts";
 import { findRunningReplica, INDEX_FLAG } from "./selection.ts";
 
 /** The flags that `exec` and `run` share. */
@@ -29,6 +30,7 @@ export const composeExecCommand: DockerCommand = {
     const { api, flags, terminal } = call;
     const [key = "", ...command] = call.args;
     const { task } = await findRunningReplica(call, key);
+    await warnAboutEditedFiles(terminal, task);
     const program = {
       ...chooseStreams(flags),
       command: command[0] === "--" ? command.slice(1) : command,

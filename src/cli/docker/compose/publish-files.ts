@@ -15,8 +15,10 @@ import {
   type Mount,
   type ServiceRow,
   type ServiceSpec,
+  type TaskRow,
   withDeliveredFiles,
 } from "../../../model/workload/index.ts";
+import type { Terminal } from "../../command.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { isForced, type PublishOptions } from "./publish-images.ts";
 
@@ -87,10 +89,27 @@ export async function republishFiles(
   const packed = await packMounts(mounts);
   if (typeof packed === "string")
     throw new KvorumError("bad-request", `${spec.Name}: ${packed}; run kvorum compose up`);
-  const changed = [...packed].filter(
-    ([mount, { digest }]) => findDeliveredFiles(main, mount) !== DELIVERED_FILES_PREFIX + digest,
-  );
-  return changed.length === 0 ? undefined : storeFiles(call, spec, new Map(changed), false);
+  const edited = selectEdited(main, packed);
+  return edited.size === 0 ? undefined : storeFiles(call, spec, edited, false);
+}
+
+/** Warns that a command in a task, such as a reload, does not see edits to its copied files. */
+export async function warnAboutEditedFiles(terminal: Terminal, { spec }: TaskRow): Promise<void> {
+  const main = spec.ContainerSpec ?? {};
+  const packed = await packMounts(listCopiedMounts(main));
+  // The project's directory may be on another machine.
+  if (typeof packed === "string") return;
+  for (const { Source } of selectEdited(main, packed).keys())
+    terminal.error(`Warning: the task has an earlier copy of ${Source}; run kvorum compose up -d`);
+}
+
+function selectEdited(
+  container: ContainerSpec,
+  packed: ReadonlyMap<Mount, FileSet>,
+): ReadonlyMap<Mount, FileSet> {
+  const isEdited = ([mount, { digest }]: [Mount, FileSet]): boolean =>
+    findDeliveredFiles(container, mount) !== DELIVERED_FILES_PREFIX + digest;
+  return new Map([...packed].filter(isEdited));
 }
 
 function listCopiedMounts(container: ContainerSpec): readonly Mount[] {

@@ -104,6 +104,8 @@ export class Comparison {
     assert.equal(actual.code, expected.code, `The exit status differs.\n${outputs}`);
     const listWords = ({ out }: typeof actual): string[] => out.match(/\S+/g)?.sort() ?? [];
     if (args.includes("ps")) assert.deepEqual(listWords(actual), listWords(expected));
+    // Difference: `depends_on.restart` replaces containers instead of restarting them.
+    if (model.webFollowsDb && args.includes("up")) this.#exempt.add("web files");
     // Difference: anonymous volumes outlive their service, unless they are deleted with -v.
     if (args.includes("-v")) this.#exempt.delete("db anonymous");
     else if (args.includes("down") || args.includes("rm")) this.#exempt.add("db anonymous");

@@ -4,11 +4,18 @@ import type { LocalCheck, LocalService } from "../../model/index.ts";
 import type { LocalState } from "./local-state.ts";
 import type { RegistrationFileStore } from "./registration-files.ts";
 
-const NODE_MAINTENANCE_ID = "_node_maintenance";
+export const NODE_MAINTENANCE_ID = "_node_maintenance";
 const SERVICE_MAINTENANCE = "_service_maintenance:";
 
 function serviceMaintenanceId(serviceId: string): string {
   return `${SERVICE_MAINTENANCE}${serviceId}`;
+}
+
+/** Returns the service that a check ID puts into maintenance, or `undefined` for another ID. */
+export function getMaintainedServiceId(checkId: string): string | undefined {
+  return checkId.startsWith(SERVICE_MAINTENANCE)
+    ? checkId.slice(SERVICE_MAINTENANCE.length)
+    : undefined;
 }
 
 export function isMaintenanceCheck(checkId: string): boolean {

@@ -1,8 +1,16 @@
+import {
+  getMaintainedServiceId,
+  listRegisteredIds,
+  NODE_MAINTENANCE_ID,
+} from "../../agent/discovery/index.ts";
 import type { MetricLabels } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model/index.ts";
 import type { AgentApi, LocalServiceRegistry, UserEventService } from "./interfaces.ts";
+
+/** The checks that the cluster and the agent add to a node, in lowercase. */
+const NODE_CHECK_IDS = ["serfhealth", NODE_MAINTENANCE_ID];
 
 /** Wraps the agent so that every operation enforces the token's ACL rules. */
 export function withAclEnforcement(
@@ -111,6 +119,21 @@ function guardedLocal(
     const name = getServiceName(id);
     if (name !== undefined) onService(name);
   };
+  /**
+   * Requires access to the owners of the IDs that a registration takes. The catalog ignores their
+   * case. A token that may write the node can remove all of its entries anyway.
+   */
+  const authorizeTakenIds = (taken: ReturnType<typeof listRegisteredIds>): void => {
+    if (authorizer.allows("node", nodeName, "write")) return;
+    const checkIds = new Set(taken.checkIds.map((id) => id.toLowerCase()));
+    if (NODE_CHECK_IDS.some((id) => checkIds.has(id))) requireNodeWrite();
+    const maintained = [...checkIds].flatMap((id) => getMaintainedServiceId(id) ?? []);
+    const serviceIds = new Set([...taken.serviceIds, ...maintained].map((id) => id.toLowerCase()));
+    for (const { id, service } of local.services(""))
+      if (serviceIds.has(id.toLowerCase())) onService(service);
+    for (const check of local.checks(""))
+      if (checkIds.has(check.checkId.toLowerCase())) authorizeCheck(check);
+  };
   return {
     services: (filter) =>
       local.services(filter).filter(({ service }) => authorizer.allows("service", service, "read")),
@@ -141,6 +164,7 @@ function guardedLocal(
     async registerService(service, how) {
       onService(service.name);
       authorizeExistingService(service.id === "" ? service.name : service.id);
+      authorizeTakenIds(listRegisteredIds(service));
       authorizeScriptChecks(checksOf(service));
       return local.registerService(service, how);
     },
@@ -151,6 +175,7 @@ function guardedLocal(
     async registerCheck(check) {
       authorizeCheck(check);
       authorizeExistingCheck(check.id);
+      authorizeTakenIds({ serviceIds: [], checkIds: [check.id || check.name] });
       authorizeScriptChecks([check]);
       return local.registerCheck(check);
     },

@@ -30,6 +30,16 @@ export function authorizeRegistration(
     else if (serviceId !== service?.id)
       requireServiceWrite(getServiceName(serviceId) ?? serviceId, serviceId);
   }
+  // Taking the ID of another service's or the node's check removes that check.
+  for (const { checkId, name, serviceId } of checks) {
+    const replaced = state.health.findCheck(node.node, checkId || name);
+    if (replaced === undefined || replaced.serviceId === serviceId) continue;
+    authorizeDeregistration(requester, {
+      node: node.node,
+      serviceId: "",
+      checkId: replaced.checkId,
+    });
+  }
 }
 
 /**

@@ -137,6 +137,47 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     );
   });
 
+  it("keeps a service's token from taking the IDs of other services and of the node", async () => {
+    const token = await createToken('service "shop" { policy = "write" }', "taken-ids");
+    const register = async (path: string, body: object, secret = token) =>
+      (await send(2, "PUT", `/v1/${path}/register`, secret, body)).status;
+    const TTL = "10m";
+    const owned = [
+      { Name: "db", Checks: [{ TTL }, { CheckID: "dbc", TTL }] },
+      { Name: "db", ID: "taken-sidecar-proxy" },
+    ];
+    for (const service of owned)
+      assert.equal(await register("agent/service", service, MASTER), 200);
+    assert.equal(await register("agent/service", { Name: "shop", Check: { TTL } }), 200);
+    await until("both services are in the catalog", async () => {
+      const { text } = await send(1, "GET", "/v1/health/node/client", MASTER);
+      return text.includes('"dbc"') && text.includes('"service:shop"');
+    });
+
+    const taken = ["dbc", "DBC", "serfHealth", "_node_maintenance", "_service_maintenance:db"];
+    for (const CheckID of taken) {
+      const service = { Name: "shop", Check: { CheckID, TTL } };
+      assert.equal(await register("agent/service", service), 403, CheckID);
+      assert.equal(await register("agent/check", { Name: CheckID, ServiceID: "shop", TTL }), 403);
+    }
+    for (const service of [
+      { ID: "DB" },
+      { ID: "db:1", Check: { TTL } },
+      { ID: "taken", Connect: { SidecarService: {} } },
+    ])
+      assert.equal(await register("agent/service", { Name: "shop", ...service }), 403, service.ID);
+    const inCatalog = (Name: string) =>
+      register("catalog", {
+        Node: "client",
+        SkipNodeUpdate: true,
+        Check: { Name, ServiceID: "shop" },
+      });
+    assert.deepEqual(
+      [await inCatalog("dbc"), await inCatalog("serfHealth"), await inCatalog("own")],
+      [403, 403, 200],
+    );
+  });
+
   it("paginates only the keys that the token may read, through a client agent", async () => {
     const visible = ["p/a", "p/b &ü+%", "p/d/1", "p/d/2", "p/e"];
     for (const key of [...visible, "o", "p/c1", "p/c2", "p/c3", "p/f", "q"])

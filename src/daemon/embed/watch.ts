@@ -10,6 +10,7 @@ import { type Client, runBlockingQuery, sleepUnlessAborted } from "../../api/cli
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
+import { isTransient, waitToRetry } from "./retry.ts";
 
 /** A watch specification, with the same parameters as `kvorum watch`. */
 export type WatchRequest = {
@@ -50,6 +51,7 @@ export async function* watchQuery(
     fireAtStart: true,
   });
   let hasResponded = false;
+  let isUnavailable = false;
   let event: WatchEvent = { kind: "begin" };
   while (!signal.aborted) {
     for (const effect of core.step(event)) {
@@ -64,6 +66,7 @@ export async function* watchQuery(
           } catch (error) {
             if (signal.aborted) return;
             if (!hasResponded || !(error instanceof KvorumError)) throw error;
+            isUnavailable = isTransient(error);
             event = { kind: "failed" };
           }
           break;
@@ -72,7 +75,9 @@ export async function* watchQuery(
           event = { kind: "handled" };
           break;
         case "wait":
-          await sleepUnlessAborted(effect.ms, signal);
+          // The backoff reaches minutes, which would delay changes long after an outage has ended.
+          if (effect.failed && isUnavailable) await waitToRetry(signal);
+          else await sleepUnlessAborted(effect.ms, signal);
           event = { kind: "waited" };
           break;
         case "remember":

@@ -8,7 +8,7 @@ import {
 /** The service labels that identify a job and place it. Others would route traffic to it. */
 const INHERITED_LABEL = /^(com\.docker\.stack\.|kvorum\.volumes)/;
 
-export interface OneOffOptions {
+interface OneOffOptions {
   readonly name: string;
   readonly isRemoved: boolean;
   readonly usesAliases: boolean;

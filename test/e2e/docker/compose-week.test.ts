@@ -27,8 +27,8 @@ describe("a docker compose user on Kvorum", { timeout: 900_000 }, () => {
   let single: Host | undefined;
 
   /** Runs a script in the tool's copy of a project. Its errors go to `errors.txt`. */
-  const shell = (tool: Tool, project: string, script: string, on?: Host): Promise<string> => {
-    const host = on ?? (tool === "docker" ? single : cluster.manager) ?? assert.fail("no host");
+  const shell = (tool: Tool, project: string, script: string): Promise<string> => {
+    const host = (tool === "docker" ? single : cluster.manager) ?? assert.fail("no host");
     const variables = [
       `ADDRESS=${host.address} KVORUM_HTTP_ADDR=${host.address}:8500`,
       `DOCKER_HOST=${host.engineAddress} DOCKER_BUILDKIT=0 PATH=${dirname(PROGRAM)}:$PATH`,
@@ -92,6 +92,13 @@ describe("a docker compose user on Kvorum", { timeout: 900_000 }, () => {
       assert.match(transcript, /exec passes bytes\nrun passes bytes\n/);
       assert.match(transcript, /cp keeps data and hard links/);
       assert.doesNotMatch(transcript, /gave up/);
+      const h3 = cluster.host("h3");
+      await until("the project has left no image or volume", async () => {
+        const images = await h3.engine("images", "kvorum-resumed", "--format={{.Tag}}");
+        const used = await h3.engine("ps", "--all", "--format={{.Image}}");
+        const volumes = await h3.engine("volume", "ls", "--quiet", "--filter=name=tools");
+        return volumes === "" && images.split("\n").every((tag) => used.includes(tag));
+      });
     });
 
     it("is left without the job of run --rm after its client has died", async (t) => {

@@ -4,6 +4,7 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getContainerView,
   getTaskView,
+  isOneOff,
   isTaskAwaitingHealth,
   type PortConfig,
   parseDeliveredImage,
@@ -89,6 +90,7 @@ export const composePsCommand: DockerCommand = {
       return { row, ports };
     };
     const entries = services
+      .filter(({ spec }) => flags.bool("all") || !isOneOff(spec))
       .flatMap((service) =>
         contents.tasks
           .filter((task) => task.serviceId === service.id && (isTaskLive(task) || newest.has(task)))

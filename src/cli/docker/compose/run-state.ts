@@ -8,6 +8,7 @@ import {
   listNewestTasks,
   planComposeDown,
 } from "../../../api/compose/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getServiceView,
@@ -113,10 +114,16 @@ export const composeKillCommand: DockerCommand = {
     const listRunning = ({ id }: ServiceRow): TaskRow[] =>
       contents.tasks.filter((task) => task.serviceId === id && isTaskRunning(task));
     if (/^((SIG)?KILL|9)$/i.test(signal)) {
-      if (report(call, services, "kill")) return 0;
+      report(call, services, "kill");
+      if (flags.bool("dry-run")) return 0;
       await setRunState(api, services, "stop", 0);
+      // A task that is already stopping keeps its grace period. The signal fails if it has ended.
+      for (const { id } of services.flatMap(listRunning).filter(isStopping))
+        await runTaskAction(api.client, id, { kind: "signal", signal }).catch(crashOnBug);
       await waitForTasks(call, name, services, (tasks) => !tasks.some(isStopping));
-    } else if (!report(call, services, "signal")) {
+    } else {
+      report(call, services, "signal");
+      if (flags.bool("dry-run")) return 0;
       for (const { id } of services.flatMap(listRunning))
         await runTaskAction(api.client, id, { kind: "signal", signal });
     }
@@ -144,11 +151,14 @@ export const composeRmCommand: DockerCommand = {
       (row) => flags.bool("stop") || hasStopped(row, contents.tasks),
     );
     const names = stopped.map(({ spec }) => spec.Name);
-    if (names.length === 0) terminal.error("No stopped containers");
-    if (names.length === 0) return 0;
+    if (names.length === 0) {
+      terminal.error("No stopped containers");
+      return 0;
+    }
     const isConfirmed = flags.bool("force") || flags.bool("dry-run");
     if (!isConfirmed && !(await confirm(`Going to remove ${names.join(", ")}`))) return 0;
-    if (report(call, stopped, "remove")) return 0;
+    report(call, stopped, "remove");
+    if (flags.bool("dry-run")) return 0;
     const anonymous = contents.volumes.filter(
       (row) =>
         flags.bool("volumes") &&
@@ -182,7 +192,8 @@ async function stopServices(
   graceMs: number | undefined,
 ): Promise<void> {
   for (const wave of splitIntoWaves(services).reverse()) {
-    if (report(call, wave, "stop")) continue;
+    report(call, wave, "stop");
+    if (call.flags.bool("dry-run")) continue;
     await setRunState(call.api, wave, "stop", graceMs);
     await waitForTasks(call, name, wave, (tasks) => !tasks.some(isStopping));
   }
@@ -227,7 +238,8 @@ async function startServices(
   action: "start" | "restart",
 ): Promise<number> {
   const { api, flags, terminal } = call;
-  if (report(call, services, action)) return 0;
+  report(call, services, action);
+  if (flags.bool("dry-run")) return 0;
   const before = await readNamespace(api, project);
   await setRunState(api, services, action, getGraceMs(call));
   await waitForTasks(
@@ -257,13 +269,11 @@ function isStopping(task: TaskRow): boolean {
 
 /** Reports whether the planner has refilled the slots of a service that was started. */
 function hasNewTasks({ id, spec }: ServiceRow, tasks: readonly TaskRow[]): boolean {
-  const { mode } = getServiceView(spec);
+  const { mode, options } = getServiceView(spec);
   const newest = listNewestTasks(tasks.filter(({ serviceId }) => serviceId === id));
   const stopped = newest.filter(({ isResumable }) => isResumable).length;
   if (mode.kind === "replicated") return stopped === 0 || newest.length - stopped >= mode.replicas;
-  return (
-    stopped === 0 || stopped < newest.length || getServiceView(spec).options.schedule !== undefined
-  );
+  return stopped === 0 || stopped < newest.length || options.schedule !== undefined;
 }
 
 /** Reports whether a node is about to start a task, and has not reported a problem. */
@@ -317,17 +327,15 @@ const PROGRESS_VERBS = {
   remove: "Removing",
 };
 
-/** Announces an action on standard error, as docker compose does. Returns true for a dry run. */
+/** Announces an action on standard error, as docker compose does. */
 function report(
   { flags, terminal }: DockerCommandContext,
   services: readonly ServiceRow[],
   action: keyof typeof PROGRESS_VERBS,
-): boolean {
-  const isDryRun = flags.bool("dry-run");
-  const verb = isDryRun ? `Would ${action}` : PROGRESS_VERBS[action];
+): void {
+  const verb = flags.bool("dry-run") ? `Would ${action}` : PROGRESS_VERBS[action];
   if (flags.string("progress") !== "quiet")
     for (const { spec } of services) terminal.error(`${verb} service ${spec.Name}`);
-  return isDryRun;
 }
 
 /** Asks a question on the terminal. The end of the input counts as no. */

@@ -25,18 +25,31 @@ run cp box:/missing nothing
 find back renamed -printf '%p %y %m %l\n' | sort
 cmp back/hard random && [ back/hard -ef back/file ] && echo "cp keeps data and hard links"
 
+tar -C tree -cf - link | run cp - box:/tmp
+$COMPOSE cp box:/tmp/link - | tar -tf -
+show exec -d box sh -c 'echo detached > /tmp/note'
+retry $COMPOSE exec box cat /tmp/note
+run kill -s HUP
+retry sh -c "$COMPOSE logs --no-log-prefix box | grep reloaded"
+run pull --policy missing
+
 show port box 80
 show -p tools port box 81
-$COMPOSE top box | grep -c 'sleep 1000$'
+$COMPOSE top box | grep -q 'sleep 1000$' && echo "top lists processes"
 $COMPOSE images --format json | jq -r '.[] | "\(.Repository) \(.Tag)"'
 $COMPOSE ls --filter name=tools --format json | jq -r '.[] | "\(.Name) \(.Status)"'
 
 run exec box sh -c 'rm /bin/wget; echo kept > /scratch/file'
 run kill
 $COMPOSE ps --all --format json | jq -r '"\(.State) \(.ExitCode)"'
+run cp random box:/copy/late
 run -p tools start box
+run restart -t 1
 show exec box sh -c 'ls /copy /bin/wget; cat /scratch/file'
 run rm -f
 run rm -fsv box
 show ps --all --quiet
-run down -v
+
+run run -d -p 8082:80 -v shared:/www:ro box httpd -f -h /www
+retry curl -fsSo served "http://$ADDRESS:8082/random" && cmp served random && echo "run publishes"
+run down -v --remove-orphans

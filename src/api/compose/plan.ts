@@ -13,6 +13,7 @@ import {
   type NamespaceContents,
   type ObjectOwner,
   type ObjectRemovalRequest,
+  ONE_OFF_LABEL,
   type Platform,
   parseDeliveredImage,
   parseVolumeRenewal,
@@ -131,10 +132,12 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
   const defined = new Set(
     Object.keys(project.allServices).map((key) => getServiceName(project, key)),
   );
-  const isRunningOneOff = ({ id, spec }: ServiceRow): boolean =>
-    isOneOff(spec) && current.tasks.some((task) => task.serviceId === id && isTaskLive(task));
+  // A job of `compose run` is an orphan only if it has ended and the leader will not remove it.
+  const isActiveOneOff = ({ id, spec }: ServiceRow): boolean =>
+    spec.Labels[ONE_OFF_LABEL] === "remove" ||
+    (isOneOff(spec) && current.tasks.some((task) => task.serviceId === id && isTaskLive(task)));
   const orphans = [...rows.values()]
-    .filter((row) => !defined.has(row.spec.Name) && !isRunningOneOff(row))
+    .filter((row) => !defined.has(row.spec.Name) && !isActiveOneOff(row))
     .map(({ spec }) => spec.Name);
   const ignoresOrphans = /^(1|true)$/i.test(project.variables["COMPOSE_IGNORE_ORPHANS"] ?? "");
   if (orphans.length > 0 && !options.removesOrphans && !ignoresOrphans)

@@ -48,7 +48,7 @@ export async function startEngineAction(
   signal: AbortSignal,
 ): Promise<StreamSession> {
   const { engine } = source;
-  const { dockerName, spec } = source.findContainer();
+  const { task, dockerName, spec } = source.findContainer();
   if (engine === undefined || dockerName === undefined)
     throw new BadRequestError("This command needs a container, but the task is a process");
   const target = { kind: "container", engine, dockerName } as const;
@@ -75,7 +75,7 @@ export async function startEngineAction(
     case "image": {
       const container = await engine.object({ method: "GET", path: `${path}/json`, signal });
       // The container of a resumed task has an image of its own, which users do not know.
-      const isResumed = source.findContainer().task.resumes !== undefined;
+      const isResumed = task.resumes !== undefined;
       const name = encodeURIComponent(String(isResumed ? spec.Image : container["Image"]));
       const image = await engine.object({ method: "GET", path: `/images/${name}/json`, signal });
       return respond({
@@ -86,6 +86,11 @@ export async function startEngineAction(
       });
     }
     default:
+      // The node erases these files when the task ends, and the engine then cannot mount them.
+      if (isTerminalTaskState(task.status.state) && (spec.Secrets?.length || spec.Configs?.length))
+        throw new BadRequestError(
+          "Start the service first: it is stopped, and has secrets or configs",
+        );
       return copyFiles(engine, path, action, signal);
   }
 }

@@ -42,11 +42,16 @@ $COMPOSE ls --filter name=tools --format json | jq -r '.[] | "\(.Name) \(.Status
 run exec box sh -c 'rm /bin/wget; echo kept > /scratch/file'
 run kill
 $COMPOSE ps --all --format json | jq -r '"\(.State) \(.ExitCode)"'
-run cp random box:/copy/late
 run -p tools start box
 run restart -t 1
 show exec box sh -c 'ls /copy /bin/wget; cat /scratch/file'
-run rm -f
+run up -d extra
+run stop extra
+run cp tree extra:/late
+run start extra
+show exec extra ls /late
+run stop extra
+run rm -f extra
 run rm -fsv box
 show ps --all --quiet
 

@@ -39,6 +39,7 @@ export type * from "./operator.ts";
 export type * from "./options.ts";
 export * from "./overview.ts";
 export * from "./pages.ts";
+export * from "./registration-ids.ts";
 export {
   convertCutoffsToLeaderClock,
   type DeregistrationCutoffs,

@@ -6,7 +6,6 @@ export { CoordinateReporter } from "./coordinate-reporter.ts";
 export { broadcastUserEvent } from "./event-broadcast.ts";
 export { type AgentService, UserEventManager, type UserEventManagerOptions } from "./events.ts";
 export { queryKeyring } from "./keyring.ts";
-export { getMaintainedServiceId, NODE_MAINTENANCE_ID } from "./maintenance.ts";
 export { toAgentMember } from "./members.ts";
 export type {
   LocalAgentOptions,
@@ -15,4 +14,4 @@ export type {
 } from "./options.ts";
 export { ReadCache } from "./read-cache.ts";
 export { RemoteExec } from "./remote-exec.ts";
-export { EMPTY_CHECK_DEFINITION, listRegisteredIds } from "./sidecar.ts";
+export { EMPTY_CHECK_DEFINITION } from "./sidecar.ts";

@@ -1,25 +1,16 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
-import type { LocalCheck, LocalService } from "../../model/index.ts";
+import {
+  type LocalCheck,
+  type LocalService,
+  NODE_MAINTENANCE_ID,
+  SERVICE_MAINTENANCE_PREFIX,
+} from "../../model/index.ts";
 import type { LocalState } from "./local-state.ts";
 import type { RegistrationFileStore } from "./registration-files.ts";
 
-export const NODE_MAINTENANCE_ID = "_node_maintenance";
-const SERVICE_MAINTENANCE = "_service_maintenance:";
-
 function serviceMaintenanceId(serviceId: string): string {
-  return `${SERVICE_MAINTENANCE}${serviceId}`;
-}
-
-/** Returns the service that a check ID puts into maintenance, or `undefined` for another ID. */
-export function getMaintainedServiceId(checkId: string): string | undefined {
-  return checkId.startsWith(SERVICE_MAINTENANCE)
-    ? checkId.slice(SERVICE_MAINTENANCE.length)
-    : undefined;
-}
-
-export function isMaintenanceCheck(checkId: string): boolean {
-  return checkId === NODE_MAINTENANCE_ID || checkId.startsWith(SERVICE_MAINTENANCE);
+  return `${SERVICE_MAINTENANCE_PREFIX}${serviceId}`;
 }
 
 /**

@@ -1,11 +1,14 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { quoteGoString } from "../../lib/util/go-quote.ts";
-import type {
-  CheckDefinition,
-  LocalCheck,
-  LocalService,
-  ServiceDefinition,
+import {
+  type CheckDefinition,
+  getSidecarServiceId,
+  isMaintenanceCheck,
+  type LocalCheck,
+  type LocalService,
+  resolveCheckIds,
+  type ServiceDefinition,
 } from "../../model/index.ts";
 import { getCheckType, isCheckStatus, isScriptCheck } from "./checks/kind.ts";
 import type { CheckResult } from "./checks/types.ts";
@@ -16,12 +19,12 @@ import {
   toServiceDefinitionFailure,
 } from "./definition-errors.ts";
 import type { LocalState } from "./local-state.ts";
-import { isMaintenanceCheck, type MaintenanceManager } from "./maintenance.ts";
+import type { MaintenanceManager } from "./maintenance.ts";
 import type { RegistrationFileStore } from "./registration-files.ts";
 import type { RunningChecks } from "./running-checks.ts";
-import { resolveCheckIds, toLocalService } from "./service-defaults.ts";
+import { toLocalService } from "./service-defaults.ts";
 import { assertValidCheck, validateService, validateSidecar } from "./service-validation.ts";
-import { buildSidecarDefinition, getSidecarServiceId, type SidecarPortRange } from "./sidecar.ts";
+import { buildSidecarDefinition, type SidecarPortRange } from "./sidecar.ts";
 import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-state-store.ts";
 
 /**

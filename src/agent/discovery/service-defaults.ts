@@ -1,19 +1,6 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
-import type { CheckDefinition, LocalService, ServiceDefinition } from "../../model/index.ts";
-
-/**
- * Returns the IDs of a service's checks. The default ID is `service:ID`, followed by the check's
- * position if the service has several checks.
- */
-export function resolveCheckIds(
-  serviceId: string,
-  checks: readonly CheckDefinition[],
-): readonly string[] {
-  return checks.map(
-    ({ id }, at) => id || `service:${serviceId}${checks.length > 1 ? `:${at + 1}` : ""}`,
-  );
-}
+import type { LocalService, ServiceDefinition } from "../../model/index.ts";
 
 /** Converts a definition to a local service, applying defaults. */
 export function toLocalService(definition: ServiceDefinition, node: string): LocalService {

@@ -1,6 +1,10 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { CheckDefinition, LocalService, ServiceDefinition } from "../../model/index.ts";
-import { resolveCheckIds } from "./service-defaults.ts";
+import {
+  type CheckDefinition,
+  getSidecarServiceId,
+  type LocalService,
+  type ServiceDefinition,
+} from "../../model/index.ts";
 
 /**
  * Inclusive port range for sidecars that do not specify a port (`sidecar_min_port`,
@@ -9,27 +13,6 @@ import { resolveCheckIds } from "./service-defaults.ts";
 export interface SidecarPortRange {
   readonly min: number;
   readonly max: number;
-}
-
-export function getSidecarServiceId(serviceId: string): string {
-  return `${serviceId}-sidecar-proxy`;
-}
-
-/** Returns the IDs of the services and checks that a registration adds or replaces. */
-export function listRegisteredIds({ id, name, checks, connect }: ServiceDefinition): {
-  readonly serviceIds: readonly string[];
-  readonly checkIds: readonly string[];
-} {
-  const parentId = id || name;
-  const checkIds = resolveCheckIds(parentId, checks);
-  if (connect?.sidecar === undefined) return { serviceIds: [parentId], checkIds };
-  const sidecarId = getSidecarServiceId(parentId);
-  const given = connect.sidecar.checks;
-  const sidecarChecks = given.length > 0 ? given : buildDefaultChecks({ parentId, target: "" });
-  return {
-    serviceIds: [parentId, sidecarId],
-    checkIds: [...checkIds, ...resolveCheckIds(sidecarId, sidecarChecks)],
-  };
 }
 
 /**

@@ -1,12 +1,15 @@
-import {
-  getMaintainedServiceId,
-  listRegisteredIds,
-  NODE_MAINTENANCE_ID,
-} from "../../agent/discovery/index.ts";
 import type { MetricLabels } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model/index.ts";
+import {
+  type CheckDefinition,
+  type LocalCheck,
+  listRegisteredIds,
+  NODE_MAINTENANCE_ID,
+  type RegisteredIds,
+  SERVICE_MAINTENANCE_PREFIX,
+  type ServiceDefinition,
+} from "../../model/index.ts";
 import type { AgentApi, LocalServiceRegistry, UserEventService } from "./interfaces.ts";
 
 /** The checks that the cluster and the agent add to a node, in lowercase. */
@@ -123,11 +126,13 @@ function guardedLocal(
    * Requires access to the owners of the IDs that a registration takes. The catalog ignores their
    * case. A token that may write the node can remove all of its entries anyway.
    */
-  const authorizeTakenIds = (taken: ReturnType<typeof listRegisteredIds>): void => {
+  const authorizeTakenIds = (taken: RegisteredIds): void => {
     if (authorizer.allows("node", nodeName, "write")) return;
     const checkIds = new Set(taken.checkIds.map((id) => id.toLowerCase()));
     if (NODE_CHECK_IDS.some((id) => checkIds.has(id))) requireNodeWrite();
-    const maintained = [...checkIds].flatMap((id) => getMaintainedServiceId(id) ?? []);
+    const maintained = [...checkIds]
+      .filter((id) => id.startsWith(SERVICE_MAINTENANCE_PREFIX))
+      .map((id) => id.slice(SERVICE_MAINTENANCE_PREFIX.length));
     const serviceIds = new Set([...taken.serviceIds, ...maintained].map((id) => id.toLowerCase()));
     for (const { id, service } of local.services(""))
       if (serviceIds.has(id.toLowerCase())) onService(service);

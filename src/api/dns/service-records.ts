@@ -1,5 +1,5 @@
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import type { InstanceWithChecks } from "../../model/index.ts";
+import { type InstanceWithChecks, isMaintenanceCheck } from "../../model/index.ts";
 import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
 import { RECORD_TYPE } from "./codes.ts";
 import { parseIpToBytes } from "./ip.ts";
@@ -241,14 +241,7 @@ function getSrvWeight({ service, checks }: InstanceWithChecks): number {
   const own = checks.filter(
     ({ serviceName }) => serviceName === "" || serviceName === service.service,
   );
-  if (
-    own.some(
-      ({ status, checkId }) =>
-        status === "critical" ||
-        checkId === "_node_maintenance" ||
-        checkId.startsWith("_service_maintenance:"),
-    )
-  )
+  if (own.some(({ status, checkId }) => status === "critical" || isMaintenanceCheck(checkId)))
     return 0;
   const weight = own.some(({ status }) => status === "warning") ? warning : passing;
   return Math.min(0xffff, Math.max(0, weight));

@@ -1,6 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import {
+  isMaintenanceCheck,
   type LocalService,
   type LocalServiceHealth,
   writeLocalServiceHealth,
@@ -19,7 +20,6 @@ const FORMAT = queryParam(
   "text",
   "Set to `text` to return only the status instead of JSON",
 );
-const NODE_MAINTENANCE_ID = "_node_maintenance";
 /** Maps each health status to the HTTP status that load balancers act on. */
 const STATUS: Readonly<Record<string, number>> = {
   passing: 200,
@@ -106,9 +106,7 @@ function listInstanceHealth(
 /** Aggregates an instance's health from its own checks and the node's. */
 function getInstanceHealth(service: LocalService, local: LocalServiceRegistry): LocalServiceHealth {
   const checks = local.checksOf(service.id);
-  const maintained = checks.some(
-    ({ checkId }) => checkId === NODE_MAINTENANCE_ID || checkId.startsWith("_service_maintenance:"),
-  );
+  const maintained = checks.some(({ checkId }) => isMaintenanceCheck(checkId));
   return {
     status: maintained ? "maintenance" : getWorstStatus(checks.map(({ status }) => status)),
     service,

@@ -23,7 +23,7 @@ const SITES = ["shop.example.com", "blog.example.com"] as const;
 const SERVE = ["sh", "-c", "echo ok > /tmp/index.html; exec httpd -f -h /tmp"];
 /** Accepts an upgrade on port 81, and then echoes what it receives. */
 const SERVE_WEBSOCKETS = `cat > /tmp/echo <<'END'
-sed '/^.$/q' > /dev/null
+while read -r line && [ \${#line} -gt 1 ]; do :; done
 printf 'HTTP/1.1 101 Switching Protocols\\r\\nConnection: Upgrade\\r\\nUpgrade: websocket\\r\\n\\r\\n'
 exec cat
 END

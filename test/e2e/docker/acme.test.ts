@@ -187,7 +187,7 @@ it("keeps a Compose service and an Ingress on HTTPS, and their databases private
   for (const host of hosts)
     assert.equal(host.readAgentLog().match(/Started the proxy|Replacing the proxy/g)?.length, 1);
 
-  const web = await second.engine("ps", "-q", "--filter=label=com.docker.compose.service=web");
+  const web = await second.engine("ps", "-q", "--filter=name=web");
   const shopDatabase = await until("the shop reaches its database", async () => {
     const command = ["sh", "-c", "wget -O - http://tasks.db 2>&1"];
     return /\(([\d.]+):80\)/.exec(await second.engine("exec", web, ...command))?.[1];

@@ -71,8 +71,8 @@ function isOutage(error: unknown): error is KvorumError {
 }
 
 /**
- * Returns the progress of services since the state `before`. Earlier exits of a replica that this
- * deployment starts again do not count.
+ * Returns the progress of services since the state `before`. Earlier exits do not count if the
+ * replica is recovering, or if this deployment starts it again.
  */
 export function listServiceStates(
   { services, tasks: all }: NamespaceContents,
@@ -87,13 +87,21 @@ export function listServiceStates(
       .filter((task) => task.jobIteration === undefined && !occupied.has(getSlot(task)))
       .map(({ id }) => id),
   );
+  const ended = new Set<string | undefined>(
+    before.tasks.filter((task) => !isTaskLive(task)).map(({ id }) => id),
+  );
   const refilled = new Set(all.filter(({ id }) => !earlier.has(id)).map(getSlot));
   const tasks = all.filter(
     (task) => !earlier.has(task.id) || (isTaskAbandoned(task) && !refilled.has(getSlot(task))),
   );
   return names
     .flatMap((name) => services.filter(({ spec }) => spec.Name === name))
-    .map((row) => ({ row, ...getServiceProgress(row, tasks) }));
+    .map((row) => {
+      const progress = getServiceProgress(row, tasks);
+      const { state, lastExit } = progress;
+      const isHistory = state !== "failed" && state !== "completed" && ended.has(lastExit?.id);
+      return { row, ...progress, ...(isHistory && { lastExit: undefined }) };
+    });
 }
 
 /** Prints the progress of services until all have reached the goal. Returns the exit code. */

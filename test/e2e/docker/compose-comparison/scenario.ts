@@ -1,7 +1,7 @@
 // Generates the project and the random steps that the comparison with docker compose runs.
 import { createSeededRandom } from "../../../support/numbers.ts";
 
-export const SERVICES = ["db", "web", "worker", "tool"] as const;
+const SERVICES = ["db", "web", "worker", "tool"] as const;
 export type ServiceName = (typeof SERVICES)[number];
 type RestartKey = "no" | "on-failure" | "unless-stopped" | undefined;
 
@@ -15,7 +15,7 @@ export interface ProjectModel {
   readonly overrides?: Readonly<Partial<Record<ServiceName, object>>>;
 }
 
-export type Action =
+type Action =
   | { readonly kind: "command"; readonly args: readonly string[] }
   | { readonly kind: "crash"; readonly service: ServiceName }
   | { readonly kind: "engine-restart" };

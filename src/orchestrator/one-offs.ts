@@ -37,6 +37,7 @@ export function removeEndedOneOffs(
         if (after?.spec.Labels[ONE_OFF_LABEL] === "remove" && after.job) jobs.set(key, after);
         else jobs.delete(key);
         await slices.next();
+        if (signal.aborted) return;
       }
       known = view.services;
       for (const job of jobs.values()) {

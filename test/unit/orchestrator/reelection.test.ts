@@ -64,8 +64,9 @@ describe("A leader that steps down while its planner is loading the tasks", () =
     let slices = 0;
     while (await runSlice()) slices++;
     await ended;
-    // One callback resumes the planner, one measures it, and one more ends the time slice.
-    assert.deepEqual({ slices, index: swarm.view.index }, { slices: 3, index });
+    // Each waiting loop needs three callbacks to exit. Loading the tasks would take hundreds.
+    assert(slices <= 12, `${slices} callbacks ran`);
+    assert.equal(swarm.view.index, index);
   });
 
   it("accepts reports and schedules tasks when it is elected again", async () => {

@@ -5,7 +5,7 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { isTerminating, NAMESPACED_KINDS, withMetadata, withoutFinalizer } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { INDEXES } from "./topics.ts";
+import { INDEXES, ROW_INDEXES } from "./topics.ts";
 
 export const PROPAGATION_FINALIZERS = ["orphan", "foregroundDeletion"];
 
@@ -15,16 +15,36 @@ export const PROPAGATION_FINALIZERS = ["orphan", "foregroundDeletion"];
  */
 export function collectGarbage(pass: ReconcileContext): void {
   if (pass.batch.get(pass.id)?.metadata.namespace === undefined) return;
+  if (isNamespaceTerminating(pass) && isStillGuarding(pass)) return;
   for (const step of [followNamespace, followOwners, finalize]) {
     const object = pass.batch.get(pass.id);
     if (object !== undefined) step(pass, object);
   }
 }
 
-function followNamespace(pass: ReconcileContext, object: AnyKubeObject): void {
+function isNamespaceTerminating(pass: ReconcileContext): boolean {
   // No subscription is needed: when a namespace starts terminating, its contents are queued.
   const namespace = pass.peek("Namespace", pass.namespace);
-  if (namespace !== undefined && isTerminating(namespace)) pass.delete(object);
+  return namespace !== undefined && isTerminating(namespace);
+}
+
+/**
+ * Reports whether the object restricts access to something that still exists in its namespace. A
+ * NetworkPolicy waits for tasks, because the containers of a force-deleted pod outlive its object.
+ * An Ingress waits for Services, or a broader rule of another Ingress would serve its paths.
+ */
+function isStillGuarding(pass: ReconcileContext): boolean {
+  if (pass.kind !== "NetworkPolicy" && pass.kind !== "Ingress") return false;
+  const key =
+    pass.kind === "NetworkPolicy"
+      ? ROW_INDEXES.running(pass.namespace)
+      : INDEXES.kind("Service", pass.namespace);
+  pass.subscribe(key);
+  return pass.index.members.count(key) > 0;
+}
+
+function followNamespace(pass: ReconcileContext, object: AnyKubeObject): void {
+  if (isNamespaceTerminating(pass)) pass.delete(object);
 }
 
 function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {

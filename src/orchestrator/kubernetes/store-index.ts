@@ -16,7 +16,7 @@ import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
 import { getEventExpiry, isTerminating, NAMESPACED_KINDS } from "./objects.ts";
 import { diffRows, findOwnerId, OWNED_TABLES, type OwnedRow } from "./owned-rows.ts";
 import type { Steps } from "./steps.ts";
-import { listIndexKeys, listPublishedPortKeys, ROW_INDEXES, TOPICS } from "./topics.ts";
+import { listIndexKeys, listServiceKeys, listTaskKeys, ROW_INDEXES, TOPICS } from "./topics.ts";
 
 /** Receives the consequences of a change to the store. */
 export interface ChangeListener {
@@ -70,10 +70,10 @@ export class StoreIndex {
     }
     yield* this.#updateOwnedRows(previous, view);
     yield* this.hosts.update(previous, view);
-    if (previous === undefined) return;
-    if ((previous.routes.size === 0) !== (view.routes.size === 0))
+    if (previous !== undefined && (previous.routes.size === 0) !== (view.routes.size === 0))
       this.#listener.fire(TOPICS.ingressProxy);
-    for (const { key, before, after } of diffRows(previous.tasks, view.tasks)) {
+    for (const { key, before, after } of diffRows(previous?.tasks, view.tasks)) {
+      this.#reindex(key, listTaskKeys(before), listTaskKeys(after));
       this.#listener.fire(TOPICS.task(key));
       this.#listener.fire(TOPICS.tasksOfService((after ?? before)?.serviceId ?? ""));
       yield;
@@ -177,7 +177,7 @@ export class StoreIndex {
       }
     }
     for (const { key, before, after } of diffRows(previous?.services, view.services)) {
-      this.#reindex(key, listPublishedPortKeys(before), listPublishedPortKeys(after));
+      this.#reindex(key, listServiceKeys(before), listServiceKeys(after));
       this.#listener.fire(TOPICS.service(key));
       yield;
     }

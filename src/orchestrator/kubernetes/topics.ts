@@ -1,5 +1,6 @@
 import type { AnyKubeObject, Kind, PersistentVolume } from "../../model/kubernetes/index.ts";
-import type { ServiceRow } from "../../model/workload/index.ts";
+import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
+import { isTaskTerminal } from "../plan/index.ts";
 import { findController } from "./objects.ts";
 import type { OwnedTable } from "./owned-rows.ts";
 import { toProtocol } from "./translate/container.ts";
@@ -38,6 +39,8 @@ export const INDEXES = {
 export const ROW_INDEXES = {
   owned: (table: OwnedTable, ownerId: string): string => `owned:${table}/${ownerId}`,
   servicesByPort: (protocol: string, port: number): string => `published:${protocol}/${port}`,
+  /** A namespace's tasks that may have containers, and its services, which can start more. */
+  running: (namespace: string): string => `running:${namespace}`,
 };
 
 /** Builds the other topics. An object's ID is the topic of that object. */
@@ -108,8 +111,15 @@ function getVolumeKey({ spec: { claimRef, storageClassName = "" } }: PersistentV
     : INDEXES.volumesByClaim(claimRef.uid);
 }
 
-export function listPublishedPortKeys(service: ServiceRow | undefined): readonly string[] {
-  return (service?.endpoint.ports ?? []).map(({ Protocol = "tcp", PublishedPort = 0 }) =>
+export function listServiceKeys(service: ServiceRow | undefined): readonly string[] {
+  const ports = (service?.endpoint.ports ?? []).map(({ Protocol = "tcp", PublishedPort = 0 }) =>
     ROW_INDEXES.servicesByPort(Protocol, PublishedPort),
   );
+  const namespace = service?.spec.TaskTemplate.Namespace;
+  return namespace === undefined ? ports : [...ports, ROW_INDEXES.running(namespace)];
+}
+
+export function listTaskKeys(task: TaskRow | undefined): readonly string[] {
+  if (task?.spec.Namespace === undefined || task.nodeId === "" || isTaskTerminal(task)) return [];
+  return [ROW_INDEXES.running(task.spec.Namespace)];
 }

@@ -67,6 +67,18 @@ describe("owners of route hosts", () => {
     assert.equal(findReceiver(swarm, "shop.test"), "other");
   });
 
+  it("keeps the rules of a deleted namespace until its Services are gone", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test", "/admin")] });
+    swarm.apply("Service", "web", {}, { finalizers: ["example.com/hold"] });
+    swarm.delete("Namespace", "shop");
+    await swarm.run(500);
+    assert.equal(resolve(swarm).routes.length, 1);
+    swarm.write([{ table: "resources", seen: undefined, delete: "Service/shop/web" }]);
+    await swarm.run(500);
+    assert.equal(swarm.get("Namespace", "shop"), undefined);
+  });
+
   it("gives a host to one of two namespaces that claim it at once", async () => {
     await using swarm = await startTenants();
     swarm.apply("Ingress", "web", { spec: { rules: [rule("a.test")] } });

@@ -5,7 +5,7 @@ import { POLICY_ENFORCED_ANNOTATION } from "../../../../src/model/kubernetes/ind
 import { NetworkPolicyPublisher } from "../../../../src/orchestrator/network-policy/publisher.ts";
 import { summarizeWorkloads } from "../../../../src/orchestrator/overview/summary.ts";
 import { StatusReportBatcher } from "../../../../src/orchestrator/reports.ts";
-import { buildWorkload, KubeSwarm } from "./support.ts";
+import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
 const ENFORCED = { annotations: { [POLICY_ENFORCED_ANNOTATION]: "true" } };
 const DENY_WEB = { spec: { podSelector: { matchLabels: { app: "web" } } } };
@@ -55,6 +55,32 @@ describe("a NetworkPolicy", () => {
     swarm.delete("NetworkPolicy", "deny");
     assert.deepEqual(await poll(), Array(8).fill("removed"));
   });
+
+  for (const isForced of [false, true])
+    it(`outlasts the containers of a deleted namespace${isForced ? ", even if their pod is gone" : ""}`, async () => {
+      await using swarm = await KubeSwarm.start({ behaviour: { stopMs: 3_000 } });
+      swarm.namespace = "shop";
+      swarm.apply("Namespace", "shop", {});
+      swarm.apply("Pod", "web", { spec: buildTemplate("web:1").spec }, { labels: { app: "web" } });
+      swarm.apply("ConfigMap", "owner", {});
+      const uid = swarm.get("ConfigMap", "owner")?.metadata.uid;
+      const ownerReferences = [{ apiVersion: "v1", kind: "ConfigMap", name: "owner", uid }];
+      swarm.apply("NetworkPolicy", "deny", DENY_WEB, { ...ENFORCED, ownerReferences });
+      await swarm.run(1_000);
+      swarm.delete("Namespace", "shop");
+      await swarm.run(300);
+      if (isForced) swarm.apply("Pod", "web", {}, { deletionGracePeriodSeconds: 0 });
+      swarm.restartControllers();
+      await swarm.run(1_000);
+      assert.deepEqual(swarm.names("Pod"), isForced ? [] : ["web"]);
+      const tasks = [...swarm.view.tasks.entries()].map(([, task]) => task);
+      assert.deepEqual(
+        tasks.map((task) => swarm.view.isSelectedByPolicy(task)),
+        [true],
+      );
+      await swarm.run(6_000);
+      assert.equal(swarm.get("Namespace", "shop"), undefined);
+    });
 
   it("keeps its pods off the nodes that cannot enforce it, until it is deleted", async () => {
     await using swarm = await KubeSwarm.start();

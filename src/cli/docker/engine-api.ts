@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
-import { type Client, getMissingPermission } from "../../api/client/index.ts";
+import { buffer } from "node:stream/consumers";
+import { type Answer, type Client, getMissingPermission } from "../../api/client/index.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import type {
@@ -115,14 +116,9 @@ export class EngineApiClient {
       headers,
       ...(body === undefined ? {} : { body: writeJson(body as JsonValue) }),
     });
+    if (response.status >= 400)
+      throw new EngineResponseError(response.status, describeErrorResponse(response));
     const text = response.body.toString("utf8");
-    if (response.status >= 400) {
-      const missing = getMissingPermission(response.headers);
-      throw new EngineResponseError(
-        response.status,
-        `${parseErrorMessage(text)}${missing === "" ? "" : ` (missing ${missing})`}`,
-      );
-    }
     return (text.trim() === "" ? {} : parseSingleJsonValue(text)) as T;
   }
 
@@ -158,6 +154,19 @@ export class EngineApiClient {
     // Go encodes an empty list as `null`.
     return Array.isArray(objects) ? objects : [];
   }
+}
+
+/** Returns the message of an error response, with the permission that the token lacked, if any. */
+export function describeErrorResponse({ body, headers }: Pick<Answer, "body" | "headers">): string {
+  const missing = getMissingPermission(headers);
+  return `${parseErrorMessage(body.toString("utf8"))}${missing === "" ? "" : ` (missing ${missing})`}`;
+}
+
+/** Consumes a failed response of `EngineApiClient.open`, and returns its error. */
+export async function readErrorResponse(message: IncomingMessage): Promise<EngineResponseError> {
+  const { statusCode = 500, headers } = message;
+  const text = describeErrorResponse({ body: await buffer(message), headers });
+  return new EngineResponseError(statusCode, text || `status ${statusCode}`);
 }
 
 function parseErrorMessage(text: string): string {

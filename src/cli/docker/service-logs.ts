@@ -1,6 +1,6 @@
 import { DockerFrameReader } from "../../lib/docker-client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { EngineResponseError } from "./engine-api.ts";
+import { EngineResponseError, readErrorResponse } from "./engine-api.ts";
 import { parseLogTime } from "./log-time.ts";
 
 /**
@@ -57,15 +57,11 @@ export const serviceLogsCommand: DockerCommand = {
       message.resume();
       message = await api.open(`/tasks/${encodeURIComponent(name)}/logs`, query);
     }
-    if (message.statusCode !== 200) {
+    if (message.statusCode === 404) {
       message.resume();
-      throw new EngineResponseError(
-        message.statusCode ?? 500,
-        message.statusCode === 404
-          ? `no such task or service: ${name}`
-          : `status ${message.statusCode}`,
-      );
+      throw new EngineResponseError(404, `no such task or service: ${name}`);
     }
+    if (message.statusCode !== 200) throw await readErrorResponse(message);
     const frames = new DockerFrameReader();
     for await (const chunk of message) {
       for (const { stream, payload } of frames.take(chunk as Buffer)) {

@@ -7,7 +7,7 @@ import {
   type StreamRequest,
   TaskStream,
 } from "../../model/workload/index.ts";
-import { EngineResponseError } from "./engine-api.ts";
+import { describeErrorResponse, EngineResponseError } from "./engine-api.ts";
 
 const outcomeSchema = oneOf("sent", "full", "closed");
 
@@ -17,9 +17,9 @@ export async function openHttpStream(client: Client, request: StreamRequest): Pr
     const response = await client.call("POST", `/v1/workload/${path}`, {
       body: JSON.stringify(body),
     });
-    const content = response.body.toString("utf8");
-    if (response.status !== 200) throw new EngineResponseError(response.status, content.trim());
-    return expectObject(JSON.parse(content), "response");
+    if (response.status !== 200)
+      throw new EngineResponseError(response.status, describeErrorResponse(response));
+    return expectObject(JSON.parse(response.body.toString("utf8")), "response");
   };
   const key = stringSchema((await post("streams", request))["key"], "key");
   const stream = new TaskStream({

@@ -44,6 +44,8 @@ export async function serveLogs(
   response: ServerResponse,
   { serverInfo, ...call }: DockerLogsRequest & { readonly serverInfo: ApiServerInfo },
 ): Promise<EngineResponse | undefined> {
+  const why = getNotManagerReason(port.state());
+  if (why !== undefined) return createEngineApiError(503, why);
   const disconnect = new AbortController();
   response.once("close", () => disconnect.abort());
   const logs = await readLogs(port, call, { signal: disconnect.signal, clock: platform.clock });
@@ -62,13 +64,14 @@ export async function serveLogs(
 /**
  * Returns the logs of a service or task from all nodes, or an error response. If the task has a
  * TTY, lines are sent as they are. Otherwise they use Docker's multiplexed stream format.
+ * Unlike `serveLogs`, which follows Docker, it also works on a worker if the servers allow the call.
  */
 export async function readLogs(
   port: SwarmNodeApi,
   call: DockerLogsRequest,
   { signal, clock }: { readonly signal: AbortSignal; readonly clock: Clock },
 ): Promise<EngineResponse | { readonly chunks: AsyncIterable<Buffer> }> {
-  const why = getNotManagerReason(port.state());
+  const why = getNotManagerReason({ ...port.state(), manager: true });
   if (why !== undefined) return createEngineApiError(503, why);
   const options = parseLogOptions(new URLSearchParams(call.query));
   const [, table = "", id = ""] = LOGS_PATH.exec(call.path) ?? [];

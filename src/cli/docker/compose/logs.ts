@@ -3,6 +3,7 @@ import { realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isOneOff, type ServiceRow } from "../../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
+import { readErrorResponse } from "../engine-api.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";
 import { SERVICE_LOG_PREFIX_PATTERN, SYSTEM_ERROR_STREAM_ID } from "../service-logs.ts";
@@ -130,10 +131,7 @@ async function* readLogLines(
     tail: flags.string("tail", "all"),
   };
   const message = await api.open(`/services/${id}/logs`, query, signal);
-  if (message.statusCode !== 200) {
-    message.resume();
-    throw new Error(`status ${message.statusCode}`);
-  }
+  if (message.statusCode !== 200) throw await readErrorResponse(message);
   const frames = new DockerFrameReader();
   for await (const chunk of message)
     for (const { stream, payload } of frames.take(chunk as Buffer)) {

@@ -20,6 +20,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import type { DockerCommandContext } from "../command.ts";
+import { describeErrorResponse } from "../engine-api.ts";
 import { isForced, type PublishOptions } from "./publish-images.ts";
 
 interface FilePublishOptions extends PublishOptions {
@@ -159,11 +160,11 @@ async function storeFiles(
     task = withDeliveredFiles(task, mount, digest);
     if (isDryRun) continue;
     const path = `/v1/workload/files/${digest}`;
-    const { status, body } = await api.client.call("PUT", path, { body: archive });
-    if (status !== 200)
+    const response = await api.client.call("PUT", path, { body: archive });
+    if (response.status !== 200)
       throw new KvorumError(
         "unavailable",
-        `The agent refused ${mount.Source}: ${`${body}`.trim()}`,
+        `The agent refused ${mount.Source}: ${describeErrorResponse(response)}`,
       );
   }
   return { ...spec, TaskTemplate: task };

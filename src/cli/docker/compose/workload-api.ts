@@ -14,7 +14,7 @@ import {
   type NamespaceContents,
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
-import type { EngineApiClient } from "../engine-api.ts";
+import { describeErrorResponse, type EngineApiClient } from "../engine-api.ts";
 
 /**
  * Thrown when the endpoint does not support the workload API, because it is a Docker Engine API or
@@ -48,7 +48,10 @@ export async function callWorkloadApi<T>(
   if (failure.code !== undefined)
     throw new ControlError(failure.code, failure.message ?? "", failure.object);
   if ([404, 501].includes(response.status)) throw new WorkloadApiMissingError();
-  throw new KvorumError("unavailable", `Error response from the agent: ${text.trim()}`);
+  throw new KvorumError(
+    "unavailable",
+    `Error response from the agent: ${describeErrorResponse(response)}`,
+  );
 }
 
 export function readNamespace(api: EngineApiClient, name: string): Promise<NamespaceContents> {

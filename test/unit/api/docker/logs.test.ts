@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
+import { text as readText } from "node:stream/consumers";
 import { describe, it } from "node:test";
+import { readLogs } from "../../../../src/api/docker/index.ts";
 import { encodeDockerFrame } from "../../../../src/lib/docker-client/index.ts";
+import { realClock } from "../../../../src/lib/platform/index.ts";
 import type { TaskLogEvent } from "../../../../src/model/workload/index.ts";
 import { Door } from "./support.ts";
 
@@ -40,6 +43,17 @@ describe("service logs", () => {
       encodeDockerFrame(2, Buffer.from(`2023-11-14T22:13:20.500000000Z ${details("t2")} two\n`)),
     ];
     assert.equal(text, Buffer.concat(wanted).toString());
+  });
+
+  it("are available on a worker, except through Docker's own API", async () => {
+    await using api = await withLogs(true);
+    api.swarm.local = { ...api.swarm.local, manager: false };
+    assert.equal((await api.send("GET", "/services/web/logs?stdout=1")).status, 503);
+    const request = { path: "/services/web/logs", query: "stdout=1&stderr=1", version: "1.41" };
+    const { signal } = new AbortController();
+    const logs = await readLogs(api.swarm, request, { signal, clock: realClock });
+    assert.ok("chunks" in logs);
+    assert.equal(await readText(logs.chunks), "one\ntwo\n");
   });
 
   it("are not framed if the service has a TTY", async () => {

@@ -111,7 +111,8 @@ export class DeliveryReceiver {
     const { logger } = this.#options;
     const { name, abort } = download;
     const avoided: string[] = [];
-    let reason = "no reachable node has it; start a node that does, or run kvorum compose up again";
+    let reason =
+      "no reachable node has it; start a node that does, or run kvorum compose up --build";
     for (;;) {
       abort.signal.throwIfAborted();
       using attempt = createChildAbortController(abort.signal);

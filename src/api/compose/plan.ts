@@ -60,6 +60,8 @@ export interface ResolvedImage {
   readonly reference: string;
   /** The image's ID, if it exists only in the engine of the local node. */
   readonly localId?: string;
+  /** Whether the current command has built the image. */
+  readonly isJustBuilt?: boolean;
   /** The platforms of the nodes that can run a delivered image. */
   readonly platforms?: readonly Platform[];
   /** Credentials in the format of `X-Registry-Auth`. */

@@ -169,10 +169,11 @@ class ImageResolver {
         ? await this.#findDigest(image)
         : undefined;
     const isInRegistry = typeof digest === "string";
-    if (isForced || (local === undefined && !isInRegistry && build !== "never")) {
+    const isJustBuilt = isForced || (local === undefined && !isInRegistry && build !== "never");
+    if (isJustBuilt) {
       if (isDryRun) {
         this.#call.terminal.print(`Would build ${image}`);
-        return { reference: image, localId: "unbuilt" };
+        return { reference: image, localId: "unbuilt", isJustBuilt };
       }
       await buildImage(this.#engine, this.#workload.project, translated, { isQuiet });
       local = await this.#engine.findImage(image);
@@ -181,7 +182,8 @@ class ImageResolver {
     const prefersLocal = local?.digests.length === 0 && service.pull_policy !== "always";
     if (isInRegistry && !prefersLocal && (!isForced || local?.digests.includes(digest)))
       return this.#withAuth(`${image}@${digest}`);
-    return local === undefined ? this.#withAuth(image) : { reference: image, localId: local.id };
+    if (local === undefined) return this.#withAuth(image);
+    return { reference: image, localId: local.id, isJustBuilt };
   }
 
   async #canDeliver(translated: TranslatedService): Promise<boolean> {

@@ -8,7 +8,7 @@ import {
   parseDockerHost,
   pullImage,
 } from "../../../lib/docker-client/index.ts";
-import { realClock } from "../../../lib/platform/index.ts";
+import { parseJsonTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { normalizeArchitecture, type Platform } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
@@ -26,6 +26,8 @@ interface InspectedImage {
   readonly Id: string;
   readonly Os: string;
   readonly Architecture: string;
+  readonly Created?: string;
+  readonly Metadata?: { readonly LastTagTime?: string };
   readonly RepoTags?: readonly string[] | null;
   readonly RepoDigests?: readonly string[] | null;
 }
@@ -34,6 +36,8 @@ export interface LocalImage {
   readonly id: string;
   readonly tags: readonly string[];
   readonly platform: Platform;
+  /** The Unix time in milliseconds when the image was last built or tagged, or 0 if unknown. */
+  readonly updatedAt: number;
   /** The digests under which the image was pushed or pulled. */
   readonly digests: readonly string[];
 }
@@ -76,8 +80,11 @@ export class LocalDockerClient implements Disposable {
         `Failed to inspect the image ${image}: status ${status}`,
       );
     const found: InspectedImage = JSON.parse(body.toString("utf8"));
+    // A build that is served from the cache keeps its creation time, but tags the image again.
+    const times = [found.Created, found.Metadata?.LastTagTime];
     return {
       id: found.Id,
+      updatedAt: Math.max(0, ...times.map((time) => parseJsonTime(time ?? "") || 0)),
       tags: found.RepoTags ?? [],
       platform: { OS: found.Os, Architecture: found.Architecture },
       digests: found.RepoDigests?.map((each) => each.split("@")[1] ?? "") ?? [],

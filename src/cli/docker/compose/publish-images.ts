@@ -2,6 +2,7 @@
 import {
   IMAGE_ID_LABEL,
   type ResolvedImage,
+  STACK_IMAGE_LABEL,
   type TranslatedProject,
   type TranslatedService,
 } from "../../../api/compose/index.ts";
@@ -12,6 +13,7 @@ import {
   isProcessImage,
   type NamespaceContents,
   parseDeliveredImage,
+  type ServiceRow,
 } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { LocalDockerClient, type LocalImage } from "./local-engine.ts";
@@ -47,18 +49,51 @@ export async function publishImages(
       if (image.localId !== undefined) throw error;
       return void crashOnBug(error);
     });
+    const current = image.isJustBuilt ? undefined : findDeployedImage(translated, row);
     if (local === undefined) {
       // A dry run builds nothing, so the digest is unknown.
       if (image.localId !== undefined) images.set(key, { reference: name });
+      else if (current !== undefined) images.set(key, { reference: current.reference });
       continue;
     }
     const configDigest = digests.get(local.id) ?? (await findConfigDigest(engine, local));
     digests.set(local.id, configDigest);
     const reference = formatDeliveredImage(name, { project: workload.project.name, configDigest });
-    if (!options.isDryRun) await engine.tagImage(local.id, reference);
+    const isOutdated =
+      current !== undefined && current.reference !== reference && local.updatedAt < current.since;
+    if (isOutdated) {
+      const warning = `Warning: this machine's image ${name} predates the deployed image of ${key}`;
+      // An image without a build section may have been loaded just now, which leaves no date.
+      if (image.localId === undefined) call.terminal.error(`${warning}, and replaces it`);
+      else {
+        call.terminal.error(`${warning}, which remains; to rebuild it, add --build`);
+        images.set(key, { reference: current.reference });
+        continue;
+      }
+    }
+    if (!options.isDryRun && !local.tags.includes(reference))
+      await engine.tagImage(local.id, reference);
     images.set(key, { reference, platforms: await engine.listPlatforms(local) });
   }
   return images;
+}
+
+/**
+ * Returns the delivered image that a service runs, and the Unix time in milliseconds of its first
+ * deployment. Returns `undefined` if the Compose file now names another image.
+ */
+function findDeployedImage(
+  { spec }: TranslatedService,
+  row: ServiceRow | undefined,
+): { readonly reference: string; readonly since: number } | undefined {
+  const reference = row?.spec.TaskTemplate.ContainerSpec?.Image ?? "";
+  if (row === undefined || parseDeliveredImage(reference) === undefined) return undefined;
+  if (row.spec.Labels[STACK_IMAGE_LABEL] !== spec.Labels[STACK_IMAGE_LABEL]) return undefined;
+  // Versions are ordered newest first, and each has the time at which its successor replaced it.
+  const first = row.versions.findLastIndex(
+    (version) => version.spec.TaskTemplate.ContainerSpec?.Image === reference,
+  );
+  return { reference, since: row.versions[first + 1]?.at ?? row.createdAt };
 }
 
 function mayPublish(

@@ -58,6 +58,11 @@ export interface TaskManagerOptions {
   /** Absent if the node has no engine. */
   readonly inventory?: Pick<VolumeInventoryReporter, "follow"> | undefined;
   readonly volumeRemover: Pick<VolumeRemover, "sweep">;
+  /**
+   * Receives the tasks that have ports and have not ended, whenever they may have changed. The
+   * assignments cannot serve for this, because the servers do not echo a node's status reports.
+   */
+  readonly onPorts?: ((tasks: readonly Pick<TaskRow, "ports" | "status">[]) => void) | undefined;
 }
 
 interface Running {
@@ -214,6 +219,7 @@ export class TaskManager {
       void this.#remove(id);
     }
     this.#hasAssignments = true;
+    this.#announcePorts();
     if (delta === undefined || networks.length + this.#usedNetworks.size > 0)
       this.#usedNetworks = getTaskDependencyIds(tasks).networks;
     this.#keepNetworks();
@@ -275,6 +281,16 @@ export class TaskManager {
     if (state === "complete" || state === "failed") outcomes.record(id, { state, exitCode });
     else if (isShutdownDesired(desiredState)) outcomes.record(id, { state: "shutdown" });
     else if (state === "running") outcomes.forget(id);
+  }
+
+  /** Calls `onPorts`. A task that is being removed keeps its ports until it has stopped. */
+  #announcePorts(): void {
+    const assigned = [...this.#running.values()].map(({ controller }) => controller);
+    this.#options.onPorts?.(
+      [...assigned, ...this.#removing.values()]
+        .filter(({ work, status }) => hasPorts(work) && !isTerminalTaskState(status.state))
+        .map(({ work, status }) => ({ ports: work.task.ports, status })),
+    );
   }
 
   #removeVolumes(): void {
@@ -352,7 +368,8 @@ export class TaskManager {
       deliveries,
       driver: this.#options.createLifecycle(work),
       waitForSlot: (signal) => this.#waitForSlot(task, isRestored, signal),
-      onStatus: () => {
+      onStatus: ({ ports }) => {
+        if (this.#hasAssignments && hasPorts(work) && ports.length > 0) this.#announcePorts();
         this.#recordOutcome(controller);
         // A restore may have assigned the task again, and its new run must not appear to end.
         if (this.#removing.get(task.id) !== controller)
@@ -406,6 +423,7 @@ export class TaskManager {
     await this.#options.outcomes.flush();
     await this.#retry(`remove task ${id}`, () => running.controller.remove());
     this.#removing.delete(id);
+    if (hasPorts(running.controller.work)) this.#announcePorts();
     const restored = this.#restored.get(id);
     this.#restored.delete(id);
     if (restored === undefined) this.#options.reporter.forget(id);
@@ -473,6 +491,10 @@ export class TaskManager {
     await Promise.all(this.#reconciling.values());
     await this.#options.outcomes.flush();
   }
+}
+
+function hasPorts({ task }: TaskAssignment): boolean {
+  return task.ports.length > 0;
 }
 
 /** Reports whether the agent has stopped a task, or is stopping it, as the servers asked. */

@@ -157,6 +157,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       },
     },
     registrations,
+    onPorts: (tasks) => traffic.guardTaskPorts(tasks),
     tls: () => undefined,
     engine: engineAddress,
     deliveries,

@@ -159,7 +159,7 @@ inNamespace(
           };
         };
         scope.use(traffic.follow({ nodeId: "here", changes }));
-        traffic.setLocalTasks(LOCAL_TASKS);
+        traffic.guardTaskPorts(LOCAL_TASKS);
         await until("the agent has applied the services and nodes", () => responses > 2);
         return traffic;
       }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { get } from "node:http";
+import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, it } from "node:test";
@@ -29,6 +30,15 @@ function request({ address }: Host, hostname: string): Promise<string> {
       resolve(error.message),
     );
   }).then((body) => body.trim());
+}
+
+/** Reports whether a connection is neither accepted nor refused. */
+function isDropped({ address }: Host, port: number): Promise<boolean> {
+  const socket = connect({ host: address, port, timeout: 2_000 });
+  return new Promise<boolean>((resolve) => {
+    socket.on("timeout", () => resolve(true));
+    socket.on("connect", () => resolve(false)).on("error", () => resolve(false));
+  }).finally(() => socket.destroy());
 }
 
 it("serves routes defined by service labels on a node that runs no tasks", {
@@ -87,7 +97,14 @@ it("serves routes defined by service labels on a node that runs no tasks", {
       );
   assert.equal(await request(worker, "other.test"), "404 Not Found");
 
+  // This process is not a node, so it must not get around the route through the task's own port.
+  const bindings = await manager.engine("ps", "--filter=name=plain", "--format={{.Ports}}");
+  const taskPort = Number(/:(\d+)->80/.exec(bindings)?.[1]);
+  await until("the task port is closed to other clients", () => isDropped(manager, taskPort));
+  assert.equal(await request(worker, "plain.test"), "plain");
+
   await manager.docker("service", "rm", "inner", "plain");
+  await until("the task port is released", async () => !(await isDropped(manager, taskPort)));
   await until("the port is closed", async () =>
     /ECONNREFUSED/.test(await request(worker, "inner.test")),
   );

@@ -34,9 +34,8 @@ export interface TaskPortFirewallOptions {
   readonly keepRules: boolean;
 }
 
-type LocalTask = Pick<TaskRow, "ports"> & {
-  readonly status: Pick<TaskRow["status"], "state" | "ports">;
-};
+/** A task that has not ended. Its status lists the node ports that it has opened so far. */
+export type GuardedTask = Pick<TaskRow, "ports" | "status">;
 
 /**
  * Restricts the host ports of tasks behind published ports, so that only cluster nodes can connect
@@ -56,6 +55,7 @@ export class TaskPortFirewall implements AsyncDisposable {
    */
   #nodes: Required<NodeAddresses> | "unsupported" | undefined;
   #rules: "unknown" | "absent" | "present" = "unknown";
+  #needsNodes = false;
 
   constructor(options: TaskPortFirewallOptions) {
     this.#options = options;
@@ -68,17 +68,17 @@ export class TaskPortFirewall implements AsyncDisposable {
     });
   }
 
-  get hasPorts(): boolean {
-    return (this.#ports?.length ?? 0) > 0;
-  }
-
-  /** Digest of the known node addresses, or empty. */
-  get digest(): string {
+  /**
+   * Digest of the known node addresses, or empty. It is `undefined` until this node gets a task
+   * with a port to protect, because the list of addresses can be large.
+   */
+  get digest(): string | undefined {
+    if (!this.#needsNodes) return undefined;
     return typeof this.#nodes === "object" ? this.#nodes.digest : "";
   }
 
-  /** Sets the tasks that are assigned to this node. */
-  async setTasks(tasks: readonly LocalTask[]): Promise<void> {
+  async setTasks(tasks: readonly GuardedTask[]): Promise<void> {
+    this.#needsNodes ||= tasks.some((task) => task.ports.some((port) => !isHostMode(port)));
     const ports = tasks.flatMap(listTaskBackendPorts);
     if (deepEqual(ports, this.#ports)) return;
     this.#ports = ports;
@@ -97,7 +97,8 @@ export class TaskPortFirewall implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#reconciler[Symbol.asyncDispose]();
-    if (this.#rules === "present" && !(this.#options.keepRules && this.hasPorts))
+    const hasPorts = (this.#ports?.length ?? 0) > 0;
+    if (this.#rules === "present" && !(this.#options.keepRules && hasPorts))
       await this.#remove().catch(ignoreCommandFailure);
   }
 
@@ -143,16 +144,19 @@ export class TaskPortFirewall implements AsyncDisposable {
   }
 }
 
-/** Returns the node ports of a running task that serve only as backends of published ports. */
-function listTaskBackendPorts({ ports, status }: LocalTask): readonly PortConfig[] {
-  if (status.state !== "running") return [];
+/** Returns the node ports of a task that serve only as backends of published ports. */
+function listTaskBackendPorts({ ports, status }: GuardedTask): readonly PortConfig[] {
   return status.ports.filter(({ TargetPort, Protocol = "tcp" }) => {
     const published = ports.filter(
       (port) => port.TargetPort === TargetPort && (port.Protocol ?? "tcp") === Protocol,
     );
     // A port that is also published in host mode is public on purpose.
-    return published.length > 0 && published.every(({ PublishMode }) => PublishMode !== "host");
+    return published.length > 0 && !published.some(isHostMode);
   });
+}
+
+function isHostMode({ PublishMode }: PortConfig): boolean {
+  return PublishMode === "host";
 }
 
 interface GuardContext {

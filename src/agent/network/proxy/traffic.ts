@@ -44,7 +44,7 @@ import { PublishedPortPlanner } from "./published-ports.ts";
 import { type RoutingSnapshot, RoutingTableStore } from "./routing-table-store.ts";
 import type { ServiceNameResolver } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
-import { TaskPortFirewall } from "./task-port-firewall.ts";
+import { type GuardedTask, TaskPortFirewall } from "./task-port-firewall.ts";
 
 export interface TrafficRouterOptions {
   readonly clock: Clock;
@@ -98,11 +98,8 @@ export class TrafficRouter implements AsyncDisposable {
   readonly #fallbackTimer: Disposable;
   readonly #pathSelector: ForwardingPathSelector | undefined;
   readonly #guard: TaskPortFirewall | undefined;
-  /**
-   * Whether this node has run a task behind a published port. Only such nodes request the list of
-   * node addresses, which can be large.
-   */
-  #hasHadBackends = false;
+  /** Abandons the pending request for changes, so that the router sends a new one. */
+  #restartPoll: () => void = () => undefined;
   /** This node's ID in the swarm. */
   #nodeId = "";
   /**
@@ -153,7 +150,15 @@ export class TrafficRouter implements AsyncDisposable {
     this.endpointNames.hasClients = tasks.some(
       ({ spec }) => spec.Domain !== undefined || spec.Instance !== undefined,
     );
-    if (this.#guard !== undefined) runInBackground(this.#guard.setTasks(tasks), this.#logError);
+  }
+
+  /** Restricts the node ports of these tasks to the cluster, and releases those of all others. */
+  guardTaskPorts(tasks: readonly GuardedTask[]): void {
+    if (this.#guard === undefined) return;
+    const { digest } = this.#guard;
+    runInBackground(this.#guard.setTasks(tasks), this.#logError);
+    // Fetch the nodes' addresses now, so that they are known when the first task opens its port.
+    if (this.#guard.digest !== digest) this.#restartPoll();
   }
 
   /** Resolves service names for this node's containers. */
@@ -180,6 +185,7 @@ export class TrafficRouter implements AsyncDisposable {
     this.#hasUpdate = true;
     this.#generation += 1;
     this.setLocalTasks([]);
+    this.guardTaskPorts([]);
     const nothing = { whole: true, services: [], removed: [] };
     this.#apply(nothing, "");
     this.#save();
@@ -234,9 +240,9 @@ export class TrafficRouter implements AsyncDisposable {
             : Object.keys(closed).length > 0
               ? BIND_ERROR_POLL_TIMEOUT_MS
               : ROUTING_QUERY_WAIT_MS;
-        const nodesDigest =
-          this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
-        const response = await port.changes({
+        const nodesDigest = this.#guard?.digest;
+        const restarted = new Promise<void>((resolve) => (this.#restartPoll = resolve));
+        const polling = port.changes({
           seen,
           busy,
           closed,
@@ -246,6 +252,8 @@ export class TrafficRouter implements AsyncDisposable {
           nodesDigest,
           waitMs: pauseMs,
         });
+        const response = await Promise.race([polling, restarted]);
+        if (response === undefined) continue;
         if (generation !== this.#generation) {
           generation = this.#generation;
           seen = "";
@@ -258,7 +266,6 @@ export class TrafficRouter implements AsyncDisposable {
         tookMs += clock.now();
         if (signal.aborted) return;
         backoff.reset();
-        this.#hasHadBackends ||= hasBackendOn(port.nodeId, changes);
         if (isEmpty(changes)) {
           seen = changes.seen;
           continue;
@@ -367,10 +374,4 @@ function createLocalProxy(options: TrafficRouterOptions): LocalProxy {
 
 function isEmpty({ whole, services, removed, ingress }: RoutingTableUpdate): boolean {
   return !whole && services.length + removed.length === 0 && ingress === undefined;
-}
-
-function hasBackendOn(nodeId: string, { services }: RoutingTableUpdate): boolean {
-  return services.some(
-    ({ ports, tasks }) => ports.length > 0 && tasks.some((task) => task.nodeId === nodeId),
-  );
 }

@@ -19,6 +19,8 @@ export class TestNode implements AsyncDisposable {
   readonly retired: string[] = [];
   /** Hook that runs before a task is deregistered. */
   onDeregister: () => Promise<void> = async () => undefined;
+  /** The node ports that the runner last announced for the firewall. */
+  openPorts: readonly (number | undefined)[] = [];
   readonly log: string[] = [];
   readonly runner: TaskRunner;
 
@@ -46,6 +48,11 @@ export class TestNode implements AsyncDisposable {
           this.registered.delete(id);
         },
         retire: async ({ id }) => void this.retired.push(id),
+      },
+      onPorts: (tasks) => {
+        this.openPorts = tasks.flatMap(({ status }) =>
+          status.ports.map((port) => port.PublishedPort),
+        );
       },
       engine: options.engine,
       hostProbe: options.hostProbe,

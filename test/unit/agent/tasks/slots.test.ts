@@ -53,4 +53,27 @@ describe("the task runner", () => {
       }
     });
   }
+
+  it("announces a task's ports from its start until its end, without new assignments", async () => {
+    const servers = new FakeServers();
+    await using node = new TestNode(servers, {
+      engine: undefined,
+      directory: join(directory, "ports"),
+      processes: true,
+    });
+    const ports = [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 8080 }] as const;
+    try {
+      for (const ending of ["exit", "removal"]) {
+        const web = task({ Image: "process", Args: ["sleep", "1000"] }, { ports });
+        servers.assign(web);
+        const status = await servers.reached(web.id, "running");
+        assert.deepEqual(node.openPorts, [status.ports[0]?.PublishedPort]);
+        if (ending === "exit") process.kill(status.pid);
+        else servers.forget(web.id);
+        await until(`the ${ending} releases the port`, () => node.openPorts.length === 0);
+      }
+    } finally {
+      await node.runner.removeAll();
+    }
+  });
 });

@@ -25,6 +25,10 @@ export class IngressController {
     return this.#config.routes;
   }
 
+  get httpsHosts(): readonly string[] | undefined {
+    return this.#config.httpsHosts;
+  }
+
   /** The TCP ports that the current routes need. */
   get ports(): readonly number[] {
     const { routes, certificates, needsTls } = this.#config;

@@ -20,6 +20,8 @@ export interface RoutingSnapshot {
   readonly services: readonly ServiceRoutingInfo[];
   /** Certificates are not saved, because their keys must not reach the disk. */
   readonly routes?: readonly IngressRoute[];
+  /** The hosts that redirect to HTTPS. Without their keys, they must still not serve plain HTTP. */
+  readonly httpsHosts?: readonly string[];
 }
 
 const VERSION = 1;
@@ -118,6 +120,7 @@ function decode(bytes: Buffer): RoutingSnapshot {
   return {
     nodeId: header.nodeId ?? "",
     ...(header.routes && { routes: header.routes }),
+    ...(header.httpsHosts && { httpsHosts: header.httpsHosts }),
     services: services.map((line): ServiceRoutingInfo => JSON.parse(line)),
   };
 }

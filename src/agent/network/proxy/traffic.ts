@@ -315,7 +315,8 @@ export class TrafficRouter implements AsyncDisposable {
     this.#options.logger.info("No server has responded yet; using the saved routing table", {
       services: saved.services.length,
     });
-    const ingress = { routes: saved.routes ?? [], certificates: [] };
+    const { routes = [], httpsHosts = [] } = saved;
+    const ingress = { routes, httpsHosts, certificates: [] };
     const changes = { whole: true, services: saved.services, removed: [], ingress };
     this.#nodeId = saved.nodeId;
     await this.#options.virtualAddresses?.update(changes, saved.nodeId);
@@ -332,11 +333,12 @@ export class TrafficRouter implements AsyncDisposable {
   }
 
   #getSnapshot(): RoutingSnapshot {
-    const { routes } = this.#ingress;
+    const { routes, httpsHosts } = this.#ingress;
     return {
       nodeId: this.#nodeId,
       services: this.#table.services,
       ...(routes.length > 0 && { routes }),
+      ...(httpsHosts && { httpsHosts }),
     };
   }
 

@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
 import { until } from "../../../../support/until.ts";
 import { PublishedService, Task } from "./published-service.ts";
+import { buildEndpoint, HTTP_PORT, TestRouter } from "./test-router.ts";
 
 describe("RoutingTableStore", { timeout: 60_000 }, () => {
   it("serves ports from the saved table when no server is reachable, unless the file is corrupt or from a newer version", async () => {
@@ -47,5 +51,26 @@ describe("RoutingTableStore", { timeout: 60_000 }, () => {
       await alone.open();
     }
     removeDirectory(directory);
+  });
+
+  it("keeps redirecting to HTTPS when a node starts from the saved table", async (t) => {
+    const directory = createTempDirectory("traffic");
+    t.after(() => removeDirectory(directory));
+    const file = join(directory, "traffic");
+    const host = `${await freeLoopback()}.1`;
+    {
+      await using scope = new Scope();
+      await new TestRouter(scope, host, { file }).set([buildEndpoint("web", [])], {
+        routes: [{ host: "shop.test", path: "/", match: "prefix" }],
+        httpsHosts: ["shop.test"],
+      });
+    }
+    await using scope = new Scope();
+    const node = new TestRouter(scope, host, { file });
+    node.isCutOff = true;
+    await node.waitForLog("Opened an ingress port");
+    const request = get({ host, port: HTTP_PORT, headers: { Host: "shop.test" }, agent: false });
+    const [response] = await once(request, "response");
+    assert.equal(response.resume().headers.location, "https://shop.test/");
   });
 });

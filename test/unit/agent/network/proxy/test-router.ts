@@ -53,6 +53,8 @@ export class TestRouter {
   readonly log: string[] = [];
   readonly router: TrafficRouter;
   lastRequest: Omit<RoutingUpdateRequest, "nodeId"> | undefined;
+  /** If true, requests to the leader fail. */
+  isCutOff = false;
   #table: RoutingTableUpdate = { seen: "0", whole: true, services: [], removed: [] };
   #wake: () => void = () => undefined;
 
@@ -97,6 +99,7 @@ export class TestRouter {
   }
 
   async #poll(request: Omit<RoutingUpdateRequest, "nodeId">): Promise<RoutingTableUpdate> {
+    if (this.isCutOff) throw new Error("no server is reachable");
     this.lastRequest = request;
     if (request.seen === this.#table.seen)
       await new Promise<void>((resolve) => {

@@ -20,6 +20,7 @@ import {
   affectsProxy,
   findHostsWithoutSecret,
   listAcmeEntries,
+  protectPassword,
   readKeyPair,
 } from "./route-certificates.ts";
 
@@ -128,7 +129,7 @@ export class IngressResolver {
     this.#references.clear();
     for (const spec of specs) {
       for (const rule of spec.Rules) {
-        const route = resolveRule(view, rule);
+        const route = protectPassword(view, resolveRule(view, rule));
         routes.push(route);
         isolation.add(spec, route);
         this.#references.add(getReferenceKey(rule.Backend.Kind, rule.Backend.Name));

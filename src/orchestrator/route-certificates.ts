@@ -5,6 +5,7 @@ import {
   findCoveringWildcard,
   getRouteTenant,
   type IngressCertificate,
+  type IngressRoute,
   listRouteHosts,
   type RouteSpec,
   type SecretSpec,
@@ -28,12 +29,28 @@ export function* findHostsWithoutSecret(
   return hosts;
 }
 
-/** Reports whether a change to a row alters the result of `listAcmeEntries`. */
+/** Reports whether a change to a row affects `listAcmeEntries` or `protectPassword`. */
 export function affectsProxy({ before, after }: TreeDiffEntry<CertificateRow>): boolean {
   return (
     before?.issued?.certificate !== after?.issued?.certificate ||
-    before?.order?.challenge?.token !== after?.order?.challenge?.token
+    before?.order?.challenge?.token !== after?.order?.challenge?.token ||
+    awaitsCertificate(before) !== awaitsCertificate(after)
   );
+}
+
+function awaitsCertificate(row: CertificateRow | undefined): boolean {
+  return row?.isManaged === true && !row.isRefused && row.issued === undefined;
+}
+
+/**
+ * Makes a route with a password redirect to HTTPS while its host awaits an ACME certificate, so
+ * that browsers do not send the password unencrypted. The route's own redirect option still wins.
+ */
+export function protectPassword(view: WorkloadStateView, route: IngressRoute): IngressRoute {
+  const { host, options } = route;
+  return options?.BasicAuth !== undefined && awaitsCertificate(view.certificates.get(host))
+    ? { ...route, options: { RedirectToHttps: true, ...options } }
+    : route;
 }
 
 /** Returns the ACME certificates and the pending challenges of hosts. Yields per host. */

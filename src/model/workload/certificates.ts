@@ -28,6 +28,8 @@ export interface CertificateRow extends ObjectRow {
   readonly retryAt: number;
   /** True if the CA does not issue certificates for this name. */
   readonly isRefused: boolean;
+  /** Set while the leader orders certificates for the host, even if a rate limit delays it. */
+  readonly isManaged?: true;
   /** Why the host has no fresh certificate, or empty. */
   readonly problem: string;
   /** The recent attempts, which count toward the limit on orders. */

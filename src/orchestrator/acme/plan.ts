@@ -89,9 +89,10 @@ export class CertificatePlanner {
     };
   }
 
-  #planWanted(state: HostState, tenant: string): HostState {
-    const unsupported = explainUnsupportedName(state.id, this.#settings.isLetsEncrypt);
-    if (unsupported !== undefined) return { ...state, problem: unsupported };
+  #planWanted(stored: HostState, tenant: string): HostState {
+    const unsupported = explainUnsupportedName(stored.id, this.#settings.isLetsEncrypt);
+    if (unsupported !== undefined) return { ...stored, problem: unsupported };
+    const state: HostState = { ...stored, isManaged: true };
     if (state.isRefused) return state;
     if (!isResumable(state)) {
       // A change of leader that interrupts an attempt before its order says nothing about the host.
@@ -119,7 +120,7 @@ export class CertificatePlanner {
    * Keeps a row while its certificate is valid or it counts toward a limit. Removing and creating
    * a route therefore neither orders a duplicate nor resets a limit.
    */
-  #planUnused(state: HostState): HostState | undefined {
+  #planUnused({ isManaged: _isManaged, ...state }: HostState): HostState | undefined {
     const lastAttemptAt = state.attempts.at(-1)?.at ?? 0;
     const keepUntil = Math.max(
       state.issued?.expiresAt ?? 0,

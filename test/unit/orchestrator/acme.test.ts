@@ -9,6 +9,7 @@ import { AcmeError, type AcmeSession } from "../../../src/orchestrator/acme/auth
 import { CertificateManager } from "../../../src/orchestrator/acme/manager.ts";
 import { IngressResolver } from "../../../src/orchestrator/ingress-resolver.ts";
 import { listCertificateProblems } from "../../../src/orchestrator/overview/certificates.ts";
+import type { WorkloadStateView } from "../../../src/server/state/index.ts";
 import { CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { until } from "../../support/until.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
@@ -183,6 +184,41 @@ describe("ACME certificates", () => {
     site.setRoute("a", []);
     await site.run(91 * DAY_MS);
     assert.equal(site.swarm.view.certificates.size, 0);
+  });
+
+  it("redirect a route with a password to HTTPS while they are awaited", async () => {
+    await using site = new Site();
+    site.failure = (host) =>
+      new AcmeError(host === "refused.example.com" ? "rejectedIdentifier" : "connection", "no");
+    const BasicAuth = { Secret: "users" };
+    const Backend = { Kind: "service", Name: "web", Port: 80 } as const;
+    const optionsByHost = {
+      "failing.example.com": { BasicAuth },
+      "open.example.com": {},
+      "exempt.example.com": { BasicAuth, RedirectToHttps: false },
+      "refused.example.com": { BasicAuth },
+      "private.internal": { BasicAuth },
+    };
+    const Rules = Object.entries(optionsByHost).map(
+      ([Host, Options]) => ({ Host, Path: "/", Match: "prefix", Backend, Options }) as const,
+    );
+    site.setRoute("a", [], { Rules });
+    const resolver = new IngressResolver();
+    let previous: WorkloadStateView | undefined;
+    const listRedirected = (): readonly string[] => {
+      runAllSteps(resolver.applyView(previous, site.swarm.view));
+      previous = site.swarm.view;
+      const { routes } = resolver.ingress;
+      return routes.flatMap(({ host, options }) => (options?.RedirectToHttps ? [host] : []));
+    };
+    assert.deepEqual(listRedirected(), []);
+    site.elect();
+    await site.run();
+    assert.deepEqual(listRedirected(), ["failing.example.com"]);
+    assert.equal(resolver.ingress.needsTls, true);
+    site.elect({ email: "" });
+    await site.run();
+    assert.deepEqual(listRedirected(), []);
   });
 
   it("resume the same order under a new leader", async () => {

@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
+import { connect as connectHttp2 } from "node:http2";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, it } from "node:test";
-import { MAX_WAITING_CLIENT_REQUESTS } from "../../../../../src/agent/network/ingress/limits.ts";
+import {
+  MAX_HEADER_BYTES,
+  MAX_WAITING_CLIENT_REQUESTS,
+} from "../../../../../src/agent/network/ingress/limits.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { until } from "../../../../support/until.ts";
@@ -30,7 +34,7 @@ describe("the ingress proxy on the wire", () => {
   afterEach(() => scope[Symbol.asyncDispose]());
 
   async function startTask(serve: RequestListener): Promise<void> {
-    const server = createServer(serve).listen(0, host);
+    const server = createServer({ maxHeaderSize: 2 * MAX_HEADER_BYTES }, serve).listen(0, host);
     await once(server, "listening");
     scope.defer(() => server.close().closeAllConnections());
     const task = buildTask("a", host, (server.address() as AddressInfo).port);
@@ -50,6 +54,23 @@ describe("the ingress proxy on the wire", () => {
   async function exchange(requests: string): Promise<string> {
     return String(await buffer(send(requests)));
   }
+
+  it("forwards request headers up to its limit, and responds to larger ones with 431", async () => {
+    const cookie = "a".repeat(MAX_HEADER_BYTES - 1_024);
+    await startTask(({ headers }, response) =>
+      response.writeHead(headers.cookie === cookie ? 200 : 400).end(),
+    );
+    const ask = (value: string) =>
+      send(buildRequest("GET / HTTP/1.1", `Cookie: ${value}\r\n${CLOSE}`));
+    assert.match(String(await once(ask(cookie), "data")), /^HTTP.1.1 200/);
+    const refused = ask(cookie + "a".repeat(2_048)).on("error", () => undefined);
+    assert.match(String(await once(refused, "data")), /^HTTP.1.1 431/);
+
+    const session = connectHttp2(`http://${host}:${HTTP_PORT}`);
+    scope.defer(() => session.destroy());
+    const [head] = await once(session.request({ ":authority": "shop.test", cookie }), "response");
+    assert.equal(head[":status"], 200);
+  });
 
   it("forwards response headers that are not ASCII unchanged", async () => {
     const header = 'Content-Disposition: attachment; filename="résumé 履歴書.pdf"\r\n';

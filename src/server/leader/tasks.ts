@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -82,6 +83,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
         error: getErrorMessage(error),
       }),
     );
+    // Disable the listener limit, because each of the leader's many tasks listens to this signal.
+    setMaxListeners(0, scope.signal);
     this.#term = scope;
     this.#started = this.#start(scope);
     scope.spawn("start", () => this.#started);

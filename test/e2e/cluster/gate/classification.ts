@@ -114,7 +114,7 @@ const METHODS = {
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
     Usage.ServiceHistory; Service.Describe; Service.CountReplicas; Workload.Explain;
-    Workload.ExplainPort; Cluster.Inventory;
+    Workload.ExplainPort; Cluster.Inventory; Service.SetRunState; Project.List;
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `

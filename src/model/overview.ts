@@ -68,6 +68,7 @@ export type ProblemCode =
   | "rollback-paused"
   | "job-failed"
   | "route-closed"
+  | "route-conflict"
   | "policy-unenforced"
   | "certificate-invalid"
   | "certificate-not-issued"

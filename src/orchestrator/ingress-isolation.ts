@@ -23,6 +23,12 @@ export class IngressIsolation {
   readonly #hosts = new Map<string, HostRules>();
   /** Maps each wildcard to the host names below it that have rules. */
   readonly #covered = new Map<string, string[]>();
+  readonly #isAssigned: (namespace: string, host: string) => boolean;
+
+  /** `isAssigned` reports whether an operator has assigned a host to a namespace. */
+  constructor(isAssigned: (namespace: string, host: string) => boolean) {
+    this.#isAssigned = isAssigned;
+  }
 
   /** Records a rule of `spec`. All rules must be added, oldest first, before any other call. */
   add(spec: RouteSpec, route: IngressRoute): void {
@@ -51,17 +57,21 @@ export class IngressIsolation {
 
   /**
    * Returns the server names for which a certificate of `spec` is served. A namespace's certificate
-   * without hosts stands for the hosts of the route's own rules.
+   * without hosts stands for the hosts of the route's own rules. It is not served for a host that
+   * also has an operator's route, unless the operator has assigned the host to the namespace.
    */
   listCertificateHosts(spec: RouteSpec, requested: readonly string[]): readonly string[] {
     const tenant = getRouteTenant(spec);
     const hosts = requested.map((host) => host.toLowerCase());
     if (tenant === OPERATOR_TENANT) return hosts.length === 0 ? [""] : hosts;
-    if (hosts.length === 0) return listRouteHosts(spec);
     const isOwn = (host: string): boolean => {
-      const rules = this.#hosts.get(host) ?? this.#findWildcardRules(host) ?? this.#hosts.get("");
-      return rules?.tenants.has(tenant) ?? false;
+      const patterns = [host, findCoveringWildcard(host) ?? host];
+      const pattern = patterns.find((each) => this.#hosts.has(each)) ?? "";
+      const tenants = this.#hosts.get(pattern)?.tenants;
+      if (tenants?.has(tenant) !== true) return false;
+      return !tenants.has(OPERATOR_TENANT) || this.#isAssigned(tenant, pattern);
     };
+    if (hosts.length === 0) return listRouteHosts(spec).filter(isOwn);
     return hosts.flatMap((host) => {
       // Namespaces often hold copies of one wildcard certificate. Each serves its own hosts.
       const covered = this.#hosts.has(host) && isOwn(host) ? [] : (this.#covered.get(host) ?? []);

@@ -1,6 +1,8 @@
 import { diffTrees, type TreeDiffEntry } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
+import { getResource } from "../model/index.ts";
+import { listAssignedHosts } from "../model/kubernetes/index.ts";
 import {
   type BasicAuthOptions,
   getPasswordFileId,
@@ -39,6 +41,8 @@ export class IngressResolver {
   readonly #labeled = new Map<string, RouteSource>();
   /** The services, endpoints and secrets that routes name, whether or not they exist. */
   readonly #references = new Set<string>();
+  /** The namespaces that share a host with an operator's route. */
+  readonly #sharingNamespaces = new Set<string>();
   #ingress: IngressProxyConfig = { routes: [], certificates: [] };
   #backendIds: ReadonlySet<string> = new Set();
   #hostsWithoutSecret: ReadonlyMap<string, string> = new Map();
@@ -82,6 +86,8 @@ export class IngressResolver {
         isStale ||= this.#isReferenced("secret", change);
       for (const change of diffTrees(before.certificates, view.certificates))
         isStale ||= affectsProxy(change);
+      for (const name of this.#sharingNamespaces)
+        isStale ||= !deepEqual(readAssignedHosts(before, name), readAssignedHosts(view, name));
     }
     if (isStale) yield* this.#resolve(view);
   }
@@ -125,7 +131,11 @@ export class IngressResolver {
       .map(({ spec }) => spec);
     const routes: IngressRoute[] = [];
     const certificates: IngressCertificate[] = [];
-    const isolation = new IngressIsolation();
+    const isolation = new IngressIsolation((namespace, host) => {
+      this.#sharingNamespaces.add(namespace);
+      return readAssignedHosts(view, namespace).includes(host);
+    });
+    this.#sharingNamespaces.clear();
     this.#references.clear();
     for (const spec of specs) {
       for (const rule of spec.Rules) {
@@ -161,6 +171,11 @@ export class IngressResolver {
     this.#ingress = ingress;
     this.#backendIds = new Set(routes.flatMap(({ backend }) => backend?.id ?? []));
   }
+}
+
+function readAssignedHosts({ resources }: WorkloadStateView, namespace: string): readonly string[] {
+  const row = getResource(resources, "Namespace", "", namespace);
+  return row === undefined ? [] : listAssignedHosts(row.object);
 }
 
 function getReferenceKey(kind: string, name: string): string {

@@ -11,6 +11,12 @@ export const SERVICE_SUBNET = "10.96.0.0/16";
  */
 export const NAMESPACE_HOSTS_ANNOTATION = "kvorum.io/hosts";
 
+/** Parses a Namespace's assigned hosts to lower case. An empty host stands for `*`. */
+export function listAssignedHosts({ metadata }: KubeObject): readonly string[] {
+  const text = metadata.annotations?.[NAMESPACE_HOSTS_ANNOTATION] ?? "";
+  return (text.toLowerCase().match(/[^\s,]+/g) ?? []).map((host) => (host === "*" ? "" : host));
+}
+
 export interface LoadBalancerStatus {
   readonly loadBalancer?: {
     readonly ingress?: readonly { readonly ip?: string; readonly hostname?: string }[];

@@ -1,49 +1,66 @@
 import type { ResourceRow } from "../../model/index.ts";
-import { NAMESPACE_HOSTS_ANNOTATION } from "../../model/kubernetes/index.ts";
+import { listAssignedHosts } from "../../model/kubernetes/index.ts";
 import {
   findCoveringWildcard,
   getRouteTenant,
   listRouteHosts,
-  OPERATOR_TENANT,
-  parseRoutesFromLabels,
-  type RouteRow,
   type ServiceRow,
+  toRouteSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { HostOwners } from "./host-owners.ts";
 import { diffRows } from "./owned-rows.ts";
+import { type IndexedRoute, RuleIndex } from "./rule-index.ts";
 import type { Steps } from "./steps.ts";
 
 type Claim = readonly [tenant: string, host: string];
 
-/** The owners of route hosts in one view of the store. */
+/** The owners of route hosts and rules in one view of the store. */
 export class HostIndex {
   /** The hosts of stored routes, of route labels and of `assigned`. */
   readonly held = new HostOwners();
   /** The hosts that an operator has assigned to namespaces. */
   readonly assigned = new HostOwners();
+  readonly rules: RuleIndex;
   readonly #onChange: (host: string) => void;
 
-  /** `onChange` is called with each host whose holders change, and with the wildcard above it. */
-  constructor(onChange: (host: string) => void) {
+  /**
+   * `onChange` is called with each host whose holders change, and with the wildcard above it.
+   * `onRuleChange` is called with the key of each rule of a changed route.
+   */
+  constructor(
+    onChange: (host: string) => void = () => {},
+    onRuleChange: (key: string) => void = () => {},
+  ) {
+    this.rules = new RuleIndex(onRuleChange);
     this.#onChange = onChange;
   }
 
   *update(previous: WorkloadStateView | undefined, view: WorkloadStateView): Steps {
     for (const { before, after } of diffRows(previous?.routes, view.routes)) {
-      this.#replace(this.held, listRouteClaims(before), listRouteClaims(after));
+      this.#replaceRoute(before, after);
       yield;
     }
     for (const { before, after } of diffRows(previous?.services, view.services)) {
-      this.#replace(this.held, listLabelClaims(before), listLabelClaims(after));
+      this.#replaceRoute(toLabelRoute(before), toLabelRoute(after));
       yield;
     }
+  }
+
+  /** Reports whether several tenants serve a host that no operator has assigned. */
+  isSharedWithoutAssignment(host: string): boolean {
+    return this.held.countHolders(host) > 1 && this.assigned.countHolders(host) === 0;
   }
 
   /** Applies a change to a Kubernetes object. */
   updateObject(before: ResourceRow | undefined, after: ResourceRow | undefined): void {
     for (const owners of [this.held, this.assigned])
       this.#replace(owners, listAssignedClaims(before), listAssignedClaims(after));
+  }
+
+  #replaceRoute(before: IndexedRoute | undefined, after: IndexedRoute | undefined): void {
+    this.#replace(this.held, listRouteClaims(before), listRouteClaims(after));
+    this.rules.replace(before, after);
   }
 
   #replace(owners: HostOwners, before: readonly Claim[], after: readonly Claim[]): void {
@@ -58,19 +75,19 @@ export class HostIndex {
   }
 }
 
-function listRouteClaims(row: RouteRow | undefined): readonly Claim[] {
+function listRouteClaims(row: IndexedRoute | undefined): readonly Claim[] {
   return row === undefined
     ? []
     : listRouteHosts(row.spec).map((host) => [getRouteTenant(row.spec), host]);
 }
 
-function listLabelClaims(row: ServiceRow | undefined): readonly Claim[] {
-  return parseRoutesFromLabels(row?.spec.Labels ?? {}).map(({ host }) => [OPERATOR_TENANT, host]);
+/** Returns the route that a service's labels define, if any. */
+export function toLabelRoute(row: ServiceRow | undefined): IndexedRoute | undefined {
+  const spec = row && toRouteSpec(row.spec.Name, row.spec.Labels);
+  return row && spec && { id: row.id, createIndex: row.createIndex, spec };
 }
 
 function listAssignedClaims(row: ResourceRow | undefined): readonly Claim[] {
   if (row?.object.kind !== "Namespace") return [];
-  const { name, annotations } = row.object.metadata;
-  const hosts = annotations?.[NAMESPACE_HOSTS_ANNOTATION]?.toLowerCase().match(/[^\s,]+/g) ?? [];
-  return hosts.map((host) => [name, host === "*" ? "" : host]);
+  return listAssignedHosts(row.object).map((host) => [row.object.metadata.name, host]);
 }

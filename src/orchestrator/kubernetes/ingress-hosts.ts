@@ -9,9 +9,12 @@ import { recordWarning } from "./events.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { TOPICS } from "./topics.ts";
 
+/** Lists the hosts whose rules were left out of a route. The overview reports them. */
+const REFUSED_HOSTS_LABEL = "kvorum.io/refused-hosts";
+
 /**
- * Returns an Ingress's route without the rules for other tenants' hosts, and records an event for
- * each such host. The stored route is the namespace's claim on the remaining hosts.
+ * Returns an Ingress's route without the rules and certificates for other tenants' hosts, and
+ * records an event for each such host. The stored route is the namespace's claim on the others.
  */
 export function claimHosts(pass: ReconcileContext, ingress: Ingress, spec: RouteSpec): RouteSpec {
   const granted = new Set(listRouteHosts(spec).filter((host) => claimHost(pass, ingress, host)));
@@ -22,7 +25,29 @@ export function claimHosts(pass: ReconcileContext, ingress: Ingress, spec: Route
     // A default backend still serves the hosts of its own Ingress.
     return rule.Match === "default" ? [...granted].map((Host) => ({ ...rule, Host })) : [];
   });
-  return { ...spec, Rules };
+  const needed = spec.Rules.filter(({ Match }) => Match !== "default" || granted.size === 0);
+  const refused = listRouteHosts({ ...spec, Rules: needed }).filter((host) => !granted.has(host));
+  if (refused.length === 0) return { ...spec, Rules };
+  const Tls = (granted.size === 0 ? [] : (spec.Tls ?? [])).flatMap((entry) => {
+    // The certificate of a refused wildcard still serves the names that its own Ingress has.
+    const Hosts = entry.Hosts.flatMap((host) =>
+      refused.includes(host)
+        ? [...granted].filter((own) => findCoveringWildcard(own) === host)
+        : host,
+    );
+    return Hosts.length === 0 && entry.Hosts.length > 0 ? [] : { ...entry, Hosts };
+  });
+  const Labels = {
+    ...spec.Labels,
+    [REFUSED_HOSTS_LABEL]: refused.map((host) => host || "*").join(),
+  };
+  return { ...spec, Labels, Rules, Tls };
+}
+
+/** Returns a message for each host whose rules `claimHosts` has left out of a route. */
+export function explainRefusedHosts({ Labels, Namespace = "" }: RouteSpec): readonly string[] {
+  const hosts = Labels[REFUSED_HOSTS_LABEL]?.split(",") ?? [];
+  return hosts.map((host) => explainForeignHost(Namespace, host === "*" ? "" : host));
 }
 
 function claimHost(pass: ReconcileContext, ingress: Ingress, host: string): boolean {
@@ -30,11 +55,11 @@ function claimHost(pass: ReconcileContext, ingress: Ingress, host: string): bool
     reportForeignHost(pass, ingress, host);
     return false;
   }
-  const { held, assigned } = pass.index.hosts;
-  if (!held.holds(pass.namespace, host)) pass.batch.hosts.count(pass.namespace, host, 1);
+  const { hosts } = pass.index;
+  if (!hosts.held.holds(pass.namespace, host)) pass.batch.hosts.count(pass.namespace, host, 1);
   // An earlier release allowed this without an assignment, and an operator's label still does.
-  if (held.countHolders(host) > 1 && assigned.countHolders(host) === 0) {
-    const message = `Routes outside this namespace also serve ${describeHost(host)}. If that is intended, ${describeAssignment(pass, host)}`;
+  if (hosts.isSharedWithoutAssignment(host)) {
+    const message = `Routes outside this namespace also serve ${describeHost(host)}. If that is intended, ${describeAssignment(pass.namespace, host)}`;
     recordWarning(pass, ingress, "HostShared", message);
   }
   return true;
@@ -51,14 +76,17 @@ function isForeign(pass: ReconcileContext, host: string): boolean {
 }
 
 function reportForeignHost(pass: ReconcileContext, ingress: Ingress, host: string): void {
-  const message = `This Ingress does not serve ${describeHost(host)}, because a route outside this namespace does. To share, ${describeAssignment(pass, host)}`;
-  recordWarning(pass, ingress, "HostInUse", message);
+  recordWarning(pass, ingress, "HostInUse", explainForeignHost(pass.namespace, host));
 }
 
-function describeHost(host: string): string {
+function explainForeignHost(namespace: string, host: string): string {
+  return `This Ingress does not serve ${describeHost(host)}, because a route outside this namespace does. To share, ${describeAssignment(namespace, host)}`;
+}
+
+export function describeHost(host: string): string {
   return host === "" ? "requests for unlisted hosts" : host;
 }
 
-function describeAssignment({ namespace }: ReconcileContext, host: string): string {
+function describeAssignment(namespace: string, host: string): string {
   return `an operator can add ${host || "*"} to the annotation ${NAMESPACE_HOSTS_ANNOTATION} of namespace ${namespace}`;
 }

@@ -57,9 +57,14 @@ export function translatePath(
     return { Path: prefix, Match: "prefix", Options };
   }
   const Closed = `the path ${Path} is a regular expression; use a prefix, or PREFIX(/|$)(.*)`;
+  if (!isRestricted) return { Path, Match, Options: { Closed } };
   // Close every path that the expression might match, so that no open rule serves them.
-  if (isRestricted) return { Path: findLiteralParent(Path), Match: "prefix", Options: { Closed } };
-  return { Path, Match, Options: { Closed } };
+  const parent = findLiteralParent(Path);
+  const extent = parent === "/" ? "the whole host" : `all of ${parent}`;
+  const Options = {
+    Closed: `${Closed}. Its restriction closes ${extent}, also for other Ingresses, except for rules with longer paths`,
+  };
+  return { Path: parent, Match: "prefix", Options };
 }
 
 function translateTarget(

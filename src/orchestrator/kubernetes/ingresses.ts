@@ -1,7 +1,10 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { Ingress, IngressBackend } from "../../model/kubernetes/index.ts";
 import {
   type Labels,
+  listRouteHosts,
   needsEnforcement,
+  type RouteRow,
   type RouteRule,
   type RouteSpec,
   restrictsAccess,
@@ -14,12 +17,14 @@ import { getRedirectOption, inspectBackend, readIngressOptions } from "./ingress
 import { translatePath } from "./ingress-paths.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import { getRuleKey } from "./rule-index.ts";
 import { getEndpointName } from "./services.ts";
 import { TOPICS } from "./topics.ts";
 
 /**
- * Translates an Ingress to a route, and writes the load balancer addresses to its status. An
- * Ingress of a class that Kvorum does not serve is left alone.
+ * Translates an Ingress to a route, and writes the load balancer addresses to its status unless
+ * other routes have all of its rules. An Ingress of a class that Kvorum does not serve is left
+ * alone.
  */
 export function reconcileIngress(pass: ReconcileContext): void {
   const ingress = pass.get("Ingress", pass.name);
@@ -31,11 +36,39 @@ export function reconcileIngress(pass: ReconcileContext): void {
     pass.syncRow("routes", undefined);
     return;
   }
-  const spec = claimHosts(pass, ingress, translateIngress(pass, ingress, labels));
+  const wanted = translateIngress(pass, ingress, labels);
+  const spec = claimHosts(pass, ingress, wanted);
   pass.syncRow("routes", spec);
   reportClosedRules(pass, ingress, spec);
   reportMissingSecrets(pass, ingress);
-  pass.put({ ...ingress, status: pass.getLoadBalancerStatus() });
+  reportAcmeProblems(pass, ingress, spec);
+  // The index of rules has only stored routes. Storing this one queues the Ingress again.
+  const [route] = pass.listOwned("routes");
+  if (route === undefined || !deepEqual(route.spec, spec)) return;
+  const shadowed = reportShadowedRules(pass, ingress, route);
+  const isDisplaced = wanted.Rules.length > 0 && shadowed === spec.Rules.length;
+  pass.put({
+    ...ingress,
+    status: isDisplaced ? { loadBalancer: {} } : pass.getLoadBalancerStatus(),
+  });
+}
+
+/** Records an event for each rule that another route overrides, and returns their number. */
+function reportShadowedRules(pass: ReconcileContext, ingress: Ingress, route: RouteRow): number {
+  const reasons = route.spec.Rules.flatMap((rule) => {
+    pass.subscribe(TOPICS.rule(getRuleKey(rule)));
+    return pass.index.hosts.rules.explainShadowing(route, rule) ?? [];
+  });
+  for (const reason of reasons) recordWarning(pass, ingress, "RuleShadowed", reason);
+  return reasons.length;
+}
+
+function reportAcmeProblems(pass: ReconcileContext, ingress: Ingress, spec: RouteSpec): void {
+  for (const host of listRouteHosts(spec)) {
+    pass.subscribe(TOPICS.acmeProblem(host));
+    const problem = pass.view.certificates.get(host)?.problem;
+    if (problem) recordWarning(pass, ingress, "CertificateNotIssued", `${host}: ${problem}`);
+  }
 }
 
 function reportClosedRules(pass: ReconcileContext, ingress: Ingress, { Rules }: RouteSpec): void {

@@ -39,7 +39,10 @@ const TIME_DIGITS = 16;
 export class StoreIndex {
   /** Maps index keys to row IDs. */
   readonly members = new MultiMap();
-  readonly hosts = new HostIndex((host) => this.#listener.fire(TOPICS.host(host)));
+  readonly hosts = new HostIndex(
+    (host) => this.#listener.fire(TOPICS.host(host)),
+    (key) => this.#listener.fire(TOPICS.rule(key)),
+  );
   readonly ports: PortErrorSource | undefined;
   loadBalancerStatus: LoadBalancerStatus = { loadBalancer: { ingress: [] } };
   #nodeNames: ReadonlyMap<string, string> = new Map();
@@ -72,6 +75,10 @@ export class StoreIndex {
     yield* this.hosts.update(previous, view);
     if (previous !== undefined && (previous.routes.size === 0) !== (view.routes.size === 0))
       this.#listener.fire(TOPICS.ingressProxy);
+    for (const { key, before, after } of diffRows(previous?.certificates, view.certificates)) {
+      if (before?.problem !== after?.problem) this.#listener.fire(TOPICS.acmeProblem(key));
+      yield;
+    }
     for (const { key, before, after } of diffRows(previous?.tasks, view.tasks)) {
       this.#reindex(key, listTaskKeys(before), listTaskKeys(after));
       this.#listener.fire(TOPICS.task(key));

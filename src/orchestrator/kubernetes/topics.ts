@@ -58,6 +58,10 @@ export const TOPICS = {
   loadBalancerStatus: "load-balancer-status",
   /** The set of tenants that hold a route host, or a name below it if it is a wildcard. */
   host: (host: string): string => `host:${host}`,
+  /** The routes that have the rule with this key. */
+  rule: (key: string): string => `rule:${key}`,
+  /** Why a host has no fresh certificate from ACME. */
+  acmeProblem: (host: string): string => `acme-problem:${host}`,
   /** Whether any route exists. */
   ingressProxy: "ingress-proxy",
 };

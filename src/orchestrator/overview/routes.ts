@@ -1,33 +1,65 @@
-import type { ClusterProblem } from "../../model/index.ts";
+import { type ClusterProblem, iterateResources } from "../../model/index.ts";
+import { NAMESPACE_HOSTS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import {
+  getRouteTenant,
+  listRouteHosts,
   needsEnforcement,
+  OPERATOR_TENANT,
   type RouteOptions,
-  type RouteSpec,
   readPasswordFile,
-  toRouteSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { HostIndex, toLabelRoute } from "../kubernetes/host-index.ts";
+import { describeHost, explainRefusedHosts } from "../kubernetes/ingress-hosts.ts";
+import type { IndexedRoute } from "../kubernetes/rule-index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 
-/** Returns a problem for each Ingress or service with a closed route. Yields after each one. */
+/** Returns the problems of closed and conflicting routes. Yields after each route and service. */
 export function* listRouteProblems(view: WorkloadStateView): Generator<void, ClusterProblem[]> {
+  const hosts = new HostIndex();
+  yield* hosts.update(undefined, view);
+  for (const row of iterateResources(view.resources, "Namespace"))
+    yield hosts.updateObject(undefined, row);
   const problems: ClusterProblem[] = [];
-  const report = (spec: RouteSpec | undefined, subject: Partial<ClusterProblem>): void => {
-    const reasons = spec?.Rules.flatMap(({ Options }) => findClosure(view, Options) ?? []) ?? [];
-    const [Message] = reasons;
-    if (Message === undefined) return;
-    const common = { Code: "route-closed", Severity: "warning", Service: "", Node: "" } as const;
-    problems.push({ ...common, Message, Count: reasons.length, ...subject });
+  const report = (route: IndexedRoute, subject: Partial<ClusterProblem>): void => {
+    const add = (Code: ClusterProblem["Code"], reasons: readonly string[]): void => {
+      const [Message] = reasons;
+      if (Message === undefined) return;
+      const common = { Code, Severity: "warning", Service: "", Node: "" } as const;
+      problems.push({ ...common, Message, Count: reasons.length, ...subject });
+    };
+    add(
+      "route-closed",
+      route.spec.Rules.flatMap(({ Options }) => findClosure(view, Options) ?? []),
+    );
+    add("route-conflict", listConflicts(hosts, route));
   };
-  for (const [, { spec }] of view.routes.entries()) {
-    report(spec, { Resource: `Ingress ${spec.Name}` });
+  for (const [, route] of view.routes.entries()) {
+    report(route, { Resource: `Ingress ${route.spec.Name}` });
     yield;
   }
-  for (const [, { spec }] of view.services.entries()) {
-    report(toRouteSpec(spec.Name, spec.Labels), { Service: spec.Name });
+  for (const [, service] of view.services.entries()) {
+    const route = toLabelRoute(service);
+    if (route !== undefined) report(route, { Service: service.spec.Name });
     yield;
   }
   return problems;
+}
+
+/** Returns the ways in which other routes take requests from a route. */
+function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly string[] {
+  const { spec } = route;
+  // An Ingress learns of a shared host from an event, but a label has no events.
+  const labeled = getRouteTenant(spec) === OPERATOR_TENANT ? listRouteHosts(spec) : [];
+  const shared = labeled.filter((host) => hosts.isSharedWithoutAssignment(host));
+  return [
+    ...spec.Rules.flatMap((rule) => hosts.rules.explainShadowing(route, rule) ?? []),
+    ...explainRefusedHosts(spec),
+    ...shared.map(
+      (host) =>
+        `An older Ingress also serves ${describeHost(host)}, and this route's restrictions do not cover its paths. Delete it, or add ${host || "*"} to the annotation ${NAMESPACE_HOSTS_ANNOTATION} of its namespace`,
+    ),
+  ];
 }
 
 /** Returns why some or all nodes do not serve a rule. */

@@ -41,6 +41,7 @@ export const PROBLEM_MESSAGES = {
   "rollback-paused": { en: "Rollback paused", ru: "Откат приостановлен", zh: "回滚已暂停" },
   "job-failed": { en: "Job failed", ru: "Сбой задания", zh: "作业失败" },
   "route-closed": { en: "Route closed", ru: "Маршрут закрыт", zh: "路由已关闭" },
+  "route-conflict": { en: "Route conflict", ru: "Конфликт маршрутов", zh: "路由冲突" },
   "policy-unenforced": { en: "Policy not enforced", ru: "Политика не действует", zh: "策略未生效" },
   "certificate-invalid": {
     en: "No valid certificate",

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RouteMatcher } from "../../../../src/agent/network/ingress/route-matcher.ts";
 import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
+import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { KubeSwarm } from "./support.ts";
 
@@ -33,6 +34,10 @@ async function applyIngress(swarm: KubeSwarm, namespace: string, spec: object): 
   await swarm.run(200);
 }
 
+function runSteps<T>(steps: Generator<void, T>): T {
+  for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
+}
+
 function resolve({ view }: KubeSwarm) {
   const resolver = new IngressResolver();
   for (const _ of resolver.applyView(undefined, view));
@@ -49,8 +54,86 @@ const listCertificates = (swarm: KubeSwarm) =>
   resolve(swarm).certificates.map(({ name, hosts }) => `${name} ${hosts.join()}`);
 const listEvents = (swarm: KubeSwarm) =>
   swarm.list("Event").map(({ metadata, reason }) => `${metadata.namespace} ${reason}`);
+const listConflicts = ({ view }: KubeSwarm) =>
+  runSteps(listRouteProblems(view)).flatMap(({ Code, Resource, Service }) =>
+    Code === "route-conflict" ? (Resource ?? Service) : [],
+  );
+const hasAddress = (swarm: KubeSwarm, name: string) =>
+  swarm.get("Ingress", name)?.status?.loadBalancer?.ingress !== undefined;
+const RESTRICTED = { annotations: { "nginx.ingress.kubernetes.io/whitelist-source-range": "::1" } };
+
+describe("an Ingress that is not served as written", () => {
+  it("has an event, a problem and no address while an older Ingress has its rule", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test", "/app")] });
+    swarm.apply("Ingress", "copy", { spec: { rules: [rule("shop.test", "/app/")] } }, RESTRICTED);
+    await swarm.run(300);
+    assert.deepEqual(listEvents(swarm), ["shop RuleShadowed"]);
+    assert.deepEqual(listConflicts(swarm), ["Ingress shop/copy"]);
+    assert.deepEqual([hasAddress(swarm, "web"), hasAddress(swarm, "copy")], [true, false]);
+    swarm.delete("Ingress", "web");
+    await swarm.run(300);
+    assert.deepEqual(listConflicts(swarm), []);
+    assert.equal(hasAddress(swarm, "copy"), true);
+  });
+
+  it("is told when a restricted pattern of another Ingress closes the whole host", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });
+    swarm.apply("Ingress", "regex", { spec: { rules: [rule("shop.test", "/(a|b)")] } }, RESTRICTED);
+    await swarm.run(300);
+    const messages = swarm
+      .list("Event")
+      .map(({ message }) => message)
+      .join("\n");
+    assert.match(messages, /closes the whole host/);
+    assert.match(messages, /503, because the route shop\/regex is closed/);
+    assert.deepEqual(listConflicts(swarm), ["Ingress shop/web"]);
+  });
+
+  it("has a problem, and no address or certificate, for a refused host", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });
+    swarm.namespace = "other";
+    swarm.apply("Ingress", "plain", { spec: { rules: [rule("other.test")] } });
+    await applyIngress(swarm, "other", { rules: [rule("*.test")], tls: tls("*.test") });
+    assert.deepEqual(listConflicts(swarm), ["Ingress other/web"]);
+    assert.equal(hasAddress(swarm, "web"), false);
+    assert.deepEqual(listCertificates(swarm), []);
+    const rules = [rule("*.test"), rule("own.test")];
+    await applyIngress(swarm, "other", { rules, tls: tls("*.test") });
+    assert.equal(hasAddress(swarm, "web"), true);
+    assert.deepEqual(listCertificates(swarm), ["other/tls own.test"]);
+  });
+
+  it("has an event when its ACME order fails", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });
+    const state = { isAttempting: false, failures: 1, retryAt: 0, isRefused: false, attempts: [] };
+    const put = { ...state, id: "shop.test", directory: "", problem: "Timeout" };
+    swarm.write([{ table: "certificates", seen: undefined, put }]);
+    await swarm.run(300);
+    assert.deepEqual(listEvents(swarm), ["shop CertificateNotIssued"]);
+  });
+});
 
 describe("owners of route hosts", () => {
+  it("reports a label on the host of an Ingress, and withholds its certificate until it is assigned", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("a.test", "/api")], tls: tls("a.test") });
+    swarm.addService("blog", { Labels: { "kvorum.route": "a.test:80" } });
+    await swarm.run(300);
+    assert.deepEqual(listConflicts(swarm), ["blog"]);
+    const resolver = new IngressResolver();
+    const before = swarm.view;
+    runSteps(resolver.applyView(undefined, before));
+    assert.equal(resolver.ingress.certificates.length, 0);
+    swarm.apply("Namespace", "shop", {}, { annotations: { "kvorum.io/hosts": "a.test" } });
+    runSteps(resolver.applyView(before, swarm.view));
+    assert.equal(resolver.ingress.certificates.length, 1);
+    assert.deepEqual(listConflicts(swarm), []);
+  });
+
   it("keeps a host and its certificate from an older Ingress of another namespace until it is free", async () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "other", { rules: [rule("other.test")] });

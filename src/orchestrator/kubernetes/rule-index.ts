@@ -1,0 +1,75 @@
+import { getRouteTenant, type RouteRule, type RouteSpec } from "../../model/workload/index.ts";
+
+/** A stored route, or the route of a service's labels with the ID and age of that service. */
+export interface IndexedRoute {
+  readonly id: string;
+  readonly createIndex: number;
+  readonly spec: RouteSpec;
+}
+
+interface Contender {
+  readonly route: IndexedRoute;
+  readonly isClosed: boolean;
+}
+
+/** Finds the rules that get no requests, because another route has the same host and path. */
+export class RuleIndex {
+  /** The routes that have each rule, by `getRuleKey` and route ID. */
+  readonly #contenders = new Map<string, Map<string, Contender>>();
+  readonly #onChange: (key: string) => void;
+
+  constructor(onChange: (key: string) => void) {
+    this.#onChange = onChange;
+  }
+
+  replace(before: IndexedRoute | undefined, after: IndexedRoute | undefined): void {
+    for (const key of before?.spec.Rules.map(getRuleKey) ?? []) {
+      const contenders = this.#contenders.get(key);
+      contenders?.delete(before?.id ?? "");
+      if (contenders?.size === 0) this.#contenders.delete(key);
+      this.#onChange(key);
+    }
+    if (after === undefined) return;
+    for (const rule of after.spec.Rules) {
+      const key = getRuleKey(rule);
+      const contenders = this.#contenders.get(key) ?? new Map<string, Contender>();
+      // As in the proxy, closing a default backend does not give it precedence.
+      const isClosed = rule.Options?.Closed !== undefined && rule.Match !== "default";
+      if (isClosed || !contenders.has(after.id))
+        contenders.set(after.id, { route: after, isClosed });
+      this.#contenders.set(key, contenders);
+      this.#onChange(key);
+    }
+  }
+
+  /**
+   * Returns why a rule of an indexed route has no effect, or `undefined` if it has. The text names
+   * no route of another tenant.
+   */
+  explainShadowing({ id, spec }: IndexedRoute, rule: RouteRule): string | undefined {
+    let winner: Contender | undefined;
+    for (const contender of this.#contenders.get(getRuleKey(rule))?.values() ?? [])
+      if (winner === undefined || precedes(contender, winner)) winner = contender;
+    if (winner === undefined || winner.route.id === id) return undefined;
+    const isSameTenant = getRouteTenant(winner.route.spec) === getRouteTenant(spec);
+    const other = isSameTenant ? `the route ${winner.route.spec.Name}` : "another tenant's route";
+    const subject =
+      rule.Match === "default" ? "The default backend" : `The rule for ${rule.Host}${rule.Path}`;
+    return winner.isClosed
+      ? `${subject} gets status 503, because ${other} is closed there. Fix that route`
+      : `${subject} has no effect, nor have its restrictions, because ${other} is older and has the same rule. Remove one of them`;
+  }
+}
+
+/** Returns a key that is equal for rules that match the same requests. */
+export function getRuleKey({ Host, Path, Match }: RouteRule): string {
+  const path = (Match === "prefix" ? `${Path}/` : Path).replace(/\/{2,}/g, "/");
+  return `${Match} ${Host.toLowerCase()}${path}`;
+}
+
+/** Orders equal rules as the resolver and the proxy do. */
+function precedes(a: Contender, b: Contender): boolean {
+  if (a.isClosed !== b.isClosed) return a.isClosed;
+  const age = a.route.createIndex - b.route.createIndex;
+  return age === 0 ? a.route.id < b.route.id : age < 0;
+}

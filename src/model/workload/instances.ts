@@ -37,6 +37,9 @@ export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running" && status.ready !== false;
 }
 
+/** The reason why a sidecar's task stops together with the owner of its network. */
+export const NETWORK_OWNER_ENDED = "the task whose network it shared has ended";
+
 /** Reports whether a task has started, but has not passed its health check yet. */
 export function isTaskAwaitingHealth({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "starting" && status.pid > 0;

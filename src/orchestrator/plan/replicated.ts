@@ -52,7 +52,8 @@ function chooseFreeSlots(
 /**
  * Removes surplus slots when scaling down. Slots without a running task go first, then slots
  * without a ready task, then slots on the nodes that run the most replicas. A stateful service
- * always loses its highest-numbered slots, so users can predict which data remains.
+ * always loses its highest-numbered slots, so users can predict which data remains. So does a
+ * Compose service, whose replicas are addressed by number and paired with sidecars by number.
  */
 function removeSurplus(
   draft: ServiceDraft,
@@ -73,6 +74,7 @@ function removeSurplus(
     return { slot, number: Number(key), idle, load };
   });
   const byNumberOnly =
+    draft.service.spec.Owner?.FrontEnd === "compose" ||
     isStateful(draft.service) ||
     draft.view.task.storage.some((storage) => storage.kind === "persistent" && storage.perSlot);
   ranked.sort(

@@ -2,6 +2,7 @@
 import {
   getServiceView,
   isTaskReady,
+  NETWORK_OWNER_ENDED,
   type ServiceRow,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -28,12 +29,11 @@ export function findOwnerTask(
   if (owner === undefined) return { error: `waiting for service ${ownerName}, which is missing` };
   const { isGlobal, taskSpec } = getServiceView(owner.spec);
   const isGateway = taskSpec.IsGateway === true;
+  const tasks = view.tasksOfService(owner.id);
+  const ownerSlot = chooseOwnerSlot(slot, countReplicas(owner), tasks);
   const isPaired = (other: TaskRow): boolean =>
-    slot === 0
-      ? other.nodeId === nodeId
-      : isGlobal || other.slot === ((slot - 1) % Math.max(1, countReplicas(owner))) + 1;
-  const [newest] = view
-    .tasksOfService(owner.id)
+    slot === 0 ? other.nodeId === nodeId : isGlobal || other.slot === ownerSlot;
+  const [newest] = tasks
     .filter((one) => isPaired(one) && hasRunningContainer(one) && (!isGateway || isTaskReady(one)))
     .filter((one) => draft.findNode(one.nodeId)?.status.state === "ready")
     .sort((a, b) => b.createIndex - a.createIndex);
@@ -42,21 +42,46 @@ export function findOwnerTask(
 }
 
 /**
- * Replaces the tasks whose network namespace has ended with its owner. They did not fail, so the
- * restart policy does not apply.
+ * Returns the owner's slot for a sidecar's slot. An owner can lack a low number and use one above
+ * its replica count instead. Such slots stand in for the missing ones, in order.
+ */
+function chooseOwnerSlot(slot: number, replicas: number, tasks: readonly TaskRow[]): number {
+  const used = new Set(tasks.filter(shouldTaskRun).map((task) => task.slot));
+  if (used.has(slot)) return slot;
+  const wanted = ((slot - 1) % Math.max(1, replicas)) + 1;
+  if (used.has(wanted)) return wanted;
+  const numbers = [...used].sort((a, b) => a - b);
+  const missingBelow = wanted - 1 - numbers.filter((number) => number < wanted).length;
+  return numbers.filter((number) => number > replicas)[missingBelow] ?? wanted;
+}
+
+/**
+ * Replaces the tasks whose network namespace has ended with its owner, and those that joined
+ * another replica before the one with their own number ran. They did not fail, so the restart
+ * policy does not apply.
  */
 export function replaceOrphanedSidecars(draft: ServiceDraft): void {
-  if (draft.view.taskSpec.NetworkOwner === undefined) return;
+  const { NetworkOwner } = draft.view.taskSpec;
+  if (NetworkOwner === undefined) return;
   const isOrphaned = ({ networkTaskId, jobIteration, status }: TaskRow): boolean => {
     if (networkTaskId === undefined) return false;
     if (jobIteration !== undefined && status.state === "complete") return false;
     const owner = draft.context.view.tasks.get(networkTaskId);
     return owner === undefined || isTaskTerminal(owner) || !shouldTaskRun(owner);
   };
-  const cause = { by: "restart", message: "the task whose network it shared has ended" } as const;
+  const isMispaired = (task: TaskRow): boolean => {
+    const owner = draft.context.view.tasks.get(task.networkTaskId ?? "");
+    if (owner === undefined || owner.slot === task.slot || draft.view.isJob) return false;
+    const paired = findOwnerTask(draft, task, NetworkOwner.Service);
+    return !("error" in paired) && paired.slot === task.slot;
+  };
   for (const chain of draft.slots().flatMap(([, slot]) => splitByJobRun(slot))) {
     const wanted = chain.filter(shouldTaskRun);
-    for (const task of wanted.filter(isOrphaned)) {
+    for (const task of wanted.filter((one) => isOrphaned(one) || isMispaired(one))) {
+      const message = isOrphaned(task)
+        ? NETWORK_OWNER_ENDED
+        : `replica ${task.slot} of ${NetworkOwner.Service} has started`;
+      const cause = { by: "restart", message } as const;
       draft.stop(task, cause);
       if (task !== wanted[0]) continue;
       addTask(draft, {

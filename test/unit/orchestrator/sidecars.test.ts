@@ -59,6 +59,29 @@ describe("a sidecar", () => {
     assert.deepEqual(swarm.running("app"), swarm.running("vpn"));
   });
 
+  for (const [title, Owner, slot] of [
+    [
+      "keeps replica 1 of a Compose service",
+      { FrontEnd: "compose", Kind: "project", Name: "p" },
+      1,
+    ],
+    ["joins the remaining replica of an owner that lacks slot 1", undefined, 3],
+  ] as const)
+    it(`${title} after scaling down, and pairs up by number again`, async () => {
+      await using swarm = createSwarm({ behaviour: { ready: (task) => task.slot === 3 } });
+      const withReplicas = (Replicas: number) => ({ Mode: { Replicated: { Replicas } } });
+      swarm.addService("vpn", { ...withReplicas(3), ...(Owner && { Owner }) });
+      swarm.addService("app", withTask(SIDECAR));
+      await swarm.run(2_000);
+      swarm.setService("vpn", withReplicas(1));
+      await swarm.run(4_000);
+      assert.match(swarm.running("vpn").join(), new RegExp(`^${slot}@n.$`));
+      assertPaired(swarm, 1);
+      for (const name of ["vpn", "app"]) swarm.setService(name, withReplicas(3));
+      await swarm.run(4_000);
+      assertPaired(swarm, 3);
+    });
+
   it("waits for a gateway to be ready, and makes the gateway meet its constraints", async () => {
     let isReady = false;
     await using swarm = createSwarm({ behaviour: { ready: () => isReady } });

@@ -2,6 +2,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   isTaskAwaitingHealth,
   isTaskReady,
+  NETWORK_OWNER_ENDED,
   type ServiceRow,
   TASK_STATES,
   type TaskRow,
@@ -72,6 +73,8 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   );
   const [lastExit] = tasks
     .filter(({ status }) => ["complete", "failed", "rejected"].includes(status.state))
+    // A sidecar can notice the end of its network before it receives the order to stop.
+    .filter((task) => isTaskAbandoned(task) || !task.status.error.endsWith(NETWORK_OWNER_ENDED))
     .sort((a, b) => b.createIndex - a.createIndex);
   const newest = listNewestTasks(tasks);
   const blocked = newest.map(getWaitReason).find((reason) => reason !== "");
@@ -116,7 +119,9 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   );
   if (job?.failedAt !== undefined) return toProgress("failed");
   if (complete >= desired) return toProgress("completed");
-  if (job === undefined && ready + complete >= desired && !hasOldTasks) return toProgress("ready");
+  const hasSurplus = ready > desired;
+  if (job === undefined && ready + complete >= desired && !hasOldTasks && !hasSurplus)
+    return toProgress("ready");
   const started = listNewestTasks(
     tasks.filter((task) => task.status.state !== "shutdown" && hasContainerStarted(task)),
   );

@@ -11,6 +11,7 @@ import {
   getTaskView,
   isComposeTask,
   type LogLine,
+  NETWORK_OWNER_ENDED,
   type NodeDescription,
   type TaskRow,
   type VolumeRow,
@@ -68,7 +69,7 @@ import {
   needsImageUser,
   resolveUser,
 } from "./security-options.ts";
-import { NETWORK_OWNER_ENDED, SidecarCoordinator } from "./shared-network.ts";
+import { SidecarCoordinator } from "./shared-network.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";

@@ -8,8 +8,6 @@ import { type ContainerState, getObjectField } from "./container-state.ts";
 import { inspectContainer } from "./operations.ts";
 import type { ContainerWatcher } from "./watch.ts";
 
-export const NETWORK_OWNER_ENDED = "the task whose network it shared has ended";
-
 /** Ties the containers of sidecars to the containers that own their networks. */
 export class SidecarCoordinator {
   readonly #engine: DockerClient;
@@ -24,14 +22,18 @@ export class SidecarCoordinator {
 
   /**
    * Returns the ID of the container whose network a sidecar joins, or `undefined` for any other
-   * task. Rejects with a `TaskError` if the owner is not running.
+   * task. If the owner is not running, rejects with a `TaskError` that makes the task wait: either
+   * the owner's container is being created again after a restore, or the leader replaces both.
    */
   async findOwnerContainer({ spec, networkTaskId }: TaskRow): Promise<string | undefined> {
     if (spec.NetworkOwner === undefined) return undefined;
     const running = await this.#listRunning(`${LABEL_TASK_ID}=${networkTaskId}`);
     const sandbox = running.find((one) => LABEL_SANDBOX in getObjectField(one, "Labels"));
     const owner = sandbox ?? running[0];
-    if (owner === undefined) throw new TaskError(NETWORK_OWNER_ENDED);
+    if (owner === undefined)
+      throw new TaskError("waiting for the container whose network it shares", {
+        isWaitingForData: true,
+      });
     return String(owner["Id"]);
   }
 

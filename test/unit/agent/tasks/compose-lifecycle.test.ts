@@ -48,6 +48,20 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
       assert.equal((await servers.ended(row.id)).state, state);
     });
 
+  it("waits as a sidecar until its owner has a container", async () => {
+    await using engine = await MockEngine.start(directory);
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
+    const owner = task({ Image: "a" });
+    const row = task({ Image: "a" }, { slot: 2, networkTaskId: owner.id });
+    const NetworkOwner = { Service: "web", Aliases: [] };
+    servers.assign({ ...row, spec: { ...row.spec, NetworkOwner } });
+    const getError = (): string => servers.tasks.get(row.id)?.status.error ?? "";
+    await until("the sidecar misses its owner", () => getError() !== "");
+    assert.equal(servers.tasks.get(row.id)?.status.state, "preparing");
+    servers.assign(owner);
+    await until("the sidecar is prepared", () => engine.containers.has(buildTaskName(row)));
+  });
+
   it("survives failing health checks only until it has been healthy", async () => {
     await using engine = await MockEngine.start(directory);
     const Log = [{ ExitCode: 1, Output: "no such\nfile\n" }];

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getServiceProgress } from "../../../../src/api/compose/index.ts";
-import type { ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
+import {
+  NETWORK_OWNER_ENDED,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../../src/model/workload/index.ts";
 
 const SERVICE = { id: "s1", specIndex: 1, spec: { Mode: { Replicated: { Replicas: 1 } } } };
 
@@ -32,6 +36,17 @@ describe("the progress of a service", () => {
       return getServiceProgress(paused as ServiceRow, [task as TaskRow]).state;
     };
     assert.deepEqual([getState("running", 1), getState("ready", 2)], ["ready", "failed"]);
+  });
+
+  it("does not count the end of a sidecar's network as an exit of the sidecar", () => {
+    const error = `task: non-zero exit (143): ${NETWORK_OWNER_ENDED}`;
+    assert.equal(getProgress({ state: "failed", containerId: "c", error }), "started");
+  });
+
+  it("is not ready while more replicas run than it asks for", () => {
+    const status = { state: "running", error: "" };
+    const tasks = [1, 2].map((slot) => ({ serviceId: "s1", slot, specIndex: 1, status }));
+    assert.equal(getServiceProgress(SERVICE as ServiceRow, tasks as TaskRow[]).state, "started");
   });
 
   it("is blocked while its node waits for data", () => {

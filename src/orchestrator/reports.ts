@@ -240,8 +240,17 @@ function withReadinessTime(task: TaskRow, status: TaskStatus, now: number): Task
   return readyChangedAt === undefined ? rest : { ...rest, readyChangedAt };
 }
 
+/**
+ * Sets `startedAt`. The time starts again if a restore has given a plain task a new container. A
+ * task that lists its containers has a start time for each of them.
+ */
 function withStartTime({ status: before }: TaskRow, status: TaskStatus): TaskStatus {
-  const startedAt = before.startedAt ?? (status.state === "running" ? status.at : undefined);
+  const isRunning = status.state === "running";
+  const isRecreated =
+    isRunning && status.containers === undefined && status.containerId !== before.containerId;
+  const startedAt = isRecreated
+    ? status.at
+    : (before.startedAt ?? (isRunning ? status.at : undefined));
   return startedAt === undefined ? status : { ...status, startedAt };
 }
 

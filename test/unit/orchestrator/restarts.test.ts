@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceSpec, TaskSpec } from "../../../src/model/workload/index.ts";
+import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;
@@ -146,4 +147,23 @@ describe("failover of lost nodes", () => {
     assert.ok(peak > 0 && peak <= 20, `${peak} at once`);
     assert.deepEqual([swarm.running("a").length, swarm.running("b").length], [100, 100]);
   });
+});
+
+it("a task's start time is reset only when it reports a new container", async () => {
+  await using swarm = new FakeSwarm();
+  swarm.addCluster();
+  swarm.addNode("n1");
+  swarm.addService("web");
+  await swarm.run(1_000);
+  const { id, status } = swarm.tasks("web")[0] ?? assert.fail();
+  const at = status.at + 60_000;
+  const report = async (change: object): Promise<number | undefined> => {
+    const statuses = [{ taskId: id, status: { ...status, at, ...change } }];
+    const written = new StatusReportBatcher(swarm.context).submit({ nodeId: "n1", statuses });
+    await swarm.run(500);
+    await written;
+    return swarm.tasks("web")[0]?.status.startedAt;
+  };
+  assert.equal(await report({ message: "changed" }), status.startedAt);
+  assert.equal(await report({ containerId: "new" }), at);
 });

@@ -141,7 +141,8 @@ function formatStatus(task: TaskRow): string {
   if (state === "running" && error !== "") return capitalize(error);
   if (getState(task) === "running") {
     const health = getHealth(task).replace("starting", "health: starting");
-    return `Up ${formatAge(startedAt)}${health && ` (${health})`}`;
+    const container = task.status.containers?.find((one) => one.state === "running");
+    return `Up ${formatAge(container?.startedAt ?? startedAt)}${health && ` (${health})`}`;
   }
   if (!isTaskLive(task) && exitCode !== undefined)
     return `Exited (${exitCode}) ${formatAge(at)} ago`;

@@ -257,3 +257,44 @@ describe("compose up", () => {
     assert.match(err, /Waiting for the cluster: .*No cluster leader/);
   });
 });
+
+describe("compose scale", () => {
+  it("deploys only the named service, with the given number of replicas", async () => {
+    const empty = { networks: [], secrets: [], configs: [], volumes: [], services: [], tasks: [] };
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/workload/namespace/shop", answer: JSON.stringify(empty) },
+      {
+        request: "GET /v1/workload/cluster",
+        answer: '{"nodes":[],"networks":[],"localNodeId":"n"}',
+      },
+      { request: "POST /v1/workload/apply", answer: '{"objects":[]}' },
+    ]);
+    const args = ["compose", "-p", "shop", "-f", "-", "scale", "--dry-run", "app=3"];
+    const { code, err } = await kvorum(args, {
+      env: agent.env,
+      input: "services: { app: &a { image: process, command: x }, other: *a }",
+    });
+    assert.equal(code, 0, err);
+    const [{ Name, Mode }, ...others] = JSON.parse(agent.requests[2]?.body ?? "").services;
+    assert.deepEqual([Name, Mode, others], ["shop_app", { Replicated: { Replicas: 3 } }, []]);
+  });
+});
+
+describe("compose start", () => {
+  it("names only the services that it has to start", async () => {
+    const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" };
+    const services = ["app", "db"].map((id) => ({
+      id,
+      spec: {
+        ...{ Name: `shop_${id}`, Namespace: "shop", Labels: {}, Owner, Suspended: id === "app" },
+        ...{ TaskTemplate: {}, Mode: { Replicated: { Replicas: 1 } } },
+      },
+    }));
+    const tasks = [{ serviceId: "db", slot: 1, status: { state: "running" } }];
+    const request = "GET /v1/workload/namespace/shop";
+    const read = { request, answer: JSON.stringify({ services, tasks }) };
+    await using agent = await ScriptedAgent.start([read, read]);
+    const { err } = await kvorum(["compose", "-p", "shop", "start", "--dry-run"], agent);
+    assert.equal(err, "Would start service shop_app\n");
+  });
+});

@@ -72,6 +72,10 @@ export const composeCommandGroup: CommandGroup = {
       "Run a one-off command of a service",
       async () => (await import("./run.ts")).composeRunCommand,
     ),
+    scale: createLeafCommand(
+      "Set the number of replicas of services",
+      async () => (await import("./up.ts")).composeScaleCommand,
+    ),
     start: createLeafCommand(
       "Start stopped services",
       async () => (await import("./run-state.ts")).composeStartCommand,

@@ -3,6 +3,7 @@ import { createInterface } from "node:readline";
 import {
   getProjectOwner,
   hasContainerStarted,
+  hasExitedReplica,
   isProjectObject,
   isTaskLive,
   listNewestTasks,
@@ -238,9 +239,14 @@ async function startServices(
   action: "start" | "restart",
 ): Promise<number> {
   const { api, flags, terminal } = call;
-  report(call, services, action);
-  if (flags.bool("dry-run")) return 0;
   const before = await readNamespace(api, project);
+  const isAffected = (row: ServiceRow): boolean =>
+    action === "restart" ||
+    row.spec.Suspended === true ||
+    hasStopped(row, before.tasks) ||
+    hasExitedReplica(row, before);
+  report(call, services.filter(isAffected), action);
+  if (flags.bool("dry-run")) return 0;
   await setRunState(api, services, action, getGraceMs(call));
   await waitForTasks(
     call,

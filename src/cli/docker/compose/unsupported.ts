@@ -10,7 +10,6 @@ export const UNSUPPORTED_COMMANDS: Readonly<Record<string, string>> = {
   pause: "use kvorum compose stop",
   publish: "use docker compose publish",
   push: "use kvorum compose build --push",
-  scale: "use kvorum compose up -d --scale SERVICE=NUMBER",
   stats: "use kvorum top tasks",
   unpause: "use kvorum compose start",
   version: "use kvorum version",

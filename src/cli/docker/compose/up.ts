@@ -12,7 +12,7 @@ import {
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ApplyRequest, NamespaceContents } from "../../../model/workload/index.ts";
-import type { FlagSet } from "../../flags.ts";
+import { FlagSet } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
 import { attachToProject } from "./attach.ts";
@@ -22,6 +22,7 @@ import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from
 import { publishFiles } from "./publish-files.ts";
 import { publishImages } from "./publish-images.ts";
 import { setRunState } from "./run-state.ts";
+import { isTaskRunning, waitForTasks } from "./selection.ts";
 import { pollNamespace, waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
@@ -151,13 +152,40 @@ export const composeUpCommand: DockerCommand = {
     if (cleanup.remove?.length) printChanges(terminal, await sendApplyRequest(api, cleanup));
     if (!flags.bool("detach") && !flags.bool("wait"))
       return attachToProject(call, project, request, before);
-    return waitForServices(api, terminal, {
+    const services = (request.services ?? []).map(({ Name }) => Name);
+    const timeoutMs = flags.int("wait-timeout", 0) * 1000;
+    const deadline = timeoutMs > 0 ? realClock.now() + timeoutMs : Number.POSITIVE_INFINITY;
+    const goal = flags.bool("wait") ? "ready" : "started";
+    const code = await waitForServices(api, terminal, {
       project: project.name,
       before,
-      services: (request.services ?? []).map(({ Name }) => Name),
-      goal: flags.bool("wait") ? "ready" : "started",
-      timeoutMs: flags.int("wait-timeout", 0) * 1000,
+      services,
+      goal,
+      timeoutMs,
     });
+    if (code !== 0 || goal !== "ready") return code;
+    // The replicas that scaling down removes finish their requests before they stop.
+    await waitForTasks(
+      call,
+      project.name,
+      deployed.services.filter(({ spec }) => services.includes(spec.Name)),
+      (tasks) =>
+        realClock.now() >= deadline ||
+        !tasks.some((task) => task.desiredState === "remove" && isTaskRunning(task)),
+    );
+    return 0;
+  },
+};
+
+export const composeScaleCommand: DockerCommand = {
+  usage: "compose scale [OPTIONS] SERVICE=NUMBER...",
+  help: "Set the number of replicas of services\n\nThis runs up --detach --scale for the services, so it also applies changes to their files.",
+  flags: [...PROJECT_FLAGS, DRY_RUN_FLAG, ...FLAGS.filter(({ name }) => name === "no-deps")],
+  minArgs: 1,
+  run(call) {
+    const args = call.args.map((text) => parseScaleEntry(text)[0]);
+    const values = new Map(call.flags.values).set("scale", call.args).set("detach", true);
+    return composeUpCommand.run({ ...call, args, flags: new FlagSet({ values, rest: args }) });
   },
 };
 
@@ -285,15 +313,16 @@ function getRecreateMode(flags: FlagSet): "always" | "changed" | "never" {
 }
 
 function parseScale(flags: FlagSet, project: ComposeProject): ReadonlyMap<string, number> {
-  return new Map(
-    flags.strings("scale").map((text) => {
-      const [, key, count] = /^(.+)=(\d{1,9})$/.exec(text) ?? [];
-      if (key === undefined)
-        throw new BadRequestError(`--scale must be SERVICE=NUMBER, not ${JSON.stringify(text)}`);
-      checkServiceExists(project, key);
-      return [key, Number(count)];
-    }),
-  );
+  const scale = new Map(flags.strings("scale").map(parseScaleEntry));
+  for (const key of scale.keys()) checkServiceExists(project, key);
+  return scale;
+}
+
+function parseScaleEntry(text: string): readonly [string, number] {
+  const [, key, count] = /^(.+)=(\d{1,9})$/.exec(text) ?? [];
+  if (key === undefined)
+    throw new BadRequestError(`--scale must be SERVICE=NUMBER, not ${JSON.stringify(text)}`);
+  return [key, Number(count)];
 }
 
 function checkServiceExists({ document }: ComposeProject, key: string): void {

@@ -110,6 +110,37 @@ describe("the proxy process", { timeout: 300_000 }, () => {
     await waitUntilServed();
     assert.notEqual(getPid(), server.process.pid);
     assert.equal(statSync(join(getControlPath(), "..")).mode & 0o777, 0o700);
+    assert.doesNotMatch(server.process.log(), /MaxListenersExceededWarning/);
+  });
+
+  it("stops serving routes on a node that was removed, even if they change later", async (t) => {
+    const address = server.address.replace(/1$/, "2");
+    const role = { server: false, retry_join: [server.address] };
+    const worker = new ServerProcess({
+      ...{ program: PROGRAM, name: "b", address, directory: join(directory, "b") },
+      config: { ...role, engine: "none", ingress_http_port: INGRESS_PORT },
+    });
+    t.after(() => worker.stop());
+    worker.start();
+    const ask = (): Promise<string> =>
+      fetch(`http://${address}:${INGRESS_PORT}`).then(
+        (response) => response.text(),
+        () => "closed",
+      );
+    await until("the worker serves the route", async () => (await ask()) === "ok");
+    await kvorum("node", "rm", "--force", "b");
+    await until("the worker's port is closed", async () => (await ask()) === "closed");
+    for (const [path, body] of [
+      ["/other", "404 Not Found"],
+      ["/", "ok"],
+    ]) {
+      await kvorum("service", "update", "--detach", `--label-add=kvorum.route=${path}:80`, "web");
+      await until(
+        "the route has changed",
+        async () => (await request(INGRESS_PORT)).trim() === body,
+      );
+    }
+    assert.equal(await ask(), "closed");
   });
 
   it("keeps serving while the agent restarts or crashes, and reports to the next agent", async () => {
@@ -160,6 +191,27 @@ describe("the proxy process", { timeout: 300_000 }, () => {
     await waitForExit(worker);
     await until("another proxy runs", () => getPid() !== pid);
     await waitUntilServed();
+  });
+
+  it("is adopted by an agent that starts locked, and serves until it is unlocked", async () => {
+    const { stdout } = await kvorum("swarm", "update", "--autolock");
+    const UnlockKey = /SWMKEY-\S+/.exec(stdout)?.[0];
+    const engineUrl = `http://${server.address}:8500/v1/engine`;
+    const getState = async (): Promise<string> => (await fetch(`${engineUrl}/info`)).text();
+    const pid = getPid();
+    await assertUninterrupted(async () => {
+      await server.stop();
+      await startAgent("-hcl=proxy_processes=2");
+      await until("the agent is locked", async () => (await getState()).includes('"locked"'));
+      await waitUntilServed();
+      const headers = { "Content-Type": "application/json" };
+      const body = JSON.stringify({ UnlockKey });
+      const response = await fetch(`${engineUrl}/swarm/unlock`, { method: "POST", headers, body });
+      assert.equal(response.status, 200);
+      await until("the agent is unlocked", async () => (await getState()).includes('"active"'));
+    });
+    await until("autolock is off", () => kvorum("swarm", "update", "--autolock=false"));
+    assert.equal(getPid(), pid);
   });
 
   it("keeps its certificates while a new agent has only its saved table", async () => {

@@ -20,5 +20,8 @@ export const TASK_STREAM_REQUEST_EVENT = "kvorum:streams";
 /** LAN gossip event that asks nodes which deliveries they have. The payload lists their IDs. */
 export const DELIVERY_REQUEST_EVENT = "kvorum:deliveries";
 
+/** LAN gossip event that tells nodes to call `Delivery.Keep`. The payload lists their IDs. */
+export const SPARE_COPY_EVENT = "kvorum:copies";
+
 /** Name of the user event that triggers remote execution. Matches Consul. */
 export const REMOTE_EXEC_EVENT = "_rexec";

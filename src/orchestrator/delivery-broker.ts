@@ -5,16 +5,14 @@ import {
   DELIVERY_FEATURE_LEVEL,
   type DeliveryJob,
   type DeliverySearch,
-  isInImageProject,
-  listDeliveries,
+  listAllowedDeliveries,
   type NodeRow,
-  parseDeliveredImage,
   type TaskRow,
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
+import { DELIVERY_NODES_PER_EVENT } from "./limits.ts";
+import type { SpareCopyPlanner } from "./spare-copies.ts";
 
-/** The IDs of this many nodes fit in one gossip event. */
-const NODES_PER_EVENT = 12;
 /** A node that has not answered within this time is asked again, because gossip can lose events. */
 const ANSWER_TIMEOUT_MS = 3_000;
 const MAX_QUESTIONS_PER_NODE = 3;
@@ -51,8 +49,10 @@ export class DeliveryBroker {
   readonly #clock: Pick<Clock, "now">;
   /** The searches by receiver ID and then by the name of the delivery. */
   readonly #searches = new Map<string, Map<string, Search>>();
+  readonly #copies: SpareCopyPlanner;
 
-  constructor(clock: Pick<Clock, "now">) {
+  constructor(clock: Pick<Clock, "now">, copies: SpareCopyPlanner) {
+    this.#copies = copies;
     this.#clock = clock;
   }
 
@@ -72,7 +72,7 @@ export class DeliveryBroker {
     }
     const due: string[] = [];
     for (const [id, candidate] of candidates) {
-      if (due.length === NODES_PER_EVENT) break;
+      if (due.length === DELIVERY_NODES_PER_EVENT) break;
       if (now - candidate.askedAt < ANSWER_TIMEOUT_MS) continue;
       candidate.askedAt = now;
       if (++candidate.questions > MAX_QUESTIONS_PER_NODE) candidates.delete(id);
@@ -88,6 +88,7 @@ export class DeliveryBroker {
     { nodeId, names, capacity }: Request<"Delivery.Offer">,
   ): readonly DeliveryJob[] {
     this.#expire();
+    this.#copies.record(nodeId, names);
     const sender = view.nodes.get(nodeId);
     const held = new Set(names);
     const jobs: DeliveryJob[] = [];
@@ -113,8 +114,10 @@ export class DeliveryBroker {
     if (known?.job.endpoint.key === listener.key) return known;
     this.#expire();
     const receiver = view.nodes.get(nodeId);
-    const task = view.tasksOfNode(nodeId).find((each) => mayReceive(each, name));
-    if (receiver === undefined || task === undefined)
+    const isAllowed =
+      this.#copies.getState(nodeId, name) === "wanted" ||
+      view.tasksOfNode(nodeId).some((task) => mayReceive(task, name));
+    if (receiver === undefined || !isAllowed)
       throw new KvorumError(
         "permission-denied",
         "it is delivered only for tasks of the Compose project that deployed it",
@@ -122,7 +125,10 @@ export class DeliveryBroker {
     const own = this.#searches.get(nodeId) ?? new Map<string, Search>();
     if (known === undefined && own.size >= MAX_SEARCHES_PER_NODE)
       throw new KvorumError("too-many-requests", "the node waits for too many deliveries");
-    const ids = listCandidates(view, task).filter((id) => id !== nodeId && !avoided.includes(id));
+    const isHolder = (id: string): boolean => this.#copies.getState(id, name) === "held";
+    const ids = listCandidates(view, isHolder).filter(
+      (id) => id !== nodeId && !avoided.includes(id),
+    );
     const search = {
       job: { name, endpoint: { ...listener, host: receiver.status.address } },
       candidates: new Map(
@@ -144,26 +150,20 @@ export class DeliveryBroker {
 }
 
 function mayReceive({ spec, serviceName, desiredState }: TaskRow, name: string): boolean {
-  const image = parseDeliveredImage(name);
   return (
     desiredState !== "shutdown" &&
     desiredState !== "remove" &&
-    listDeliveries(spec).includes(name) &&
-    (image === undefined || isInImageProject(serviceName, image))
+    listAllowedDeliveries(serviceName, spec).includes(name)
   );
 }
 
 /**
- * Returns the IDs of the reachable nodes. The nodes that run this version of the service come
- * first, and then the managers, where most projects are deployed.
+ * Returns the IDs of the reachable nodes. The known holders come first, and then the managers,
+ * where most projects are deployed.
  */
-function listCandidates(view: WorkloadStateView, { serviceId, specIndex }: TaskRow): string[] {
-  const running = view
-    .tasksOfService(serviceId)
-    .filter((task) => task.specIndex === specIndex && task.status.state === "running");
-  const holders = new Set(running.map(({ nodeId }) => nodeId));
+function listCandidates(view: WorkloadStateView, isHolder: (nodeId: string) => boolean): string[] {
   const rank = ({ id, spec }: NodeRow): number =>
-    holders.has(id) ? 0 : spec.Role === "manager" ? 1 : 2;
+    isHolder(id) ? 0 : spec.Role === "manager" ? 1 : 2;
   return [...view.nodes.entries()]
     .map(([, node]) => node)
     .filter((node) => node.status.state !== "down" && supportsDeliveries(node))

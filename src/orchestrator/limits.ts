@@ -81,3 +81,5 @@ export const MAX_RETAINED_ROUTING_CHANGES = 20_000;
 
 /** How often the planner checks whether the last server of an older version has been upgraded. */
 export const LOG_VERSION_POLL_INTERVAL_MS = 2_000;
+/** The IDs of this many nodes fit in one gossip event about deliveries. */
+export const DELIVERY_NODES_PER_EVENT = 12;

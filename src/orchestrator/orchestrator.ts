@@ -26,6 +26,7 @@ import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
+import { SpareCopyPlanner } from "./spare-copies.ts";
 import { startAcme } from "./start-acme.ts";
 import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
@@ -68,7 +69,8 @@ export function createOrchestrator(
   const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
   const transfers = new VolumeTransferManager(context);
-  const deliveries = new DeliveryBroker(context.platform.clock);
+  const spareCopies = new SpareCopyPlanner(context.platform.clock);
+  const deliveries = new DeliveryBroker(context.platform.clock, spareCopies);
   const traffic = new RoutingTablePublisher(context);
   const volumeSizes = new VolumeSizeCache();
   const sources = {
@@ -76,6 +78,7 @@ export function createOrchestrator(
     ports: traffic,
     autoscaler,
     volumeSizes,
+    spareCopies,
     taskCounts: new ServiceTaskCounter(),
   };
   let policies: NetworkPolicyPublisher | undefined;
@@ -128,6 +131,9 @@ export function createOrchestrator(
     deliveries: {
       request: onceReady(async (request, ask) => deliveries.request(context.view(), request, ask)),
       offer: onceReady(async (request) => deliveries.offer(context.view(), request)),
+      keep: onceReady(async ({ nodeId, names, failures }) =>
+        spareCopies.record(nodeId, names, failures),
+      ),
     },
     attach: onceReady((request) => attachments.attach(request)),
     nameAttached: onceReady((request) => attachments.name(request)),
@@ -153,6 +159,7 @@ export function createOrchestrator(
       removeEndedOneOffs(context, term, (target) => control("Service.Remove", { target }));
       controllers.start(term);
       transfers.run(term);
+      spareCopies.start(context, term);
       startKubernetesControllers(context, term, traffic);
       autoscaler.start(term);
       if (options.acme) startAcme(context, term, { settings: options.acme, nodes: traffic });

@@ -112,6 +112,7 @@ export interface OrchestratorService {
       ask: (nodeIds: readonly string[]) => void,
     ): Promise<MethodResponse<"Delivery.Request">>;
     offer(request: MethodRequest<"Delivery.Offer">): Promise<MethodResponse<"Delivery.Offer">>;
+    keep(request: MethodRequest<"Delivery.Keep">): Promise<MethodResponse<"Delivery.Keep">>;
   };
   /** Allocates a network address for a standalone container. */
   attach(request: {
@@ -238,6 +239,8 @@ export interface OrchestratorContext {
    * member. Rejects with the same errors as `write`.
    */
   removeServer(agentId: string): Promise<void>;
+  /** Broadcasts a gossip event to this datacenter's agents. */
+  fireEvent(name: string, payload: Uint8Array): void;
   /** Returns the leader's agent ID, or `undefined` if there is no leader. */
   leader(): string | undefined;
 }

@@ -58,6 +58,7 @@ export function createOrchestratorContext(
     },
     members: () => lost.markLost(members.members()),
     onMembersChanged: (listener) => lost.onChange(listener),
+    fireEvent: (name, payload) => context.pools.fireEvent(name, payload),
     unresponsiveServers: () =>
       new Set(
         raft

@@ -6,7 +6,7 @@ import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { DeliveryJob } from "../../model/workload/index.ts";
 import { IMAGE_LOAD_TIMEOUT_MS, MAX_CONCURRENT_DELIVERIES } from "./limits.ts";
-import type { DeliveryStore } from "./store.ts";
+import { type DeliveryStore, listStoredDeliveries } from "./store.ts";
 
 export interface DeliverySenderOptions {
   readonly stores: readonly DeliveryStore[];
@@ -34,9 +34,7 @@ export class DeliverySender {
 
   async #takeJobs(): Promise<void> {
     const { stores, offer } = this.#options;
-    // A node whose engine is down still offers its files.
-    const lists = await Promise.all(stores.map((store) => store.list().catch(crashOnBug)));
-    const names = lists.flatMap((list) => list ?? []);
+    const names = await listStoredDeliveries(stores);
     for (const job of await offer(names, MAX_CONCURRENT_DELIVERIES - this.#running)) {
       const store = stores.find((each) => each.describe(job.name) !== undefined);
       if (store === undefined) continue;

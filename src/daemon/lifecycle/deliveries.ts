@@ -4,6 +4,7 @@ import {
   DeliveryReceiver,
   DeliverySender,
   DeliverySweeper,
+  fetchSpareCopies,
 } from "../../agent/delivery/index.ts";
 import type { TaskDeliveries } from "../../agent/tasks/index.ts";
 import {
@@ -12,8 +13,11 @@ import {
   validateDockerHost,
 } from "../../lib/docker-client/index.ts";
 import type { Logger, Platform } from "../../lib/platform/index.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { DELIVERY_REQUEST_EVENT } from "../../model/index.ts";
+import { DELIVERY_REQUEST_EVENT, SPARE_COPY_EVENT } from "../../model/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { sendNodeReport } from "./node-calls.ts";
 
@@ -60,11 +64,26 @@ export function startDeliveries(
     findUnused: async (images) =>
       (await sendNodeReport(backend, { nodeId, statuses: [], images })).unusedImages,
   });
+  const keepCopies = coalesceConcurrentCalls(() =>
+    fetchSpareCopies({
+      stores,
+      receiver,
+      signal: scope.signal,
+      keep: async (names, failures) =>
+        backend.call("Delivery.Keep", { ...caller, names, failures }),
+    }),
+  );
   scope.spawn("unused deliveries", (signal) => sweeper.run(signal));
   if (agent.pools !== undefined)
     scope.use(
       agent.pools.lan.onEvent(({ name, payload }) => {
         if (name === DELIVERY_REQUEST_EVENT && Buffer.from(payload).includes(nodeId)) sender.wake();
+        if (name === SPARE_COPY_EVENT && Buffer.from(payload).includes(nodeId))
+          runInBackground(keepCopies(), (error) =>
+            logger.warn("Cannot get spare copies of images or files", {
+              error: getErrorMessage(error),
+            }),
+          );
       }),
     );
   return {

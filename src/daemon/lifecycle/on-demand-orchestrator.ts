@@ -122,6 +122,7 @@ export function createOnDemandOrchestrator(
     deliveries: {
       request: async (request, ask) => (await get()).deliveries.request(request, ask),
       offer: async (request) => (await get()).deliveries.offer(request),
+      keep: async (request) => (await get()).deliveries.keep(request),
     },
     streams: {
       open: async (request, hooks) => (await get()).streams.open(request, hooks),

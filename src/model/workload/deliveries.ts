@@ -44,7 +44,7 @@ export function parseDeliveredImage(reference: string): DeliveredImage | undefin
 }
 
 /** Reports whether a service's name places it in the project that published an image. */
-export function isInImageProject(serviceName: string, { project }: DeliveredImage): boolean {
+function isInImageProject(serviceName: string, { project }: DeliveredImage): boolean {
   return serviceName.startsWith(project.length < MAX_PROJECT_LENGTH ? `${project}_` : project);
 }
 
@@ -86,6 +86,26 @@ export function listDeliveries(spec: TaskSpec): readonly string[] {
   return [...new Set(names)];
 }
 
+/** Like `listDeliveries`, but omits the images of other projects, which a service may not get. */
+export function listAllowedDeliveries(serviceName: string, spec: TaskSpec): readonly string[] {
+  return listDeliveries(spec).filter((name) => {
+    const image = parseDeliveredImage(name);
+    return image === undefined || isInImageProject(serviceName, image);
+  });
+}
+
+/** Whether a delivery survives the loss of a node. `failed` means that no node could copy it. */
+export interface DeliveryRedundancy {
+  readonly name: string;
+  readonly state: "safe" | "copying" | "failed";
+  readonly error?: string;
+}
+
+export interface SpareCopyFailure {
+  readonly name: string;
+  readonly error: string;
+}
+
 export type DeliverySearch =
   | { readonly state: "searching" }
   /** The leader has asked every reachable node in vain. */
@@ -118,6 +138,15 @@ export const DELIVERY_METHODS = {
   ),
   /** Rejects unless the caller may store files on an agent for delivery. */
   "Delivery.Authorize": defineLeaderQueryMethod({}, declareResponseType<void>()),
+  /** Reports the deliveries that a node has, and returns those that it should get as spare copies. */
+  "Delivery.Keep": defineLeaderQueryMethod(
+    {
+      nodeId: stringSchema,
+      names: list(stringSchema),
+      failures: list(record<SpareCopyFailure>({ name: stringSchema, error: stringSchema })),
+    },
+    declareResponseType<readonly string[]>(),
+  ),
   /** Reports the deliveries that a node has, and returns at most `capacity` jobs. */
   "Delivery.Offer": defineLeaderQueryMethod(
     { nodeId: stringSchema, names: list(stringSchema), capacity: nonNegativeIntSchema },

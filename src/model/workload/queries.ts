@@ -8,6 +8,7 @@ import {
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
 import { BACKUP_QUERY_METHODS } from "./backup-methods.ts";
 import type { ControlResult, PagedControlResult } from "./control.ts";
+import type { DeliveryRedundancy } from "./deliveries.ts";
 import type { ServiceTaskCounts } from "./engine-json.ts";
 import type { WorkloadExplainResponse } from "./explanation.ts";
 import type { OwnershipMetadata } from "./ownership.ts";
@@ -115,6 +116,8 @@ export interface ClusterInventory {
   readonly networks: readonly string[];
   /** Whether every node can receive images and project files from other nodes. */
   readonly supportsDeliveries?: boolean;
+  /** The deliveries that services need. Older servers do not report this. */
+  readonly deliveries?: readonly DeliveryRedundancy[];
 }
 
 /** A Compose project, with its number of replicas in each state. */

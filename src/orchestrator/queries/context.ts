@@ -1,6 +1,7 @@
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { Autoscaler } from "../autoscale/autoscaler.ts";
+import type { SpareCopyPlanner } from "../spare-copies.ts";
 import type { ServiceTaskCounter } from "./task-counts.ts";
 import type { VolumeSizeCache } from "./volumes.ts";
 
@@ -16,6 +17,7 @@ export interface LeaderQuerySources {
   };
   readonly autoscaler?: Pick<Autoscaler, "explain">;
   readonly volumeSizes?: VolumeSizeCache;
+  readonly spareCopies?: Pick<SpareCopyPlanner, "describe">;
   readonly taskCounts: ServiceTaskCounter;
 }
 

@@ -53,7 +53,7 @@ export async function handleQuery<M extends WorkloadQueryMethod>(
   }
 }
 
-function* listInventory({ view }: QueryContext): Generator<void, ClusterInventory> {
+function* listInventory({ view, spareCopies }: QueryContext): Generator<void, ClusterInventory> {
   const nodes: ClusterInventory["nodes"][number][] = [];
   const networks: string[] = [];
   let hasOldNode = false;
@@ -67,5 +67,6 @@ function* listInventory({ view }: QueryContext): Generator<void, ClusterInventor
     if (!isPredefinedNetwork(network)) networks.push(network.spec.Name);
     yield;
   }
-  return { nodes, networks, supportsDeliveries: !hasOldNode };
+  const deliveries = spareCopies?.describe() ?? [];
+  return { nodes, networks, supportsDeliveries: !hasOldNode, deliveries };
 }

@@ -291,6 +291,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: ({ authorizer }) => requirePermission(canRunHostAccessPods(authorizer)),
   },
   "Delivery.Offer": { authorize: checkKnownNode },
+  "Delivery.Keep": { authorize: checkKnownNode },
   "Swarm.Traffic": { authorize: checkKnownNode },
   "Swarm.Policies": {
     authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),

@@ -220,6 +220,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     ),
   "Delivery.Authorize": () => undefined,
   "Delivery.Offer": (deps, request) => requireOrchestrator(deps).deliveries.offer(request),
+  "Delivery.Keep": (deps, request) => requireOrchestrator(deps).deliveries.keep(request),
   "Usage.Report": ({ context }, request) => context.usage.record(request),
   "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
   "Usage.Nodes": async ({ context, orchestrator }, { options }) => {

@@ -98,6 +98,17 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
     assert.match(await shell("kvorum compose up -d --build --scale app=2"), /is up to date/);
   });
 
+  it("copies an image and files to a node that runs no task of the service", async (t) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    // The label makes the image differ from the one that the second host already has.
+    const build = { context: "app", labels: { spare: "1" } };
+    const one = { build, volumes: ["./app:/app:ro"], deploy: { replicas: 0 } };
+    write("spare.yaml", JSON.stringify({ name: "spare", services: { one } }));
+    assert.doesNotMatch(await shell("kvorum compose -f spare.yaml up -d"), /Warning/);
+    assert.match(await host(2).engine("images"), /kvorum.invalid\/spare-one/);
+    await shell("kvorum compose -f spare.yaml down");
+  });
+
   it("copies read-only files with their modes, and delivers an edit on restart", async (t) => {
     if (missing !== undefined) return cannotRun(t, missing);
     const script = "busybox stat -c '%a %u:%g %s %N' /conf/*; cat /etc/motd";

@@ -110,6 +110,19 @@ describe("compose up, for a service that was built on another node", () => {
   });
 });
 
+describe("compose up, after it has deployed a build", () => {
+  it("waits for a second copy, and warns if there is none", async () => {
+    const readCopies = (state: object) => readCluster({ deliveries: [{ name: LOCAL, ...state }] });
+    const { code, err } = await up(["-d"], { taggedAt: 1 }, [
+      ...[readProject(), readCluster(), APPLY, readProject(), readProject()],
+      readCopies({ state: "copying" }),
+      readCopies({ state: "failed", error: "disk full" }),
+    ]);
+    assert.equal(code, 0);
+    assert.match(err, /^Warning: shop_app depends on one node .*: disk full\n$/);
+  });
+});
+
 describe("a refused compose command", () => {
   const denial = {
     status: 403,

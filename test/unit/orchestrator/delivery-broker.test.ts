@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { formatDeliveredImage, withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { DeliveryBroker } from "../../../src/orchestrator/delivery-broker.ts";
+import { SpareCopyPlanner } from "../../../src/orchestrator/spare-copies.ts";
 import type { WorkloadStateView } from "../../../src/server/state/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
@@ -23,10 +24,9 @@ function createCluster(
   const view = {
     nodes: new Map(["a", "b", "c", "old"].map((id) => [id, createNode(id)])),
     tasksOfNode: (id: string) => (id === "a" ? [task] : []),
-    tasksOfService: () => [task],
   } as unknown as WorkloadStateView;
   const clock = new ManualClock();
-  const broker = new DeliveryBroker(clock);
+  const broker = new DeliveryBroker(clock, new SpareCopyPlanner(clock));
   const asked: string[] = [];
   const listener = { port: 1, key: "key" };
   return {

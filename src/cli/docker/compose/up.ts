@@ -23,6 +23,7 @@ import { publishFiles } from "./publish-files.ts";
 import { publishImages } from "./publish-images.ts";
 import { setRunState } from "./run-state.ts";
 import { isTaskRunning, waitForTasks } from "./selection.ts";
+import { waitForSpareCopies } from "./spare-copies.ts";
 import { pollNamespace, waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
@@ -163,7 +164,9 @@ export const composeUpCommand: DockerCommand = {
       goal,
       timeoutMs,
     });
-    if (code !== 0 || goal !== "ready") return code;
+    if (code !== 0) return code;
+    await waitForSpareCopies(api, terminal, request.services ?? []);
+    if (goal !== "ready") return 0;
     // The replicas that scaling down removes finish their requests before they stop.
     await waitForTasks(
       call,

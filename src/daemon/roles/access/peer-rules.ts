@@ -179,6 +179,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Delivery.Request": ownNode,
   "Delivery.Authorize": createAdminOnlyRule,
   "Delivery.Offer": ownNode,
+  "Delivery.Keep": ownNode,
 
   "Usage.Report": ({ agentId }) => ({ kind: "agent", agentId }),
   "Usage.Backfill": ({ agentId }) => ({ kind: "agent", agentId }),

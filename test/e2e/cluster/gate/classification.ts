@@ -121,7 +121,8 @@ const METHODS = {
     Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge;
   `,
   own: `
-    Transfer.Sync; Delivery.Request; Delivery.Offer; Backup.Begin; Backup.Renew; Backup.Finish;
+    Transfer.Sync; Delivery.Request; Delivery.Offer; Delivery.Keep;
+    Backup.Begin; Backup.Renew; Backup.Finish;
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
     Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill;

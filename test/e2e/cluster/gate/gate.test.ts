@@ -143,6 +143,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       "Transfer.Sync",
       "Delivery.Request",
       "Delivery.Offer",
+      "Delivery.Keep",
       "Swarm.Attach",
       "Swarm.NameAttached",
       "Swarm.Detach",

@@ -235,6 +235,7 @@ const DEFAULTS: Required<Script> = {
   "Delivery.Request": () => ({ state: "missing" }),
   "Delivery.Authorize": () => undefined,
   "Delivery.Offer": () => [],
+  "Delivery.Keep": () => [],
   "Stream.Open": () => "",
   "Stream.Accept": () => [],
   "Stream.Send": () => "closed",

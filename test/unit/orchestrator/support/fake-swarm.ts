@@ -369,6 +369,7 @@ export class FakeSwarm implements AsyncDisposable {
         return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
       },
       logVersion: () => LOG_VERSION,
+      fireEvent: () => undefined,
       unresponsiveServers: () => this.silent,
       removeServer: async () => undefined,
       leader: () => "leader",

@@ -191,6 +191,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Delivery.Request",
     "Delivery.Authorize",
     "Delivery.Offer",
+    "Delivery.Keep",
   ],
   "is computed in time slices, and has short rows": [
     "Internal.Overview",

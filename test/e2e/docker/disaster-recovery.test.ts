@@ -29,6 +29,12 @@ const MISSING = missingForPostgres ?? Object.entries(PROGRAMS).find(([, path]) =
 const [ACCESS_KEY, SECRET_KEY, PASSWORD] = ["example-id", "example-secret", "example-password"];
 const WAIT_MS = 120_000;
 
+const BACKUP_LABELS = {
+  "kvorum.backup": "24h",
+  "kvorum.backup.stop": "true",
+  "kvorum.backup.hook": `pg_dump -f ${POSTGRES_DATA}/dump.sql`,
+};
+
 const createProject = (labels: Readonly<Record<string, string>>): string =>
   JSON.stringify({
     name: "shop",
@@ -198,16 +204,11 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
   });
 
   step("are backed up on schedule, and the stopped database comes back", async (cluster) => {
-    const labels = {
-      "kvorum.backup": "10s",
-      "kvorum.backup.stop": "true",
-      "kvorum.backup.hook": `pg_dump -f ${POSTGRES_DATA}/dump.sql`,
-    };
-    await deploy(cluster, labels);
+    await deploy(cluster, { ...BACKUP_LABELS, "kvorum.backup": "10s" });
     const isSaved = async (): Promise<boolean> =>
       (await site.read("/v1/backup/volumes?volume=shop_data")).includes("savedAt");
     await until("the database has a backup", isSaved, WAIT_MS, 200);
-    await deploy(cluster, { ...labels, "kvorum.backup": "24h" });
+    await deploy(cluster, BACKUP_LABELS);
     const deployedAt = Date.now();
     assert.equal(await query("select item from orders"), "from docker compose");
     const findSnapshot = async (): Promise<StoredBackup | undefined> =>
@@ -242,6 +243,8 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
   step("come back with the data of the backup", async (cluster) => {
     const output = await cluster.shell("kvorum volume restore --missing");
     assert.equal(output.match(/restored from backup/g)?.length, 2, output);
+    // The database's image is in no registry, so the project must deliver it again.
+    await deploy(cluster, BACKUP_LABELS);
     assert.equal(await query("select item from orders"), "from docker compose");
     const stored = (await query("select n from writes")).split("\n").map(Number);
     assert.deepEqual(

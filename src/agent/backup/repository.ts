@@ -166,6 +166,7 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
     clusterId: read("clusterId"),
     volumeId: read("volumeId"),
     tenant: read("tenant"),
+    ...(fields.has("namespaceUid") && { namespaceUid: read("namespaceUid") }),
     series: read("series"),
     retain: Number(read("retain")) || 0,
     bytes: typeof bytes === "number" ? bytes : undefined,

@@ -7,6 +7,7 @@ import {
   buildEngineVolumeLabels,
   getVolumeDisplayName,
   getVolumeLocalName,
+  getVolumeNamespaceUid,
   getVolumeTenant,
   listVolumeBackups,
   parseBackupPolicy,
@@ -77,6 +78,7 @@ export async function backUpVolume(
       node: context.nodeName,
       volumeId: volume.id,
       tenant: getVolumeTenant(volume),
+      namespaceUid: getVolumeNamespaceUid(volume) ?? "",
       retain: policy.retain ?? context.retain,
       clusterId,
       series,
@@ -121,10 +123,10 @@ export function restoreVolume(
   return context.queue.run(async () => {
     await checkExists();
     const backup = chooseBackup(await repository.list(signal), volume, job.backupId);
-    if (backup.volumeId !== volume.id && backup.time < notBefore)
+    if (job.allowsEarlierNamespace !== true && isFromOtherNamespace(backup, volume, notBefore))
       throw new KvorumError(
         "conflict",
-        "the backup is older than the claim's namespace; an operator can use it with --earlier-namespace",
+        "the backup is from another namespace that had this name; an operator can use it with --earlier-namespace",
       );
     await volumes.prepare();
     // Hold first, because waiting tasks start as soon as the engine has the volume.
@@ -168,6 +170,13 @@ export async function cleanUpRestore(
     isEmpty ||= progress.isEmpty === true;
   });
   if (isEmpty && labels[LABEL_RESTORE] === jobId) await volumes.remove(localName);
+}
+
+/** Compares the UIDs of the namespaces, or for a backup without one, the times. */
+function isFromOtherNamespace(backup: StoredBackup, volume: VolumeRow, notBefore: number): boolean {
+  if (backup.volumeId === volume.id || getVolumeTenant(volume) === "") return false;
+  if (!backup.namespaceUid) return backup.time < notBefore;
+  return backup.namespaceUid !== getVolumeNamespaceUid(volume);
 }
 
 /** Returns the backup with an ID, or else the volume's newest. */

@@ -53,7 +53,7 @@ Interrupting this command does not cancel the restore.
     {
       name: "earlier-namespace",
       kind: "bool",
-      help: "Allow a backup that is older than the claim's namespace. Needs operator:write",
+      help: "Allow a backup from another namespace of the same name. Needs operator:write",
     },
     { name: "force", short: "f", kind: "bool", help: "Replace the volume's current data" },
     { name: "missing", kind: "bool", help: "Restore all backed-up volumes whose data is missing" },

@@ -28,6 +28,8 @@ export interface StoredBackup {
   readonly volumeId: string;
   /** See `getVolumeTenant`. */
   readonly tenant: string;
+  /** See `getVolumeNamespaceUid`. */
+  readonly namespaceUid?: string;
   /** Backups replace only older ones of the same series. */
   readonly series: string;
   /** How many backups of the series to keep, or 0 for all. */

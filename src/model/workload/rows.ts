@@ -688,6 +688,7 @@ export interface EngineVolume {
   readonly service?: string;
   readonly slot?: number;
   readonly target?: string;
+  readonly namespaceUid?: string;
   /** The task for which Docker created this anonymous volume. */
   readonly taskId?: string;
   /** True if the volume is known to have no files and no container. */

@@ -1,5 +1,5 @@
 import type { FrozenTree } from "../../lib/util/cow-tree.ts";
-import type { NodeRow, StaleVolumeCopy, VolumeNodeRef, VolumeRow } from "./rows.ts";
+import type { EngineVolume, NodeRow, StaleVolumeCopy, VolumeNodeRef, VolumeRow } from "./rows.ts";
 import type { Labels } from "./spec.ts";
 
 /** The log version from which every volume has a row, and nodes report their volumes. */
@@ -63,6 +63,8 @@ export const ENGINE_VOLUME_LABELS = {
   slot: "io.kvorum.volume.slot",
   /** The mount point of an anonymous volume. */
   target: "io.kvorum.volume.target",
+  /** The UID of a claim's namespace, unless that namespace cannot be deleted. */
+  namespaceUid: "io.kvorum.volume.namespace-uid",
 } as const;
 
 /** Returns a volume's name in its node's engine, or its directory if it is a bind mount. */
@@ -97,6 +99,19 @@ export function buildEngineVolumeLabels(row: VolumeRow): Labels {
     [ENGINE_VOLUME_LABELS.owner]: describeVolumeOwner(row),
     [ENGINE_VOLUME_LABELS.generation]: String(row.generation ?? 0),
   };
+}
+
+/** Returns the UID of a claim's namespace, if another namespace can have had its name. */
+export function getVolumeNamespaceUid({ spec }: VolumeRow): string | undefined {
+  return spec.Labels[ENGINE_VOLUME_LABELS.namespaceUid];
+}
+
+/**
+ * Reports whether a volume may take data of its name without an operator. A namespace that had the
+ * same name may have been another tenant's, so a claim's data must carry its namespace's UID.
+ */
+export function isFromSameNamespace(row: VolumeRow, data: EngineVolume): boolean {
+  return getVolumeNamespaceUid(row) === data.namespaceUid;
 }
 
 export function isVolumeHeld({ hold }: VolumeRow, now: number): boolean {

@@ -4,11 +4,12 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { PersistentVolume, PersistentVolumeClaim } from "../../model/kubernetes/index.ts";
 import {
   buildNfsDriverOptions,
+  ENGINE_VOLUME_LABELS,
   type VolumeRow,
   type VolumeSpec,
 } from "../../model/workload/index.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
-import { qualifyName, toObjectOwner } from "./objects.ts";
+import { PERMANENT_NAMESPACES, qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES } from "./topics.ts";
 import { toNfsExport } from "./translate/volumes.ts";
@@ -63,6 +64,7 @@ export function findReleasedRow(
 
 /** Returns the spec of a bound claim's row. `before` is the row's current spec, if it exists. */
 export function buildClaimedSpec(
+  pass: ReconcileContext,
   claim: PersistentVolumeClaim,
   volume: PersistentVolume,
   before: VolumeSpec | undefined,
@@ -70,8 +72,13 @@ export function buildClaimedSpec(
   const { namespace = "", name, annotations = {} } = claim.metadata;
   const Driver = getVolumeDriver(volume);
   const { Exclusive: _exclusive, ...kept }: Partial<VolumeSpec> = before ?? {};
+  const namespaceUid = PERMANENT_NAMESPACES.includes(namespace)
+    ? undefined
+    : pass.peek("Namespace", namespace)?.metadata.uid;
   const isOption = ([key]: readonly [string, string]): boolean => key.startsWith(OPTION_PREFIX);
-  const labels = Object.entries(buildLabels(volume, before)).filter((label) => !isOption(label));
+  const { [ENGINE_VOLUME_LABELS.namespaceUid]: _uid, ...inherited } = buildLabels(volume, before);
+  const labels = Object.entries(inherited).filter((label) => !isOption(label));
+  if (namespaceUid !== undefined) labels.push([ENGINE_VOLUME_LABELS.namespaceUid, namespaceUid]);
   const options = Object.entries(annotations).filter(isOption);
   return {
     ...kept,

@@ -82,7 +82,7 @@ function* bindClaim(
     status: { phase: "Bound", accessModes, capacity },
   });
   const data = row ?? (found && findReleasedRow(pass, found));
-  const spec = buildClaimedSpec(claim, volume, data?.spec);
+  const spec = buildClaimedSpec(pass, claim, volume, data?.spec);
   if (data !== undefined) return updateRow(pass, data, { spec });
   const placement = yield* chooseNode(pass, volume);
   if (placement === undefined) {

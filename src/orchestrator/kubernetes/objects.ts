@@ -12,6 +12,8 @@ import { EVENT_TTL_MS } from "./limits.ts";
 
 const HASH_LENGTH = 10;
 
+/** The namespaces that cannot be deleted. */
+export const PERMANENT_NAMESPACES = ["default", "kube-system", "kube-public"];
 export const NAMESPACED_KINDS = KIND_NAMES.filter((kind) => RESOURCE_KINDS[kind].namespaced);
 
 /** Returns a short digest of a JSON value that does not depend on the order of its keys. */

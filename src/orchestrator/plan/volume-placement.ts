@@ -34,6 +34,7 @@ import {
   listDeclaredDirectories,
   listSilentNodes,
   listSlotHolders,
+  listUnclaimedCopies,
   mayAdoptData,
 } from "./volume-search.ts";
 import { findForeignWriter, findUnreportedNode } from "./volume-takeover.ts";
@@ -223,7 +224,24 @@ function searchData(
     (node) => node.status.state !== "down" || (!isFound && isEligible(node)),
   );
   if (silent.length > 0) return describeSilence(silent, findings);
+  const [foreign] = unbound.flatMap((row) => checkEarlierNamespace(context, row) ?? []);
+  if (foreign !== undefined) return foreign;
   return found.length === 0 ? known.bound : chooseHolder(context, found, known.bound, isEligible);
+}
+
+/**
+ * Makes a claim wait if only another namespace of the same name has left data for it. That can be
+ * another tenant's data, or the claim's own from before the cluster was rebuilt.
+ */
+function checkEarlierNamespace(context: VolumeContext, row: VolumeRow): DataObstacle | undefined {
+  const copies = listUnclaimedCopies(context, row);
+  if (copies.length === 0 || listAdoptableCopies(context, row).length > 0) return undefined;
+  const { Name } = row.spec;
+  return block(
+    `the data for ${Name} on ${listHostnames(copies)} may belong to an earlier namespace of that name, so an operator must decide`,
+    `To use the data, run: kvorum volume adopt --node NODE ${Name}`,
+    `To start with an empty volume, without the data, run: kvorum volume adopt --empty --node NODE ${Name}`,
+  );
 }
 
 /** Returns the one node that has all the data, or asks the user to choose. */

@@ -5,6 +5,7 @@ import {
   getServiceView,
   hasComposeStorage,
   isEngineManagedVolume,
+  isFromSameNamespace,
   listPersistentVolumes,
   type NodeRow,
   type ServiceRow,
@@ -51,6 +52,17 @@ export function listDeclaredDirectories(
 
 /** Returns the data that an unbound, declared volume could adopt. */
 export function listAdoptableCopies(
+  context: Pick<VolumeContext, "volumes" | "nodeLoads">,
+  row: VolumeRow,
+): readonly DataHolder[] {
+  // A row with a local name has already been given the data of that name.
+  return listUnclaimedCopies(context, row).filter(
+    ({ reported }) => !reported || row.spec.LocalName || isFromSameNamespace(row, reported),
+  );
+}
+
+/** Returns the data that has an unbound volume's name, even that of an earlier namespace. */
+export function listUnclaimedCopies(
   { volumes, nodeLoads }: Pick<VolumeContext, "volumes" | "nodeLoads">,
   row: VolumeRow,
 ): readonly DataHolder[] {

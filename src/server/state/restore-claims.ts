@@ -3,6 +3,7 @@ import {
   type EngineVolume,
   getVolumeLocalName,
   isEngineManagedVolume,
+  isFromSameNamespace,
   isSameMachine,
   type NodeRow,
   toVolumeNodeRef,
@@ -49,12 +50,13 @@ export function* replaceEmptyClaimVolumes(
       else if (name !== undefined && owners.length === 0)
         unowned.set(name, [...(unowned.get(name) ?? []), { node, volume }]);
     }
-  for (const [name, copies] of unowned) {
+  for (const [name, namesakes] of unowned) {
     yield 1;
     const row = rows.volumes.get(
       restore.restored.objects.findId("volumes", name.toLowerCase()) ?? "",
     );
     if (row?.binding === undefined || !isReplaceableClaim(row)) continue;
+    const copies = namesakes.filter(({ volume }) => isFromSameNamespace(row, volume));
     const live = findLiveCopy(copies);
     if (live === undefined || !empty.has(`${row.binding.nodeId} ${getVolumeLocalName(row)}`))
       continue;

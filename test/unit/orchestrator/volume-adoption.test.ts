@@ -238,6 +238,49 @@ describe("a new claim", () => {
   });
 });
 
+describe("a claim whose data a restore has forgotten", () => {
+  const targets = ["team/data-set-0"];
+  async function startSet(swarm: VolumeSwarm): Promise<void> {
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(1_000);
+  }
+  async function forgetClaim(): Promise<VolumeSwarm> {
+    const swarm = await VolumeSwarm.create();
+    swarm.namespace = "team";
+    swarm.apply("Namespace", "team", {});
+    await swarm.run(200);
+    const snapshot = swarm.save();
+    await startSet(swarm);
+    swarm.restore(snapshot);
+    swarm.restartControllers();
+    await swarm.run(500);
+    return swarm;
+  }
+
+  it("adopts it in the same namespace", async () => {
+    await using swarm = await forgetClaim();
+    await startSet(swarm);
+    assert.match(swarm.ls().join(), /^team\/data-set-0 h\d in-use$/);
+  });
+
+  for (const empty of [false, true])
+    it(`waits in a new namespace of that name for adopt${empty ? " --empty" : ""}`, async () => {
+      await using swarm = await forgetClaim();
+      const node = swarm.ls()[0]?.split(" ")[1];
+      swarm.delete("Namespace", "team");
+      await swarm.run(1_000);
+      assert.equal(swarm.get("Namespace", "team"), undefined);
+      swarm.apply("Namespace", "team", {});
+      await startSet(swarm);
+      assert.match(swarm.pending(), /may belong to an earlier namespace/);
+      if (empty) swarm.counts.clear();
+      await swarm.control("Volume.Adopt", { targets, node, empty });
+      await swarm.run(1_000);
+      assert.equal(swarm.get("Pod", "set-0")?.status?.phase, "Running");
+      assert.equal(swarm.disk(node ?? "").size, empty ? 2 : 1);
+    });
+});
+
 describe("a restore of an older snapshot", () => {
   it("names what it stops and forgets, and a claim of the same name adopts its data", async () => {
     await using swarm = await VolumeSwarm.create();

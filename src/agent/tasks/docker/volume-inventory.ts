@@ -327,6 +327,7 @@ function toEngineVolume(volume: JsonObject, isEmpty: boolean): EngineVolume {
     service: read(ENGINE_VOLUME_LABELS.service),
     slot: readNumber(ENGINE_VOLUME_LABELS.slot),
     target: read(ENGINE_VOLUME_LABELS.target),
+    namespaceUid: read(ENGINE_VOLUME_LABELS.namespaceUid),
     isEmpty,
   };
   const present = Object.entries(fields).filter(([, value]) => Boolean(value));

@@ -90,6 +90,7 @@ export const volumeInventorySchema = record<VolumeInventory>({
       service: optionalStringSchema,
       slot: optional(nonNegativeIntSchema),
       target: optionalStringSchema,
+      namespaceUid: optionalStringSchema,
       taskId: optionalStringSchema,
       isEmpty: optionalBooleanSchema,
     }),

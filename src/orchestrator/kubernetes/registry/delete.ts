@@ -25,11 +25,11 @@ import {
 } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadChange } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { PERMANENT_NAMESPACES } from "../objects.ts";
 import { planAndCommitWrite, type RegistryContext } from "./context.ts";
 
 type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
 
-const PERMANENT_NAMESPACES = ["default", "kube-system", "kube-public"];
 const PROPAGATION_FINALIZERS = {
   Orphan: ["orphan"],
   Foreground: ["foregroundDeletion"],

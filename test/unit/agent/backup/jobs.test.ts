@@ -412,15 +412,18 @@ describe("a restore", () => {
       volumeId: "old",
       time,
     };
-    const context = {
-      repository: { list: async () => [backup] },
-      volumes: { getLabels: async () => undefined },
-      queue: { run: (work: () => unknown) => work() },
-    };
-    await assert.rejects(
-      restoreVolume(context as never, grant, {} as never),
-      /--earlier-namespace/,
-    );
+    // The UID decides even if a wrong clock has dated the backup after the namespace.
+    for (const stored of [backup, { ...backup, time: time + 2, namespaceUid: "other" }]) {
+      const context = {
+        repository: { list: async () => [stored] },
+        volumes: { getLabels: async () => undefined },
+        queue: { run: (work: () => unknown) => work() },
+      };
+      await assert.rejects(
+        restoreVolume(context as never, grant, {} as never),
+        /--earlier-namespace/,
+      );
+    }
   });
 
   it("is open to a tenant only for the claims of its namespace", async () => {

@@ -12,6 +12,7 @@ import {
   getTaskView,
   getVolumeDisplayName,
   getVolumeLocalName,
+  getVolumeNamespaceUid,
   isRemovedFromNode,
   type Mount,
   type NamespaceContents,
@@ -324,7 +325,9 @@ export class VolumeSwarm extends KubeSwarm {
       const row = volumes.find((one) => getVolumeLocalName(one) === name);
       const isStale = row?.staleCopies?.some(({ nodeId }) => nodeId === task.nodeId);
       if (isStale || (row?.data === "required" && !disk.has(name))) return undefined;
+      const namespaceUid = row && getVolumeNamespaceUid(row);
       const labels = {
+        ...(namespaceUid && { namespaceUid }),
         ...(row && { id: row.id, name: getVolumeDisplayName(row) }),
         ...(row?.generation && { generation: row.generation }),
         ...(target === IMAGE_VOLUME && { target }),

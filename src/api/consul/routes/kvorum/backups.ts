@@ -89,7 +89,7 @@ export const backupRoutes: readonly Route[] = [
       queryParam("backup", "text", "The backup's ID. Defaults to the volume's newest backup"),
       queryParam("node", "text", "The new node of a volume whose data is unavailable"),
       queryParam("force", "presence", "Replace the volume's current data"),
-      queryParam("earlier-namespace", "presence", "Allow a backup older than the namespace"),
+      queryParam("earlier-namespace", "presence", "Allow a backup from an earlier namespace"),
     ],
     body: NO_BODY,
     responses: JOB,

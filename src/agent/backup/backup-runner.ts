@@ -26,7 +26,7 @@ import { JobLease } from "./job-lease.ts";
 import { JOB_RETRY_DELAY_MS, MAX_QUEUED_JOBS, SCHEDULE_CHECK_INTERVAL_MS } from "./limits.ts";
 import { backUpVolume, cleanUpRestore, type JobContext, restoreVolume } from "./volume-jobs.ts";
 
-export interface BackupRunnerOptions extends Omit<JobContext, "queue"> {
+export interface BackupRunnerOptions extends Omit<JobContext, "queues"> {
   readonly nodeId: string;
   readonly backend: RpcBackend;
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -47,7 +47,13 @@ export class VolumeBackupRunner {
 
   constructor(scope: Scope, options: BackupRunnerOptions) {
     this.#scope = scope;
-    this.#options = { ...options, queue: new SerialQueue(MAX_QUEUED_JOBS) };
+    const queues = {
+      backup: new SerialQueue(MAX_QUEUED_JOBS),
+      restore: new SerialQueue(MAX_QUEUED_JOBS),
+    };
+    this.#options = { ...options, queues };
+    // Only this machine can tell that the locks from before its crash have no process.
+    scope.spawn("backup locks", (signal) => options.repository.removeStaleLocks(signal));
     scope.spawn("backup schedule", async (signal) => {
       while (!signal.aborted) {
         this.#check();

@@ -29,6 +29,7 @@ export class JobLease {
   readonly #job: ControlRequest<"Backup.Begin">;
   readonly #ended = new AbortController();
   #hasStoppedTasks = false;
+  #waitsFor = "";
 
   constructor(context: LeaseContext, job: ControlRequest<"Backup.Begin">) {
     this.#context = context;
@@ -63,8 +64,22 @@ export class JobLease {
   renew(holds = false): Promise<{ readonly isQuiet: boolean }> {
     const { backend } = this.#context;
     return this.#retry(BACKUP_LEASE_MS, async () =>
-      unwrapControlResult(await backend.call("Backup.Renew", { ...this.#job, holds, options })),
+      unwrapControlResult(
+        await backend.call("Backup.Renew", {
+          ...this.#job,
+          holds,
+          waitsFor: this.#waitsFor,
+          options,
+        }),
+      ),
     );
+  }
+
+  /** Tells the user what the job waits for. An empty string ends the wait. */
+  async reportWait(waitsFor: string): Promise<void> {
+    if (waitsFor === this.#waitsFor) return;
+    this.#waitsFor = waitsFor;
+    await this.renew();
   }
 
   /** Holds the volume, and waits until its tasks have stopped. */

@@ -31,5 +31,5 @@ export const QUIET_POLL_INTERVAL_MS = 250;
 export const QUIET_TIMEOUT_MS = 600_000;
 /** Time allowed for a hook. */
 export const HOOK_TIMEOUT_MS = 3_600_000;
-/** Maximum number of jobs on a node that wait for their turn. */
+/** Maximum number of jobs of one kind on a node that wait for their turn. */
 export const MAX_QUEUED_JOBS = 1_000;

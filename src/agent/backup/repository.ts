@@ -21,6 +21,9 @@ const FILE_NAMES = { cluster: "cluster.snap", volume: "volume.tar" } as const;
 /** The fields of a backup that its tags and host name record. */
 export type BackupDescription = Omit<StoredBackup, "id" | "time" | "bytes">;
 
+/** Receives the process that has locked the repository, such as `PID 12 on node-1`. */
+type LockListener = (holder: string) => Promise<void>;
+
 /** The backups in a restic repository. Each is a restic snapshot with one file. */
 export class BackupRepository {
   readonly #restic: ResticClient;
@@ -43,11 +46,14 @@ export class BackupRepository {
     await this.#restic.run(["init"], RESTIC_QUERY_TIMEOUT_MS, signal);
   }
 
-  /** Lists the backups, oldest first. With `waitsForPrune`, returns only when no prune runs. */
-  async list(signal: AbortSignal, { waitsForPrune = false } = {}): Promise<StoredBackup[]> {
-    const args = ["snapshots", "--json", "--tag", OWN_TAG, ...(waitsForPrune ? [] : ["--no-lock"])];
+  /** Lists the backups, oldest first. With `onLocked`, returns only when no prune runs. */
+  async list(
+    signal: AbortSignal,
+    { onLocked }: { readonly onLocked?: LockListener } = {},
+  ): Promise<StoredBackup[]> {
+    const args = ["snapshots", "--json", "--tag", OWN_TAG, ...(onLocked ? [] : ["--no-lock"])];
     const run = (): Promise<string> => this.#restic.run(args, RESTIC_QUERY_TIMEOUT_MS, signal);
-    const output = await this.#retryWhileLocked(LONG_LOCK_WAIT_MS, signal, run).catch(
+    const output = await this.#retryWhileLocked(LONG_LOCK_WAIT_MS, signal, run, onLocked).catch(
       (error: unknown) => Promise.reject(this.#explainMissingRepository(error)),
     );
     const snapshots: JsonValue = JSON.parse(output);
@@ -103,6 +109,7 @@ export class BackupRepository {
     waitMs: number,
     signal: AbortSignal,
     run: () => Promise<T>,
+    onLocked?: LockListener,
   ): Promise<T> {
     const { clock } = this.#options.platform;
     const deadline = clock.now() + waitMs;
@@ -112,6 +119,7 @@ export class BackupRepository {
       } catch (error) {
         const isLocked = error instanceof ResticError && error.code === "conflict";
         if (!isLocked || (attempt > 0 && clock.now() >= deadline)) throw error;
+        await onLocked?.(/PID \d+ on \S+/.exec(error.message)?.[0] ?? "unknown holder");
       }
       if (attempt > 0) await sleepUnlessAborted(clock, LOCK_RETRY_DELAY_MS, signal);
       await this.removeStaleLocks(signal);

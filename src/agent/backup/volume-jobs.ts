@@ -3,8 +3,10 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
   type BackupGrant,
+  type BackupJob,
   type BackupResult,
   buildEngineVolumeLabels,
+  formatVolumeReference,
   getVolumeDisplayName,
   getVolumeLocalName,
   getVolumeNamespaceUid,
@@ -21,6 +23,8 @@ import { type BackupRepository, findBackup } from "./repository.ts";
 /** Holds the ID of the restore that created an engine volume. */
 const LABEL_RESTORE = "io.kvorum.volume.restore";
 const MAX_SUGGESTED_BACKUPS = 4;
+const LOCK_ADVICE =
+  "A dead machine's lock lapses after 30 minutes. If no restic is running, remove it with: restic unlock --remove-all";
 
 export interface JobContext {
   readonly nodeName: string;
@@ -48,8 +52,11 @@ export interface JobContext {
     command: string,
     signal: AbortSignal,
   ) => Promise<string | undefined>;
-  /** Lets one job at a time use the disk and the repository. */
-  readonly queue: SerialQueue;
+  /**
+   * Let one job of each kind at a time use the disk and the repository. A restore needs no lock, so
+   * it must not queue behind a backup that waits for one.
+   */
+  readonly queues: Readonly<Record<BackupJob["kind"], SerialQueue>>;
 }
 
 /** Saves a volume to the repository. Everything that can fail early does so before tasks stop. */
@@ -68,8 +75,11 @@ export async function backUpVolume(
   // The hook runs outside the queue, so that a slow one delays no other volume.
   const failure = hook && (await context.runHook(hook, policy.hook ?? "", signal));
   if (failure !== undefined) throw new KvorumError("unavailable", `the hook failed: ${failure}`);
-  return context.queue.run(async () => {
-    const stored = await repository.list(signal, { waitsForPrune: true });
+  return runInTurn(context, "backup", lease, async () => {
+    const stored = await repository.list(signal, {
+      onLocked: (holder) => lease.reportWait(`the repository's lock (${holder}). ${LOCK_ADVICE}`),
+    });
+    await lease.reportWait("");
     await volumes.prepare();
     if (policy.stopsTasks) await stopUsers(context, localName, lease);
     const description = {
@@ -120,9 +130,15 @@ export function restoreVolume(
       throw new KvorumError("conflict", "the volume exists; to replace its data, use --force");
     return exists;
   };
-  return context.queue.run(async () => {
+  return runInTurn(context, "restore", lease, async () => {
     await checkExists();
     const backup = chooseBackup(await repository.list(signal), volume, job.backupId);
+    const origin = `${backup.node}, ${formatGoJsonTime(backup.time)}`;
+    if (job.needsOwnBackup === true && backup.volumeId !== volume.id)
+      throw new KvorumError(
+        "not-found",
+        `the volume has no backup of its own; to use that of another volume that had its name (${origin}), run: kvorum volume restore --backup ${backup.id.slice(0, 8)} ${formatVolumeReference(volume)}`,
+      );
     if (job.allowsEarlierNamespace !== true && isFromOtherNamespace(backup, volume, notBefore))
       throw new KvorumError(
         "conflict",
@@ -145,7 +161,6 @@ export function restoreVolume(
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
     if (job.backupId !== undefined || backup.volumeId === volume.id)
       return { backupId: backup.id, warnings };
-    const origin = `${backup.node}, ${formatGoJsonTime(backup.time)}`;
     const warning = `The volume has no backup of its own, so this is the backup of another volume that had its name (${origin}).`;
     return { backupId: backup.id, warnings: [warning, ...warnings] };
   });
@@ -170,6 +185,20 @@ export async function cleanUpRestore(
     isEmpty ||= progress.isEmpty === true;
   });
   if (isEmpty && labels[LABEL_RESTORE] === jobId) await volumes.remove(localName);
+}
+
+/** Runs a job after the earlier ones of its kind, and reports the wait. */
+async function runInTurn(
+  { queues, nodeName }: JobContext,
+  kind: BackupJob["kind"],
+  lease: JobLease,
+  work: () => Promise<BackupResult>,
+): Promise<BackupResult> {
+  if (queues[kind].isBusy) await lease.reportWait(`another ${kind} on node ${nodeName}`);
+  return queues[kind].run(async () => {
+    await lease.reportWait("");
+    return work();
+  });
 }
 
 /** Compares the UIDs of the namespaces, or for a backup without one, the times. */

@@ -83,6 +83,7 @@ Interrupting this command does not cancel the restore.
       backup: flags.string("backup") || undefined,
       node: flags.string("node") || undefined,
       force: flags.bool("force"),
+      own: flags.bool("missing"),
       "earlier-namespace": flags.bool("earlier-namespace"),
     });
   },
@@ -93,7 +94,7 @@ function explainDeletedVolume(error: unknown): never {
   if (!(error instanceof EngineResponseError) || error.status !== 404) throw error;
   throw new KvorumError(
     "not-found",
-    `${error.message}; if it was deleted, create it without tasks (kvorum compose up --no-start, or apply only the claim), and restore it with --node`,
+    `${error.message}; if it was deleted, first create it without tasks: run kvorum compose up --no-start, apply only the claim, or for a Swarm service run kvorum volume adopt --empty --node NODE VOLUME`,
   );
 }
 
@@ -130,7 +131,8 @@ async function runJobs(
   for (const { volumeId, reference, tenant, node, isMissing } of volumes) {
     const path = `/v1/volume/${kind}/${volumeId}`;
     const result = await callAgent<{ readonly jobId: string }>(api, "POST", path, query).then(
-      ({ jobId }) => waitForJob(api, volumeId, jobId),
+      ({ jobId }) =>
+        waitForJob({ api, terminal }, { volumeId, node: String(query["node"] ?? node) }, jobId),
       (error: unknown): JobResult => {
         if (error instanceof EngineResponseError) return { error: error.message };
         throw error;
@@ -156,16 +158,24 @@ function describePodWait(lostNode: string): string {
 }
 
 async function waitForJob(
-  api: EngineApiClient,
-  volumeId: string,
+  { api, terminal }: Pick<DockerCommandContext, "api" | "terminal">,
+  { volumeId, node }: Pick<VolumeBackupStatus, "volumeId" | "node">,
   jobId: string,
 ): Promise<JobResult> {
+  // Once the job is lost, a restore can give the volume another node.
+  let jobNode = node;
+  let reportedWait: string | undefined;
   for (let failures = 0; ; await sleepUnlessAborted(POLL_INTERVAL_MS)) {
     try {
       const [status] = await readStatuses(api, volumeId);
       if (status?.outcome?.jobId === jobId)
         return { ...status.outcome, newReference: status.reference };
-      if (status?.job?.id !== jobId) return { error: `node ${status?.node} stopped responding` };
+      if (status?.job?.id !== jobId) return { error: `node ${jobNode} stopped responding` };
+      jobNode = status.node;
+      const { waitsFor } = status.job;
+      if (waitsFor !== undefined && waitsFor !== reportedWait)
+        terminal.error(`${status.reference}: waiting for ${waitsFor}`);
+      reportedWait = waitsFor;
       failures = 0;
     } catch (error) {
       const isTransient = error instanceof EngineResponseError && error.status >= 500;

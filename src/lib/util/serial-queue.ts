@@ -11,6 +11,10 @@ export class SerialQueue {
     this.#capacity = capacity;
   }
 
+  get isBusy(): boolean {
+    return this.#waiting > 0;
+  }
+
   /**
    * Queues a task and returns its result. Rejects with code `too-many-requests` if the queue is
    * full.

@@ -49,7 +49,7 @@ export interface VolumeBackupStatus {
   /** True if the volume has been used, but its node is gone or lacks the data. */
   readonly isMissing: boolean;
   readonly savedAt?: number | undefined;
-  readonly job?: Pick<BackupJob, "id" | "kind"> | undefined;
+  readonly job?: Pick<BackupJob, "id" | "kind" | "waitsFor"> | undefined;
   readonly outcome?: BackupOutcome | undefined;
 }
 
@@ -88,6 +88,7 @@ export const BACKUP_CONTROL_METHODS = {
       kind: oneOf("backup", "restore"),
       backupId: optional(stringSchema),
       replaces: optional(booleanSchema),
+      needsOwnBackup: optional(booleanSchema),
       allowsEarlierNamespace: optional(booleanSchema),
       node: optional(stringSchema),
     },
@@ -97,10 +98,11 @@ export const BACKUP_CONTROL_METHODS = {
   "Backup.Begin": defineWriteMethod(nodeJob, yields<BackupGrant>()),
   /**
    * Extends a job's lease. With `holds`, also holds the volume. Fails if the job has been replaced
-   * or its hold has lapsed. `isQuiet` is true if no task uses the volume.
+   * or its hold has lapsed. `isQuiet` is true if no task uses the volume. `waitsFor` replaces the
+   * field of `BackupJob`.
    */
   "Backup.Renew": defineWriteMethod(
-    { ...nodeJob, holds: booleanSchema },
+    { ...nodeJob, holds: booleanSchema, waitsFor: optional(stringSchema) },
     yields<{ readonly isQuiet: boolean }>(),
   ),
   /** Records a job's result and releases its hold. Does nothing if the job has been replaced. */

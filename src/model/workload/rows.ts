@@ -636,7 +636,11 @@ export interface BackupJob {
   readonly backupId?: string;
   /** Allows a restore into a volume that exists. */
   readonly replaces?: boolean;
-  /** Lets a claim use a backup from before its namespace was created. */
+  /** Forbids the backup of another volume that had the same name. */
+  readonly needsOwnBackup?: boolean;
+  /** Completes the sentence "the job is waiting for …". */
+  readonly waitsFor?: string;
+  /** Lets a claim use a backup from another namespace of the same name. */
   readonly allowsEarlierNamespace?: boolean;
   /** The node that the volume left for this restore. It returns there if the restore fails. */
   readonly previousNodeId?: string;

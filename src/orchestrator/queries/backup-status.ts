@@ -34,7 +34,7 @@ export function* listBackupStatuses(
           ? Boolean(row.binding?.nodeId)
           : row.data === "required" && isAbsentFromNode(row, node),
       savedAt,
-      job: job && { id: job.id, kind: job.kind },
+      job: job && { id: job.id, kind: job.kind, ...(job.waitsFor && { waitsFor: job.waitsFor }) },
       outcome,
     });
   }

@@ -8,9 +8,11 @@ export const BACKUP_ACL_CHECKS: { readonly [M in UserMethod]: MethodAclChecks<M>
   "Backup.Authorize": {}, // the handler makes the same check as for a snapshot
   "Backup.Request": {
     authorize({ authorizer, state }, { volumeId, node, allowsEarlierNamespace }) {
-      checkVolumeDataAccess(authorizer, state.workloads.view().volumes.get(volumeId));
+      const row = state.workloads.view().volumes.get(volumeId);
+      checkVolumeDataAccess(authorizer, row);
       // A new node makes the data on an unreachable one stale, which only an operator may decide.
-      if (node) requirePermission(authorizer.allowsGlobal("operator", "write"));
+      if (node && row?.binding !== undefined)
+        requirePermission(authorizer.allowsGlobal("operator", "write"));
       // An earlier namespace of the same name may have been another tenant's.
       if (allowsEarlierNamespace) requirePermission(authorizer.allowsGlobal("operator", "write"));
     },

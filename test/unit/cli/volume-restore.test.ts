@@ -16,3 +16,21 @@ describe("volume restore --missing", () => {
     assert.match(err, /^Warning: skipping data on h1, .* kvorum volume restore v1\n$/);
   });
 });
+
+describe("volume backup", () => {
+  it("says what it waits for, and names the node that lost the job", async () => {
+    const volume = { volumeId: "v1", reference: "data", tenant: "", node: "h1" };
+    const poll = (fields: object) => ({
+      request: "GET /v1/backup/volumes?volume=v1",
+      answer: JSON.stringify([{ ...volume, ...fields }]),
+    });
+    await using agent = await ScriptedAgent.start([
+      poll({}),
+      { request: "POST /v1/volume/backup/v1", answer: '{"jobId":"j1"}' },
+      poll({ job: { id: "j1", waitsFor: "a lock" } }),
+      poll({ node: "h3" }),
+    ]);
+    const { err } = await kvorum(["volume", "backup", "v1"], { env: agent.env });
+    assert.match(err, /^data: waiting for a lock\n.* node h1 stopped responding\n$/);
+  });
+});

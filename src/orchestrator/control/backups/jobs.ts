@@ -78,8 +78,10 @@ export function renewBackupJob(
   if (job.holds === true && !(isOwnHold && isVolumeHeld(row, now)))
     throw createPreconditionError("the node lost contact with the leader, so the tasks resumed");
   const isNewHold = request.holds && job.holds !== true;
+  const { waitsFor: previousWait = "", ...running } = job;
+  const waitsFor = request.waitsFor?.slice(0, MAX_BACKUP_MESSAGE_LENGTH) ?? "";
   // A node polls while the tasks stop, so write only when the lease needs it.
-  if (isNewHold || job.expiresAt - now < 0.9 * BACKUP_LEASE_MS) {
+  if (isNewHold || waitsFor !== previousWait || job.expiresAt - now < 0.9 * BACKUP_LEASE_MS) {
     const expiresAt = now + BACKUP_LEASE_MS;
     const holds = isNewHold || job.holds === true;
     // No task may start on a half-restored volume, so the hold of a restore never lapses.
@@ -87,7 +89,10 @@ export function renewBackupJob(
     tx.put("volumes", {
       ...omitStoreMetadata(row),
       ...(holds && { hold: { id: job.id, reason: `a ${job.kind}`, ...until } }),
-      backup: { ...row.backup, job: { ...job, expiresAt, ...(holds && { holds }) } },
+      backup: {
+        ...row.backup,
+        job: { ...running, expiresAt, ...(holds && { holds }), ...(waitsFor && { waitsFor }) },
+      },
     });
   }
   return { isQuiet: job.holds === true && listVolumeTasks(view, row).length === 0 };

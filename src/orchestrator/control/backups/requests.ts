@@ -16,7 +16,7 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
-import { findNode, getNodeHostname } from "../references.ts";
+import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { checkVolumeIsIdle } from "../volumes/references.ts";
@@ -29,7 +29,8 @@ export function requestBackupJob(
   const stored = requireVolume(tx.view, volumeId);
   if (!isEngineManagedVolume(stored)) throw createBadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
-  const node = target ?? requireVolumeNode(tx.view, stored);
+  const isNew = kind === "restore" && stored.binding === undefined;
+  const node = target ?? (isNew ? chooseNode(tx.view) : requireVolumeNode(tx.view, stored));
   checkNode(node);
   const previousNodeId = stored.binding?.nodeId;
   const isMove = node.id !== previousNodeId;
@@ -43,6 +44,7 @@ export function requestBackupJob(
     expiresAt: tx.now + BACKUP_LEASE_MS,
     ...(backupId && { backupId: checkBackupId(backupId) }),
     ...(replaces && { replaces }),
+    ...(request.needsOwnBackup && { needsOwnBackup: true }),
     ...(allowsEarlierNamespace && { allowsEarlierNamespace }),
     ...(isMove && previousNodeId && { previousNodeId }),
   };
@@ -72,6 +74,17 @@ function requireVolumeNode(view: WorkloadStateView, row: VolumeRow): NodeRow {
   throw createPreconditionError(
     `volume ${formatVolumeReference(row)} is on no node of this cluster; to restore it, choose one with --node`,
   );
+}
+
+/** Returns the node with the fewest volumes among those that can restore one and run its tasks. */
+function chooseNode(view: WorkloadStateView): NodeRow {
+  const countVolumes = ({ inventory }: NodeRow): number => inventory?.volumes.length ?? 0;
+  const [node] = listRows(view.nodes)
+    .filter(({ status, spec }) => status.state === "ready" && spec.Availability === "active")
+    .filter(({ description }) => description?.HasBackupRepository === true)
+    .sort((a, b) => countVolumes(a) - countVolumes(b));
+  if (node !== undefined) return node;
+  throw createPreconditionError("no ready and active node has the setting backup.repository");
 }
 
 function checkNode(node: NodeRow): void {

@@ -17,6 +17,7 @@ import {
   type VolumeRow,
 } from "../../../../src/model/workload/index.ts";
 import { listRows } from "../../../../src/orchestrator/control/index.ts";
+import { findVolume } from "../../../../src/orchestrator/control/volumes/references.ts";
 import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
@@ -24,6 +25,7 @@ import { BACKUP_ACL_CHECKS } from "../../../../src/server/access/backups.ts";
 import {
   bind,
   buildStatefulSet,
+  CLAIM_SPEC,
   VolumeSwarm,
   volume,
 } from "../../orchestrator/support/volume-swarm.ts";
@@ -39,6 +41,8 @@ class Fixture implements AsyncDisposable {
   /** Called in the middle of each transfer, to delay it or make it fail. */
   onTransfer = (_signal: AbortSignal): Promise<void> => Promise.resolve();
   hookFailure: string | undefined;
+  isLocked = false;
+  unlocks = 0;
   #agent = new Scope();
   #runner: VolumeBackupRunner | undefined;
   #engineLabels: Labels = {};
@@ -141,8 +145,11 @@ class Fixture implements AsyncDisposable {
     const { backups, swarm } = this;
     return {
       isDirectory: false,
-      list: async () => backups,
-      removeStaleLocks: async () => undefined,
+      list: async (signal, { onLocked } = {}) => {
+        if (this.isLocked && onLocked) await onLocked("PID 1 on lost").then(() => hang(signal));
+        return backups;
+      },
+      removeStaleLocks: async () => void this.unlocks++,
       async save(description, produce) {
         let data = "";
         await produce(async (archive) => {
@@ -357,14 +364,79 @@ describe("a restore", () => {
     assert.deepEqual([swarm.ls(), swarm.hosts("db")], [[`data ${home} in-use`], home]);
   });
 
-  it("warns if it uses the backup of another volume with the same name", async () => {
+  it("uses the backup of another volume with the same name only by name, and warns", async () => {
     await using fixture = await Fixture.create(STOP);
     await fixture.request("backup");
     for (const backup of fixture.backups) Object.assign(backup, { volumeId: "earlier" });
     fixture.swarm.counts.clear();
     await fixture.replaceMachine();
+    const refusal = await fixture.request("restore", { needsOwnBackup: true });
+    assert.match(refusal ?? "", /no backup of its own.* --backup 0000 data@h/);
+    assert.equal(fixture.swarm.hosts("db"), "");
     assert.equal(await fixture.request("restore"), undefined);
     assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /another volume that had its/);
+  });
+
+  it("does not queue behind a backup that waits for a lock, which says so", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm, host } = fixture;
+    const { id } = fixture.row;
+    assert.equal(fixture.unlocks, 1);
+    await fixture.request("backup");
+    const constraints = [`node.hostname==${host}`];
+    await swarm.deploy("web", { mounts: [volume("files")], constraints });
+    await fixture.run(500);
+    fixture.isLocked = true;
+    const volumeId = findVolume(swarm.view, "files").id;
+    await swarm.control("Backup.Request", { volumeId, kind: "backup" });
+    await fixture.run(500);
+    assert.match(findVolume(swarm.view, "files").backup?.job?.waitsFor ?? "", /PID 1 on lost/);
+    swarm.counts.clear();
+    swarm.setService(swarm.view.idOf("services", "db") ?? "", {
+      Mode: { Replicated: { Replicas: 0 } },
+    });
+    await swarm.control("Backup.Request", { volumeId: id, kind: "restore", replaces: true });
+    await fixture.run(1_000);
+    const { kind, error } = findVolume(swarm.view, id).backup?.outcome ?? {};
+    assert.deepEqual([kind, error], ["restore", undefined]);
+  });
+
+  it("brings back a deleted Swarm volume before its service exists", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm, host } = fixture;
+    await fixture.request("backup");
+    await swarm.control("Service.Remove", { target: "db" });
+    await fixture.run(500);
+    await swarm.control("Volume.Remove", { target: "data" });
+    await fixture.run(500);
+    assert.deepEqual(swarm.ls(), []);
+    await swarm.control("Volume.Adopt", { targets: ["data"], node: host, empty: true });
+    assert.equal(await fixture.request("restore"), undefined);
+    for (const [writer, count] of JSON.parse(fixture.backups[0]?.data ?? ""))
+      swarm.counts.set(writer, count);
+    await swarm.deploy("db", { mounts: [volume("data")] });
+    await fixture.run(500);
+    assert.equal(swarm.hosts("db"), host);
+  });
+
+  it("chooses a node for a new claim, or lets its tenant choose", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm, host } = fixture;
+    swarm.apply("PersistentVolumeClaim", "claim", { spec: CLAIM_SPEC });
+    await swarm.run(200);
+    const request = {
+      volumeId: findVolume(swarm.view, "default/claim").id,
+      kind: "restore",
+    } as const;
+    const rules = parseAclRules('kubernetes_namespace "default" { policy = "write" }');
+    const tenant = { authorizer: createAuthorizer([rules], "deny"), state: swarm.store };
+    BACKUP_ACL_CHECKS["Backup.Request"].authorize?.(tenant as AuthorizationContext, {
+      ...request,
+      node: host,
+      options: { datacenter: "", token: "" },
+    });
+    await swarm.control("Backup.Request", request);
+    assert.equal(findVolume(swarm.view, "default/claim").binding?.hostname, host);
   });
 
   it("says how to delete a stale copy on its target", async () => {
@@ -417,10 +489,10 @@ describe("a restore", () => {
       const context = {
         repository: { list: async () => [stored] },
         volumes: { getLabels: async () => undefined },
-        queue: { run: (work: () => unknown) => work() },
+        queues: { restore: { run: (work: () => unknown) => work() } },
       };
       await assert.rejects(
-        restoreVolume(context as never, grant, {} as never),
+        restoreVolume(context as never, grant, { reportWait: () => undefined } as never),
         /--earlier-namespace/,
       );
     }

@@ -425,6 +425,11 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
 
 function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: string): Head {
   const { Name, Ports, Address, ExternalName, LocalOnly = false, Sticky = false } = spec;
+  const restrictedPorts = Ports.flatMap(({ Protocol, Port, Restricted }) =>
+    Restricted === undefined
+      ? []
+      : { Protocol, TargetPort: Port, PublishedPort: Restricted.Port, Allow: Restricted.Allow },
+  );
   return {
     id,
     name: Name,
@@ -445,6 +450,7 @@ function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: strin
       })),
       isLocalOnly: LocalOnly,
       isSticky: Sticky,
+      ...(restrictedPorts.length > 0 && { restrictedPorts }),
     },
   };
 }

@@ -7,12 +7,16 @@ import {
   isPolicyEnforced,
   isScalableKind,
   type Kind,
+  readServiceAccess,
+  type Service,
 } from "../../model/kubernetes/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../model/kubernetes/schema/index.ts";
 import { listBackupWarnings, readIngressAnnotations } from "../../model/workload/index.ts";
 
 const CLIENT_ADDRESS_WARNING =
   "spec.externalTrafficPolicy: pods see their node's address as the client; use hostPort to keep the client's";
+const OPEN_NODE_PORT_WARNING =
+  "spec.ports[].nodePort: a load balancer's restrictions do not apply to its node ports; to close them, set spec.allocateLoadBalancerNodePorts to false and remove each nodePort";
 const USE_ACLS = "access is controlled by ACL tokens";
 /**
  * Kinds that Kvorum stores but does not act on, each with a description of the resulting behavior.
@@ -35,7 +39,7 @@ const INERT_FIELDS: Partial<Record<Kind, readonly string[]>> = {
   Node: ["taints"],
   StatefulSet: ["ordinals"],
   PersistentVolumeClaim: ["dataSource", "dataSourceRef"],
-  Service: ["externalIPs", "loadBalancerIP", "loadBalancerSourceRanges", "trafficDistribution"],
+  Service: ["externalIPs", "loadBalancerClass", "loadBalancerIP", "trafficDistribution"],
 };
 const INERT_CONTAINER_FIELDS = [
   "lifecycle.stopSignal",
@@ -89,8 +93,32 @@ export function listWarnings(object: AnyKubeObject): readonly string[] {
   if (object.kind === "StatefulSet")
     for (const { metadata } of object.spec.volumeClaimTemplates ?? [])
       warnings.push(...listBackupWarnings("claim", metadata?.annotations));
+  if (object.kind === "Service") warnings.push(...listAccessWarnings(object));
   const isLocal = getNestedField(object, "spec.externalTrafficPolicy") === "Local";
   return isLocal ? [...warnings, CLIENT_ADDRESS_WARNING] : warnings;
+}
+
+function listAccessWarnings(service: Service): readonly string[] {
+  const { allow, closed } = readServiceAccess(service);
+  const {
+    type,
+    ports = [],
+    allocateLoadBalancerNodePorts,
+    loadBalancerSourceRanges,
+  } = service.spec;
+  if (allow === undefined && closed === undefined)
+    return loadBalancerSourceRanges?.length
+      ? [describeInertField("spec.loadBalancerSourceRanges")]
+      : [];
+  const hasOpenNodePort =
+    type === "LoadBalancer" &&
+    ports.some(({ port, nodePort }) =>
+      nodePort === undefined ? allocateLoadBalancerNodePorts !== false : nodePort !== port,
+    );
+  return [
+    ...(closed === undefined ? [] : [`${closed}; the Service's ports stay closed`]),
+    ...(hasOpenNodePort ? [OPEN_NODE_PORT_WARNING] : []),
+  ];
 }
 
 function listAutoscalerWarnings({ spec }: HorizontalPodAutoscaler): readonly string[] {

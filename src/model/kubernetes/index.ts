@@ -9,4 +9,5 @@ export * from "./networking.ts";
 export * from "./pod.ts";
 export * from "./quantity.ts";
 export * from "./selectors.ts";
+export * from "./service-access.ts";
 export * from "./workloads.ts";

@@ -36,7 +36,7 @@ const PROXY_ANNOTATION =
   /(^|\.)(ingress\.kubernetes\.io|cert-manager\.io|haproxy\.(org|com)|haproxy-ingress\.github\.io|nginx\.(org|com)|konghq\.com)\//;
 /** Matches the names under which other proxies limit who or what reaches a backend. */
 const RESTRICTION_NAME =
-  /(^|[-.])(o?auth|jwt|oidc|snippets?|middlewares|plugins|(allow|white|deny|black)-?list|modsecurity|owasp|waf(v2)?|passthrough)($|[-.])|^(limit-|(global-)?rate-limit|(permanent|temporal)-redirect$|proxy-ssl-(verify|secret)$|router\.tls\.options$|inbound-cidrs$)/;
+  /(^|[-.])(o?auth|jwt|oidc|snippets?|middlewares|plugins|(allow|white|deny|black)-?list|modsecurity|owasp|waf(v2)?|passthrough|security-groups?|mutual-authentication)($|[-.])|^(limit-|(global-)?rate-limit|(permanent|temporal)-redirect$|proxy-ssl-(verify|secret)$|router\.tls\.options$|inbound-cidrs$|use-private-ip$)/;
 const DISABLED_VALUE = /^(|0|false|off|none)$/i;
 const NGINX_PROTOCOLS = new Map<string, BackendProtocol>([
   ["HTTP", "http"],
@@ -86,8 +86,9 @@ export function readIngressAnnotations(annotations: Labels = {}): IngressAnnotat
     const parse = key.includes("/") ? PARSERS.get(key.replace(NGINX_PREFIX, "")) : undefined;
     if (parse === undefined) {
       if (!PROXY_ANNOTATION.test(key)) continue;
-      if (DISABLED_VALUE.test(text) || !RESTRICTION_NAME.test(key.slice(key.indexOf("/") + 1)))
-        inert.push(key);
+      const name = key.slice(key.indexOf("/") + 1);
+      const restricts = RESTRICTION_NAME.test(name) || (name === "scheme" && text === "internal");
+      if (DISABLED_VALUE.test(text) || !restricts) inert.push(key);
       else unenforced.push({ key, reason: "Kvorum cannot enforce it" });
     } else if (text !== "") {
       const parsed = parse(text);

@@ -45,6 +45,11 @@ export interface EndpointPort {
   readonly TargetPort: PortReference;
   /** Ports that every node opens and forwards to `TargetPort`. */
   readonly Published?: readonly number[];
+  /**
+   * A port that is published only to clients in the networks of `Allow`. It is not in `Published`,
+   * so that a release that cannot enforce the networks does not open it.
+   */
+  readonly Restricted?: { readonly Port: number; readonly Allow: readonly string[] };
 }
 
 /** HTTP routing rules, which the ingress proxy on every node serves. */

@@ -54,6 +54,13 @@ export interface EndpointRoutingInfo {
   }[];
   readonly isLocalOnly: boolean;
   readonly isSticky: boolean;
+  /** Published ports that only some clients may use. Older agents ignore them and open nothing. */
+  readonly restrictedPorts?: readonly RestrictedPortConfig[];
+}
+
+export interface RestrictedPortConfig extends PortConfig {
+  /** The networks that clients must be in. */
+  readonly Allow: readonly string[];
 }
 
 /**

@@ -1,9 +1,18 @@
 import type { ResourceRow } from "../../model/index.ts";
-import type { LoadBalancerStatus, Service, ServicePort } from "../../model/kubernetes/index.ts";
+import {
+  type LoadBalancerStatus,
+  readServiceAccess,
+  type Service,
+  type ServiceAccess,
+  type ServicePort,
+} from "../../model/kubernetes/index.ts";
 import type { EndpointPort, ServiceEndpointSpec } from "../../model/workload/index.ts";
+import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
-import { toObjectOwner } from "./objects.ts";
+import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
+import { isTerminating, toObjectOwner } from "./objects.ts";
+import { isPodFinished, isPodReady } from "./pod-status.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
@@ -17,10 +26,19 @@ export function* reconcileService(pass: ReconcileContext): Steps {
   pass.syncRow("endpoints", service && translateService(pass, service));
   if (service === undefined) return;
   yield* syncEndpointObjects(pass, service);
-  const isExternal = service.spec.type === "LoadBalancer";
-  if (isExternal) yield* reportPortConflicts(pass, service);
-  const status = isExternal ? reportClosedPorts(pass, service) : { loadBalancer: {} };
-  pass.put({ ...service, status });
+  const { allow, closed } = readServiceAccess(service);
+  if (closed !== undefined)
+    recordWarning(pass, service, "PortClosed", `The ports stay closed because of ${closed}`);
+  const outdated = allow === undefined ? [] : reportOutdatedNodes(pass, service);
+  if (service.spec.type !== "LoadBalancer" || closed !== undefined) {
+    pass.put({ ...service, status: { loadBalancer: {} } });
+    return;
+  }
+  yield* reportPortConflicts(pass, service);
+  const serving = (yield* listServingAddresses(pass, service)).filter(
+    (ip) => !outdated.includes(ip),
+  );
+  pass.put({ ...service, status: reportClosedPorts(pass, service, serving) });
 }
 
 export function getEndpointName(namespace: string, serviceName: string): string {
@@ -29,12 +47,13 @@ export function getEndpointName(namespace: string, serviceName: string): string 
 
 function translateService(pass: ReconcileContext, service: Service): ServiceEndpointSpec {
   const { selector, clusterIP, externalName, ports = [], ...spec } = service.spec;
+  const access = readServiceAccess(service);
   return {
     Name: getEndpointName(pass.namespace, service.metadata.name),
     Labels: {},
     Namespace: pass.namespace,
     Owner: toObjectOwner(service),
-    Ports: ports.map((port) => translatePort(service, port)),
+    Ports: ports.map((port) => translatePort(service, port, access)),
     ...(selector && { Selector: selector }),
     ...(clusterIP && clusterIP !== "None" && { Address: clusterIP }),
     ...(spec.type === "ExternalName" && externalName && { ExternalName: externalName }),
@@ -44,23 +63,64 @@ function translateService(pass: ReconcileContext, service: Service): ServiceEndp
   };
 }
 
-function translatePort(service: Service, port: ServicePort): EndpointPort {
+function translatePort(
+  service: Service,
+  port: ServicePort,
+  { allow, closed }: ServiceAccess,
+): EndpointPort {
   const published = new Set(port.nodePort === undefined ? [] : [port.nodePort]);
-  if (service.spec.type === "LoadBalancer") published.add(port.port);
+  // As in Kubernetes, the restrictions of a load balancer do not apply to its node ports.
+  const external = service.spec.type === "LoadBalancer" ? port.port : port.nodePort;
+  if (external !== undefined) {
+    if (allow === undefined && closed === undefined) published.add(external);
+    else published.delete(external);
+  }
   return {
     ...(port.name && { Name: port.name }),
     Protocol: toProtocol(port.protocol),
     Port: port.port,
     TargetPort: port.targetPort,
     ...(published.size > 0 && { Published: [...published] }),
+    ...(allow && external !== undefined && { Restricted: { Port: external, Allow: allow } }),
   };
+}
+
+/** Returns the addresses of the nodes that cannot enforce source ranges, and records an event. */
+function reportOutdatedNodes(pass: ReconcileContext, service: Service): readonly string[] {
+  pass.subscribe(TOPICS.nodeStates);
+  // Source ranges of ports and route options have the same feature level.
+  const nodeIds = listNodesWithoutRouteOptions(pass.view.nodes);
+  const message =
+    "The ports stay closed on nodes that run an older release, because they cannot enforce source ranges. Upgrade those nodes";
+  if (nodeIds.length > 0) recordWarning(pass, service, "PortClosed", message);
+  return nodeIds.flatMap((nodeId) => pass.getNode(nodeId)?.status.address ?? []);
+}
+
+/** Lists the addresses of the nodes that are asked to open the ports of a load balancer. */
+function* listServingAddresses(
+  pass: ReconcileContext,
+  { spec }: Service,
+): Steps<readonly string[]> {
+  if (spec.externalTrafficPolicy !== "Local")
+    return pass.getLoadBalancerStatus().loadBalancer?.ingress?.flatMap(({ ip }) => ip ?? []) ?? [];
+  const addresses = new Set<string>();
+  for (const pod of yield* pass.select("Pod", spec.selector && { matchLabels: spec.selector })) {
+    const isServing = spec.publishNotReadyAddresses ? !isPodFinished(pod) : isPodReady(pod);
+    if (isServing && !isTerminating(pod) && pod.status?.hostIP) addresses.add(pod.status.hostIP);
+    yield;
+  }
+  return [...addresses].sort().slice(0, MAX_LOAD_BALANCER_ADDRESSES);
 }
 
 /**
  * Records an event for each port that a node cannot open, and returns the status without the nodes
  * that have none of the ports. If no node remains, all are listed for their node ports.
  */
-function reportClosedPorts(pass: ReconcileContext, service: Service): LoadBalancerStatus {
+function reportClosedPorts(
+  pass: ReconcileContext,
+  service: Service,
+  addresses: readonly string[],
+): LoadBalancerStatus {
   const { ports = [] } = service.spec;
   const errorsByPort = ports.map(({ port, protocol }) => {
     const key = `${port}/${toProtocol(protocol)}`;
@@ -76,9 +136,9 @@ function reportClosedPorts(pass: ReconcileContext, service: Service): LoadBalanc
   const closedAddresses = [...(errorsByPort[0]?.keys() ?? [])]
     .filter((nodeId) => errorsByPort.every((errors) => errors.has(nodeId)))
     .map((nodeId) => pass.getNode(nodeId)?.status.address);
-  const status = pass.getLoadBalancerStatus();
-  const ingress = status.loadBalancer?.ingress?.filter(({ ip }) => !closedAddresses.includes(ip));
-  return ingress?.length ? { loadBalancer: { ingress } } : status;
+  const open = addresses.filter((ip) => !closedAddresses.includes(ip));
+  const ingress = (open.length > 0 ? open : addresses).map((ip) => ({ ip }));
+  return { loadBalancer: ingress.length > 0 ? { ingress } : {} };
 }
 
 function* reportPortConflicts(pass: ReconcileContext, service: Service): Steps {

@@ -119,13 +119,13 @@ function* listEndpointRoutes(
       if (rule.Backend.Kind === "endpoint" && rule.Backend.Name === spec.Name) rules.push(rule);
     yield;
   }
-  return spec.Ports.flatMap(({ Name, Port, TargetPort, Protocol, Published = [] }) => {
+  return spec.Ports.flatMap(({ Name, Port, TargetPort, Protocol, Published = [], Restricted }) => {
     const Target = String(TargetPort);
     return [
       ...rules
         .filter(({ Backend }) => Backend.Port === Port || Backend.Port === Name)
         .map(({ Host, Path }) => toHttpRoute(Host, Path, TargetPort)),
-      ...Published.map(
+      ...[...Published, ...(Restricted ? [Restricted.Port] : [])].map(
         (port): ServiceRoute => ({ Kind: "port", Address: `${port}/${Protocol}`, Target }),
       ),
       { Kind: "dns", Address: `${spec.Name}.svc.${ENDPOINT_DOMAIN}:${Port}`, Target },

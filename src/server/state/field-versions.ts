@@ -203,6 +203,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["id", "createIndex", "modifyIndex", "createdAt", "updatedAt", "spec"],
   ),
   ...declareRequired(3, ["volumes/"], ["binding", "removing"]),
+  "endpoints/spec.Ports.Restricted": [4, "keep"],
   "routes/spec.Rules.Options": [4, "keep"],
   "volumes/spec.Exclusive": [4, "keep"],
   "volumes/spec.Dedicated": [4, "keep"],

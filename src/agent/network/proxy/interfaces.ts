@@ -82,6 +82,8 @@ export interface PublishedPort {
   readonly serviceName: string;
   readonly backends: readonly ProxyBackend[];
   readonly isSticky: boolean;
+  /** The networks that clients must be in. Absent if every client is allowed. */
+  readonly allow?: readonly string[];
   readonly proxyProtocol: ProxyProtocol | undefined;
 }
 

@@ -2,6 +2,7 @@ import type { Clock, Logger, Network, RandomSource } from "../../../lib/platform
 import { runInBackground } from "../../../lib/util/background.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { parseCidrs } from "../../../lib/util/subnet.ts";
 import { RoundRobinBalancer } from "./balancer.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { PublishedPort } from "./interfaces.ts";
@@ -61,6 +62,8 @@ export class PortListenerSet {
     for (const [key, published] of ports) {
       const listener = this.#listeners.get(key) ?? this.#open(key, published);
       const { route } = listener;
+      if (listener.published.allow !== published.allow)
+        route.allow = published.allow && parseCidrs(published.allow);
       listener.published = published;
       if (route.balancer.backends !== published.backends)
         route.balancer.backends = published.backends;
@@ -75,6 +78,7 @@ export class PortListenerSet {
       balancer: new RoundRobinBalancer(this.#options),
       metrics: this.#options.getMetrics(published.serviceName),
       proxyProtocol: undefined,
+      allow: published.allow && parseCidrs(published.allow),
     };
     const listener = { key, route, published, socket: undefined, error: "", retryTimer: undefined };
     this.#listeners.set(key, listener);

@@ -2,6 +2,7 @@ import type { Logger } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type {
   PortConfig,
+  RestrictedPortConfig,
   RoutingTableUpdate,
   ServiceRoutingInfo,
 } from "../../../model/workload/index.ts";
@@ -21,6 +22,8 @@ export interface PublishedPortPlannerOptions {
   /** The address on which an endpoint's port listens if it is taken on all of `hosts`. */
   readonly nodeAddress?: string;
 }
+
+type RequestedPort = PortConfig | RestrictedPortConfig;
 
 /** The owner and the settings of a port. */
 interface PortAssignment {
@@ -86,7 +89,7 @@ export class PublishedPortPlanner {
     }
     for (const service of services) {
       if (service.endpoint === undefined) this.#updateService(service, service.ports, nodeId);
-      else if (service.ports.length > 0 || this.#endpoints.has(service.id))
+      else if (listRequestedPorts(service).length > 0 || this.#endpoints.has(service.id))
         this.#endpoints.set(service.id, service);
     }
     this.#updateEndpoints(nodeId, reserved);
@@ -104,13 +107,17 @@ export class PublishedPortPlanner {
       (a, b) => (a.endpoint?.createIndex ?? 0) - (b.endpoint?.createIndex ?? 0),
     );
     for (const endpoint of oldestFirst) {
-      const ports = endpoint.ports.filter((port) => isFree(getListenerKey(port)));
+      const ports = listRequestedPorts(endpoint).filter((port) => isFree(getListenerKey(port)));
       for (const port of ports) taken.add(getListenerKey(port));
       this.#updateService(endpoint, ports, nodeId);
     }
   }
 
-  #updateService(service: ServiceRoutingInfo, ports: readonly PortConfig[], nodeId: string): void {
+  #updateService(
+    service: ServiceRoutingInfo,
+    ports: readonly RequestedPort[],
+    nodeId: string,
+  ): void {
     const { labels, endpoint } = service;
     const wanted = new Set<string>();
     const local = endpoint?.isLocalOnly ?? isPublishedLocally(labels);
@@ -136,6 +143,7 @@ export class PublishedPortPlanner {
           serviceName: service.name,
           backends,
           isSticky: endpoint?.isSticky ?? false,
+          ...("Allow" in port && { allow: port.Allow }),
           proxyProtocol: getProxyProtocol(labels),
         },
       });
@@ -204,6 +212,10 @@ export class PublishedPortPlanner {
     const { hosts, nodeAddress } = this.#options;
     return isEndpoint && nodeAddress !== undefined ? [...hosts, nodeAddress] : hosts;
   }
+}
+
+function listRequestedPorts({ ports, endpoint }: ServiceRoutingInfo): readonly RequestedPort[] {
+  return endpoint?.restrictedPorts === undefined ? ports : [...ports, ...endpoint.restrictedPorts];
 }
 
 function describeReservation({ PublishedPort }: PortConfig): string {

@@ -13,7 +13,7 @@ import type { ListenFunction } from "./listen.ts";
 import { TcpRelayListener } from "./node-relay.ts";
 import { buildProxyHeader } from "./proxy-header.ts";
 import type { ProxiedConnection, RelayListener } from "./relay.ts";
-import type { PublishedPortRoute } from "./route.ts";
+import { isClientAllowed, type PublishedPortRoute } from "./route.ts";
 
 export interface TcpPortProxyOptions {
   readonly clock: Clock;
@@ -56,7 +56,11 @@ export class TcpPortProxy implements AsyncDisposable {
   }
 
   #accept(relay: ProxiedConnection): void {
-    const { relays, logger } = this.#options;
+    const { relays, logger, route } = this.#options;
+    if (route.allow !== undefined && !isClientAllowed(route.allow, relay.ends.from.host)) {
+      relay.reset();
+      return;
+    }
     if (!relays.add(relay)) {
       logger.warn("Too many connections to published ports: refusing one", {
         client: relay.ends.from.host,

@@ -9,7 +9,7 @@ import { formatAddress } from "../../../lib/platform/index.ts";
 import { runInBackground } from "../../../lib/util/background.ts";
 import type { ProxyBackend } from "./balancer.ts";
 import { MAX_PENDING_DATAGRAMS, MAX_UDP_CLIENTS, UDP_IDLE_TIMEOUT_MS } from "./limits.ts";
-import type { PublishedPortRoute } from "./route.ts";
+import { isClientAllowed, type PublishedPortRoute } from "./route.ts";
 
 /** A UDP session. All datagrams of a client go to the same task while the session is active. */
 interface Client {
@@ -66,6 +66,7 @@ export class UdpPortProxy implements AsyncDisposable {
 
   #handleDatagram(bytes: Buffer, from: DatagramPeer): void {
     const { clock, route } = this.#options;
+    if (route.allow !== undefined && !isClientAllowed(route.allow, from.host)) return;
     const key = formatAddress(from.host, from.port);
     const client = this.#getOrCreateClient(key, from);
     if (client === undefined) {

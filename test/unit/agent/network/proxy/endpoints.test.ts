@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { describe, it } from "node:test";
 import { EndpointDnsResolver } from "../../../../../src/agent/network/proxy/endpoint-dns.ts";
+import { isClientAllowed } from "../../../../../src/agent/network/proxy/route.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
+import { parseCidrs } from "../../../../../src/lib/util/subnet.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { until } from "../../../../support/until.ts";
 import { TestDns } from "../../../api/dns/support.ts";
@@ -78,6 +81,58 @@ describe("endpoints on a node", () => {
     assert.equal(await collect({}), 2);
     assert.equal(await collect({ isSticky: true }), 1);
     assert.equal(await collect({ isLocalOnly: true }), 1);
+  });
+});
+
+describe("a port with source ranges", () => {
+  it("serves only TCP clients in its current ranges", async () => {
+    await using service = await PublishedService.create();
+    const tasks = [await service.task("a", (socket) => socket.end("a"))];
+    const [first, second] = [service.host, service.host.replace(/1$/, "2")];
+    const isServed = (localAddress: string): Promise<boolean> =>
+      new Promise((resolve) => {
+        const socket = connect({ host: service.host, port: 8080, localAddress });
+        socket.on("data", () => resolve(true)).on("error", () => resolve(false));
+      });
+    for (const allowed of [first, second]) {
+      const restrictedPorts = [{ TargetPort: 80, PublishedPort: 8080, Allow: [`${allowed}/32`] }];
+      service.setTasks(tasks, buildEndpoint("s1", [], { restrictedPorts }));
+      await service.setTasksAndWait(tasks);
+      for (const client of [first, second])
+        assert.equal(await isServed(client), client === allowed);
+    }
+  });
+
+  it("forwards only the datagrams of clients in its ranges", async () => {
+    await using scope = new Scope();
+    const prefix = await freeLoopback();
+    const bind = async (host: number) => {
+      const socket = createSocket("udp4").bind(0, `${prefix}.${host}`);
+      scope.defer(() => void socket.close());
+      await once(socket, "listening");
+      return socket;
+    };
+    const [server, friend, stranger] = [await bind(1), await bind(2), await bind(3)];
+    const received: string[] = [];
+    server.on("message", (bytes) => received.push(String(bytes)));
+    const port = { Protocol: "udp", TargetPort: 80 } as const;
+    const ports = [{ ...port, PublishedPort: server.address().port }];
+    const task = { ...buildTask("a", `${prefix}.1`, 0), ports };
+    const restrictedPorts = [{ ...port, PublishedPort: 8080, Allow: [`${prefix}.2/32`] }];
+    const node = new TestRouter(scope, `${prefix}.1`);
+    await node.set([buildEndpoint("dns", [task], { restrictedPorts })]);
+    await new Promise((resolve) => stranger.send("stranger", 8080, `${prefix}.1`, resolve));
+    friend.send("friend", 8080, `${prefix}.1`);
+    await until("a datagram arrives", () => received.length > 0);
+    assert.deepEqual(received, ["friend"]);
+  });
+
+  it("compares a client with the ranges of its own IP version", () => {
+    const clients = ["10.0.0.1", "::ffff:10.0.0.1", "::ffff:11.0.0.1", "fd00::1", ""];
+    const admit = (range: string) =>
+      clients.filter((client) => isClientAllowed(parseCidrs([range]), client));
+    assert.deepEqual(admit("10.0.0.0/8"), ["10.0.0.1", "::ffff:10.0.0.1"]);
+    assert.deepEqual(admit("::/0"), ["fd00::1"]);
   });
 });
 

@@ -21,6 +21,7 @@ import {
   SERVICE_OPTION_LABELS,
   type ServiceRow,
   type ServiceSpec,
+  STACK_SERVICE_LABEL,
   type TaskSpec,
   type VolumeSpec,
 } from "../../model/workload/index.ts";
@@ -147,6 +148,11 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
       UNKNOWN_SOURCE_LOCATION,
       `the files no longer define ${orphans.join(", ")}; remove them with ${project.files.host.isUpload ? "the option to remove orphans" : "--remove-orphans"}`,
     );
+  const untouched = current.services
+    .map(({ spec }) => spec)
+    .filter((spec) => defined.has(spec.Name) && !spec.Suspended)
+    .filter((spec) => !services.some(({ Name }) => Name === spec.Name));
+  warnAboutUnpairedSidecars(services, untouched, diagnostics);
   const request = {
     namespace: project.name,
     owner: getProjectOwner(project.name),
@@ -335,6 +341,38 @@ function warnAboutLocalProvider(
       getKeyLocation(service, "labels"),
       "Traefik sees these labels only on its own node; move them to deploy.labels and use --providers.swarm",
     );
+}
+
+/**
+ * Warns if a deployment leaves a sidecar with more or fewer replicas than the owner of its network.
+ * The suggested command names all of them, because `scale` resets a dependency to its file's count.
+ */
+function warnAboutUnpairedSidecars(
+  deployed: readonly ServiceSpec[],
+  untouched: readonly ServiceSpec[],
+  diagnostics: DiagnosticCollector,
+): void {
+  const getCount = ({ Mode }: ServiceSpec): number =>
+    Mode.Replicated === undefined ? 0 : (Mode.Replicated.Replicas ?? 1);
+  const getKey = ({ Labels, Name }: ServiceSpec): string => Labels[STACK_SERVICE_LABEL] ?? Name;
+  const all = [...deployed, ...untouched].filter((spec) => getCount(spec) > 0);
+  for (const owner of all) {
+    const sidecars = all.filter((one) => one.TaskTemplate.NetworkOwner?.Service === owner.Name);
+    const group = [owner, ...sidecars];
+    if (!group.some((spec) => deployed.includes(spec))) continue;
+    const wanted = Math.max(...group.map(getCount));
+    const scales = group.map((spec) => `${getKey(spec)}=${wanted}`).join(" ");
+    for (const sidecar of sidecars.filter((one) => getCount(one) !== getCount(owner))) {
+      const effect =
+        getCount(sidecar) < getCount(owner)
+          ? "so some connections to the sidecar will be refused"
+          : "so its replicas will compete for the same ports";
+      diagnostics.warn(
+        UNKNOWN_SOURCE_LOCATION,
+        `the sidecar ${getKey(sidecar)} is scaled to ${getCount(sidecar)} and ${getKey(owner)} to ${getCount(owner)}, ${effect}; run kvorum compose scale ${scales}, or set equal deploy.replicas`,
+      );
+    }
+  }
 }
 
 /** Warns about proxied ports of protocols whose servers commonly filter by the client's address. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { planComposeUp } from "../../../../src/api/compose/index.ts";
+import { planComposeUp, translateProject } from "../../../../src/api/compose/index.ts";
 import { planCleanup } from "../../../../src/api/compose/plan.ts";
 import type { ServiceRow } from "../../../../src/model/workload/index.ts";
 import { app, getContainer, getSpec, getWarnings, readCompose, readStack } from "./support.ts";
@@ -15,6 +15,28 @@ const EMPTY = {
   tasks: [],
 };
 const CLUSTER = { current: EMPTY, localNode: { id: "n1", name: "h1" }, nodeCount: 3 };
+
+describe("a sidecar's replicas", () => {
+  const yaml = `${app()}  side: { image: idle:1, network_mode: "service:app" }\n  other: { image: idle:1 }`;
+  /** Returns the warnings of `compose scale` on a project that runs one replica of each service. */
+  const scale = async (counts: Readonly<Record<string, number>>): Promise<string> => {
+    const rows = (await readCompose(yaml)).services.map(({ spec }) => ({ spec }) as ServiceRow);
+    const options = { services: Object.keys(counts), scale: new Map(Object.entries(counts)) };
+    const workload = await translateProject((await readCompose(yaml)).project, options);
+    return getWarnings(planComposeUp(workload, { current: { ...EMPTY, services: rows } }));
+  };
+
+  it("cause a warning with the command to run if their number differs from the owner's", async () => {
+    assert.match(await scale({ app: 2 }), /side is scaled to 1 .* refused.* scale app=2 side=2,/);
+    assert.match(await scale({ side: 3 }), /same ports.* scale app=3 side=3,/);
+  });
+
+  it("cause no warning if they match the owner's, or if there are none", async () => {
+    assert.equal(await scale({ app: 2, side: 2 }), "");
+    assert.equal(await scale({ app: 2, side: 0 }), "");
+    assert.equal(await scale({ other: 2 }), "");
+  });
+});
 
 describe("translation", () => {
   it("creates the project's secret that a route label names, and keeps it while in use", async () => {

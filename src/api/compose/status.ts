@@ -54,11 +54,13 @@ function getWaitReason(task: TaskRow): string {
   return error || containers.find(({ state }) => state === "waiting")?.message || "";
 }
 
+function getSlot({ serviceId, slot, nodeId }: TaskRow): string {
+  return `${serviceId}.${slot || nodeId}`;
+}
+
 /** Returns the newest task of each slot, or of each node for a global service. */
 export function listNewestTasks(tasks: readonly TaskRow[]): TaskRow[] {
   const oldestFirst = tasks.toSorted((a, b) => a.createIndex - b.createIndex);
-  const getSlot = ({ serviceId, slot, nodeId }: TaskRow): string =>
-    `${serviceId}.${slot || nodeId}`;
   return [...new Map(oldestFirst.map((task) => [getSlot(task), task])).values()];
 }
 
@@ -122,9 +124,14 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   const hasSurplus = ready > desired;
   if (job === undefined && ready + complete >= desired && !hasOldTasks && !hasSurplus)
     return toProgress("ready");
+  // The earlier tasks of a blocked replica do not count. One on a node that is down still has the
+  // state `running`.
+  const blockedSlots = new Set(
+    newest.filter((task) => getWaitReason(task) !== "" && !hasContainerStarted(task)).map(getSlot),
+  );
   const started = listNewestTasks(
     tasks.filter((task) => task.status.state !== "shutdown" && hasContainerStarted(task)),
-  );
+  ).filter((task) => !blockedSlots.has(getSlot(task)));
   // The first container is enough if the others may follow much later, or never.
   const startsTogether =
     spec.Mode.Replicated !== undefined &&
@@ -132,7 +139,9 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
     blocked === undefined &&
     !newest.some(isTaskAbandoned);
   if (started.length >= (startsTogether ? desired : 1)) return toProgress("started");
-  return toProgress(blocked === undefined ? "pending" : "blocked");
+  return blocked === undefined
+    ? toProgress("pending")
+    : { ...toProgress("blocked"), detail: blocked };
 }
 
 function isUpToDate(task: TaskRow, service: ServiceRow): boolean {

@@ -1,10 +1,17 @@
-import { isOneOff, type ProjectSummary } from "../../model/workload/index.ts";
+import {
+  isOneOff,
+  isTaskNodeUnreachable,
+  type ProjectSummary,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { groupBySlot, isRunning, isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
 
 /** Lists the Compose projects by name. */
 export function* listProjects({ view }: QueryContext): Generator<void, readonly ProjectSummary[]> {
   const projects = new Map<string, { -readonly [K in keyof ProjectSummary]: ProjectSummary[K] }>();
+  const isUp = (task: TaskRow): boolean =>
+    isRunning(task) && !isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   for (const [id, { spec }] of view.services.entries()) {
     yield;
     if (spec.Owner?.FrontEnd !== "compose" || isOneOff(spec)) continue;
@@ -12,7 +19,7 @@ export function* listProjects({ view }: QueryContext): Generator<void, readonly 
     const project = projects.get(name) ?? { name, created: 0, running: 0, exited: 0 };
     projects.set(name, project);
     for (const slot of groupBySlot(view.tasksOfService(id)).values()) {
-      if (slot.some(isRunning)) project.running += 1;
+      if (slot.some(isUp)) project.running += 1;
       else if (slot.some((task) => shouldTaskRun(task) && !isTaskTerminal(task)))
         project.created += 1;
       else project.exited += 1;

@@ -49,6 +49,22 @@ describe("the progress of a service", () => {
     assert.equal(getServiceProgress(SERVICE as ServiceRow, tasks as TaskRow[]).state, "started");
   });
 
+  it("is blocked while no node can replace a task whose node is down", () => {
+    const tasks = [
+      { state: "failed", error: "an earlier crash", containerId: "a" },
+      { state: "running", error: "", containerId: "b" },
+      { state: "pending", error: "no suitable node", containerId: "" },
+    ].map((status, createIndex) => ({
+      serviceId: "s1",
+      slot: 1,
+      specIndex: 1,
+      createIndex,
+      status,
+    }));
+    const { state, detail } = getServiceProgress(SERVICE as ServiceRow, tasks as TaskRow[]);
+    assert.deepEqual([state, detail], ["blocked", "no suitable node"]);
+  });
+
   it("is blocked while its node waits for data", () => {
     assert.equal(
       getProgress({ state: "preparing", error: "no directory" }),

@@ -1,6 +1,7 @@
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import { isProjectObject, planComposeDown } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ApplyResult, ServiceRow } from "../../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
@@ -9,10 +10,17 @@ import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
 import { setRunState, splitIntoWaves } from "./run-state.ts";
 import { selectServices } from "./selection.ts";
 import { POLL_INTERVAL_MS, pollNamespace } from "./wait.ts";
-import { printChanges, sendApplyRequest, WorkloadApiMissingError } from "./workload-api.ts";
+import {
+  printChanges,
+  readClusterInventory,
+  sendApplyRequest,
+  WorkloadApiMissingError,
+} from "./workload-api.ts";
 
 /** How long to wait for the nodes to remove one group of services. */
 const REMOVAL_TIMEOUT_MS = 60_000;
+/** How long to wait before naming the nodes that have not finished. */
+const REMOVAL_NOTICE_MS = 15_000;
 
 export const composeDownCommand: DockerCommand = {
   usage: "compose down [OPTIONS] [SERVICE...]",
@@ -111,12 +119,26 @@ async function waitForRemoval(
   timeoutMs: number,
 ): Promise<void> {
   const deadline = realClock.now() + timeoutMs;
+  let noticeAt = realClock.now() + REMOVAL_NOTICE_MS;
   for (;;) {
     const { tasks, volumes } = await pollNamespace(api, terminal, project);
-    const isBusy =
-      tasks.some(({ serviceId }) => rows.some(({ id }) => id === serviceId)) ||
-      volumes.some((volume) => volume.removing === true && isProjectObject(project, volume));
-    if (!isBusy) return;
+    const busyNodeIds = [
+      ...tasks
+        .filter(({ serviceId }) => rows.some(({ id }) => id === serviceId))
+        .map(({ nodeId }) => nodeId),
+      ...volumes
+        .filter((volume) => volume.removing === true && isProjectObject(project, volume))
+        .map(({ binding }) => binding?.nodeId),
+    ];
+    if (busyNodeIds.length === 0) return;
+    if (realClock.now() >= noticeAt) {
+      noticeAt = Number.POSITIVE_INFINITY;
+      // The notice is optional, so an election must not end the removal.
+      const inventory = await readClusterInventory(api).catch(crashOnBug);
+      for (const { id, hostname, isDown } of inventory?.nodes ?? [])
+        if (busyNodeIds.includes(id))
+          terminal.error(`Waiting for node ${hostname}${isDown ? ", which is down" : ""}`);
+    }
     if (realClock.now() >= deadline)
       return terminal.error(
         "Warning: some nodes have not finished; the removal continues in the background",

@@ -1,4 +1,4 @@
-import { DockerFrameReader } from "../../lib/docker-client/index.ts";
+import { DockerFrameReader, type DockerStreamFrame } from "../../lib/docker-client/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { EngineResponseError, readErrorResponse } from "./engine-api.ts";
 import { parseLogTime } from "./log-time.ts";
@@ -9,6 +9,7 @@ import { parseLogTime } from "./log-time.ts";
  */
 export const SERVICE_LOG_PREFIX_PATTERN =
   /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
+const STDOUT_STREAM = 1;
 const STDERR_STREAM = 2;
 export const SYSTEM_ERROR_STREAM_ID = 3;
 
@@ -62,9 +63,8 @@ export const serviceLogsCommand: DockerCommand = {
       throw new EngineResponseError(404, `no such task or service: ${name}`);
     }
     if (message.statusCode !== 200) throw await readErrorResponse(message);
-    const frames = new DockerFrameReader();
-    for await (const chunk of message) {
-      for (const { stream, payload } of frames.take(chunk as Buffer)) {
+    for await (const frames of readLogFrames(message)) {
+      for (const { stream, payload } of frames) {
         const text = payload.toString("utf8");
         if (stream === SYSTEM_ERROR_STREAM_ID) {
           terminal.error(text.trimEnd());
@@ -78,6 +78,32 @@ export const serviceLogsCommand: DockerCommand = {
     return 0;
   },
 };
+
+/**
+ * Splits a log response into one frame per line. The response for a service with a TTY is plain
+ * text, so it does not begin with a stream ID.
+ */
+export async function* readLogFrames(
+  chunks: AsyncIterable<Buffer>,
+): AsyncGenerator<readonly DockerStreamFrame[]> {
+  const reader = new DockerFrameReader();
+  let isFramed: boolean | undefined;
+  let rest: Buffer = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    isFramed ??= chunk.readUInt8(0) <= SYSTEM_ERROR_STREAM_ID;
+    if (isFramed) {
+      yield reader.take(chunk);
+      continue;
+    }
+    rest = Buffer.concat([rest, chunk]);
+    const frames: DockerStreamFrame[] = [];
+    for (let end = rest.indexOf("\n"); end >= 0; end = rest.indexOf("\n")) {
+      frames.push({ stream: STDOUT_STREAM, payload: rest.subarray(0, end + 1) });
+      rest = rest.subarray(end + 1);
+    }
+    yield frames;
+  }
+}
 
 /** Replaces the IDs that prefix each log line with names. */
 class LogLineFormatter {

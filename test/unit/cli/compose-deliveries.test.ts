@@ -137,7 +137,7 @@ describe("a refused compose command", () => {
   });
 
   it("names the reason why logs are unavailable", async () => {
-    const query = "details=1&follow=0&since=&stderr=1&stdout=1&tail=all&timestamps=0";
+    const query = "details=1&follow=0&since=&stderr=1&stdout=1&tail=all&timestamps=1";
     await using agent = await ScriptedAgent.start([
       readProject(service),
       { request: `GET /v1/engine/services/s1/logs?${query}`, ...denial },

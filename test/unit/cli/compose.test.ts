@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { encodeDockerFrame } from "../../../src/lib/docker-client/index.ts";
+import { withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
@@ -222,6 +224,37 @@ describe("compose ps", () => {
     assert.equal(out, "unknown Unreachable: the node is down\n");
   });
 
+  for (const [title, previous, restarts, expected] of [
+    [
+      "has crashed",
+      { state: "failed", exitCode: 3 },
+      { count: 1 },
+      /^3 Restarting \(3\) .+ ago\n$/,
+    ],
+    [
+      "was rejected",
+      { state: "rejected", error: "no image" },
+      { count: 1 },
+      /^0 Restarting: no image\n$/,
+    ],
+    ["was stopped", { state: "shutdown", exitCode: 143 }, undefined, /^0 Created\n$/],
+  ] as const)
+    it(`does not show a waiting replica as ready if its previous task ${title}`, async () => {
+      const tasks = [
+        { ...task, createIndex: 1, status: { ...task.status, ...previous } },
+        { ...task, id: "t2", createIndex: 2, restarts, status: { ...task.status, state: "ready" } },
+      ];
+      await using agent = await ScriptedAgent.start([
+        {
+          request: "GET /v1/workload/namespace/shop",
+          answer: JSON.stringify({ ...contents, tasks }),
+        },
+        { request, answer: JSON.stringify(inventory) },
+      ]);
+      const args = ["compose", "ps", "-p", "shop", "--format", "{{.ExitCode}} {{.Status}}"];
+      assert.match((await kvorum(args, agent)).out, expected);
+    });
+
   it("shows a task that has never passed its health check as up and unhealthy", async () => {
     const status = { state: "starting", at: 0, pid: 1, error: "fails", cause: "unhealthy" };
     const answer = JSON.stringify({ ...contents, tasks: [{ ...task, status }] });
@@ -232,6 +265,39 @@ describe("compose ps", () => {
     const { out } = await kvorum(["compose", "ps", "-p", "shop", "--format", "json"], agent);
     assert.match(out, /"State":"running","Health":"unhealthy","Status":"Up .* \(unhealthy\)"/);
   });
+});
+
+describe("compose logs", () => {
+  const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" };
+  const services = [{ id: "s", spec: { Name: "web", Labels: {}, Owner } }];
+  const tasks = [
+    { id: "old", serviceId: "s", slot: 1, status: { state: "failed" } },
+    { id: "new", serviceId: "s", slot: 1, status: { state: "running" } },
+    { id: "other", serviceId: "s", slot: 2, status: { state: "running" } },
+  ];
+  const read = {
+    request: "GET /v1/workload/namespace/shop",
+    answer: JSON.stringify({ services, tasks }),
+  };
+  const ids = "com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id";
+  const lines = ["new 5", "old 3", "old 4", "other 1", "other 2"].map((text) =>
+    Buffer.from(`2026-01-01T00:00:0${text.at(-1)}.000000000Z ${ids}=${text}\n`),
+  );
+  const framed = Buffer.concat(lines.map((line) => encodeDockerFrame(1, line)));
+
+  for (const [title, follow, answer] of [
+    ["without --follow", 0, framed],
+    ["with --follow", 1, framed],
+    ["for a service with a TTY", 0, Buffer.concat(lines)],
+  ] as const)
+    it(`prints the last lines of each replica in time order ${title}`, async () => {
+      const query = `details=1&follow=${follow}&since=&stderr=1&stdout=1&tail=2&timestamps=1`;
+      const logs = { request: `GET /v1/engine/services/s/logs?${query}`, answer };
+      await using agent = await ScriptedAgent.start([read, logs, read]);
+      const args = ["compose", "-p", "shop", "logs", "--tail=2", ...(follow ? ["--follow"] : [])];
+      const { out, err } = await kvorum(args, agent);
+      assert.deepEqual([out, err], ["web-2  | 1\nweb-2  | 2\nweb-1  | 4\nweb-1  | 5\n", ""]);
+    });
 });
 
 describe("compose up", () => {
@@ -277,6 +343,43 @@ describe("compose scale", () => {
     assert.equal(code, 0, err);
     const [{ Name, Mode }, ...others] = JSON.parse(agent.requests[2]?.body ?? "").services;
     assert.deepEqual([Name, Mode, others], ["shop_app", { Replicated: { Replicas: 3 } }, []]);
+  });
+});
+
+describe("compose restart", () => {
+  const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" };
+  const restart = async (TaskTemplate: object, taskFields: object) => {
+    const Mode = { Replicated: { Replicas: 1 } };
+    const spec = { Name: "shop_app", Labels: {}, Owner, Mode, TaskTemplate };
+    const task = { id: "t", serviceId: "s", slot: 1, desiredState: "running", ...taskFields };
+    const answer = JSON.stringify({
+      services: [{ id: "s", specIndex: 2, spec }],
+      tasks: [{ ...task, status: { state: "running", error: "" } }],
+      volumes: [],
+    });
+    const read = { request: "GET /v1/workload/namespace/shop", answer };
+    const change = { request: "POST /v1/workload/run-state", answer: "{}" };
+    await using agent = await ScriptedAgent.start([read, read, change, read, read, read]);
+    return await kvorum(["compose", "-p", "shop", "restart"], agent);
+  };
+
+  it("returns once an old version runs again, if its update has not begun", async () => {
+    const { code, err } = await restart({ ForceUpdate: 1 }, { specIndex: 1, spec: {} });
+    assert.deepEqual([code, err], [0, "Restarting service shop_app\n"]);
+  });
+
+  it("warns about an edited file that it does not copy", async () => {
+    const mount = {
+      Type: "bind",
+      Source: import.meta.filename,
+      Target: "/a",
+      ReadOnly: true,
+    } as const;
+    const template = { ContainerSpec: { Mounts: [mount] }, ForceUpdate: 0 };
+    const spec = withDeliveredFiles(template, mount, "0".repeat(64));
+    const { code, err } = await restart(spec, { specIndex: 2, spec });
+    assert.equal(code, 0, err);
+    assert.match(err, /Warning: the task has an earlier copy of .*; run kvorum compose up -d/);
   });
 });
 

@@ -1,16 +1,21 @@
-import { DockerFrameReader } from "../../../lib/docker-client/index.ts";
+import { isTaskLive } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { isOneOff, type ServiceRow } from "../../../model/workload/index.ts";
+import { isOneOff, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import { readErrorResponse } from "../engine-api.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";
-import { SERVICE_LOG_PREFIX_PATTERN, SYSTEM_ERROR_STREAM_ID } from "../service-logs.ts";
+import {
+  readLogFrames,
+  SERVICE_LOG_PREFIX_PATTERN,
+  SYSTEM_ERROR_STREAM_ID,
+} from "../service-logs.ts";
+import { LogOrderBuffer } from "./log-order.ts";
 import { getComposeServiceName, listProjectFlagsWithout, readDeployedProject } from "./project.ts";
 import { readNamespace } from "./workload-api.ts";
 
-/** How long to keep following after `--until`, for lines that are still in transit. */
+/** How long to wait for lines that are still in transit, when following begins and ends. */
 const LATE_LINES_MS = 1000;
 
 export const LOG_FORMAT_FLAGS: readonly DockerFlag[] = [
@@ -52,14 +57,15 @@ export const composeLogsCommand: DockerCommand = {
     const until = parseLogTime("until", flags.string("until"));
     const remainingMs = until === "" ? undefined : Number(until) * 1000 - realClock.wall();
     const follow = flags.bool("follow") && (remainingMs === undefined || remainingMs > 0);
-    const { name, services } = await readDeployedProject(call);
+    const { name, contents, services } = await readDeployedProject(call);
     // The server follows a service's future tasks indefinitely, so the client ends the stream.
     const stop = new AbortController();
     using _timer =
       follow && remainingMs !== undefined
         ? realClock.after(remainingMs + LATE_LINES_MS, () => stop.abort())
         : undefined;
-    const options = { follow, since, until, signal: stop.signal };
+    const endedTasks = contents.tasks.filter((task) => !isTaskLive(task));
+    const options = { follow, since, until, endedTasks, signal: stop.signal };
     const regular = services.filter(({ spec }) => !isOneOff(spec));
     return (await printProjectLogs(call, name, regular, options)) ? 0 : 1;
   },
@@ -70,6 +76,8 @@ interface LogOptions {
   /** The time range in Unix seconds. An empty string sets no limit. */
   readonly since?: string;
   readonly until?: string;
+  /** The tasks that had ended when the command began. */
+  readonly endedTasks?: readonly TaskRow[];
   readonly signal?: AbortSignal;
 }
 
@@ -85,31 +93,52 @@ export async function printProjectLogs(
     0,
     ...services.map((row) => getComposeServiceName(row).length + "-1".length),
   );
-  const slots = new Map<string, number>();
-  const findSlot = async (taskId: string): Promise<number> => {
-    if (!slots.has(taskId)) {
-      slots.set(taskId, 0);
-      for (const { id, slot } of (await readNamespace(api, project)).tasks) slots.set(id, slot);
+  const tasks = new Map<string, TaskRow | undefined>();
+  const findTask = async (taskId: string): Promise<TaskRow | undefined> => {
+    if (!tasks.has(taskId)) {
+      const current = (await readNamespace(api, project)).tasks;
+      tasks.set(taskId, undefined);
+      for (const task of current) tasks.set(task.id, task);
     }
-    return slots.get(taskId) ?? 0;
+    return tasks.get(taskId);
   };
+  // The cluster validates `--tail` and applies it to each task, so 0 needs no further limit.
+  const tail = Number(flags.string("tail")) || Number.POSITIVE_INFINITY;
   const printService = async (row: ServiceRow): Promise<boolean> => {
     const key = getComposeServiceName(row);
+    const buffer = new LogOrderBuffer(tail, (text) => terminal.write(text));
+    const { follow, endedTasks = [] } = options;
+    const ended = new Set(
+      endedTasks.filter(({ serviceId }) => serviceId === row.id).map(({ id }) => id),
+    );
+    // A followed stream does not mark the end of the existing lines. They need ordering only if
+    // a replica has had several tasks.
+    if (follow && ended.size === 0) buffer.release();
+    let timer: Disposable | undefined;
     try {
       for await (const line of readLogLines(call, row, options)) {
         const [prefix = "", time = "", taskId = ""] = SERVICE_LOG_PREFIX_PATTERN.exec(line) ?? [];
-        const slot = await findSlot(taskId);
+        const { slot = 0, nodeId = taskId } = (await findTask(taskId)) ?? {};
         if (flags.has("index") && flags.int("index", 0) !== slot) continue;
         const name = `${key}-${slot || taskId.slice(0, 6)}`.padEnd(width);
-        terminal.write(
-          `${flags.bool("no-log-prefix") ? "" : `${name}  | `}${time}${line.slice(prefix.length)}`,
-        );
+        const label = flags.bool("no-log-prefix") ? "" : `${name}  | `;
+        if (follow) timer ??= realClock.after(LATE_LINES_MS, () => buffer.release());
+        buffer.add({
+          replica: String(slot || nodeId),
+          time,
+          output: `${label}${flags.bool("timestamps") ? time : ""}${line.slice(prefix.length)}`,
+          mayBeNew: follow && !ended.has(taskId),
+        });
       }
       return true;
     } catch (error) {
+      buffer.release();
       if (options.signal?.aborted === true) return true;
       terminal.error(`Failed to read the logs of ${key}: ${getErrorMessage(error)}`);
       return false;
+    } finally {
+      timer?.[Symbol.dispose]();
+      buffer.release();
     }
   };
   return (await Promise.all(services.map(printService))).every(Boolean);
@@ -125,16 +154,15 @@ async function* readLogLines(
     stderr: 1,
     details: 1,
     follow: Number(follow),
-    timestamps: Number(flags.bool("timestamps")),
+    timestamps: 1,
     since,
     ...(until !== "" && { until }),
     tail: flags.string("tail", "all"),
   };
   const message = await api.open(`/services/${id}/logs`, query, signal);
   if (message.statusCode !== 200) throw await readErrorResponse(message);
-  const frames = new DockerFrameReader();
-  for await (const chunk of message)
-    for (const { stream, payload } of frames.take(chunk as Buffer)) {
+  for await (const frames of readLogFrames(message))
+    for (const { stream, payload } of frames) {
       if (stream === SYSTEM_ERROR_STREAM_ID) throw new Error(payload.toString("utf8").trimEnd());
       yield payload.toString("utf8");
     }

@@ -10,6 +10,7 @@ import {
   parseDeliveredImage,
   type ServiceRow,
   type TaskRow,
+  type TaskStatus,
 } from "../../../model/workload/index.ts";
 import type { DockerCommand } from "../command.ts";
 import { capitalize, compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
@@ -71,6 +72,7 @@ export const composePsCommand: DockerCommand = {
       const node = nodes.get(task.nodeId);
       const isUnreachable = node?.isDown === true && getState(task) === "running";
       const ports = isTaskLive(task) ? service.endpoint.ports : [];
+      const lastExit = findLastExit(task, contents.tasks);
       const row = {
         ID: isFull ? task.id : truncateId(task.id),
         Name: `${service.spec.Name}.${task.slot || task.nodeId}`,
@@ -80,8 +82,8 @@ export const composePsCommand: DockerCommand = {
         Node: node?.hostname ?? "",
         State: isUnreachable ? "unknown" : getState(task),
         Health: isUnreachable ? "" : getHealth(task),
-        Status: isUnreachable ? "Unreachable: the node is down" : formatStatus(task),
-        ExitCode: String(task.status.exitCode ?? 0),
+        Status: isUnreachable ? "Unreachable: the node is down" : formatStatus(task, lastExit),
+        ExitCode: String((lastExit ?? task.status).exitCode ?? 0),
         Ports: ports.map(formatPort).join(", "),
         Command: JSON.stringify([...Command, ...Args].join(" ")),
         CreatedAt: formatGoTime(task.createdAt),
@@ -124,6 +126,21 @@ function getState(task: TaskRow): "created" | "restarting" | "running" | "exited
   return task.restarts === undefined ? "created" : "restarting";
 }
 
+/** Returns how the previous task of a restarting replica ended, unless it was told to stop. */
+function findLastExit(task: TaskRow, tasks: readonly TaskRow[]): TaskStatus | undefined {
+  if (getState(task) !== "restarting") return undefined;
+  const [previous] = listNewestTasks(
+    tasks.filter(
+      ({ serviceId, slot, nodeId, createIndex }) =>
+        serviceId === task.serviceId &&
+        (slot || nodeId) === (task.slot || task.nodeId) &&
+        createIndex < task.createIndex,
+    ),
+  );
+  const hasExited = ["complete", "failed", "rejected"].includes(previous?.status.state ?? "");
+  return hasExited ? previous?.status : undefined;
+}
+
 /** Returns the result of the health check that the files define, or an empty string. */
 function getHealth(task: TaskRow): "starting" | "healthy" | "unhealthy" | "" {
   const { state, cause } = task.status;
@@ -136,7 +153,7 @@ function formatAge(time: number): string {
   return formatHumanDuration(realClock.wall() - time);
 }
 
-function formatStatus(task: TaskRow): string {
+function formatStatus(task: TaskRow, lastExit: TaskStatus | undefined): string {
   const { state, at, startedAt = at, exitCode, error } = task.status;
   if (state === "running" && error !== "") return capitalize(error);
   if (getState(task) === "running") {
@@ -146,7 +163,13 @@ function formatStatus(task: TaskRow): string {
   }
   if (!isTaskLive(task) && exitCode !== undefined)
     return `Exited (${exitCode}) ${formatAge(at)} ago`;
-  return `${capitalize(state)}${error === "" ? "" : `: ${error}`}`;
+  if (getState(task) === "restarting" && error === "")
+    return lastExit?.exitCode === undefined
+      ? `Restarting${lastExit?.error ? `: ${lastExit.error}` : ""}`
+      : `Restarting (${lastExit.exitCode}) ${formatAge(lastExit.at)} ago`;
+  // A task in the state `ready` has not started yet, but the word would read as healthy.
+  const label = state === "ready" ? "Created" : capitalize(state);
+  return `${label}${error === "" ? "" : `: ${error}`}`;
 }
 
 function toPublisher({

@@ -95,7 +95,10 @@ export async function republishFiles(
 }
 
 /** Warns that a command in a task, such as a reload, does not see edits to its copied files. */
-export async function warnAboutEditedFiles(terminal: Terminal, { spec }: TaskRow): Promise<void> {
+export async function warnAboutEditedFiles(
+  terminal: Terminal,
+  { spec }: Pick<TaskRow, "spec">,
+): Promise<void> {
   const main = spec.ContainerSpec ?? {};
   const packed = await packMounts(listCopiedMounts(main));
   // The project's directory may be on another machine.

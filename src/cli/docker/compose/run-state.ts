@@ -27,7 +27,7 @@ import {
   listProjectFlagsWithout,
   PROJECT_FLAGS,
 } from "./project.ts";
-import { republishFiles } from "./publish-files.ts";
+import { republishFiles, warnAboutEditedFiles } from "./publish-files.ts";
 import { isTaskRunning, type Selection, selectServices, waitForTasks } from "./selection.ts";
 import { waitForServices } from "./wait.ts";
 import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
@@ -124,6 +124,8 @@ export const composeKillCommand: DockerCommand = {
       await waitForTasks(call, name, services, (tasks) => !tasks.some(isStopping));
     } else {
       report(call, services, "signal");
+      for (const { spec } of services)
+        await warnAboutEditedFiles(call.terminal, { spec: spec.TaskTemplate });
       if (flags.bool("dry-run")) return 0;
       for (const { id } of services.flatMap(listRunning))
         await runTaskAction(api.client, id, { kind: "signal", signal });
@@ -245,8 +247,11 @@ async function startServices(
     row.spec.Suspended === true ||
     hasStopped(row, before.tasks) ||
     hasExitedReplica(row, before);
-  report(call, services.filter(isAffected), action);
+  const affected = services.filter(isAffected);
+  report(call, affected, action);
   if (flags.bool("dry-run")) return 0;
+  for (const { spec } of affected)
+    await warnAboutEditedFiles(terminal, { spec: spec.TaskTemplate });
   await setRunState(api, services, action, getGraceMs(call));
   await waitForTasks(
     call,
@@ -263,6 +268,7 @@ async function startServices(
       services: services.map(({ spec }) => spec.Name),
       goal: flags.bool("wait") ? "ready" : "started",
       timeoutMs: flags.int("wait-timeout", 0) * 1000,
+      keepsVersions: true,
     },
   );
   if (code === 0) await waitForTasks(call, project, services, (tasks) => !tasks.some(isStarting));

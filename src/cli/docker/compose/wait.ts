@@ -37,6 +37,8 @@ interface WaitOptions {
   readonly goal: "started" | "ready";
   /** Maximum time to wait, or 0 to wait indefinitely. */
   readonly timeoutMs: number;
+  /** Set if the command starts replicas without updating them, so their version may be old. */
+  readonly keepsVersions?: boolean;
 }
 
 export interface ServiceState extends ServiceProgress {
@@ -119,7 +121,8 @@ export async function waitForServices(
   for (;;) {
     const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
     const contents = await pollNamespace(api, terminal, project, leftMs);
-    const states = listServiceStates(contents, options.services, options.before);
+    const counted = options.keepsVersions ? countAsCurrent(contents, options.before) : contents;
+    const states = listServiceStates(counted, options.services, options.before);
     printDeliveryProgress(terminal, contents, printedProgress);
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
@@ -156,6 +159,22 @@ export async function waitForServices(
     }
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+/**
+ * Treats tasks as up to date if their service's update has not begun, as when it waits for a
+ * dependency. Tasks that had ended in the state `before` are left as they are.
+ */
+function countAsCurrent(contents: NamespaceContents, before: NamespaceContents): NamespaceContents {
+  const ended = new Set(before.tasks.filter((task) => !isTaskLive(task)).map(({ id }) => id));
+  const versions = new Map(contents.services.map(({ id, specIndex }) => [id, specIndex]));
+  for (const { serviceId, specIndex } of contents.tasks)
+    if (versions.get(serviceId) === specIndex) versions.delete(serviceId);
+  const tasks = contents.tasks.map((task) => {
+    const specIndex = versions.get(task.serviceId);
+    return specIndex === undefined || ended.has(task.id) ? task : { ...task, specIndex };
+  });
+  return { ...contents, tasks };
 }
 
 /** Names the anonymous volumes of started tasks that are not in `known`, and adds them to it. */

@@ -71,15 +71,19 @@ export class PolicyCompiler {
     }
   }
 
-  /** Returns the isolations of the local pods. Those of unaffected pods are not built again. */
-  *compile(): Steps<readonly Isolation[]> {
+  /**
+   * Returns the isolations of the local pods. Those of unaffected pods are not built again. An
+   * isolated pod whose ID is in `frozen` keeps its isolations, even if its policies have changed.
+   */
+  *compile(frozen?: ReadonlySet<string>): Steps<readonly Isolation[]> {
     const hasChanged = this.#outdated.size > 0;
     for (const id of this.#outdated) {
+      if (frozen?.has(id) && this.#isolations.get(id)?.length) continue;
+      this.#outdated.delete(id);
       const pod = this.#localPods.get(id);
       if (pod === undefined) this.#isolations.delete(id);
       else this.#isolations.set(id, yield* this.#isolate(pod));
     }
-    this.#outdated.clear();
     const isolations = [...this.#isolations.values()].flat();
     if (hasChanged) {
       const used = new Set(isolations.flatMap(({ peerSets }) => peerSets));

@@ -252,7 +252,10 @@ export class NetworkPolicyEnforcer {
       this.#departed.delete(id);
       yield* compiler.set(id, undefined);
     }
-    return yield* compiler.compile();
+    // A restore can remove a pod together with its policies, so a departed pod keeps its rules. The
+    // exception is a leader without policies: it lists no pods, so every pod looks departed.
+    const hasPolicies = compiler.entries.size > this.#departed.size;
+    return yield* compiler.compile(hasPolicies ? this.#departed : undefined);
   }
 
   #isLocal({ nodeId }: { readonly nodeId: string }): boolean {

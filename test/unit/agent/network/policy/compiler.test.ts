@@ -72,7 +72,7 @@ class MeteredNode {
   isolations: readonly Isolation[] = [];
   tables: IptablesTables = {};
 
-  apply(entries: readonly PolicyEntry[], removed: readonly string[] = []) {
+  apply(entries: readonly PolicyEntry[], removed: readonly string[] = [], frozen?: Set<string>) {
     let steps = 0;
     const drive = <T>(work: Generator<void, T>): T => {
       for (let step = work.next(); ; step = work.next()) {
@@ -82,7 +82,7 @@ class MeteredNode {
     };
     for (const entry of entries) drive(this.compiler.set(entry.id, entry));
     for (const id of removed) drive(this.compiler.set(id, undefined));
-    this.isolations = drive(this.compiler.compile());
+    this.isolations = drive(this.compiler.compile(frozen));
     const desired = { ...buildOverlayRules(this.isolations), hooks: [] };
     const lines = planIptablesChanges(this.tables, desired, isPolicyChain);
     this.tables = desired.chains;
@@ -186,4 +186,16 @@ describe("the rules for network policies", () => {
     assert.equal(getChain("GATE-OUT"), undefined);
     assert.match(String(getChain("OUT")), /^-s 172\.18\.0\.2\/32 -j KVORUM-NP-P\w+$/);
   });
+});
+
+it("a frozen pod stays isolated after its policy is removed, and other pods do not", () => {
+  const node = new MeteredNode();
+  const [stopping, other] = [buildPod(0, 0), buildPod(NODES, 0)];
+  const listIsolated = () => [...new Set(node.isolations.map(({ address }) => address))];
+  node.apply([buildPolicy(0), stopping, other]);
+  assert.deepEqual(listIsolated(), [stopping.address, other.address]);
+  node.apply([], ["policy0"], new Set([stopping.id]));
+  assert.deepEqual(listIsolated(), [stopping.address]);
+  node.apply([]);
+  assert.deepEqual(listIsolated(), []);
 });

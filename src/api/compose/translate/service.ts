@@ -34,6 +34,11 @@ const CONDITIONS = {
   service_completed_successfully: "completed",
 } as const;
 
+/** Matches the labels that Kvorum reads from a service, and not from its containers. */
+const SERVICE_LABEL =
+  /^kvorum\.(autoscale|placement|publish|rebalance|restart-grace|route|schedule|update)(\.|$)/;
+const LOOPBACK_ADDRESS = /^(127\.|\[?::1\]?$)/;
+
 /** Translates a service. `scale` overrides its number of replicas. Rejects with `ComposeError`. */
 export async function buildServiceSpec(
   context: ServiceTranslationContext,
@@ -45,6 +50,7 @@ export async function buildServiceSpec(
   const isCompose = project.dialect === "compose";
   const task = await buildTaskSpec(context, names);
   const ports = buildPorts(context);
+  warnAboutMisplacedLabels(context);
   const Mode = buildServiceMode(context, scale);
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
   // Two tasks of a sidecar would compete for its ports, and an owner may need its sidecars to be
@@ -71,6 +77,15 @@ export async function buildServiceSpec(
       DependsOn: buildDependencies(context),
     }),
   };
+}
+
+function warnAboutMisplacedLabels({ service, diagnostics }: ServiceTranslationContext): void {
+  for (const name of Object.keys(service.labels ?? {}))
+    if (SERVICE_LABEL.test(name) && service.deploy?.labels?.[name] === undefined)
+      diagnostics.warn(
+        getKeyLocation(service, "labels"),
+        `${name} has no effect on a container: move it to deploy.labels`,
+      );
 }
 
 async function buildTaskSpec(
@@ -111,6 +126,11 @@ function buildPorts(context: ServiceTranslationContext): PortConfig[] {
     diagnostics.warn(getKeyLocation(service, "ports"), "ignored: network_mode is none");
     return [];
   }
+  if (ports.some(({ mode, host_ip = "" }) => mode !== "host" && LOOPBACK_ADDRESS.test(host_ip)))
+    diagnostics.warn(
+      getKeyLocation(service, "ports"),
+      "the cluster's nodes and containers can reach a port on a loopback address through the task's own port: use mode: host to prevent that",
+    );
   return ports
     .toSorted((a, b) => (a.published ?? 0) - (b.published ?? 0))
     .map(({ name, target, published, protocol, mode, host_ip: address }) => ({

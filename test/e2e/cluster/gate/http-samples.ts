@@ -35,6 +35,7 @@ export const OTHER_DENIALS: readonly (readonly [route: RegExp, answer: RegExp])[
 ];
 
 const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
+  [/workload\/run-state/, { serviceIds: ["web"], action: "stop" }],
   [/workload\/streams/, { taskId: "web", action: { kind: "attach", stdin: false } }],
   [/workload\/stream\//, { key: "web" }],
   [/txn/, [{ KV: { Verb: "set", Key: "web", Value: "" } }]],

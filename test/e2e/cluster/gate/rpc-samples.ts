@@ -141,6 +141,12 @@ export function buildRpcSample(
       ...fillFields([], "reports copies"),
       request: { kind: "export", volume: "web", stopsTasks: false },
     }),
+    ...(method.startsWith("Delivery") && {
+      ...fillFields([], "avoided failures"),
+      listener: { port: 1, key: "" },
+      capacity: 1,
+    }),
+    ...(method === "Service.SetRunState" && { change: { serviceIds: ["web"], action: "stop" } }),
     ...(method.startsWith("Stream") && {
       request: { taskId: ids.task, action: { kind: "attach", stdin: false } },
       frames: [],

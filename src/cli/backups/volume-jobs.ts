@@ -14,6 +14,8 @@ import { callAgent, shortenBackupId } from "./api.ts";
 const POLL_INTERVAL_MS = 300;
 /** Consecutive failed polls after which the command gives up. An election takes a few. */
 const MAX_FAILED_POLLS = 20;
+/** The states of data that is on a node, and that no task uses. */
+const IDLE_COPY_STATES: ReadonlySet<string> = new Set(["unmanaged", "unused", "stale"]);
 
 /** A volume's reference can include its node, which a restore can change. */
 type JobResult = BackupResult & { readonly newReference?: string };
@@ -78,14 +80,15 @@ Interrupting this command does not cancel the restore.
       terminal.print(
         "No volume with a backup label or a recorded backup is missing its data. Restore any other by name.",
       );
-    if (flags.bool("missing")) await warnOfSkippedVolumes(context, volumes);
-    return runJobs(context, "restore", volumes, {
+    const selected = flags.bool("missing") ? await selectForBulkRestore(context, volumes) : volumes;
+    const exitCode = await runJobs(context, "restore", selected, {
       backup: flags.string("backup") || undefined,
       node: flags.string("node") || undefined,
       force: flags.bool("force"),
       own: flags.bool("missing"),
       "earlier-namespace": flags.bool("earlier-namespace"),
     });
+    return selected.length < volumes.length ? 1 : exitCode;
   },
 };
 
@@ -98,17 +101,33 @@ function explainDeletedVolume(error: unknown): never {
   );
 }
 
-/** Names the other missing volumes. The repository can have backups that a snapshot predates. */
-async function warnOfSkippedVolumes(
+/**
+ * Returns the backed-up volumes of which no node has a copy, which could be newer than the backup.
+ * Names the other missing volumes: the repository can have backups that a snapshot predates.
+ */
+async function selectForBulkRestore(
   { api, terminal }: DockerCommandContext,
-  selected: readonly VolumeBackupStatus[],
-): Promise<void> {
+  backedUp: readonly VolumeBackupStatus[],
+): Promise<readonly VolumeBackupStatus[]> {
   const { volumes } = await callAgent<VolumeList>(api, "GET", "/v1/volumes");
-  for (const { id, name, node, state } of volumes)
-    if (state === "missing" && !selected.some(({ volumeId }) => volumeId === id))
+  const copies = new Map(
+    volumes.filter(({ state }) => IDLE_COPY_STATES.has(state)).map((copy) => [copy.name, copy]),
+  );
+  const selected = new Map(backedUp.map((volume) => [volume.volumeId, volume]));
+  for (const { id, name, node } of volumes.filter(({ state }) => state === "missing")) {
+    const copy = copies.get(name);
+    if (!selected.has(id))
       terminal.error(
         `Warning: skipping ${name} on ${node}, which has no recorded backup. If kvorum backup ls lists one, run: kvorum volume restore ${id}`,
       );
+    else if (copy !== undefined) {
+      selected.delete(id);
+      terminal.error(
+        `Error: skipping ${name}, because ${copy.node} has a copy that may be newer than the backup. Use that copy with kvorum volume adopt, or run: kvorum volume restore ${id}`,
+      );
+    }
+  }
+  return [...selected.values()];
 }
 
 function readStatuses(api: EngineApiClient, volume: string): Promise<VolumeBackupStatus[]> {

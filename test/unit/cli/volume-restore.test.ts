@@ -15,6 +15,20 @@ describe("volume restore --missing", () => {
     const { err } = await kvorum(["volume", "restore", "--missing"], { env: agent.env });
     assert.match(err, /^Warning: skipping data on h1, .* kvorum volume restore v1\n$/);
   });
+
+  it("restores no backup of a volume while a node has a copy of it", async () => {
+    const volumes = [
+      { id: "v1", name: "data", node: "h1", state: "missing" },
+      { id: "", name: "data", node: "h2", state: "unmanaged" },
+    ];
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/backup/volumes?volume=", answer: '[{"volumeId":"v1","isMissing":true}]' },
+      { request: "GET /v1/volumes", answer: JSON.stringify({ volumes }) },
+    ]);
+    const { code, err } = await kvorum(["volume", "restore", "--missing"], { env: agent.env });
+    assert.match(err, /^Error: skipping data, because h2 has a copy .* restore v1\n$/);
+    assert.equal(code, 1);
+  });
 });
 
 describe("volume backup", () => {

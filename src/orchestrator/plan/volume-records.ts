@@ -2,6 +2,7 @@
 import { BugError } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
+  BACKUP_LABELS,
   buildSlotVolumeSpec,
   ENGINE_VOLUME_LABELS,
   getServiceView,
@@ -226,8 +227,9 @@ function describeUse(
   storage: SlotStorage | undefined,
 ): VolumeRow {
   const { spec } = draft.service;
-  // Each node has its own volume for a global service, and a new node starts with an empty one.
-  const isRequired = row.binding !== undefined && !getServiceView(spec).isGlobal;
+  // Any new node starts a global service with an empty volume, so only a backup makes it matter.
+  const isBackedUp = BACKUP_LABELS.schedule in row.spec.Labels;
+  const isRequired = row.binding !== undefined && (isBackedUp || !getServiceView(spec).isGlobal);
   const used = isRequired && row.data !== "required" ? { ...row, data: "required" as const } : row;
   if (storage === undefined || !draft.isCurrent(task)) return used;
   if (row.service !== spec.Name && row.service !== "") return used;

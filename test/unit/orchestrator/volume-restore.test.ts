@@ -95,6 +95,29 @@ describe("a volume with backups", () => {
     assert.equal(listRows(swarm.view.volumes)[0]?.backup?.series?.id, "series");
   });
 
+  it("makes a global service wait for its data on new machines", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const VolumeOptions = { Labels: { "kvorum.backup": "1h" } };
+    const mounts = [{ ...volume("data"), VolumeOptions }];
+    await swarm.deploy("db", { mounts, isGlobal: true, constraints: ["node.hostname==h2"] });
+    await swarm.run(500);
+    const snapshot = swarm.save();
+    await swarm.control("Service.Remove", { target: "db" });
+    await swarm.run(500);
+    for (const { id } of listRows(swarm.view.volumes))
+      swarm.write([{ table: "volumes", seen: undefined, delete: id }]);
+    for (const host of ["h1", "h2", "h3"]) {
+      swarm.disk(host).clear();
+      swarm.join(host);
+    }
+    await swarm.run(200);
+    swarm.restore(snapshot);
+    swarm.restartControllers();
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), "");
+    assert.deepEqual(swarm.ls(), ["data h2 missing"]);
+  });
+
   it("has why offer the backup, and warn of the stale copy, when its node is lost", async () => {
     await using swarm = await VolumeSwarm.create();
     const { from, to } = await moveAfterSnapshot(swarm, SWARM_SERVICE);

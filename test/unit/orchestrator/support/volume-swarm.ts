@@ -136,7 +136,7 @@ export class VolumeSwarm extends KubeSwarm {
       Name: name,
       Labels: options.labels ?? {},
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: options.order ?? "stop-first" },
-      Mode: { Replicated: { Replicas: replicas } },
+      Mode: options.isGlobal ? { Global: {} } : { Replicated: { Replicas: replicas } },
       TaskTemplate: {
         ContainerSpec: { Image: image, Mounts: mounts, Labels: options.containerLabels },
         Placement: { Constraints: options.constraints ?? [] },
@@ -362,6 +362,7 @@ export interface DeployOptions {
   readonly driver?: VolumeRow["spec"]["Driver"];
   readonly image?: string;
   readonly replicas?: number;
+  readonly isGlobal?: boolean;
   readonly order?: "start-first";
   readonly constraints?: readonly string[];
   readonly labels?: Readonly<Record<string, string>>;

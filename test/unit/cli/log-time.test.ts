@@ -22,10 +22,13 @@ describe("the time range of logs", () => {
     const owner = { FrontEnd: "compose", Kind: "project", Name: "shop" };
     const services = [{ id: "a1", spec: { Name: "shop_app", Labels: {}, Owner: owner } }];
     await using agent = await ScriptedAgent.start([
-      { request: "GET /v1/workload/namespace/shop", answer: JSON.stringify({ services }) },
+      {
+        request: "GET /v1/workload/namespace/shop",
+        answer: JSON.stringify({ services, tasks: [] }),
+      },
       {
         request:
-          "GET /v1/engine/services/a1/logs?details=1&follow=0&since=60.000&stderr=1&stdout=1&tail=all&timestamps=0&until=120.000",
+          "GET /v1/engine/services/a1/logs?details=1&follow=0&since=60.000&stderr=1&stdout=1&tail=all&timestamps=1&until=120.000",
       },
     ]);
     const flags = ["--since=1970-01-01T00:01:00Z", "--until=1970-01-01T00:02:00Z", "-f"];

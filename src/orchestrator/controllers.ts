@@ -7,6 +7,7 @@ import {
 } from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
+import { untilAborted } from "../lib/util/steps.ts";
 import {
   generateSwarmId,
   VOLUME_TRACKING_LOG_VERSION,
@@ -218,19 +219,6 @@ export class ControllerManager {
       });
     }
   }
-}
-
-/** Runs a generator, or returns `undefined` as soon as the signal has aborted. */
-function* untilAborted<T>(
-  work: Generator<void, T>,
-  signal: AbortSignal,
-): Generator<void, T | undefined> {
-  while (!signal.aborted) {
-    const step = work.next();
-    if (step.done === true) return step.value;
-    yield;
-  }
-  return undefined;
 }
 
 function toAgentView(member: Member | undefined): AgentGossipState | undefined {

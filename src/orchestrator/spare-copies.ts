@@ -2,6 +2,7 @@ import { type Clock, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import type { Scope } from "../lib/util/scope.ts";
+import { untilAborted } from "../lib/util/steps.ts";
 import { SPARE_COPY_EVENT } from "../model/index.ts";
 import {
   DELIVERY_FEATURE_LEVEL,
@@ -62,9 +63,13 @@ export class SpareCopyPlanner {
     term.defer(() => this.#copies.clear());
     term.spawn("spare copies", async (signal) => {
       signal.addEventListener("abort", wake.call);
+      // The previous term may have ended in the middle of a plan.
+      this.#knownServices = new CowTree<ServiceRow>().freeze();
+      this.#services.clear();
       while (!signal.aborted) {
         using _store = context.onceChanged(wake.call, ["services"]);
-        const due = await new TimeSlicer(clock).drive(this.plan(context.view()));
+        const work = untilAborted(this.plan(context.view()), signal);
+        const due = (await new TimeSlicer(clock).drive(work)) ?? [];
         for (let at = 0; at < due.length && !signal.aborted; at += DELIVERY_NODES_PER_EVENT) {
           const nodeIds = due.slice(at, at + DELIVERY_NODES_PER_EVENT);
           context.fireEvent(SPARE_COPY_EVENT, Buffer.from(nodeIds.join()));

@@ -64,9 +64,9 @@ describe("A leader that steps down while its planner is loading the tasks", () =
     let slices = 0;
     while (await runSlice()) slices++;
     await ended;
-    // Each waiting loop needs three callbacks to exit. Loading the tasks would take hundreds.
-    assert(slices <= 12, `${slices} callbacks ran`);
-    assert.equal(swarm.view.index, index);
+    // These callbacks only let the waiting loops notice the end of the term. The count changes when
+    // a loop is added.
+    assert.deepEqual({ slices, index: swarm.view.index }, { slices: 10, index });
   });
 
   it("accepts reports and schedules tasks when it is elected again", async () => {

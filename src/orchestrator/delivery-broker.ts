@@ -18,7 +18,7 @@ const ANSWER_TIMEOUT_MS = 3_000;
 const MAX_QUESTIONS_PER_NODE = 3;
 /** A search is forgotten if its receiver has not repeated the request for this long. */
 const SEARCH_EXPIRY_MS = 5_000;
-/** More than an agent runs at once. */
+/** Maximum concurrent searches per receiver. It exceeds the agent's own limit on downloads. */
 const MAX_SEARCHES_PER_NODE = 8;
 
 type Request<M extends "Delivery.Request" | "Delivery.Offer"> = Omit<MethodRequest<M>, "options">;

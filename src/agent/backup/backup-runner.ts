@@ -52,7 +52,7 @@ export class VolumeBackupRunner {
       restore: new SerialQueue(MAX_QUEUED_JOBS),
     };
     this.#options = { ...options, queues };
-    // Only this machine can tell that the locks from before its crash have no process.
+    // restic can detect that a lock's process has died only on the machine that took the lock.
     scope.spawn("backup locks", (signal) => options.repository.removeStaleLocks(signal));
     scope.spawn("backup schedule", async (signal) => {
       while (!signal.aborted) {

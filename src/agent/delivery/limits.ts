@@ -17,5 +17,8 @@ export const FAILURE_MEMORY_MS = 10_000;
 export const PROGRESS_INTERVAL_MS = 3_000;
 /** Interval at which a node looks for deliveries that no service needs. */
 export const SWEEP_INTERVAL_MS = 10 * 60_000;
-/** A delivery is removed only if it was unused this long ago too, since `up` stores it first. */
+/**
+ * How long a delivery must stay unused before it is removed. `compose up` stores a delivery before
+ * it deploys the service that uses it.
+ */
 export const MIN_UNUSED_MS = 60_000;

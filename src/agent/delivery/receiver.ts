@@ -197,7 +197,7 @@ export class DeliveryReceiver {
     try {
       totalBytes = (await link.receiveMessage()).totalBytes ?? 0;
       await store.write(name, count(), signal);
-      // The answer only releases the sender, so the delivery is complete even if the link is gone.
+      // The reply only lets the sender finish, so a failure to send it does not fail the delivery.
       await link.sendMessage({}).catch(crashOnBug);
     } finally {
       timer[Symbol.dispose]();

@@ -5,7 +5,10 @@ import {
   type ServiceSpec,
 } from "../../model/workload/index.ts";
 
-/** The service labels that identify a job and place it. Others would route traffic to it. */
+/**
+ * Matches the labels that a one-off job inherits from its service. Route labels are left out, so
+ * that the job receives none of the service's traffic.
+ */
 const INHERITED_LABEL = /^(com\.docker\.stack\.|kvorum\.volumes)/;
 
 interface OneOffOptions {

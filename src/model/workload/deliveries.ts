@@ -108,7 +108,7 @@ export interface SpareCopyFailure {
 
 export type DeliverySearch =
   | { readonly state: "searching" }
-  /** The leader has asked every reachable node in vain. */
+  /** No reachable node has the delivery. */
   | { readonly state: "missing" }
   | { readonly state: "found"; readonly senderId: string; readonly senderName: string };
 

@@ -638,7 +638,7 @@ export interface BackupJob {
   readonly replaces?: boolean;
   /** Forbids the backup of another volume that had the same name. */
   readonly needsOwnBackup?: boolean;
-  /** Completes the sentence "the job is waiting for …". */
+  /** What the job is waiting for, as a noun phrase for display. */
   readonly waitsFor?: string;
   /** Lets a claim use a backup from another namespace of the same name. */
   readonly allowsEarlierNamespace?: boolean;

@@ -13,7 +13,7 @@ export interface RunStateChange {
   readonly serviceIds: readonly string[];
   /** `start` also starts the replicas that have exited, and runs a finished job again. */
   readonly action: "stop" | "start" | "restart";
-  /** See `TaskRow.stopGraceMs`. */
+  /** Overrides the grace period of the tasks that stop. With 0, they are killed at once. */
   readonly graceMs?: number | undefined;
 }
 

@@ -95,7 +95,7 @@ export class CertificatePlanner {
     const state: HostState = { ...stored, isManaged: true };
     if (state.isRefused) return state;
     if (!isResumable(state)) {
-      // A change of leader that interrupts an attempt before its order says nothing about the host.
+      // An attempt that a leader change interrupted before it placed an order is not a failure.
       const mayRestart = state.isAttempting && state.failures <= MAX_IMMEDIATE_RESTARTS;
       const retryAt = mayRestart ? 0 : state.retryAt;
       if (!this.#hasPassed(Math.max(retryAt, state.issued?.renewAt ?? 0))) return state;

@@ -49,7 +49,8 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
 /** Returns the ways in which other routes take requests from a route. */
 function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly string[] {
   const { spec } = route;
-  // An Ingress learns of a shared host from an event, but a label has no events.
+  // An Ingress reports a shared host in an event. A label route has no events, so it needs a
+  // problem.
   const labeled = getRouteTenant(spec) === OPERATOR_TENANT ? listRouteHosts(spec) : [];
   const shared = labeled.filter((host) => hosts.isSharedWithoutAssignment(host));
   return [

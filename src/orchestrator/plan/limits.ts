@@ -116,7 +116,7 @@ export const MAX_IMAGE_VOLUMES = 32;
  */
 export const POLICY_RECHECK_INTERVAL_MS = 5_000;
 
-/** How long a new task waits for nodes to report its devices. They normally answer at once. */
+/** How long a new task waits for nodes to report whether they have the devices that it needs. */
 export const DEVICE_SEARCH_TIMEOUT_MS = 10_000;
 
 /** How often a task checks whether the data of its sidecars has been found. */

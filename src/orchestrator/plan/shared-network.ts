@@ -1,4 +1,4 @@
-// Keeps a sidecar, which joins the network namespace of another service, beside that owner.
+// Schedules each sidecar on the node of its owner, the service whose network namespace it joins.
 import {
   getServiceView,
   isTaskReady,

@@ -227,7 +227,8 @@ function describeUse(
   storage: SlotStorage | undefined,
 ): VolumeRow {
   const { spec } = draft.service;
-  // Any new node starts a global service with an empty volume, so only a backup makes it matter.
+  // A global service starts with an empty volume on each new node, so its data counts as required
+  // only if the volume has a backup schedule.
   const isBackedUp = BACKUP_LABELS.schedule in row.spec.Labels;
   const isRequired = row.binding !== undefined && (isBackedUp || !getServiceView(spec).isGlobal);
   const used = isRequired && row.data !== "required" ? { ...row, data: "required" as const } : row;

@@ -178,7 +178,7 @@ describe("the proxy process", { timeout: 300_000 }, () => {
     udp.close();
   });
 
-  it("serves from its worker while the main process is suspended", async () => {
+  it("keeps serving through a worker process while the main process is suspended", async () => {
     process.kill(getPid(), "SIGSTOP");
     await waitUntilServed().finally(() => process.kill(getPid(), "SIGCONT"));
   });

@@ -142,7 +142,7 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
     assert.deepEqual([...versions], ["1", "2"]);
   });
 
-  it("explains a missing image, and gets it from a node that did not build it", async (t) => {
+  it("reports an unavailable image, and copies it once a node that holds it is reachable", async (t) => {
     if (missing !== undefined) return cannotRun(t, missing);
     await shell("kvorum node update --availability drain h1");
     await host(1).stopEngine();

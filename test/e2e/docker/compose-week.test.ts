@@ -75,7 +75,7 @@ describe("a docker compose user on Kvorum", { timeout: 900_000 }, () => {
   });
 
   describe("with several projects at once", { concurrency: true }, () => {
-    it("has the same week, with spread replicas and no lost request", async (t) => {
+    it("gets the same output as from docker compose for a week's commands, and loses no request", async (t) => {
       if (missing !== undefined) return cannotRun(t, missing);
       const transcript = await compare("shop");
       assert.deepEqual(transcript.match(/status [^0]|gave up/g), ["status 3"]);
@@ -101,7 +101,7 @@ describe("a docker compose user on Kvorum", { timeout: 900_000 }, () => {
       });
     });
 
-    it("is left without the job of run --rm after its client has died", async (t) => {
+    it("has the job of run --rm removed after its client has died", async (t) => {
       if (missing !== undefined) return cannotRun(t, missing);
       const run = "kvorum compose -p killed run --rm box sh -c 'echo ready; sleep 3' > killed.txt";
       await shell(

@@ -62,7 +62,7 @@ export class ProxyProcessClient implements TrafficProxy {
   #identity: string | undefined;
   /** The reason why the last attempt to reach the desired state failed, or empty. */
   #error = "";
-  /** The ports in the last status. They stand in while the process restarts. */
+  /** The port states in the last status, which are reported while the process restarts. */
   #lastPorts: ProxyStatus["ports"] = {};
   #retryTimer: Disposable | undefined;
   #isClosed = false;
@@ -187,7 +187,7 @@ export class ProxyProcessClient implements TrafficProxy {
     this.#options.logger.info("Started the proxy", { pid: child.pid });
   }
 
-  /** Has a process of another release or with other settings hand its ports to a new one. */
+  /** Replaces a proxy process whose release or settings are outdated, keeping its ports open. */
   async #replace({ link, pid }: Connection): Promise<void> {
     const { logger } = this.#options;
     logger.info("Replacing the proxy, because its program or settings have changed", { pid });

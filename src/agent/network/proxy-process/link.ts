@@ -102,7 +102,8 @@ export class ProcessLink {
         else if (reply.error === undefined) resolve(reply.value as Result<M>);
         else reject(new KvorumError("unavailable", reply.error));
       };
-      // Wait in two halves, so that a process that was suspended reads the reply first.
+      // Split the timeout in two, so that a process that resumes from suspension can read a pending
+      // reply before it times out.
       let timeout = this.#clock.after(CALL_TIMEOUT_MS / 2, () => {
         timeout = this.#clock.after(CALL_TIMEOUT_MS / 2, () =>
           settle(new KvorumError("timeout", "the proxy process does not respond")),

@@ -80,11 +80,11 @@ export class MainProcess {
       // The agent may have sent new ports in the meantime.
       if (isOver && this.#drainingSince === since) return false;
     }
-    // The successor decides for both processes, because only it can be reached.
+    // After a handover, only the successor has the control socket, so it decides when both exit.
     if (this.#successor !== undefined) return this.#successor.isOpen;
     if (this.#control?.isCurrent === false) return false;
     const graceMs = this.#arguments.settings.gracePeriodMs;
-    // A successor waits for the agent that has asked for it, even without a grace period.
+    // A successor waits for the agent to connect to it, even if the grace period is zero.
     const limitMs = this.#agent === undefined ? Math.max(graceMs, CALL_TIMEOUT_MS) : graceMs;
     return this.#agent?.isOpen === true || realClock.now() - this.#agentLostAt < limitMs;
   }
@@ -144,7 +144,7 @@ export class MainProcess {
   };
 
   readonly #listen = async (server: Server, at: HostPort): Promise<void> => {
-    // If the predecessor has exited, its ports are free.
+    // Share the socket of the process being replaced. If that has exited, bind the port instead.
     const shared = this.#isTakingOver
       ? await this.#predecessor?.call("getSocket", at).catch(() => undefined)
       : undefined;

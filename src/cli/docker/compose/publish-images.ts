@@ -105,7 +105,7 @@ function mayPublish(
   if (reference.includes("@") || isProcessImage(reference)) return false;
   if (localId === undefined && service.pull_policy === "always") return false;
   if (parseDeliveredImage(deployed?.Image ?? "") !== undefined) return true;
-  // A service that was deployed without deliveries must not restart until its image changes.
+  // Switching to a delivery tag replaces the tasks, so wait until they are replaced anyway.
   const isUnchanged =
     deployed?.Image === reference && deployed.Labels?.[IMAGE_ID_LABEL] === localId;
   return options.supportsDeliveries && (isForced(key, options) || !isUnchanged);

@@ -63,7 +63,7 @@ const hasAddress = (swarm: KubeSwarm, name: string) =>
 const RESTRICTED = { annotations: { "nginx.ingress.kubernetes.io/whitelist-source-range": "::1" } };
 
 describe("an Ingress that is not served as written", () => {
-  it("has an event, a problem and no address while an older Ingress has its rule", async () => {
+  it("gets an event, a problem and no address if an older Ingress has the same host and path", async () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "shop", { rules: [rule("shop.test", "/app")] });
     swarm.apply("Ingress", "copy", { spec: { rules: [rule("shop.test", "/app/")] } }, RESTRICTED);

@@ -68,7 +68,7 @@ describe("the restrictions of a Service", () => {
     assert.match(swarm.list("Event")[0]?.message ?? "", /older release/);
   });
 
-  it("come from annotations too", () => {
+  it("are read from annotations as well as from the spec", () => {
     const read = (name: string, value: string, loadBalancerSourceRanges: string[] = []) =>
       readServiceAccess(buildService({ loadBalancerSourceRanges }, { [CLOUD + name]: value }));
     const name = "load-balancer-source-ranges";

@@ -8,6 +8,7 @@ import { readProjectFile } from "./files.ts";
 const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.1.0": 4,
   "0.2.0": 5,
+  "0.3.0": 6,
 };
 
 describe("the version", () => {

@@ -9,21 +9,27 @@ import { promisify } from "node:util";
 import { cannotRun } from "./missing.ts";
 
 /**
- * The commits of earlier builds. They all report version 0.1.0, so each is named after the newest
- * data format that it writes.
+ * The commits of earlier builds. Most report version 0.1.0, so each is named after the newest data
+ * format that it writes.
  */
 const COMMITS = {
   "format-1": "2c957f3",
   "format-2": "d1cff22",
   "format-3": "2cb7a45",
   "format-4": "0bacf2ec",
+  "format-5": "ff3a4c75",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
 /** The earlier builds that the rolling upgrade test starts from, oldest first. */
-export const OLD_BUILDS: readonly OldBuild[] = ["format-1", "format-2", "format-4"];
+export const OLD_BUILDS: readonly OldBuild[] = ["format-1", "format-2", "format-4", "format-5"];
 /** The earlier builds that include an orchestrator. */
-export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = ["format-2", "format-3", "format-4"];
+export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
+  "format-2",
+  "format-3",
+  "format-4",
+  "format-5",
+];
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const CACHE_HOME = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");

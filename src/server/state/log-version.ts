@@ -7,7 +7,8 @@
  * - 2: the cluster version, and the fields listed in `field-versions.ts`.
  * - 3: the extended workload model, Kubernetes resources, and newer Consul objects.
  * - 4: volume objects for all front ends, with holds and stale copies.
+ * - 5: custom resources, webhooks, service account tokens, and notifications.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 4;
+export const LOG_VERSION = 5;

@@ -27,6 +27,14 @@ const CONFIG = {
   performance: { raft_multiplier: 3 },
   autopilot: { server_stabilization_time: "100ms", cleanup_dead_servers: false },
 };
+/** The data format of an unencrypted cluster while it still has a server of each build. */
+const UNCHANGED_FORMATS = {
+  "format-1": 1,
+  "format-2": 1,
+  "format-3": 3,
+  "format-4": 4,
+  "format-5": 5,
+};
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 
 /** Three servers of an earlier release under write load, with an old and a new client agent. */
@@ -172,7 +180,7 @@ async function upgradeOneServer(scenario: Scenario): Promise<void> {
   await scenario.restartBySnapshot(second, old);
   await scenario.checkCli(old, upgraded);
   assert.equal(cluster.running.length, 3);
-  const format = scenario.build === "format-4" ? 4 : 1;
+  const format = UNCHANGED_FORMATS[scenario.build];
   assert.deepEqual(cluster.servers.map(readFormat), [format, format, format]);
 
   // The old build must still open the data directory of a server that was leader while running the
@@ -184,7 +192,7 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   const { cluster, old } = scenario;
   for (const server of cluster.servers) await scenario.restart(server, PROGRAM);
   await until("every server raises its format", () =>
-    cluster.servers.every((server) => readFormat(server) === 5),
+    cluster.servers.every((server) => readFormat(server) === 6),
   );
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
@@ -198,7 +206,7 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
 
   scenario.start(stopped, old);
   await until("the old build exits", () => !stopped.running);
-  assert.match(stopped.logTail(5), /format 5 is newer than/);
+  assert.match(stopped.logTail(5), /format 6 is newer than/);
   scenario.start(stopped, PROGRAM);
   await waitUntilHealthy(cluster);
 }

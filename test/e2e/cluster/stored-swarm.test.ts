@@ -134,7 +134,7 @@ describe("an encrypted swarm stored in data format 2", { timeout: 300_000 }, () 
       await until("the server lists nodes", () => server.api.json("GET", "/v1/engine/nodes"));
       await checkResponses(server, Object.entries(expected.responses));
       await checkWorks(server, expected);
-      assert.equal(readFormat(server), 5);
+      assert.equal(readFormat(server), 6);
     });
   });
 

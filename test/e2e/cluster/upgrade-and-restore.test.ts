@@ -173,7 +173,7 @@ async function upgrade(swarm: Swarm, writers: Writers): Promise<void> {
     await waitUntilHealthy(swarm.cluster);
   }
   await until("the data format is upgraded", () =>
-    swarm.servers.every((server) => readFormat(server) === 5),
+    swarm.servers.every((server) => readFormat(server) === 6),
   );
   await swarm.waitUntilReady();
 }

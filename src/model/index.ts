@@ -25,6 +25,7 @@ export {
   TASK_STREAM_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "./event.ts";
+export type * from "./explanations.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";
 export type * from "./kv.ts";
@@ -40,6 +41,7 @@ export type * from "./operator.ts";
 export type * from "./options.ts";
 export * from "./overview.ts";
 export * from "./pages.ts";
+export * from "./problems.ts";
 export * from "./registration-ids.ts";
 export {
   convertCutoffsToLeaderClock,

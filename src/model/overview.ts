@@ -1,3 +1,5 @@
+import type { Explanation } from "./explanations.ts";
+
 /**
  * The cluster overview. These types are also the JSON of `GET /v1/internal/ui/overview`. Times are
  * Unix milliseconds, and an empty string means that a field does not apply.
@@ -8,8 +10,10 @@ export interface ClusterOverview {
   readonly Quorum: OverviewQuorum;
   /** True if the cluster uses the orchestrator and the token may read its objects. */
   readonly Orchestrated: boolean;
+  /** True if the caller may not see everything, so that an empty list does not mean all is well. */
+  readonly Partial: boolean;
   /** Ordered by severity, then from newest to oldest. */
-  readonly Problems: readonly ClusterProblem[];
+  readonly Problems: readonly ReportedProblem[];
   readonly Rollouts: readonly Rollout[];
   /** Ordered by name. */
   readonly Nodes: readonly OverviewNode[];
@@ -87,10 +91,19 @@ export interface ClusterProblem {
   readonly Node: string;
   /** The original error message from the scheduler, Docker Engine or a health check. */
   readonly Message: string;
+  /** `Message` as a code with parameters, if it is one of Kvorum's own sentences. */
+  readonly Reason?: Explanation;
+  readonly Remedies?: readonly Explanation[];
   /** The number of tasks, failures or checks that are grouped into this problem. */
   readonly Count: number;
   /** When the problem last occurred or began, if that is known. */
   readonly At?: number;
+  /** When the problem began, if the replicated state shows it. */
+  readonly Since?: number;
+  /** True if the failure is only history, because all replicas have been ready again for a while. */
+  readonly Recovered?: boolean;
+  /** The ID of the problem that caused this one, such as that of a node that is down. */
+  readonly CausedBy?: string;
   /** The most recently affected task, whose logs explain a failure. */
   readonly TaskID?: string;
   /** The name of the affected container, if the task has named containers. */
@@ -114,6 +127,17 @@ export interface ClusterProblem {
   readonly Check?: string;
   /** The Kubernetes object as `Kind namespace/name`, if the problem is about one. */
   readonly Resource?: string;
+  /** The volume, for `backup-missed`. */
+  readonly Volume?: string;
+}
+
+/** A problem as the API reports it. */
+export interface ReportedProblem extends ClusterProblem {
+  /** Stays the same while the cause lasts, even if `Code`, `Severity` or the task changes. */
+  readonly ID: string;
+  readonly Since: number;
+  /** The problems of services that this problem has caused. They are not listed separately. */
+  readonly Effects?: readonly ClusterProblem[];
 }
 
 /** An update or rollback that has not finished. */

@@ -14,6 +14,7 @@ import type { FairLockNotifier } from "./lock-handover.ts";
 import type { LogVersionTracker } from "./log-versions.ts";
 import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
+import type { ProblemStartTracker } from "./problem-starts.ts";
 import type { StoreQuota } from "./quota/quota.ts";
 import {
   type CommandBodies,
@@ -47,6 +48,7 @@ export interface ServerContext {
   readonly journal: Journal;
   readonly logVersions: LogVersionTracker;
   readonly quota: StoreQuota;
+  readonly problemStarts: ProblemStartTracker;
   /** Resource usage samples. Only the leader stores any. */
   readonly usage: UsageStore;
 }

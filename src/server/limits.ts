@@ -257,6 +257,10 @@ export const MAX_OVERVIEW_NODES = 1_000;
  */
 export const MAX_OVERVIEW_TASK_GROUPS = 3_000;
 export const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
+/** Maximum number of effects that are listed under one problem. */
+export const MAX_PROBLEM_EFFECTS = 20;
+/** A problem that a server has not seen for this long gets a new start time. */
+export const PROBLEM_MEMORY_MS = 30_000;
 /**
  * How long the first request for node usage waits for samples. A node takes its first sample one
  * second after it starts.

@@ -1,12 +1,14 @@
 import { TimeSlicer } from "../lib/platform/index.ts";
 import { compareStrings, sortInSteps } from "../lib/util/sort-steps.ts";
-import type {
-  Check,
-  ClusterOverview,
-  ClusterProblem,
-  MethodRequest,
-  OverviewNode,
-  OverviewQuorum,
+import {
+  type Check,
+  type ClusterOverview,
+  type ClusterProblem,
+  getProblemId,
+  type MethodRequest,
+  type OverviewNode,
+  type OverviewQuorum,
+  type ReportedProblem,
 } from "../model/index.ts";
 import { TASK_CHECK_NAME } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
@@ -15,6 +17,7 @@ import {
   MAX_OVERVIEW_MESSAGE_LENGTH,
   MAX_OVERVIEW_NODES,
   MAX_OVERVIEW_TASK_GROUPS,
+  MAX_PROBLEM_EFFECTS,
 } from "./limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
 import { describeQuotaUsage } from "./quota/messages.ts";
@@ -34,6 +37,14 @@ const NODE_HEALTH_CHECK_ID = "serfHealth";
 /** Reports whether the caller's token may read a node or a service of the catalog. */
 type CanRead = (resource: "node" | "service", name: string) => boolean;
 
+/** The part of the cluster that a caller may see. */
+interface Visibility {
+  readonly canRead: CanRead;
+  readonly canReadOperator: boolean;
+}
+
+const FULL_VISIBILITY: Visibility = { canRead: () => true, canReadOperator: true };
+
 /**
  * Builds the overview from this server's own state, so that it also works without a leader.
  * Includes only what the token may read.
@@ -43,16 +54,62 @@ export async function readClusterOverview(
   { service, workloads, options }: MethodRequest<"Internal.Overview">,
   orchestrator: OrchestratorService | undefined,
 ): Promise<ClusterOverview> {
-  const { access, platform } = context;
+  const { access, platform, state } = context;
   const authorizer = access.settings.enabled ? access.tokens.authorizer(options.token) : undefined;
-  const canRead: CanRead = (resource, name) => authorizer?.allows(resource, name, "read") ?? true;
   const canReadOperator = authorizer?.allowsGlobal("operator", "read") ?? true;
-  const showsWorkloads = workloads && canReadOperator;
-  const summary = showsWorkloads ? await orchestrator?.summarize() : undefined;
-  const { rollouts, services, runningTasks, ...scheduled } = summary ?? NO_WORKLOADS;
+  let isPartial = !canReadOperator || (!workloads && state.workloads.view().services.size > 0);
+  const canRead: CanRead = (resource, name) => {
+    const isAllowed = authorizer?.allows(resource, name, "read") ?? true;
+    isPartial ||= !isAllowed;
+    return isAllowed;
+  };
+  const summary = workloads && canReadOperator ? await orchestrator?.summarize() : undefined;
+  const { rollouts, services, runningTasks } = summary ?? NO_WORKLOADS;
+  const found = await inspectCluster(context, summary, { canRead, canReadOperator });
+  const problems =
+    service === "" ? found.problems : found.problems.flatMap((each) => narrow(each, service));
+  const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));
+  return {
+    Now: Math.round(platform.clock.wall()),
+    Quorum: found.quorum,
+    Orchestrated: summary !== undefined,
+    Partial: isPartial,
+    Problems: problems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenProblem),
+    Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
+    Nodes: service === "" ? limitNodes(found.nodes) : [],
+    Totals: {
+      Problems: problems.length,
+      Rollouts: selectedRollouts.length,
+      Nodes: found.nodes.length,
+      Services: services,
+      RunningTasks: runningTasks,
+    },
+  };
+}
 
-  const Quorum = getQuorum(context, canRead);
-  const slices = new TimeSlicer(platform.clock);
+/** Returns all problems that this server sees, the most severe first. Applies no ACLs. */
+export async function listClusterProblems(
+  context: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+): Promise<readonly ReportedProblem[]> {
+  const summary = await orchestrator?.summarize();
+  const { problems } = await inspectCluster(context, summary, FULL_VISIBILITY);
+  return problems.map(shortenProblem);
+}
+
+/** Adds the state of the servers and the catalog to the orchestrator's summary, if there is one. */
+async function inspectCluster(
+  context: ServerContext,
+  summary: WorkloadSummary | undefined,
+  { canRead, canReadOperator }: Visibility,
+): Promise<{
+  readonly quorum: OverviewQuorum;
+  readonly nodes: readonly OverviewNode[];
+  readonly problems: readonly ReportedProblem[];
+}> {
+  const scheduled = summary ?? NO_WORKLOADS;
+  const quorum = getQuorum(context, canRead);
+  const slices = new TimeSlicer(context.platform.clock);
   const view = context.state.freeze();
   const failing = await slices.drive(listFailingChecks(view, canRead));
   const agents = await slices.drive(
@@ -66,34 +123,52 @@ export async function readClusterOverview(
   const checkProblems = await slices.drive(
     groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
   );
-  const isSelected = ({ Service }: { readonly Service: string }): boolean =>
-    service === "" || Service.toLowerCase() === service.toLowerCase();
-  const problems = [
-    ...listQuorumProblems(Quorum, nodes),
+  const found = [
+    ...listQuorumProblems(quorum, nodes),
     ...(canReadOperator
       ? [...listDiskProblems(context, canRead), ...listQuotaProblems(context)]
       : []),
     ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
     ...scheduled.problems,
     ...checkProblems,
-  ].filter(isSelected);
-  const sortedProblems = await slices.drive(sortInSteps(problems, compareProblems));
-  const selectedRollouts = rollouts.filter(isSelected);
-  return {
-    Now: Math.round(platform.clock.wall()),
-    Quorum,
-    Orchestrated: summary !== undefined,
-    Problems: sortedProblems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenMessage),
-    Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
-    Nodes: service === "" ? limitNodes(nodes) : [],
-    Totals: {
-      Problems: problems.length,
-      Rollouts: selectedRollouts.length,
-      Nodes: nodes.length,
-      Services: services,
-      RunningTasks: runningTasks,
-    },
-  };
+  ];
+  const grouped = await slices.drive(groupByCause(context, found));
+  return { quorum, nodes, problems: await slices.drive(sortInSteps(grouped, compareProblems)) };
+}
+
+/** Identifies the problems, and moves each one that another has caused into its `Effects`. */
+function* groupByCause(
+  { problemStarts, platform }: ServerContext,
+  problems: readonly ClusterProblem[],
+): Generator<void, ReportedProblem[]> {
+  const now = platform.clock.wall();
+  problemStarts.expire(now);
+  const effects = new Map<string, ClusterProblem[]>();
+  for (const problem of problems) yield void effects.set(getProblemId(problem), []);
+  const causes = new Map<string, ReportedProblem>();
+  for (const problem of problems) {
+    yield;
+    const group = effects.get(problem.CausedBy ?? "");
+    if (group === undefined) {
+      const reported = problemStarts.identify(problem, now);
+      if (!causes.has(reported.ID)) causes.set(reported.ID, reported);
+    } else group.push(problem);
+  }
+  return [...causes.values()].map((cause) => {
+    const Effects = effects.get(cause.ID) ?? [];
+    return Effects.length === 0 ? cause : { ...cause, Effects };
+  });
+}
+
+function isAbout({ Service }: { readonly Service: string }, service: string): boolean {
+  return Service.toLowerCase() === service.toLowerCase();
+}
+
+/** Returns the part of a problem that concerns a service, if any. */
+function narrow(problem: ReportedProblem, service: string): readonly ReportedProblem[] {
+  if (isAbout(problem, service)) return [problem];
+  const Effects = problem.Effects?.filter((effect) => isAbout(effect, service)) ?? [];
+  return Effects.length === 0 ? [] : [{ ...problem, Effects }];
 }
 
 function getQuorum({ raft, members }: ServerContext, canRead: CanRead): OverviewQuorum {
@@ -269,7 +344,12 @@ function compareProblems(a: ClusterProblem, b: ClusterProblem): number {
   return getRank(a) - getRank(b) || (b.At ?? 0) - (a.At ?? 0);
 }
 
-function shortenMessage(problem: ClusterProblem): ClusterProblem {
+function shortenProblem(problem: ReportedProblem): ReportedProblem {
+  const Effects = problem.Effects?.slice(0, MAX_PROBLEM_EFFECTS).map(shortenMessage);
+  return { ...shortenMessage(problem), ...(Effects && { Effects }) };
+}
+
+function shortenMessage<P extends ClusterProblem>(problem: P): P {
   return { ...problem, Message: problem.Message.slice(0, MAX_OVERVIEW_MESSAGE_LENGTH) };
 }
 

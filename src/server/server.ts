@@ -48,6 +48,7 @@ import { ClusterMemberList } from "./members.ts";
 import { createServerMetrics } from "./metrics.ts";
 import { normalizeUuids } from "./normalize-uuids.ts";
 import { PeerDialer } from "./peer-dialer.ts";
+import { ProblemStartTracker } from "./problem-starts.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { ReadStreamLimiter } from "./read-streams.ts";
@@ -199,6 +200,7 @@ function createContext({
     journal: createServerJournal({ settings, platform }),
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
+    problemStarts: new ProblemStartTracker(),
     usage: new UsageStore({
       clock,
       view: () => hub.state.workloads.view(),

@@ -37,6 +37,7 @@ export function* summarizeBackups(
       Node: row.binding?.hostname ?? "",
       Message: `Volume ${volume}: ${reason}`,
       Count: 1,
+      Volume: volume,
     });
   }
   return { backups, problems };

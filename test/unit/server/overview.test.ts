@@ -5,6 +5,7 @@ import { realClock } from "../../../src/lib/platform/index.ts";
 import type { ClusterOverview } from "../../../src/model/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { readClusterOverview } from "../../../src/server/overview.ts";
+import { ProblemStartTracker } from "../../../src/server/problem-starts.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import { until } from "../../support/until.ts";
 import { TestCluster, WRITE } from "./cluster.ts";
@@ -50,6 +51,7 @@ describe("the overview of a cluster without the orchestrator", () => {
     const context = {
       access: { settings: { enabled: false } },
       platform: { clock: realClock },
+      problemStarts: new ProblemStartTracker(),
       quota: { getStatus: () => ({ level: "ok" }) },
       raft: {
         status: () => ({ ...status, configuration: { servers } }),

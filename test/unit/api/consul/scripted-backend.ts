@@ -317,6 +317,7 @@ const DEFAULTS: Required<Script> = {
     Now: 0,
     Quorum: { Leader: "", Voters: 0, FailureTolerance: 0, Servers: [] },
     Orchestrated: false,
+    Partial: false,
     Problems: [],
     Rollouts: [],
     Nodes: [],

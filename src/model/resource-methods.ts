@@ -5,9 +5,16 @@ import {
   optional,
   record,
   stringSchema,
+  throwSchemaError,
   unknownSchema,
 } from "../lib/util/schema.ts";
-import { type AnyKubeObject, type ApiFailure, KIND_NAMES, type Kind } from "./kubernetes/index.ts";
+import {
+  type AnyKubeObject,
+  type ApiFailure,
+  isCustomKind,
+  isResourceKind,
+  type Kind,
+} from "./kubernetes/index.ts";
 import { declareResponseType, defineReadMethod, defineWriteMethod } from "./method.ts";
 import type { ResourceChange, ResourceRow } from "./resources.ts";
 
@@ -44,7 +51,10 @@ export type ResourceWriteResult =
   | { readonly kind: "failed"; readonly failure: ApiFailure };
 
 const target = record<ResourceTarget>({
-  kind: oneOf(...KIND_NAMES),
+  kind: (value, path) => {
+    const kind = stringSchema(value, path);
+    return isResourceKind(kind) || isCustomKind(kind) ? kind : throwSchemaError("a kind", path);
+  },
   namespace: stringSchema,
   name: stringSchema,
 });

@@ -2,7 +2,7 @@ import { streamPages, TimeSlicer } from "../../lib/platform/index.ts";
 import { collectPages, mapPages } from "../../lib/util/page-stream.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type { ResourceDeleteOptions } from "../../model/index.ts";
-import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
   decodeObject,
@@ -36,7 +36,7 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
   const options = await readDeletion(request);
   const { object, isRemoved } = await client.delete({ target, ...options, evict: false });
   if (!isRemoved) return view.present(object);
-  const { group, plural } = RESOURCE_KINDS[target.kind];
+  const { group, plural } = getResourceInfo(target.kind);
   const details = { name: target.name, group, kind: plural, uid: object.metadata.uid };
   return buildSuccessStatus({ details });
 }
@@ -44,7 +44,7 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
 export async function deleteCollection(request: ApiRequest): Promise<undefined> {
   const { client, query, clock } = request;
   const { kind, namespace } = request.target;
-  if (kind === "Namespace" || (RESOURCE_KINDS[kind].namespaced && namespace === ""))
+  if (kind === "Namespace" || (getResourceInfo(kind).namespaced && namespace === ""))
     throw createMethodNotAllowedError();
   const options = await readDeletion(request);
   const selection = parseObjectSelector(request.target, query);

@@ -1,4 +1,4 @@
-import { type Kind, KUBERNETES_VERSION, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { getResourceInfo, type Kind, KUBERNETES_VERSION } from "../../model/kubernetes/index.ts";
 import {
   ACCESS_REVIEW_API_VERSION,
   ACCESS_REVIEW_KIND,
@@ -119,7 +119,7 @@ function listResources(groupVersion: string): object {
 }
 
 function describeResource({ kind, subresources }: ServedResource): readonly object[] {
-  const { plural, namespaced } = RESOURCE_KINDS[kind];
+  const { plural, namespaced } = getResourceInfo(kind);
   const shortName = SHORT_NAMES[kind];
   const main = {
     name: plural,

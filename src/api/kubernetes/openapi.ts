@@ -1,4 +1,4 @@
-import { KUBERNETES_VERSION, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { getResourceInfo, KUBERNETES_VERSION } from "../../model/kubernetes/index.ts";
 import {
   getSchemaName,
   OPENAPI_SCHEMAS,
@@ -52,7 +52,7 @@ function buildDocument(apiVersion: string): object {
  * options.
  */
 function describePath({ kind, view: { apiVersion } }: ServedResource): readonly [string, object] {
-  const { plural, namespaced } = RESOURCE_KINDS[kind];
+  const { plural, namespaced } = getResourceInfo(kind);
   const schema = getReference(apiVersion, kind);
   const patch = {
     "x-kubernetes-action": "patch",

@@ -1,5 +1,10 @@
-import { getApiVersion, KIND_NAMES, type Kind } from "../../model/kubernetes/index.ts";
-import { getSchemaForKind } from "../../model/kubernetes/schema/index.ts";
+import {
+  type BuiltInKind,
+  getApiVersion,
+  KIND_NAMES,
+  type Kind,
+} from "../../model/kubernetes/index.ts";
+import { getSchemaForKind, type StructType } from "../../model/kubernetes/schema/index.ts";
 import type { PodStreamName } from "./interfaces.ts";
 import { AUTOSCALER_V1_VIEW, createPassThroughView, type ResourceView } from "./views.ts";
 
@@ -7,6 +12,8 @@ import { AUTOSCALER_V1_VIEW, createPassThroughView, type ResourceView } from "./
 export interface ServedResource {
   readonly kind: Kind;
   readonly view: ResourceView;
+  /** The version and schema of the objects that `view` converts from and to. */
+  readonly stored: { readonly apiVersion: string; readonly type: StructType };
   readonly subresources: readonly Subresource[];
 }
 
@@ -26,12 +33,8 @@ const SCALABLE_KINDS: readonly Kind[] = [
 ];
 
 export const SERVED_RESOURCES: readonly ServedResource[] = [
-  ...KIND_NAMES.map((kind) => ({
-    kind,
-    view: createPassThroughView(getApiVersion(kind), kind),
-    subresources: listSubresources(kind),
-  })),
-  { kind: "HorizontalPodAutoscaler", view: AUTOSCALER_V1_VIEW, subresources: [] },
+  ...KIND_NAMES.map(describeBuiltInKind),
+  { ...describeBuiltInKind("HorizontalPodAutoscaler"), view: AUTOSCALER_V1_VIEW, subresources: [] },
 ];
 
 /** The API group versions of all stored resources. Each group's preferred version comes first. */
@@ -49,7 +52,12 @@ export function splitApiVersion(apiVersion: string): { group: string; version: s
   return { group: apiVersion.slice(0, Math.max(0, slash)), version: apiVersion.slice(slash + 1) };
 }
 
-function listSubresources(kind: Kind): readonly Subresource[] {
+function describeBuiltInKind(kind: BuiltInKind): ServedResource {
+  const view = createPassThroughView(getApiVersion(kind), kind);
+  return { kind, view, stored: view, subresources: listSubresources(kind) };
+}
+
+function listSubresources(kind: BuiltInKind): readonly Subresource[] {
   const hasStatus = getSchemaForKind(getApiVersion(kind), kind).fields.has("status");
   return [
     ...(hasStatus ? (["status"] as const) : []),

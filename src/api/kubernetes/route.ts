@@ -1,12 +1,13 @@
 import type { ResourceTarget } from "../../model/index.ts";
-import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
-import { SERVED_RESOURCES, type Subresource } from "./resources.ts";
+import { SERVED_RESOURCES, type ServedResource, type Subresource } from "./resources.ts";
 import { type ResourceView, SCALE_VIEW } from "./views.ts";
 
 /** The collection, object or subresource that a URL path names. */
 export interface ResourceRoute {
   readonly target: ResourceTarget;
+  readonly resource: ServedResource;
   readonly subresource: Subresource | undefined;
   readonly view: ResourceView;
 }
@@ -23,17 +24,17 @@ export function parseRoute(path: string): ResourceRoute {
   const [plural, name = "", child, excess] = segments.slice(isNamespaced ? 2 : 0);
   const resource = SERVED_RESOURCES.find(
     ({ kind, view }) =>
-      view.apiVersion === (core ?? grouped) && RESOURCE_KINDS[kind].plural === plural,
+      view.apiVersion === (core ?? grouped) && getResourceInfo(kind).plural === plural,
   );
   const subresource = resource?.subresources.find((each) => each === child);
   if (resource === undefined || subresource !== child || excess !== undefined)
     throw createPathNotFoundError();
-  const hasValidScope = RESOURCE_KINDS[resource.kind].namespaced
+  const hasValidScope = getResourceInfo(resource.kind).namespaced
     ? isNamespaced || name === ""
     : !isNamespaced;
   if (!hasValidScope) throw createPathNotFoundError();
   const view = subresource === "scale" ? SCALE_VIEW : resource.view;
-  return { target: { kind: resource.kind, namespace, name }, subresource, view };
+  return { target: { kind: resource.kind, namespace, name }, resource, subresource, view };
 }
 
 export function createMethodNotAllowedError(): StatusError {

@@ -2,9 +2,9 @@ import { getOwnEntry } from "../../lib/util/objects.ts";
 import type { ResourceTarget } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  getResourceInfo,
   type Kind,
   matchesSelector,
-  RESOURCE_KINDS,
   type SelectorRequirement,
 } from "../../model/kubernetes/index.ts";
 import { createBadRequestError, getNestedField } from "../../model/kubernetes/schema/index.ts";
@@ -81,7 +81,7 @@ export function parseObjectSelector(
   const fields = parseFieldSelector(target.kind, query.get("fieldSelector") ?? "");
   const findExact = (name: string): string =>
     fields.find(({ field, isEqual }) => isEqual && field === `metadata.${name}`)?.value ?? "";
-  const namespace = RESOURCE_KINDS[target.kind].namespaced
+  const namespace = getResourceInfo(target.kind).namespaced
     ? target.namespace || findExact("namespace")
     : "";
   return {

@@ -1,7 +1,9 @@
 import { formatSelector, type LabelSelector } from "../../model/kubernetes/index.ts";
 import {
   getNestedField,
+  getSchemaForKind,
   omitFields,
+  type StructType,
   toArrayOrEmpty,
   toObjectOrEmpty,
   type UnstructuredObject,
@@ -14,6 +16,8 @@ import {
 export interface ResourceView {
   readonly apiVersion: string;
   readonly kind: string;
+  /** The schema of the representation. */
+  readonly type: StructType;
   present(stored: UnstructuredObject): UnstructuredObject;
   /**
    * Converts the view back to the stored object. Fields that the view does not have are copied from
@@ -23,12 +27,14 @@ export interface ResourceView {
 }
 
 export function createPassThroughView(apiVersion: string, kind: string): ResourceView {
-  return { apiVersion, kind, present: (stored) => stored, store: (shown) => shown };
+  const type = getSchemaForKind(apiVersion, kind);
+  return { apiVersion, kind, type, present: (stored) => stored, store: (shown) => shown };
 }
 
 export const SCALE_VIEW: ResourceView = {
   apiVersion: "autoscaling/v1",
   kind: "Scale",
+  type: getSchemaForKind("autoscaling/v1", "Scale"),
   present(stored) {
     const selector = toObjectOrEmpty(getNestedField(stored, "spec.selector"));
     const labelSelector =
@@ -62,6 +68,7 @@ export const SCALE_VIEW: ResourceView = {
 export const AUTOSCALER_V1_VIEW: ResourceView = {
   apiVersion: "autoscaling/v1",
   kind: "HorizontalPodAutoscaler",
+  type: getSchemaForKind("autoscaling/v1", "HorizontalPodAutoscaler"),
   present(stored) {
     const cpu = toArrayOrEmpty(getNestedField(stored, "spec.metrics")).find(isCpuUtilization);
     const usage = toArrayOrEmpty(getNestedField(stored, "status.currentMetrics")).find(isCpuMetric);

@@ -1,16 +1,14 @@
 import { inputQueue } from "../../lib/platform/index.ts";
 import type { ResourceTarget } from "../../model/index.ts";
-import { formatTime, getApiVersion, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { formatTime, getResourceInfo } from "../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
   createConflictError,
   createNotFoundError,
   decodeObject,
   getNestedField,
-  getSchemaForKind,
   normalizeObject,
   StatusError,
-  type StructType,
   toObjectOrEmpty,
   type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
@@ -47,7 +45,7 @@ const MAX_GENERATED_NAME_LENGTH = 63;
 
 export async function createObject(request: ApiRequest): Promise<object> {
   const { target } = request;
-  if (RESOURCE_KINDS[target.kind].namespaced && target.namespace === "")
+  if (getResourceInfo(target.kind).namespaced && target.namespace === "")
     throw createMethodNotAllowedError();
   const input = await readInput(request);
   if (getNestedField(input, "metadata.resourceVersion") !== undefined)
@@ -72,7 +70,7 @@ export async function patchObject(request: ApiRequest): Promise<object> {
     throw createBadRequestError("force may not be specified for non-apply patch");
   return updateObject(request, function* (live) {
     if (live === undefined) throw createNotFoundError(target);
-    const patched = PATCHERS[mediaType](view.present(live), patch, getViewType(request));
+    const patched = PATCHERS[mediaType](view.present(live), patch, request.view.type);
     yield;
     checkDepthAndListLimits(patched);
     yield;
@@ -143,13 +141,13 @@ function* convertInput(
   input: UnstructuredObject,
   live: VersionedObject | undefined,
 ): Generator<void, UnstructuredObject> {
-  const object = normalize(request.target, request.view.store(input, live));
+  const object = normalizeObject(request.view.store(input, live), request.resource.stored.type);
   yield;
   return yield* recordManagedFieldsUpdate(live, object, getManager(request));
 }
 
 async function readInput(request: ApiRequest): Promise<UnstructuredObject> {
-  const body = await readObjectBody(request.http, getViewType(request));
+  const body = await readObjectBody(request.http, request.view.type);
   return inputQueue.call(() => decodeInput(request, body));
 }
 
@@ -179,7 +177,7 @@ async function store(
  */
 function decodeInput(request: ApiRequest, body: unknown, partial = false): UnstructuredObject {
   const { view, target } = request;
-  const { value, unknownFields } = decodeObject(body, getViewType(request), partial);
+  const { value, unknownFields } = decodeObject(body, request.view.type, partial);
   const expectations = [
     ["apiVersion", view.apiVersion],
     ["kind", view.kind],
@@ -237,22 +235,13 @@ function generateName({ random }: ApiRequest, input: UnstructuredObject): string
   return prefix.slice(0, MAX_GENERATED_NAME_LENGTH - SUFFIX_LENGTH) + suffix.join("");
 }
 
-function getManager({ query, http, target, subresource, clock }: ApiRequest): FieldManager {
+function getManager({ query, http, resource, subresource, clock }: ApiRequest): FieldManager {
   const program = http.get("user-agent").split("/")[0]?.slice(0, MAX_FIELD_MANAGER_LENGTH);
   const name = query.get("fieldManager") || program || "unknown";
   if (name.length > MAX_FIELD_MANAGER_LENGTH)
     throw createBadRequestError(
       `fieldManager may not be more than ${MAX_FIELD_MANAGER_LENGTH} characters`,
     );
-  const apiVersion = getApiVersion(target.kind);
-  const type = getSchemaForKind(apiVersion, target.kind);
+  const { apiVersion, type } = resource.stored;
   return { name, subresource, apiVersion, type, time: formatTime(clock.wall()) };
-}
-
-function getViewType({ view }: ApiRequest): StructType {
-  return getSchemaForKind(view.apiVersion, view.kind);
-}
-
-function normalize({ kind }: ResourceTarget, object: UnstructuredObject): UnstructuredObject {
-  return normalizeObject(object, getSchemaForKind(getApiVersion(kind), kind));
 }

@@ -33,13 +33,17 @@ import type {
  */
 export const KUBERNETES_VERSION = "v1.34.0+kvorum";
 
-export interface KindInfo {
+/** Identifies a resource in URLs and in RBAC rules. */
+export interface ResourceInfo {
   /** Empty for the core group. */
   readonly group: string;
-  /** The version in which objects are stored. */
-  readonly version: string;
   readonly plural: string;
   readonly namespaced: boolean;
+}
+
+export interface KindInfo extends ResourceInfo {
+  /** The version in which objects are stored. */
+  readonly version: string;
 }
 
 function namespaced(group: string, plural: string, version = "v1"): KindInfo {
@@ -50,7 +54,7 @@ function clusterScoped(group: string, plural: string): KindInfo {
   return { group, version: "v1", plural, namespaced: false };
 }
 
-/** Every kind that can be stored. Kind names are unique across groups. */
+/** The built-in kinds. Their names are unique across groups. */
 export const RESOURCE_KINDS = {
   ConfigMap: namespaced("", "configmaps"),
   Endpoints: namespaced("", "endpoints"),
@@ -89,8 +93,19 @@ export const RESOURCE_KINDS = {
   StorageClass: clusterScoped("storage.k8s.io", "storageclasses"),
 } as const;
 
-export type Kind = keyof typeof RESOURCE_KINDS;
-export const KIND_NAMES = Object.keys(RESOURCE_KINDS) as readonly Kind[];
+export type BuiltInKind = keyof typeof RESOURCE_KINDS;
+export const KIND_NAMES = Object.keys(RESOURCE_KINDS) as readonly BuiltInKind[];
+
+/**
+ * The `kind` under which a custom resource is stored: `PLURAL.GROUP`, followed by `:cluster` if it
+ * is cluster-scoped. It cannot collide with a kind of another group, so code that tests for
+ * `Service` never sees a custom `Service`. The API shows clients the kind that they defined.
+ */
+export type CustomKind = `${string}.${string}`;
+export type Kind = BuiltInKind | CustomKind;
+
+const CLUSTER_SUFFIX = ":cluster";
+const CUSTOM_KIND = /^[a-z0-9-]{1,63}\.[a-z0-9.-]{1,253}(?::cluster)?$/;
 
 type TypedObject =
   | ConfigMap
@@ -132,12 +147,30 @@ export type KubeObjectOfKind<K extends Kind> = K extends TypedObject["kind"]
 /** An object of any kind, as a union that `kind` discriminates. */
 export type AnyKubeObject = KubeObjectOfKind<Kind>;
 
-export function isResourceKind(name: string): name is Kind {
+/** Reports whether a name is that of a built-in kind. */
+export function isResourceKind(name: string): name is BuiltInKind {
   return Object.hasOwn(RESOURCE_KINDS, name);
 }
 
+export function isCustomKind(name: string): name is CustomKind {
+  return CUSTOM_KIND.test(name);
+}
+
+/** Returns the group, plural and scope of a built-in or custom kind. */
+export function getResourceInfo(kind: Kind): ResourceInfo {
+  if (isResourceKind(kind)) return RESOURCE_KINDS[kind];
+  const namespaced = !kind.endsWith(CLUSTER_SUFFIX);
+  const name = namespaced ? kind : kind.slice(0, -CLUSTER_SUFFIX.length);
+  const dot = name.indexOf(".");
+  return { group: name.slice(dot + 1), plural: name.slice(0, dot), namespaced };
+}
+
+export function toCustomKind({ group, plural, namespaced }: ResourceInfo): CustomKind {
+  return `${plural}.${group}${namespaced ? "" : CLUSTER_SUFFIX}`;
+}
+
 /** Returns the `apiVersion` of a kind's stored objects, such as `v1` or `apps/v1`. */
-export function getApiVersion(kind: Kind): string {
+export function getApiVersion(kind: BuiltInKind): string {
   const { group, version } = RESOURCE_KINDS[kind];
   return group === "" ? version : `${group}/${version}`;
 }

@@ -3,13 +3,14 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { buildResourceId, getResourceId, listResources } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  type BuiltInKind,
   formatTime,
   getApiVersion,
+  getResourceInfo,
   type Kind,
   type KubeObject,
   type KubeObjectOfKind,
   type ObjectMeta,
-  RESOURCE_KINDS,
 } from "../../model/kubernetes/index.ts";
 import { generateUuid } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -47,7 +48,7 @@ export class ObjectEditor {
   }
 
   getId(kind: Kind, name: string): string {
-    return buildResourceId(kind, RESOURCE_KINDS[kind].namespaced ? this.namespace : "", name);
+    return buildResourceId(kind, getResourceInfo(kind).namespaced ? this.namespace : "", name);
   }
 
   /** Reports whether an object is in the store. The creation of a staged one can still fail. */
@@ -62,7 +63,7 @@ export class ObjectEditor {
   }
 
   /** Returns the existing object, or else a new one that has only its type and metadata. */
-  getOrCreate<K extends Kind>(
+  getOrCreate<K extends BuiltInKind>(
     kind: K,
     name: string,
     fields: Partial<ObjectMeta> = {},
@@ -72,14 +73,14 @@ export class ObjectEditor {
   }
 
   /** Returns a new object that has only its kind, API version and metadata. */
-  buildHeader<K extends Kind>(
+  buildHeader<K extends BuiltInKind>(
     kind: K,
     name: string,
     fields: Partial<ObjectMeta> = {},
   ): KubeObject<K> {
     const metadata = {
       name,
-      ...(RESOURCE_KINDS[kind].namespaced && { namespace: this.namespace }),
+      ...(getResourceInfo(kind).namespaced && { namespace: this.namespace }),
       uid: generateUuid(this.random),
       creationTimestamp: formatTime(this.now),
       ...fields,

@@ -1,6 +1,6 @@
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { ObjectWritePrivileges, ResourceRow, ResourceTarget } from "../../model/index.ts";
-import { type Kind, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { getResourceInfo, type Kind } from "../../model/kubernetes/index.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
@@ -27,10 +27,10 @@ export function canAccessKubernetesResources(
   if (
     scope === "" &&
     access === "read" &&
-    (kind === "Namespace" || RESOURCE_KINDS[kind].namespaced)
+    (kind === "Namespace" || getResourceInfo(kind).namespaced)
   )
     return true;
-  if (kind !== "Namespace" && !RESOURCE_KINDS[kind].namespaced)
+  if (kind !== "Namespace" && !getResourceInfo(kind).namespaced)
     return access === "read" && PUBLIC_KINDS.includes(kind);
   return scope !== "" && authorizer.allows("kubernetes_namespace", scope, needed);
 }

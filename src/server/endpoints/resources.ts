@@ -7,7 +7,7 @@ import {
   type MethodResponse,
   type ResourceTarget,
 } from "../../model/index.ts";
-import { RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import type { ClusterRow } from "../../model/workload/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { IndexedResult, PageScan, StateStore, WatchSet } from "../state/index.ts";
@@ -21,7 +21,7 @@ export function readResources(
   { kind, namespace, name }: ResourceTarget,
   scan?: PageScan,
 ): IndexedResult<MethodResponse<"Kubernetes.List">["value"]> {
-  const isExact = name !== "" && (namespace !== "" || !RESOURCE_KINDS[kind].namespaced);
+  const isExact = name !== "" && (namespace !== "" || !getResourceInfo(kind).namespaced);
   const rows = isExact
     ? [getResource(state.resources.rows, kind, namespace, name) ?? []].flat()
     : state.resources.list(buildResourcePrefix(kind, namespace || undefined), name, scan);

@@ -1,4 +1,4 @@
-import { type ApiFailure, isResourceKind, RESOURCE_KINDS } from "../index.ts";
+import { type ApiFailure, getResourceInfo, isCustomKind, isResourceKind } from "../index.ts";
 
 /** A failure that the client receives as a Kubernetes `Status`. */
 export class StatusError extends Error {
@@ -57,11 +57,14 @@ export function createForbiddenError(subject: ErrorObjectRef, cause: string): St
   return new StatusError(403, "Forbidden", message, getDetails(subject));
 }
 
+/** Creates a 422 error. For a custom resource, `kind` is the kind that clients know. */
 export function createInvalidObjectError(
-  { kind, name }: ErrorObjectRef,
+  subject: ErrorObjectRef,
   errors: readonly FieldError[],
+  kind = subject.kind,
 ): StatusError {
-  const group = isResourceKind(kind) ? RESOURCE_KINDS[kind].group : "";
+  const { group } = getDetails(subject);
+  const { name } = subject;
   const causes = errors.slice(0, MAX_REPORTED_FIELDS);
   const list = causes.map(({ field, message }) => `${field}: ${message}`).join(", ");
   const summary = causes.length === 1 ? list : `[${list}]`;
@@ -70,9 +73,10 @@ export function createInvalidObjectError(
 }
 
 function getDetails({ kind, name }: ErrorObjectRef): { name: string; group: string; kind: string } {
-  const { group, plural } = isResourceKind(kind)
-    ? RESOURCE_KINDS[kind]
-    : { group: "", plural: kind };
+  const { group, plural } =
+    isResourceKind(kind) || isCustomKind(kind)
+      ? getResourceInfo(kind)
+      : { group: "", plural: kind };
   return { name, group, kind: plural };
 }
 

@@ -12,7 +12,8 @@ import {
 import {
   type AnyKubeObject,
   getApiVersion,
-  RESOURCE_KINDS,
+  getResourceInfo,
+  isResourceKind,
 } from "../../../model/kubernetes/index.ts";
 import {
   createAlreadyExistsError,
@@ -101,8 +102,9 @@ function planUpdate(object: AnyKubeObject, seen: number, row: ResourceRow | unde
 function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget): AnyKubeObject {
   if (exceedsDepth(input, MAX_OBJECT_DEPTH))
     throw createBadRequestError(`the object is nested more than ${MAX_OBJECT_DEPTH} levels deep`);
-  if (RESOURCE_KINDS[kind].namespaced === (namespace === ""))
+  if (getResourceInfo(kind).namespaced === (namespace === ""))
     throw createBadRequestError(`the namespace does not match the scope of ${kind}`);
+  if (!isResourceKind(kind)) throw createNotFoundError({ kind, name });
   const apiVersion = getApiVersion(kind);
   const metadata = {
     ...omitFields(

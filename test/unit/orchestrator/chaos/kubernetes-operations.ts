@@ -1,4 +1,4 @@
-import type { Kind } from "../../../../src/model/kubernetes/index.ts";
+import type { BuiltInKind } from "../../../../src/model/kubernetes/index.ts";
 import type { KubeSwarm } from "../kubernetes/support.ts";
 
 export interface Random {
@@ -9,7 +9,7 @@ export const NAMESPACES = ["default", "team"];
 const NAMES = ["a", "b"];
 const NODES = ["n1", "n2", "n3"];
 const WORKLOADS = ["Deployment", "StatefulSet", "DaemonSet", "ReplicationController"] as const;
-const DELETABLE: readonly Kind[] = [
+const DELETABLE: readonly BuiltInKind[] = [
   ...WORKLOADS,
   "ConfigMap",
   "ControllerRevision",
@@ -35,7 +35,7 @@ const PROPAGATIONS = [[], ["orphan"], ["foregroundDeletion"]];
 export function listOperations(swarm: KubeSwarm, random: Random): Record<string, () => void> {
   const pick = <T>(values: readonly T[]): T => values[random.int(values.length)] as T;
   const maybe = <T>(value: T): T | undefined => pick([value, undefined]);
-  const pickExisting = <K extends Kind>(kind: K) => {
+  const pickExisting = <K extends BuiltInKind>(kind: K) => {
     const objects = swarm
       .list(kind)
       .filter(({ metadata }) => (metadata.namespace ?? swarm.namespace) === swarm.namespace);
@@ -52,7 +52,7 @@ export function listOperations(swarm: KubeSwarm, random: Random): Record<string,
   });
   const storage = { resources: { requests: { storage: "1Gi" } } };
   const pickLabels = () => pick([{ app: pick(NAMES) }, { tier: "web" }, { app: "a", tier: "web" }]);
-  const create = (kind: Kind, name: string, fields: object, metadata: object = {}): void => {
+  const create = (kind: BuiltInKind, name: string, fields: object, metadata: object = {}): void => {
     if (swarm.get(kind, name) === undefined) swarm.apply(kind, name, fields, metadata);
   };
   const applyWorkload = (kind: (typeof WORKLOADS)[number], spec: object = {}): void => {
@@ -66,7 +66,7 @@ export function listOperations(swarm: KubeSwarm, random: Random): Record<string,
     const replicas = kind === "DaemonSet" ? {} : { replicas: random.int(4) };
     swarm.apply(kind, app, { spec: { selector, template, ...replicas, ...spec } });
   };
-  const deleteOne = (kind: Kind): void => {
+  const deleteOne = (kind: BuiltInKind): void => {
     const object = pickExisting(kind);
     if (object === undefined) return;
     const own = object.metadata.finalizers?.filter((name) => name.includes("/")) ?? [];

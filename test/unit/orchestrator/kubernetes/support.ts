@@ -2,9 +2,9 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { buildResourcePutChange, getResource, listResources } from "../../../../src/model/index.ts";
 import {
   type AnyKubeObject,
+  type BuiltInKind,
   formatTime,
   getApiVersion,
-  type Kind,
   type KubeObjectOfKind,
   RESOURCE_KINDS,
 } from "../../../../src/model/kubernetes/index.ts";
@@ -56,7 +56,7 @@ export class KubeSwarm extends FakeSwarm {
   }
 
   /** Creates an object. If the object exists, replaces the given top-level fields. */
-  apply(kind: Kind, name: string, fields: object, metadata: object = {}): void {
+  apply(kind: BuiltInKind, name: string, fields: object, metadata: object = {}): void {
     const before = this.get(kind, name);
     const apiVersion = getApiVersion(kind);
     const header = {
@@ -74,7 +74,7 @@ export class KubeSwarm extends FakeSwarm {
   }
 
   /** Deletes an object as the API server does. */
-  delete(kind: Kind, name: string, finalizers?: readonly string[]): void {
+  delete(kind: BuiltInKind, name: string, finalizers?: readonly string[]): void {
     const id = `${kind}/${RESOURCE_KINDS[kind].namespaced ? this.namespace : ""}/${name}`;
     const waits =
       kind === "Pod" ||
@@ -91,7 +91,7 @@ export class KubeSwarm extends FakeSwarm {
       );
   }
 
-  get<K extends Kind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
+  get<K extends BuiltInKind>(kind: K, name: string): KubeObjectOfKind<K> | undefined {
     return getResource(
       this.view.resources,
       kind,
@@ -100,11 +100,11 @@ export class KubeSwarm extends FakeSwarm {
     )?.object;
   }
 
-  list<K extends Kind>(kind: K): readonly KubeObjectOfKind<K>[] {
+  list<K extends BuiltInKind>(kind: K): readonly KubeObjectOfKind<K>[] {
     return listResources(this.view.resources, kind).map(({ object }) => object);
   }
 
-  names(kind: Kind): readonly string[] {
+  names(kind: BuiltInKind): readonly string[] {
     return this.list(kind).map(({ metadata }) => metadata.name);
   }
 

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import {
+  type BuiltInKind,
   getApiVersion,
   KIND_NAMES,
-  type Kind,
   RESOURCE_KINDS,
 } from "../../../../src/model/kubernetes/index.ts";
 import { getSchemaForKind, type ValueType } from "../../../../src/model/kubernetes/schema/index.ts";
@@ -51,7 +51,7 @@ export const OUTWARD_FIELDS = {
 };
 
 /** The kinds that a namespace's token can write. */
-export const TENANT_KINDS: readonly Kind[] = KIND_NAMES.filter(
+export const TENANT_KINDS: readonly BuiltInKind[] = KIND_NAMES.filter(
   (kind) => kind === "Namespace" || RESOURCE_KINDS[kind].namespaced,
 );
 

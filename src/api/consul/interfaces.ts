@@ -18,7 +18,14 @@ import type {
   RpcBackend,
   ServiceDefinition,
 } from "../../model/index.ts";
-import type { EngineRequest, EngineResponse, StoredBackup } from "../../model/workload/index.ts";
+import type {
+  EngineRequest,
+  EngineResponse,
+  LogSource,
+  StoredBackup,
+  TaskLogEvent,
+  TaskLogOptions,
+} from "../../model/workload/index.ts";
 import type { CallerAuthorizationPolicy } from "../callers/index.ts";
 import type { ConnectionLimits } from "./connection-limits.ts";
 import type { HttpsCredentials, HttpsOptions } from "./https.ts";
@@ -177,7 +184,16 @@ export interface SwarmMember {
   refine?(request: EngineRequest, response: EngineResponse): Promise<EngineResponse>;
   /** Stores an archive of project files, so that nodes can copy it. */
   storeFiles?(name: string, archive: AsyncIterable<Uint8Array>): Promise<void>;
-  /** Streams task logs from all nodes. Returns `undefined` if this is not a log request. */
+  /** Streams task logs from all nodes. */
+  taskLogs?(
+    of: LogSource,
+    options: {
+      readonly logOptions: TaskLogOptions;
+      readonly token: string;
+      readonly signal: AbortSignal;
+    },
+  ): Promise<AsyncIterable<TaskLogEvent>>;
+  /** Streams task logs in Docker's format. Returns `undefined` if this is not a log request. */
   logs(
     request: EngineRequest,
     options: { readonly token: string; readonly signal: AbortSignal },

@@ -7,11 +7,11 @@ import { parseLogTime } from "./log-time.ts";
  * Matches the node, service and task IDs that prefix a log line. They are displayed as
  * `web.1.2ca6a8ee4a29@node-1`.
  */
-export const SERVICE_LOG_PREFIX_PATTERN =
+const SERVICE_LOG_PREFIX_PATTERN =
   /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
 const STDOUT_STREAM = 1;
 const STDERR_STREAM = 2;
-export const SYSTEM_ERROR_STREAM_ID = 3;
+const SYSTEM_ERROR_STREAM_ID = 3;
 
 export const serviceLogsCommand: DockerCommand = {
   usage: "service logs [OPTIONS] SERVICE|TASK",
@@ -83,7 +83,7 @@ export const serviceLogsCommand: DockerCommand = {
  * Splits a log response into one frame per line. The response for a service with a TTY is plain
  * text, so it does not begin with a stream ID.
  */
-export async function* readLogFrames(
+async function* readLogFrames(
   chunks: AsyncIterable<Buffer>,
 ): AsyncGenerator<readonly DockerStreamFrame[]> {
   const reader = new DockerFrameReader();

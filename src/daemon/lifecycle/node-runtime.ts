@@ -27,7 +27,7 @@ export interface NodeRuntime {
   readonly node: SwarmNode;
   /** Handles the HTTP API's requests about this node. */
   readonly member: Required<
-    Pick<SwarmMember, "response" | "refine" | "needsNoToken" | "storeFiles">
+    Pick<SwarmMember, "response" | "refine" | "needsNoToken" | "storeFiles" | "taskLogs">
   > & {
     readonly logs: (
       ...args: Parameters<SwarmMember["logs"]>
@@ -69,6 +69,7 @@ export async function prepareNodeRuntime(
           return new DeliveredFileStore(platform.files, directory).write(name, archive);
         },
         needsNoToken: (request) => isAllowedWhileLocked(createApi(node), request),
+        taskLogs: async (of, { token, ...call }) => createApi(node, token).logs(of, call),
         logs: (request, { token, signal }) =>
           readLogs(createApi(node, token), request, { signal, clock: platform.clock }),
       },

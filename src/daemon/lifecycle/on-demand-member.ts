@@ -54,9 +54,10 @@ export function createOnDemandMember(options: OnDemandMemberOptions): SwarmMembe
       (await runtime()?.member.refine(request, response)) ?? response,
     storeFiles: async (name, archive) => (await startNode()).member.storeFiles(name, archive),
     needsNoToken: (request) => runtime()?.member.needsNoToken(request) ?? false,
+    taskLogs: async (of, call) => (await startAdmittedMember(options)).taskLogs(of, call),
     logs: (request, call) =>
       inner() !== undefined && isLogsRequest(request.method, request.path)
-        ? readNodeLogs(options, request, call)
+        ? startAdmittedMember(options).then((member) => member.logs(request, call))
         : undefined,
   };
 }
@@ -66,14 +67,16 @@ const JOINED_MEANWHILE = {
   body: { message: "The agent joined a cluster during the request; try again" },
 };
 
-async function readNodeLogs(
-  { runtime, inner, startNode }: OnDemandMemberOptions,
-  ...args: Parameters<SwarmMember["logs"]>
-): ReturnType<NodeRuntime["member"]["logs"]> {
+/** Makes the agent a node if necessary, and waits until the cluster has admitted it. */
+async function startAdmittedMember({
+  runtime,
+  inner,
+  startNode,
+}: OnDemandMemberOptions): Promise<NodeRuntime["member"]> {
   const isStarted = runtime() !== undefined;
   const { node, member } = await startNode();
   if (!isStarted && inner()?.joined === true) await node.admitted();
-  return member.logs(...args);
+  return member;
 }
 
 /**

@@ -47,3 +47,12 @@ export type TaskLogEvent =
       readonly kind: "missing";
       readonly nodes: readonly { readonly id: string; readonly name: string }[];
     };
+
+/** One line in the response of `GET /v1/workload/logs`. */
+export type ServiceLogRecord =
+  | (Omit<LogLine, "text"> & {
+      readonly kind: "line";
+      readonly taskId: string;
+      readonly text: string;
+    })
+  | Exclude<TaskLogEvent, { readonly kind: "lines" }>;

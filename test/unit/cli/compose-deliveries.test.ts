@@ -137,12 +137,11 @@ describe("a refused compose command", () => {
   });
 
   it("names the reason why logs are unavailable", async () => {
-    const query = "details=1&follow=0&since=&stderr=1&stdout=1&tail=all&timestamps=1";
     await using agent = await ScriptedAgent.start([
       readProject(service),
-      { request: `GET /v1/engine/services/s1/logs?${query}`, ...denial },
+      { request: "GET /v1/workload/logs/s1", ...denial },
     ]);
     const { err } = await kvorum(["compose", "-p", "shop", "logs"], agent);
-    assert.match(err, /logs of shop_app: Permission denied \(missing host: write\)/);
+    assert.match(err, /logs of shop_app: .*Permission denied \(missing host: write\)/);
   });
 });

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { encodeDockerFrame } from "../../../src/lib/docker-client/index.ts";
 import { withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
@@ -279,25 +278,34 @@ describe("compose logs", () => {
     request: "GET /v1/workload/namespace/shop",
     answer: JSON.stringify({ services, tasks }),
   };
-  const ids = "com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id";
-  const lines = ["new 5", "old 3", "old 4", "other 1", "other 2"].map((text) =>
-    Buffer.from(`2026-01-01T00:00:0${text.at(-1)}.000000000Z ${ids}=${text}\n`),
-  );
-  const framed = Buffer.concat(lines.map((line) => encodeDockerFrame(1, line)));
+  const encode = (records: readonly unknown[]): string =>
+    records.map((record) => `${JSON.stringify(record)}\n`).join("");
+  const lines = ["new 5", "old 3", "old 4", "other 1", "other 2"].map((line) => {
+    const [taskId, text] = line.split(" ");
+    return { kind: "line", taskId, stream: "stdout", at: Number(text) * 1000, text };
+  });
 
-  for (const [title, follow, answer] of [
-    ["without --follow", 0, framed],
-    ["with --follow", 1, framed],
-    ["for a service with a TTY", 0, Buffer.concat(lines)],
-  ] as const)
-    it(`prints the last lines of each replica in time order ${title}`, async () => {
-      const query = `details=1&follow=${follow}&since=&stderr=1&stdout=1&tail=2&timestamps=1`;
-      const logs = { request: `GET /v1/engine/services/s/logs?${query}`, answer };
-      await using agent = await ScriptedAgent.start([read, logs, read]);
+  for (const follow of [false, true])
+    it(`prints the last lines of each replica in time order ${follow ? "with" : "without"} --follow`, async () => {
+      const request = `GET /v1/workload/logs/s?${follow ? "follow=&" : ""}tail=2`;
+      await using agent = await ScriptedAgent.start([
+        read,
+        { request, answer: encode(lines) },
+        read,
+      ]);
       const args = ["compose", "-p", "shop", "logs", "--tail=2", ...(follow ? ["--follow"] : [])];
       const { out, err } = await kvorum(args, agent);
       assert.deepEqual([out, err], ["web-2  | 1\nweb-2  | 2\nweb-1  | 4\nweb-1  | 5\n", ""]);
     });
+
+  it("prints the available lines, and fails with the name of a node that did not respond", async () => {
+    const answer = encode([{ kind: "missing", nodes: [{ id: "n2", name: "h2" }] }, lines[0]]);
+    const logs = { request: "GET /v1/workload/logs/s", answer };
+    await using agent = await ScriptedAgent.start([read, logs, read]);
+    const { code, out, err } = await kvorum(["compose", "-p", "shop", "logs"], agent);
+    assert.deepEqual([code, out], [1, "web-1  | 5\n"]);
+    assert.match(err, /logs of web: node h2 is not available/);
+  });
 });
 
 describe("compose up", () => {

@@ -27,8 +27,7 @@ describe("the time range of logs", () => {
         answer: JSON.stringify({ services, tasks: [] }),
       },
       {
-        request:
-          "GET /v1/engine/services/a1/logs?details=1&follow=0&since=60.000&stderr=1&stdout=1&tail=all&timestamps=1&until=120.000",
+        request: "GET /v1/workload/logs/a1?since=60000&until=120000",
       },
     ]);
     const flags = ["--since=1970-01-01T00:01:00Z", "--until=1970-01-01T00:02:00Z", "-f"];

@@ -27,6 +27,7 @@ import { usageRoutes } from "./kvorum/usage.ts";
 import { volumeTransferRoutes } from "./kvorum/volume-transfers.ts";
 import { volumeRoutes } from "./kvorum/volumes.ts";
 import { workloadRoutes } from "./kvorum/workload.ts";
+import { workloadLogsRoute } from "./kvorum/workload-logs.ts";
 import { meshRoutes } from "./mesh.ts";
 import { operatorRoutes } from "./operator.ts";
 import { operatorStateRoutes } from "./operator-state.ts";
@@ -70,6 +71,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...dockerEngineRoutes,
   ...kubernetesRoutes,
   ...workloadRoutes,
+  workloadLogsRoute,
   ...volumeRoutes,
   ...volumeTransferRoutes,
   ...backupRoutes,

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import { encodeDockerFrame } from "../../../lib/docker-client/index.ts";
-import { type Clock, formatGoJsonTime } from "../../../lib/platform/index.ts";
+import { type Clock, formatFixedWidthNanoTime } from "../../../lib/platform/index.ts";
 import {
   asJsonObject,
   isJsonObject,
@@ -153,16 +153,10 @@ function errorLine(reason: string, clock: Clock): LogLine {
 
 function lineBytes({ at, text }: LogLine, prefix: string, { timestamps }: LogOptions): Buffer {
   return Buffer.concat([
-    Buffer.from(`${timestamps ? `${formatFixedTime(at)} ` : ""}${prefix}`),
+    Buffer.from(`${timestamps ? `${formatFixedWidthNanoTime(at)} ` : ""}${prefix}`),
     text,
     Buffer.from("\n"),
   ]);
-}
-
-/** Formats a timestamp with nine decimals, so that lines align. */
-function formatFixedTime(at: number): string {
-  const [seconds = "", fraction = ""] = formatGoJsonTime(at).replace(/Z$/, "").split(".");
-  return `${seconds}.${fraction.padEnd(9, "0")}Z`;
 }
 
 /**

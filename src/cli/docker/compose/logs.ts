@@ -1,19 +1,13 @@
 import { isTaskLive } from "../../../api/compose/index.ts";
-import { realClock } from "../../../lib/platform/index.ts";
+import { formatFixedWidthNanoTime, realClock } from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isOneOff, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
-import { readErrorResponse } from "../engine-api.ts";
 import type { DockerFlag } from "../flags.ts";
 import { parseLogTime } from "../log-time.ts";
-import {
-  readLogFrames,
-  SERVICE_LOG_PREFIX_PATTERN,
-  SYSTEM_ERROR_STREAM_ID,
-} from "../service-logs.ts";
 import { LogOrderBuffer } from "./log-order.ts";
 import { getComposeServiceName, listProjectFlagsWithout, readDeployedProject } from "./project.ts";
-import { readNamespace } from "./workload-api.ts";
+import { readNamespace, readServiceLogs } from "./workload-api.ts";
 
 /** How long to wait for lines that are still in transit, when following begins and ends. */
 const LATE_LINES_MS = 1000;
@@ -116,8 +110,8 @@ export async function printProjectLogs(
     if (follow && ended.size === 0) buffer.release();
     let timer: Disposable | undefined;
     try {
-      for await (const line of readLogLines(call, row, options)) {
-        const [prefix = "", time = "", taskId = ""] = SERVICE_LOG_PREFIX_PATTERN.exec(line) ?? [];
+      for await (const { taskId, at, text } of readLogLines(call, row, options)) {
+        const time = `${formatFixedWidthNanoTime(at)} `;
         const { slot = 0, nodeId = taskId } = (await findTask(taskId)) ?? {};
         if (flags.has("index") && flags.int("index", 0) !== slot) continue;
         const name = `${key}-${slot || taskId.slice(0, 6)}`.padEnd(width);
@@ -126,7 +120,7 @@ export async function printProjectLogs(
         buffer.add({
           replica: String(slot || nodeId),
           time,
-          output: `${label}${flags.bool("timestamps") ? time : ""}${line.slice(prefix.length)}`,
+          output: `${label}${flags.bool("timestamps") ? time : ""}${text}\n`,
           mayBeNew: follow && !ended.has(taskId),
         });
       }
@@ -144,26 +138,33 @@ export async function printProjectLogs(
   return (await Promise.all(services.map(printService))).every(Boolean);
 }
 
+/**
+ * Yields the lines of a service, and a line for each gap in a task's log. Throws at the end if
+ * nodes did not respond.
+ */
 async function* readLogLines(
   { api, flags }: DockerCommandContext,
   { id }: ServiceRow,
   { follow, since = "", until = "", signal }: LogOptions,
-): AsyncGenerator<string> {
+): AsyncGenerator<{ readonly taskId: string; readonly at: number; readonly text: string }> {
+  const toMs = (seconds: string): string => String(Math.trunc(Number(seconds) * 1000));
+  const tail = flags.string("tail", "all");
   const query = {
-    stdout: 1,
-    stderr: 1,
-    details: 1,
-    follow: Number(follow),
-    timestamps: 1,
-    since,
-    ...(until !== "" && { until }),
-    tail: flags.string("tail", "all"),
+    ...(follow && { follow: "" }),
+    ...(since !== "" && { since: toMs(since) }),
+    ...(until !== "" && { until: toMs(until) }),
+    ...(tail !== "all" && { tail }),
   };
-  const message = await api.open(`/services/${id}/logs`, query, signal);
-  if (message.statusCode !== 200) throw await readErrorResponse(message);
-  for await (const frames of readLogFrames(message))
-    for (const { stream, payload } of frames) {
-      if (stream === SYSTEM_ERROR_STREAM_ID) throw new Error(payload.toString("utf8").trimEnd());
-      yield payload.toString("utf8");
+  const missingNodes: string[] = [];
+  for await (const record of readServiceLogs(api, id, { query, ...(signal && { signal }) })) {
+    if (record.kind === "line") yield record;
+    else if (record.kind === "missing")
+      missingNodes.push(...record.nodes.map((node) => node.name || node.id));
+    else if (record.kind === "fault") {
+      const text = `kvorum: the logs of this task are incomplete: ${record.fault}`;
+      yield { taskId: record.taskId, at: realClock.wall(), text: text.replaceAll("\n", " ") };
     }
+  }
+  if (missingNodes.length > 0)
+    throw new Error(missingNodes.map((name) => `node ${name} is not available`).join(", "));
 }

@@ -1,4 +1,6 @@
 // Calls the agent's typed workload API.
+import { buffer } from "node:stream/consumers";
+import type { Answer } from "../../../api/client/index.ts";
 import {
   createComposeError,
   type TranslatedProject,
@@ -12,6 +14,7 @@ import {
   ControlError,
   type ControlFailure,
   type NamespaceContents,
+  type ServiceLogRecord,
 } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 import { describeErrorResponse, type EngineApiClient } from "../engine-api.ts";
@@ -41,14 +44,35 @@ export async function callWorkloadApi<T>(
     `/v1/workload/${path}`,
     body === undefined ? {} : { body: JSON.stringify(body) },
   );
+  if (response.status !== 200) throw toWorkloadApiError(response);
+  return JSON.parse(response.body.toString("utf8")) as T;
+}
+
+/** Streams the output of a service's tasks. `query` has the parameters of the logs route. */
+export async function* readServiceLogs(
+  api: EngineApiClient,
+  serviceId: string,
+  options: { readonly query: Readonly<Record<string, string>>; readonly signal?: AbortSignal },
+): AsyncGenerator<ServiceLogRecord> {
+  const message = await api.client.open("GET", `/v1/workload/logs/${serviceId}`, options);
+  const { statusCode: status = 500, headers } = message;
+  if (status !== 200) throw toWorkloadApiError({ status, headers, body: await buffer(message) });
+  let incomplete = "";
+  for await (const chunk of message.setEncoding("utf8")) {
+    const lines = `${incomplete}${chunk}`.split("\n");
+    incomplete = lines.pop() ?? "";
+    for (const line of lines) yield JSON.parse(line) as ServiceLogRecord;
+  }
+}
+
+function toWorkloadApiError(response: Pick<Answer, "status" | "headers" | "body">): Error {
   const text = response.body.toString("utf8");
-  if (response.status === 200) return JSON.parse(text) as T;
   const isJson = response.headers["content-type"]?.startsWith("application/json") === true;
   const failure = isJson ? (JSON.parse(text) as Partial<ControlFailure>) : {};
   if (failure.code !== undefined)
-    throw new ControlError(failure.code, failure.message ?? "", failure.object);
-  if ([404, 501].includes(response.status)) throw new WorkloadApiMissingError();
-  throw new KvorumError(
+    return new ControlError(failure.code, failure.message ?? "", failure.object);
+  if ([404, 501].includes(response.status)) return new WorkloadApiMissingError();
+  return new KvorumError(
     "unavailable",
     `Error response from the agent: ${describeErrorResponse(response)}`,
   );

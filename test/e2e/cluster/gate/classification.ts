@@ -52,7 +52,7 @@ const ROUTES = {
   admin: `
     POST /v1/workload/apply; GET /v1/workload/namespace/*name; GET /v1/workload/cluster;
     GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
-    PUT /v1/workload/files/*digest;
+    PUT /v1/workload/files/*digest; GET /v1/workload/logs/*id;
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
     POST /v1/workload/run-state; GET /v1/workload/projects;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;

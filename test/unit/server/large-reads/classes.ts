@@ -145,7 +145,8 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/connect/intentions/match /v1/connect/intentions/check /v1/connect/intentions/*id
     /v1/discovery-chain/*name /v1/openapi.json`),
   "is a stream of its own, with a limited backlog": words(`
-    /v1/snapshot /v1/watch /v1/agent/monitor /v1/agent/journal /v1/backup/archive/*id`),
+    /v1/snapshot /v1/watch /v1/agent/monitor /v1/agent/journal /v1/backup/archive/*id
+    /v1/workload/logs/*id`),
   "belongs to the web UI or the orchestrator, whose tests cover its size": words(`
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
     /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster

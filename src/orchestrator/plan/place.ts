@@ -52,6 +52,7 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
   if (groups.size === 0) return;
   const failures = buildNodeFailurePredicate(draft);
   for (const group of groups.values()) {
+    yield;
     if (group.some((task) => affectsNextPlacement(draft, task)))
       yield* placeOneByOne(draft, group, failures);
     else yield* placeGroup(draft, group, failures);

@@ -28,8 +28,8 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   const { isJob, isSuspended } = draft.view;
   recordImageVolumes(draft);
   adoptTaskVolumes(draft);
-  const hasNewBindings = recordVolumeBindings(draft);
-  const hasNewVolumes = recordVolumes(draft);
+  const hasNewBindings = yield* recordVolumeBindings(draft);
+  const hasNewVolumes = yield* recordVolumes(draft);
   planEndpoint(draft);
   if (isSuspended)
     stopTasksInSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });

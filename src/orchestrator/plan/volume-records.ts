@@ -142,7 +142,7 @@ function buildSlotVolume(
  * the tasks whose volumes are held or have moved. Returns whether anything is left to record, in
  * which case no task may be deleted yet.
  */
-export function recordVolumes(draft: ServiceDraft): boolean {
+export function* recordVolumes(draft: ServiceDraft): Generator<void, boolean> {
   const { volumes } = draft.planState;
   if (!volumes.isTracking) return false;
   let hasChanges = false;
@@ -159,6 +159,7 @@ export function recordVolumes(draft: ServiceDraft): boolean {
       }
       if (recordTaskVolumes(draft, task, node)) hasChanges = true;
       else volumes.checkedTasks.add(task);
+      yield;
     }
   }
   return hasChanges;

@@ -107,14 +107,15 @@ export function resolveVolumeNode(
 
 /**
  * Stores a volume binding for each slot that has started a task with a local volume, so that the
- * binding remains after the tasks are deleted. Returns whether any binding changed.
+ * binding remains after the tasks are deleted. Returns whether any binding changed. Yields between
+ * slots.
  */
-export function recordVolumeBindings(draft: ServiceDraft): boolean {
+export function* recordVolumeBindings(draft: ServiceDraft): Generator<void, boolean> {
   const { service } = draft;
   const changed: Record<string, VolumeBinding> = {};
   for (const [key, slot] of isStateful(service) ? draft.slots() : draft.openSlots()) {
-    if (typeof key !== "number" || !slot.some((task) => requiresLocalVolumeNode(service, task)))
-      continue;
+    if (typeof key !== "number" || !slot.some(hasTaskEverStarted)) continue;
+    yield;
     const binding = deriveBinding(service, key, slot, draft.findNode);
     if (binding !== undefined && binding !== service.volumeBindings?.[key]) changed[key] = binding;
   }

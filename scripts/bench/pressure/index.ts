@@ -169,6 +169,8 @@ async function measure(site: Site, part: string, work: () => Promise<void>): Pro
   add("peak memory of a server", "MiB", health.peakMemoryBytes / 2 ** 20);
   if (health.longestStallMs !== undefined)
     add("longest stall without garbage collection", "ms", health.longestStallMs);
+  if (health.longestMarkingStallMs !== undefined)
+    add("longest stall while V8 marks the heap", "ms", health.longestMarkingStallMs);
   if (errors.length + loadErrors.length + health.elections + health.crashes === 0) return;
   const details = { ...health, loadErrors, firstErrors: errors.slice(0, 3) };
   console.error(`  ${part} failed for ${contestant.name}`, details);

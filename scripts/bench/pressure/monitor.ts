@@ -9,6 +9,8 @@ export interface ServerHealth {
   readonly crashes: number;
   /** The longest CPU time of one event-loop tick without garbage collection, if it is reported. */
   readonly longestStallMs: number | undefined;
+  /** The same for ticks in which V8 was marking the heap. */
+  readonly longestMarkingStallMs: number | undefined;
   readonly peakMemoryBytes: number;
 }
 
@@ -25,7 +27,7 @@ export async function monitorServers(
   const readNewestTerm = async (): Promise<number> =>
     Math.max(...(await Promise.all(listRunning().map(readTerm))));
   const firstTerm = await readNewestTerm();
-  const stallsMs: number[] = [];
+  const maxima = new Map<string, number>();
   let peakMemoryBytes = 0;
   let isDone = false;
   const poll = async (): Promise<void> => {
@@ -34,7 +36,8 @@ export async function monitorServers(
       await sleep(POLL_INTERVAL_MS);
       for (const server of listRunning()) {
         peakMemoryBytes = Math.max(peakMemoryBytes, server.process.memory());
-        stallsMs.push(...(await readStalls(server)));
+        for (const { Name: name, Max: max } of await readSamples(server))
+          maxima.set(name, Math.max(max, maxima.get(name) ?? 0));
       }
     }
   };
@@ -45,7 +48,8 @@ export async function monitorServers(
   return {
     elections: (await readNewestTerm()) - firstTerm,
     crashes: servers.length - listRunning().length,
-    longestStallMs: stallsMs.length === 0 ? undefined : Math.max(...stallsMs),
+    longestStallMs: maxima.get("consul.runtime.stall.work"),
+    longestMarkingStallMs: maxima.get("consul.runtime.stall.marking"),
     peakMemoryBytes,
   };
 }
@@ -57,7 +61,7 @@ async function readTerm({ api }: ServerProcess): Promise<number> {
   return Number(self.Stats.raft.term);
 }
 
-async function readStalls({ api }: ServerProcess): Promise<readonly number[]> {
+async function readSamples({ api }: ServerProcess): Promise<Metrics["Samples"]> {
   const { Samples } = (await api.json("GET", "/v1/agent/metrics", REQUEST_OPTIONS)) as Metrics;
-  return Samples.filter(({ Name }) => Name.endsWith("runtime.stall.work")).map(({ Max }) => Max);
+  return Samples;
 }

@@ -337,6 +337,11 @@ export interface EventLoopStall {
   /** CPU time of the main thread, apart from garbage collection. */
   readonly workMs: number;
   readonly gcMs: number;
+  /**
+   * CPU time of the main thread while V8 was marking the heap. V8 then adds marking steps to
+   * allocations, and does not report them, so this includes the work that allocated.
+   */
+  readonly markingMs: number;
   /** Time in which the thread was not scheduled, stopped, paged out or blocked in a system call. */
   readonly offCpuMs: number;
   /** The activity that took the most time, such as `rpc KV.List`. */

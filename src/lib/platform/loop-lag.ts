@@ -15,6 +15,7 @@ const STALL_PARTS = [
   ["totalMs", "", "Event-loop stall"],
   ["workMs", ".work", "CPU time of an event-loop stall, apart from garbage collection"],
   ["gcMs", ".gc", "Garbage collection during an event-loop stall"],
+  ["markingMs", ".marking", "CPU time of an event-loop stall while V8 was marking the heap"],
   ["offCpuMs", ".off_cpu", "Time of an event-loop stall in which the process was not running"],
 ] as const;
 

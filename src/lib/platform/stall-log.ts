@@ -28,7 +28,8 @@ export function createStallLogger(
       loggedCauses.clear();
       longestLoggedMs = 0;
     }
-    const otherCause = stall.gcMs > stall.offCpuMs ? "garbage collection" : "process not running";
+    const isCollecting = stall.gcMs + stall.markingMs > stall.offCpuMs;
+    const otherCause = isCollecting ? "garbage collection" : "process not running";
     const cause = isOwnWork ? stall.cause : otherCause;
     const isNewCause = !loggedCauses.has(cause) && loggedCauses.size < STALL_LOG_LINES_PER_INTERVAL;
     if (!isNewCause && stall.totalMs < 2 * longestLoggedMs) {
@@ -42,6 +43,7 @@ export function createStallLogger(
       total_ms: Math.round(stall.totalMs),
       work_ms: Math.round(stall.workMs),
       gc_ms: Math.round(stall.gcMs),
+      ...(stall.markingMs >= 1 ? { marking_ms: Math.round(stall.markingMs) } : {}),
       off_cpu_ms: Math.round(stall.offCpuMs),
       ...(isOwnWork ? { cause_ms: Math.round(stall.causeMs) } : {}),
       ...(suppressed > 0 ? { suppressed } : {}),

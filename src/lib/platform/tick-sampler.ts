@@ -53,6 +53,8 @@ export class TickSampler implements Disposable {
   /** Time of each activity since the last sample. */
   readonly #activityMs = new Map<string, number>();
   #gcPauses: Span[] = [];
+  /** The latest period of incremental marking. Its end is infinite while it lasts. */
+  #marking: Span = { start: 0, end: 0 };
   #isDisposed = false;
   #mode: "tick" | "timer" | "parked" = "tick";
   #activeAt = performance.now();
@@ -77,9 +79,17 @@ export class TickSampler implements Disposable {
         end: startTime + duration,
       }));
       this.#gcPauses = [...this.#gcPauses, ...pauses].filter(({ end }) => end > neededFrom);
-      for (const kind of entries.map(getGcKind)) {
-        if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) onMarking(true);
-        else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) onMarking(false);
+      for (const entry of entries) {
+        const kind = getGcKind(entry);
+        const { start, end } = this.#marking;
+        if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) {
+          if (Number.isFinite(end))
+            this.#marking = { start: entry.startTime, end: Number.POSITIVE_INFINITY };
+          onMarking(true);
+        } else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) {
+          this.#marking = { start, end: Math.min(end, entry.startTime) };
+          onMarking(false);
+        }
       }
     });
     this.#gcObserver.observe({ entryTypes: ["gc"] });
@@ -181,15 +191,20 @@ export class TickSampler implements Disposable {
     if (ticks > 0) return void setImmediate(() => this.#reportAfter(ticks - 1));
     const tick = this.#unreported.shift();
     if (tick === undefined || this.#isDisposed) return;
-    const { start, end, totalMs, cpuMs, cause, causeMs } = tick;
+    const { totalMs, cpuMs, cause, causeMs } = tick;
     let gcMs = 0;
-    for (const pause of this.#gcPauses)
-      gcMs += Math.max(0, Math.min(end, pause.end) - Math.max(start, pause.start));
+    for (const pause of this.#gcPauses) gcMs += getOverlapMs(tick, pause);
     gcMs = Math.min(gcMs, totalMs);
     // The CPU time of a collection is unknown, so use the smaller of the two upper bounds.
-    const workMs = Math.min(cpuMs, totalMs - gcMs);
-    this.#report({ totalMs, workMs, gcMs, offCpuMs: totalMs - gcMs - workMs, cause, causeMs });
+    const runningMs = Math.min(cpuMs, totalMs - gcMs);
+    const markingMs = Math.min(runningMs, getOverlapMs(tick, this.#marking));
+    const [workMs, offCpuMs] = [runningMs - markingMs, totalMs - gcMs - runningMs];
+    this.#report({ totalMs, workMs, gcMs, markingMs, offCpuMs, cause, causeMs });
   }
+}
+
+function getOverlapMs(a: Span, b: Span): number {
+  return Math.max(0, Math.min(a.end, b.end) - Math.max(a.start, b.start));
 }
 
 function getGcKind(entry: PerformanceEntry): number {

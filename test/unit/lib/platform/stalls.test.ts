@@ -41,7 +41,7 @@ describe("an event-loop stall", () => {
       const start = process.cpuUsage();
       while (process.cpuUsage(start).user < 100_000) for (let at = 0; at < 1e6; at++);
     });
-    assert.ok(stall.workMs > 20, JSON.stringify(stall));
+    assert.ok(stall.workMs + stall.markingMs > 20, JSON.stringify(stall));
     const gauge = platform.metricsView
       .report()
       .Gauges.find(({ Name: name }) => name === "consul.runtime.longest_stall.work");
@@ -80,7 +80,7 @@ describe("the stall log", () => {
     const listener = createStallLogger(logger, clock);
     const log = (cause: string, { workMs = 0, gcMs = 0, offCpuMs = 0 }): void => {
       const totalMs = workMs + gcMs + offCpuMs;
-      listener({ totalMs, workMs, gcMs, offCpuMs, cause, causeMs: totalMs });
+      listener({ totalMs, workMs, gcMs, markingMs: 0, offCpuMs, cause, causeMs: totalMs });
     };
     return { lines, clock, log };
   }

@@ -28,6 +28,7 @@ export {
 export type * from "./explanations.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";
+export type * from "./kubelet-methods.ts";
 export type * from "./kv.ts";
 export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export {

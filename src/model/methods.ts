@@ -66,6 +66,7 @@ import type {
 } from "./operator.ts";
 import type { ClusterOverview } from "./overview.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
+import { KUBELET_METHODS } from "./kubelet-methods.ts";
 import { RESOURCE_METHODS } from "./resource-methods.ts";
 import {
   autopilotInputSchema,
@@ -186,6 +187,7 @@ const logChunk = record<TaskLogChunk>({
  */
 export const RPC_METHODS = {
   ...RESOURCE_METHODS,
+  ...KUBELET_METHODS,
   ...STREAM_METHODS,
   ...TRANSFER_METHODS,
   ...DELIVERY_METHODS,

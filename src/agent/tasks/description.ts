@@ -45,6 +45,7 @@ export class NodeDescriber {
   readonly #options: NodeDescriberOptions;
   #wake = new AbortController();
   #last: NodeDescription | undefined;
+  #kubeletPort: number | undefined;
   #resolveFirst: () => void = () => undefined;
   readonly #first = new Promise<void>((resolve) => (this.#resolveFirst = resolve));
 
@@ -72,6 +73,11 @@ export class NodeDescriber {
   /** Describes the node again without waiting for the next period. */
   refresh(): void {
     this.#wake.abort();
+  }
+
+  setKubeletPort(port: number): void {
+    this.#kubeletPort = port;
+    this.refresh();
   }
 
   /** Resolves with the description. Rejects with code `unavailable` if the agent stops first. */
@@ -121,6 +127,7 @@ export class NodeDescriber {
         ...base.Engine,
         Plugins: [...(base.Engine.Plugins ?? []), ...(processes ? [PROCESS_RUNTIME] : [])],
       },
+      ...(this.#kubeletPort && { KubeletPort: this.#kubeletPort }),
       ...(tlsInfo && { TLSInfo: tlsInfo }),
       ...(Object.keys(missing).length > 0 && { MissingCapabilities: missing }),
       ...(pressure !== undefined && { DiskPressure: pressure }),

@@ -1,5 +1,6 @@
 export { ContainerCommandRunner } from "./docker/exec.ts";
 export type {
+  ContainerAttemptLogOptions,
   TaskDeliveries,
   TaskDispatcherClient,
   TaskInstance,

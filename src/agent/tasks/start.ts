@@ -127,6 +127,11 @@ export interface TaskRunner {
   readonly idle: boolean;
   /** The tasks whose resource usage is sampled. */
   readonly measured: LocalTaskLister;
+  /** Returns all tasks on this node, running or not, with their latest status. */
+  listTasks(): readonly TaskRow[];
+  readonly readRunLogs: TaskDriver["logs"];
+  /** Adds the port of the kubelet's metrics to the node's description. */
+  setKubeletPort(port: number): void;
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
   /** Absent on a node without a Docker Engine. */
@@ -265,6 +270,10 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     },
     engine,
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
+    listTasks: () =>
+      tasks.all().map((task) => ({ ...task, status: (tasks.find(task.id) ?? task).status })),
+    readRunLogs: (task, logOptions, signal) => getDriver(task).logs(task, logOptions, signal),
+    setKubeletPort: (kubeletPort) => description.setKubeletPort(kubeletPort),
     refreshInventory: async () => inventory?.refresh(),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {

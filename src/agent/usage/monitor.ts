@@ -5,16 +5,18 @@ import {
   type RandomSource,
   RecurringTask,
   type ResourceUsageReader,
+  type UsageCounters,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   IDLE_USAGE_INTERVAL_MS,
   MISSED_SAMPLES_BEFORE_STALE,
   NodeUsageBuffer,
+  type NodeSample,
   USAGE_INTERVAL_MS,
 } from "../../model/index.ts";
 import { toUsageGauges } from "./gauges.ts";
-import type { LocalTaskLister } from "./interfaces.ts";
+import type { LocalTaskLister, UsageTarget } from "./interfaces.ts";
 import { computeNodeMetrics } from "./rates.ts";
 import { UsageReporter, type UsageReporterOptions } from "./reporter.ts";
 import { TaskSampler } from "./task-sampler.ts";
@@ -96,6 +98,20 @@ export class UsageMonitor implements Disposable {
     this.#hasten(ON_DEMAND_SAMPLE_DELAY_MS + spreadMs);
   }
 
+  get latestSample(): NodeSample | undefined {
+    return this.#log.latest?.sample;
+  }
+
+  /** Returns the counters of a container or process as of the latest sample. */
+  getLatestCounters(target: UsageTarget): UsageCounters | undefined {
+    return this.#sampler.getLatestCounters(target);
+  }
+
+  /** Reads the machine's current counters. */
+  readHost(): Promise<HostCounters> {
+    return this.#options.meter.readHost(this.#options.directory);
+  }
+
   /** Returns the latest sample as gauges, or none if it is stale. */
   listGauges(): readonly GaugeReading[] {
     const { node, clock } = this.#options;
@@ -118,12 +134,12 @@ export class UsageMonitor implements Disposable {
   }
 
   async #sample(): Promise<void> {
-    const { meter, directory, clock } = this.#options;
+    const { clock } = this.#options;
     const measured = this.#tasks?.list() ?? [];
     const intervalMs = measured.length === 0 ? IDLE_USAGE_INTERVAL_MS : USAGE_INTERVAL_MS;
     const previous = this.#previous;
     this.#dueAt = clock.now() + (previous === undefined ? ON_DEMAND_SAMPLE_DELAY_MS : intervalMs);
-    const host = await meter.readHost(directory);
+    const host = await this.readHost();
     const at = clock.now();
     this.#previous = { at, host };
     const tasks = await this.#sampler.sample(measured, this.#tasks?.engine);

@@ -1,7 +1,7 @@
 import type { Clock, ResourceUsageReader, UsageCounters } from "../../lib/platform/index.ts";
 import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { type ContainerUsage, getTaskDisplayName, type TaskSample } from "../../model/index.ts";
-import { fetchContainerStats } from "./engine-stats.ts";
+import { fetchEngineStats, toUsageCounters } from "./engine-stats.ts";
 import type { LocalTaskLister, TaskUsageTargets, UsageTarget } from "./interfaces.ts";
 import { computeRate, roundCpuCores } from "./rates.ts";
 
@@ -49,6 +49,10 @@ export class TaskSampler {
     return tasks.flatMap((task) => buildSample(task, before, after) ?? []);
   }
 
+  getLatestCounters(target: UsageTarget): UsageCounters | undefined {
+    return this.#previous.get(getKey(target));
+  }
+
   async #readProcesses(targets: readonly UsageTarget[]): Promise<Readings> {
     const directories = targets.filter((target) => target.kind === "process").map(getKey);
     const trees = await this.#meter.readProcessTrees(directories);
@@ -71,7 +75,7 @@ export class TaskSampler {
     }
     if (engine === undefined) return readings;
     await mapConcurrently(hidden, ENGINE_STATS_CONCURRENCY, async (id) => {
-      const counters = await fetchContainerStats(engine, id);
+      const counters = toUsageCounters(await fetchEngineStats(engine, id));
       if (counters !== undefined) readings.set(id, this.#addTime(counters));
     });
     return readings;

@@ -53,6 +53,7 @@ export function readPorts(reader: ConfigReader): PortSettings {
     dns: port("dns"),
     grpc: port("grpc"),
     kubernetes: port("kubernetes"),
+    kubelet: port("kubelet"),
     serfLan: port("serf_lan"),
     serfWan: port("serf_wan"),
   };

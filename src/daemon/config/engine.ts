@@ -25,6 +25,7 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
     host: none ? NO_ENGINE : readAddress(reader, "engine"),
     api: readAddress(reader, "engine_api"),
     processes,
+    podLogFiles: reader.bool("enable_pod_log_files"),
     ingressPorts: readIngressPorts(reader),
     publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };

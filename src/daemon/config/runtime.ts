@@ -35,6 +35,7 @@ export interface PortSettings {
   readonly dns: number;
   readonly grpc: number;
   readonly kubernetes: number;
+  readonly kubelet: number;
   readonly serfLan: number;
   readonly serfWan: number;
 }
@@ -114,6 +115,8 @@ export interface EngineSettings {
    * default in dev mode.
    */
   readonly processes: boolean;
+  /** Whether pods have log files even if no task on this node collects them. */
+  readonly podLogFiles: boolean;
   /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
   /** The ports on which this node serves HTTP routes. A port that is not positive is disabled. */

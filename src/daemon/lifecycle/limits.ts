@@ -97,3 +97,5 @@ export const EXTERNAL_NAME_LOOKUP_TIMEOUT_MS = 2_000;
 export const ACTIVATION_TIMEOUT_MS = 10_000;
 /** Interval at which that request checks the nodes. Each check reads all members and nodes. */
 export const ACTIVATION_POLL_INTERVAL_MS = 50;
+/** How long a node waits before it asks a server of an earlier version about Kubernetes again. */
+export const KUBELET_UPGRADE_RETRY_MS = 30_000;

@@ -98,6 +98,17 @@ export async function fetchWorkloadsActive(
   return value;
 }
 
+/** Blocks until the Kubernetes API is on or the query times out, and returns whether it is. */
+export async function fetchKubernetesEnabled(
+  backend: RpcBackend,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { value } = await runBlockingQuery({ minIndex: 1, signal }, (options, onCancel) =>
+    backend.call("Kubelet.Enabled", { options: { ...options, ...STALE_READ } }, onCancel),
+  );
+  return value;
+}
+
 type Query<T> = (options: ReadOptions, onCancel: (run: () => void) => void) => MaybeAsync<T>;
 
 /** Runs a blocking query that is cancelled when the signal aborts. */

@@ -20,6 +20,7 @@ import { getTaskDirectory } from "./activation.ts";
 import type { AssignmentWatcher } from "./assignment-watcher.ts";
 import { startDeliveries } from "./deliveries.ts";
 import { NODE_DRAIN_POLL_INTERVAL_MS, NODE_DRAIN_TIMEOUT_MS } from "./limits.ts";
+import { startKubeletOnDemand } from "./on-demand-kubelet.ts";
 import { LogSender } from "./log-sender.ts";
 import { fetchNodeNetworks, sendNodeReport } from "./node-calls.ts";
 import { TaskServiceRegistrar } from "./registrations.ts";
@@ -182,6 +183,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     processes: config.engine.processes ? environment : undefined,
   });
   scope.use(options.usage.track(runner.measured));
+  const kubelet = startKubeletOnDemand(scope, { ...options, runner, directory });
   const backups =
     transfers &&
     backupModule?.startVolumeBackups(scope, { ...options, runner, volumes: transfers.launcher });
@@ -210,6 +212,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     async end() {
       ending = true;
       overlay?.withdrawAttachable();
+      await kubelet.removeLogs().catch(crashOnBug);
       await runner.removeAll();
       await registrations.keepOnly(new Set());
       await deliveries.removeFiles().catch(crashOnBug);

@@ -63,6 +63,7 @@ export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { readBootId } from "./process-identity.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
 export { withoutAdminCapabilities } from "./process-launch.ts";
+export { formatProcessMetrics } from "./process-metrics.ts";
 export { sendSignal } from "./process-table.ts";
 export { signalGroup, startProcess } from "./processes.ts";
 export { SystemRandom } from "./random.ts";

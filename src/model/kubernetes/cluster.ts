@@ -29,6 +29,7 @@ export interface Node extends KubeObject<"Node"> {
     readonly conditions?: readonly Condition[];
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
     readonly nodeInfo?: StringMap;
+    readonly daemonEndpoints?: { readonly kubeletEndpoint: { readonly Port: number } };
   };
 }
 

@@ -11,3 +11,4 @@ export * from "./quantity.ts";
 export * from "./selectors.ts";
 export * from "./service-access.ts";
 export * from "./workloads.ts";
+export * from "./build-info.ts";

@@ -196,6 +196,8 @@ export interface NodeDescription {
   readonly ReportsVolumes?: boolean;
   /** True if the agent can back up and restore volumes. This field is not part of Docker's API. */
   readonly HasBackupRepository?: boolean;
+  /** The port on which the agent serves the kubelet's metrics. It is not part of Docker's API. */
+  readonly KubeletPort?: number;
 }
 
 export interface ServiceRow extends Row {

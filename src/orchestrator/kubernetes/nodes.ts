@@ -77,7 +77,7 @@ function buildNode(pass: ReconcileContext, row: NodeRow, name: string): Node {
   const labels = { ...row.spec.Labels, ...getBuiltInLabels(row) };
   const header = withMetadata(pass.getOrCreate("Node", name), { labels });
   const { unschedulable: _previous, ...spec } = existing?.spec ?? {};
-  const { Resources, Platform, Engine } = row.description ?? {};
+  const { Resources, Platform, Engine, KubeletPort } = row.description ?? {};
   const capacity = {
     cpu: canonicalizeQuantity(`${Math.round((Resources?.NanoCPUs ?? 0) / 1e6)}m`) ?? "0",
     memory: canonicalizeQuantity(`${Math.floor((Resources?.MemoryBytes ?? 0) / 1024)}Ki`) ?? "0",
@@ -112,6 +112,7 @@ function buildNode(pass: ReconcileContext, row: NodeRow, name: string): Node {
         { type: "InternalIP", address: row.status.address },
         { type: "Hostname", address: name },
       ],
+      ...(KubeletPort && { daemonEndpoints: { kubeletEndpoint: { Port: KubeletPort } } }),
       nodeInfo: {
         architecture: normalizeArchitecture(Platform?.Architecture ?? ""),
         operatingSystem: Platform?.OS ?? "",

@@ -296,6 +296,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Swarm.Policies": {
     authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
   },
+  "Kubelet.Enabled": OPEN,
+  "Kubelet.Pods": { authorize: checkKnownNode },
+  "Kubelet.Authorize": { authorize: checkKnownNode },
+  "Kubelet.Locate": operatorRead,
   "Swarm.Retire": { authorize: checkTaskOwner },
   "Swarm.Services": operatorRead,
   "Swarm.Tasks": operatorRead,

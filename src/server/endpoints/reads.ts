@@ -29,6 +29,7 @@ import { readNamespace } from "./namespace.ts";
 import { readJoinTokenVersion } from "./node-tokens.ts";
 import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
+import { readKubernetesEnabled, readNodePods } from "./kubelet.ts";
 import { readResourceChanges, readResources } from "./resources.ts";
 import { readTxn } from "./txn-read.ts";
 
@@ -138,6 +139,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Kubernetes.Allowed": () => ({ index: 1, value: true }),
   "Kubernetes.List": (state, { target }, _watch, scan) => readResources(state, target, scan),
   "Kubernetes.Changes": readResourceChanges,
+  "Kubelet.Enabled": (state, _request, watch) => readKubernetesEnabled(state, watch),
+  "Kubelet.Pods": (state, { nodeId }) => readNodePods(state, nodeId),
   "Swarm.Active": (state, _request, watch) => readWorkloadsActive(state, watch),
   "Swarm.Restricted": (state, _request, watch) => {
     const { index, value: cluster } = state.workloads.cluster(watch);

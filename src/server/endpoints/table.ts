@@ -46,6 +46,7 @@ import {
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
 import { fetchRaftServerStates, traceEntry } from "./raft.ts";
+import { authorizeKubeletRequest, locateKubelet } from "./kubelet.ts";
 import { enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
@@ -244,6 +245,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
       getObjectWritePrivileges(deps.context.access.tokens.authorizer(request.options.token)),
     ),
   "Kubernetes.Delete": (deps, request) => requireOrchestrator(deps).deleteObject(request),
+  "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
+  "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),
   "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),

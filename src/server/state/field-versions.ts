@@ -101,6 +101,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "nodes/description.FeatureLevel": [3, "keep"],
   "nodes/description.ReportsVolumes": [4, "keep"],
   "nodes/description.HasBackupRepository": [4, "keep"],
+  "nodes/description.KubeletPort": [5, "keep"],
   "nodes/inventory": [4, "keep"],
 
   // Services
@@ -226,6 +227,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "resources/object.spec.policyTypes": [4, "keep"],
   "resources/object.spec.ingress": [4, "keep"],
   "resources/object.spec.egress": [4, "keep"],
+  "resources/object.status.daemonEndpoints": [5, "keep"],
   "swarm.write/changes.table=resources": [3, "reject"],
   ...declareRequired(
     3,

@@ -61,6 +61,11 @@ export const ADDRESS_SETTINGS: readonly SettingDefinition[] = [
     "Port for the Kubernetes API, which servers open once `kvorum kubeconfig` has turned it on.",
     { default: 6443, flag: "kubernetes-port", own: true },
   ),
+  intSetting(
+    "ports.kubelet",
+    "Port for the kubelet's metrics, which every node opens once the Kubernetes API is turned on.",
+    { default: 10250, own: true },
+  ),
   intSetting("ports.serf_lan", "Port for LAN gossip within the datacenter.", {
     default: 8301,
     flag: "serf-lan-port",

@@ -230,6 +230,11 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
     effect: "none",
   }),
   boolSetting(
+    "enable_pod_log_files",
+    "Writes the logs of pods to `/var/log/pods` even if no task on this node mounts it, for a collector on the host.",
+    { own: true },
+  ),
+  boolSetting(
     "enable_process_tasks",
     "Allows tasks with the image `process` to run as plain processes on this node. Enabled by -dev.",
     {

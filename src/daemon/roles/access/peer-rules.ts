@@ -196,6 +196,11 @@ export const PEER_AUTHORIZATION_RULES: {
   "Kubernetes.Write": createAdminOnlyRule,
   "Kubernetes.Delete": createAdminOnlyRule,
 
+  "Kubelet.Enabled": open,
+  "Kubelet.Pods": ownNode,
+  "Kubelet.Authorize": ownNode,
+  "Kubelet.Locate": createAdminOnlyRule,
+
   "Status.Leader": open,
   "Status.LogVersion": open,
   "Status.Peers": open,

@@ -99,7 +99,7 @@ const METHODS = {
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth; Operator.Usage;
     Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close; Usage.Nodes; Usage.NodeHistory;
-    Network.List; Network.Describe;
+    Network.List; Network.Describe; Kubelet.Enabled;
   `,
   admin: `
     Acl.Read; Acl.Write; Acl.Delete; Swarm.Request; Swarm.Services; Swarm.Tasks; Swarm.Nodes;
@@ -109,7 +109,7 @@ const METHODS = {
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
     Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
     Volume.List; Volume.Adopt; Volume.Remove;
-    Backup.Authorize; Backup.Request; Backup.Status;
+    Backup.Authorize; Backup.Request; Backup.Status; Kubelet.Locate;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
@@ -125,7 +125,7 @@ const METHODS = {
     Backup.Begin; Backup.Renew; Backup.Finish;
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
-    Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill;
+    Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill; Kubelet.Pods; Kubelet.Authorize;
   `,
 };
 

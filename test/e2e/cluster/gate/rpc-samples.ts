@@ -14,6 +14,7 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Swarm.Active",
   "Swarm.Restricted",
   "Kubernetes.Allowed",
+  "Kubelet.Enabled",
   "Stream.Close",
   "Status.Leader",
   "Status.LogVersion",
@@ -62,6 +63,7 @@ export function buildRpcSample(
       withSubnets: false,
       withServices: false,
     }),
+    ...(method === "Kubelet.Authorize" && { bearer: "web", subresource: "metrics" }),
     ...(method === "Workload.List" && { namespace: "web" }),
     ...(method.startsWith("Usage") && {
       agentId,

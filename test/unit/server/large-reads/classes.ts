@@ -169,6 +169,9 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Status.Server",
     "Backup.Authorize",
     "Kubernetes.Allowed",
+    "Kubelet.Enabled",
+    "Kubelet.Authorize",
+    "Kubelet.Locate",
     "Swarm.Authorities",
     "Swarm.Active",
     "Swarm.Restricted",
@@ -189,6 +192,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   "describes the work of one node": [
     "Swarm.Assignments",
     "Swarm.Networks",
+    "Kubelet.Pods",
     "Transfer.Sync",
     "Delivery.Request",
     "Delivery.Authorize",

@@ -44,6 +44,7 @@ function dockerDescription({
   FeatureLevel: _featureLevel,
   ReportsVolumes: _reportsVolumes,
   HasBackupRepository: _hasRepository,
+  KubeletPort: _kubeletPort,
   ...description
 }: NodeDescription): NodeDescription {
   return description;

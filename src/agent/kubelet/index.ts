@@ -1,0 +1,1 @@
+export { type Kubelet, startKubelet } from "./start.ts";

@@ -42,6 +42,7 @@ import type {
 } from "./discovery.ts";
 import type { KeyringPoolResponse } from "./gossip.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./journal.ts";
+import { KUBELET_METHODS } from "./kubelet-methods.ts";
 import type { KeyRange, KvEntry } from "./kv.ts";
 import {
   declareResponseType,
@@ -66,7 +67,6 @@ import type {
 } from "./operator.ts";
 import type { ClusterOverview } from "./overview.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
-import { KUBELET_METHODS } from "./kubelet-methods.ts";
 import { RESOURCE_METHODS } from "./resource-methods.ts";
 import {
   autopilotInputSchema,

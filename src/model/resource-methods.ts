@@ -84,9 +84,12 @@ export const RESOURCE_METHODS = {
     { target, access: oneOf("read", "write", "host") },
     declareResponseType<boolean>(),
   ),
-  /** Returns the selected objects, and the index from which to watch for changes to them. */
+  /**
+   * Returns the selected objects in the order of their row IDs, and the index from which to watch
+   * for changes to them. The list may omit the rows up to the ID `after`.
+   */
   "Kubernetes.List": defineReadMethod(
-    { target },
+    { target, after: optional(stringSchema) },
     declareResponseType<{ readonly rows: readonly ResourceRow[]; readonly index: number }>(),
   ),
   /**

@@ -1,5 +1,10 @@
 import { createSelfSigned } from "../../lib/pki/index.ts";
-import { type Clock, formatAddress, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  formatAddress,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";

@@ -1,5 +1,5 @@
 import type { Clock, HostCounters, UsageCounters } from "../../lib/platform/index.ts";
-import { type JsonValue, isJsonArray, isJsonObject } from "../../lib/util/json.ts";
+import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
@@ -83,7 +83,7 @@ export class StatsReader {
       node,
       at: clock.wall(),
       host: await usage.readHost(),
-      cpuCores: usage.latestSample?.metrics.cpuCores,
+      cpuCores: usage.latestSample?.metrics["cpuCores"],
       containers: containers.filter((container) => container !== undefined),
     };
   }

@@ -270,10 +270,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     },
     engine,
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
-    listTasks: () =>
-      tasks.all().map((task) => ({ ...task, status: (tasks.find(task.id) ?? task).status })),
-    readRunLogs: (task, logOptions, signal) => getDriver(task).logs(task, logOptions, signal),
-    setKubeletPort: (kubeletPort) => description.setKubeletPort(kubeletPort),
+    ...exposeToKubelet(tasks, description, getDriver),
     refreshInventory: async () => inventory?.refresh(),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {
@@ -301,6 +298,19 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       logger.warn("Cannot remove the containers of this node while its engine is unavailable");
       await orphanCleaner?.recordOwner();
     },
+  };
+}
+
+function exposeToKubelet(
+  tasks: TaskManager,
+  description: NodeDescriber,
+  getDriver: TaskManagerOptions["getDriver"],
+): Pick<TaskRunner, "listTasks" | "readRunLogs" | "setKubeletPort"> {
+  return {
+    listTasks: () =>
+      tasks.all().map((task) => ({ ...task, status: (tasks.find(task.id) ?? task).status })),
+    readRunLogs: (task, options, signal) => getDriver(task).logs(task, options, signal),
+    setKubeletPort: (port) => description.setKubeletPort(port),
   };
 }
 

@@ -32,7 +32,10 @@ export function toUsageCounters(stats: JsonValue | undefined): UsageCounters | u
   };
 }
 
-export function getStatsNumber(root: JsonValue | undefined, ...path: readonly string[]): number | undefined {
+export function getStatsNumber(
+  root: JsonValue | undefined,
+  ...path: readonly string[]
+): number | undefined {
   const value = path.reduce(
     (parent, key) => (isJsonObject(parent) ? parent[key] : undefined),
     root,

@@ -11,8 +11,8 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   IDLE_USAGE_INTERVAL_MS,
   MISSED_SAMPLES_BEFORE_STALE,
-  NodeUsageBuffer,
   type NodeSample,
+  NodeUsageBuffer,
   USAGE_INTERVAL_MS,
 } from "../../model/index.ts";
 import { toUsageGauges } from "./gauges.ts";

@@ -13,12 +13,14 @@ import { explainNotFound } from "./foreign-services.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
 import { isMetricsPath, readMetrics } from "./metrics.ts";
+import { isNodeProxyPath, proxyToNode } from "./node-proxy.ts";
 import { findOpenApiDocument } from "./openapi.ts";
 import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
 import { getObject, listObjects } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
 import { getApiPath, POD_STREAM_SUBRESOURCES } from "./resources.ts";
 import { createMethodNotAllowedError, parseRoute } from "./route.ts";
+import { ServerMetrics } from "./server-metrics.ts";
 import { toFailureStatus } from "./status.ts";
 import { WatchServer } from "./watch.ts";
 import { createObject, patchObject, replaceObject } from "./write.ts";
@@ -42,17 +44,20 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map<string, Handler>([
       ] as const,
   ),
 ]);
+/** Load balancers and probes read these paths without a token. */
+const HEALTH_PATH = /^\/(healthz|livez|readyz)(\/ping|\/)?$/;
 const REVIEW_PATH = `${getApiPath(ACCESS_REVIEW_API_VERSION)}/${ACCESS_REVIEW_RESOURCE_NAME}`;
 
 export function createApp(options: KubernetesApiOptions): Koa {
   const { logger } = options;
   const watches = new WatchServer(logger);
+  const metrics = new ServerMetrics();
   const app = new Koa();
   app.on("error", (error) => logger.debug("Connection failed", { error: getErrorMessage(error) }));
   return app.use(async (http) => {
     const warnings: string[] = [];
     try {
-      const body = await handle(http, { options, watches, warnings });
+      const body = await handle(http, { options, watches, metrics, warnings });
       markActivity("route", http.path);
       if (body !== undefined) setBody(http, body);
     } catch (error) {
@@ -64,6 +69,7 @@ export function createApp(options: KubernetesApiOptions): Koa {
       // Discards the rest of the body, so that the client gets to read the response.
       http.req.resume();
     }
+    metrics.countRequest(http);
     if (warnings.length > 0) http.set("Warning", formatWarnings(warnings));
   });
 }
@@ -83,17 +89,21 @@ function setBody(http: Context, body: unknown): void {
 interface HandlerDeps {
   readonly options: KubernetesApiOptions;
   readonly watches: WatchServer;
+  readonly metrics: ServerMetrics;
   readonly warnings: string[];
 }
 
 /** Returns the response body, or `undefined` if the handler has streamed the response itself. */
 async function handle(
   http: Context,
-  { options, watches, warnings }: HandlerDeps,
+  { options, watches, metrics, warnings }: HandlerDeps,
 ): Promise<unknown> {
   const { method, path } = http;
+  if (method === "GET" && HEALTH_PATH.test(path)) return "ok";
   const client = await authenticate(options, http.req);
   markActivity("route", path);
+  if (path === "/metrics") return metrics.serve(http, client, watches.openWatches);
+  if (isNodeProxyPath(path)) return proxyToNode(http, client);
   if (path === REVIEW_PATH && method === "POST") return reviewAccess(http, client);
   const document = findDiscoveryDocument(path.replace(/\/$/, "")) ?? findOpenApiDocument(path);
   if (document !== undefined) {

@@ -3,6 +3,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { mapPages, type PageStream, prependPages } from "../../lib/util/page-stream.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type {
+  KubeletEndpoint,
   MethodRequest,
   MethodResponse,
   NodeUsage,
@@ -69,12 +70,12 @@ export class ResourceClient {
   }
 
   /** Lists the matching objects from one view of the store. The caller must dispose of `pages`. */
-  async list({ target, matches }: ObjectSelector, clock: Clock): Promise<ObjectList> {
+  async list({ target, matches, after = "" }: ObjectSelector, clock: Clock): Promise<ObjectList> {
     const options = { ...this.#options, acceptsPages: true };
     const { value, more } = await explainDenial(target, "read", async () =>
-      this.#backend.call("Kubernetes.List", { target, options }),
+      this.#backend.call("Kubernetes.List", { target, after, options }),
     );
-    // An older leader sends even a large list in one piece.
+    // An older leader sends even a large list in one piece, and ignores `after`.
     const stored =
       more === undefined
         ? streamPages(clock, splitBySize(value.rows))
@@ -84,7 +85,7 @@ export class ResourceClient {
           );
     const pages = mapPages(stored, (rows) =>
       rows
-        .filter(({ object }) => matches(object))
+        .filter(({ id, object }) => id > after && matches(object))
         .map(({ object, modifyIndex }) => withResourceVersion(object, modifyIndex)),
     );
     return { pages, index: value.index };
@@ -121,19 +122,26 @@ export class ResourceClient {
     return this.#backend.call("Usage.Tasks", request);
   }
 
+  locateKubelet(name: string): Promise<KubeletEndpoint | undefined> {
+    return explainDenial({ kind: "Node", namespace: "", name }, "read", async () =>
+      this.#backend.call("Kubelet.Locate", { name, options: this.#options }),
+    );
+  }
+
   /** Waits for changes after `index`. Returns no changes if the wait times out or is aborted. */
   async waitForChanges(
     target: ResourceTarget,
     index: number,
     signal: AbortSignal,
-    maxWaitMs = WATCH_BOOKMARK_INTERVAL_MS,
+    overrides: Partial<ReadOptions> = {},
   ): Promise<MethodResponse<"Kubernetes.Changes">["value"]> {
     const options: ReadOptions = {
       ...this.#options,
       consistency: "stale",
       maxStaleMs: MAX_WATCH_STALENESS_MS,
       minIndex: index,
-      maxWaitMs,
+      maxWaitMs: WATCH_BOOKMARK_INTERVAL_MS,
+      ...overrides,
     };
     let cancel: (() => void) | undefined;
     const onAbort = (): void => cancel?.();

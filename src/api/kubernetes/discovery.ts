@@ -81,7 +81,6 @@ function buildDocuments(): Map<string, object | string> {
     ["/version", { major, minor, gitVersion: KUBERNETES_VERSION }],
     ["/api", { kind: "APIVersions", versions: ["v1"], serverAddressByClientCIDRs: [] }],
     ["/apis", { kind: "APIGroupList", apiVersion: "v1", groups }],
-    ...["/healthz", "/livez", "/readyz"].map((path) => [path, "ok"] as const),
     ...groups.map(
       (group) => [`/apis/${group.name}`, { kind: "APIGroup", apiVersion: "v1", ...group }] as const,
     ),

@@ -53,6 +53,10 @@ export const WATCH_ROOM_POLL_MS = 20;
 export const MAX_WATCH_DURATION_MS = 30 * 60_000;
 /** An idle watch checks its token again and sends a bookmark at this interval. */
 export const WATCH_BOOKMARK_INTERVAL_MS = 60_000;
+/** A busy watch sends at most one bookmark in this time. */
+export const MIN_BOOKMARK_INTERVAL_MS = 5_000;
+/** Timeout for the whole response of a node's kubelet port. */
+export const NODE_PROXY_TIMEOUT_MS = 30_000;
 export const WATCH_RETRY_MS = 250;
 /**
  * A server serves watches from its local state only if its last contact with the leader was within

@@ -6,21 +6,25 @@ import type { ApiRequest } from "./request.ts";
 
 /** The representation of a list: its other fields, and the array that has an item per object. */
 export interface ListFormat {
-  readonly envelope: object;
+  readonly envelope: { readonly metadata: object; readonly [field: string]: unknown };
   readonly field: "items" | "rows";
   /** Returns an object's item, or `undefined` to omit the object. */
   toItem(object: VersionedObject): object | undefined;
 }
 
-/** Streams a list as the response. The next page is read when the client has the previous one. */
+/**
+ * Streams a list as the response. The next page is read when the client has the previous one. The
+ * metadata comes last, because `getContinuation` knows its fields only then.
+ */
 export async function sendList(
   { http, clock }: Pick<ApiRequest, "http" | "clock">,
   pages: PageStream<readonly VersionedObject[]>,
-  { envelope, field, toItem }: ListFormat,
+  { envelope: { metadata, ...envelope }, field, toItem }: ListFormat,
+  getContinuation = (): object => ({}),
 ): Promise<undefined> {
   const json = encodeJsonList(clock, pages, {
     open: `${JSON.stringify(envelope).slice(0, -1)},"${field}":[`,
-    close: "]}",
+    close: () => `],"metadata":${JSON.stringify({ ...metadata, ...getContinuation() })}}`,
     writeRow: (object) => JSON.stringify(toItem(object)) ?? "",
   });
   http.respond = false;

@@ -1,7 +1,7 @@
-import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { VersionedObject } from "./client.ts";
+import { readListPart } from "./list-pages.ts";
 import { type ListFormat, sendList } from "./list-response.ts";
-import { type ApiRequest, parseEnumParam, parseUintQueryParam } from "./request.ts";
+import { type ApiRequest, parseEnumParam } from "./request.ts";
 import { parseObjectSelector } from "./selection.ts";
 import {
   buildTable,
@@ -14,16 +14,12 @@ export async function getObject(request: ApiRequest): Promise<object> {
   return formatObjectResponse(request, await request.client.get(request.target));
 }
 
-/** Streams a list from one view of the store. The response is complete, whatever the `limit`. */
+/** Streams a list, or the part of it that the client asks for, from one view of the store. */
 export async function listObjects(request: ApiRequest): Promise<undefined> {
-  const { query, client, clock } = request;
-  const selection = parseObjectSelector(request.target, query);
-  const { pages, index } = await client.list(selection, clock);
+  const selection = parseObjectSelector(request.target, request.query);
+  const { pages, index, getContinuation } = await readListPart(request, selection);
   using objects = pages;
-  const version = parseUintQueryParam(query, "resourceVersion");
-  if (query.get("resourceVersionMatch") === "Exact" && version !== index)
-    throw createResourceExpiredError(version);
-  return await sendList(request, objects, getListFormat(request, String(index)));
+  return await sendList(request, objects, getListFormat(request, String(index)), getContinuation);
 }
 
 /** Returns an object in the representation that the client accepts. */
@@ -71,8 +67,11 @@ function getTableOptions({ view, query, clock }: ApiRequest): TableOptions<Versi
   return { now: clock.wall(), embed };
 }
 
-export function createResourceExpiredError(version: number | undefined): StatusError {
-  return new StatusError(410, "Expired", `too old resource version: ${version}`);
+/** Returns the object of a bookmark, whose type must be that of the watch's other objects. */
+export function formatBookmark(request: ApiRequest, metadata: object): object {
+  const { kind, apiVersion } = request.view;
+  const isPartial = getFormat(request)?.startsWith("Partial") === true;
+  return isPartial ? toPartialMetadata({ metadata }) : { kind, apiVersion, metadata };
 }
 
 /**
@@ -88,6 +87,6 @@ function getFormat({ http, subresource }: ApiRequest): string | undefined {
   return /;as=(Table|PartialObjectMetadata(?:List)?)(?:;|$)/.exec(preferred ?? "")?.[1];
 }
 
-function toPartialMetadata({ metadata }: VersionedObject): object {
+function toPartialMetadata({ metadata }: { readonly metadata: object }): object {
   return { kind: "PartialObjectMetadata", apiVersion: "meta.k8s.io/v1", metadata };
 }

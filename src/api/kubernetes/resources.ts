@@ -5,6 +5,7 @@ import {
   type Kind,
 } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, type StructType } from "../../model/kubernetes/schema/index.ts";
+import { EVENT_VIEW } from "./event-view.ts";
 import type { PodStreamName } from "./interfaces.ts";
 import { AUTOSCALER_V1_VIEW, createPassThroughView, type ResourceView } from "./views.ts";
 
@@ -35,6 +36,7 @@ const SCALABLE_KINDS: readonly Kind[] = [
 export const SERVED_RESOURCES: readonly ServedResource[] = [
   ...KIND_NAMES.map(describeBuiltInKind),
   { ...describeBuiltInKind("HorizontalPodAutoscaler"), view: AUTOSCALER_V1_VIEW, subresources: [] },
+  { ...describeBuiltInKind("Event"), view: EVENT_VIEW },
 ];
 
 /** The API group versions of all stored resources. Each group's preferred version comes first. */

@@ -13,6 +13,8 @@ import { createBadRequestError, getNestedField } from "../../model/kubernetes/sc
 export interface ObjectSelector {
   /** The request's target, narrowed by the field selector so that the server can use its index. */
   readonly target: ResourceTarget;
+  /** If set, a list has only the objects whose row ID is greater. */
+  readonly after?: string | undefined;
   matches(object: AnyKubeObject): boolean;
 }
 
@@ -22,13 +24,13 @@ interface FieldRequirement {
   readonly value: string;
 }
 
+const REFERENCE_FIELDS = "apiVersion fieldPath kind name namespace resourceVersion uid".split(" ");
 const SELECTABLE_FIELDS: Partial<Record<Kind, readonly string[]>> = {
   Event: [
-    ..."apiVersion fieldPath kind name namespace resourceVersion uid"
-      .split(" ")
-      .map((name) => `involvedObject.${name}`),
+    ...REFERENCE_FIELDS.flatMap((name) => [`involvedObject.${name}`, `regarding.${name}`]),
     "reason",
     "reportingComponent",
+    "reportingController",
     "source",
     "type",
   ],
@@ -50,7 +52,14 @@ const SELECTABLE_FIELDS: Partial<Record<Kind, readonly string[]>> = {
   Secret: ["type"],
   Service: ["spec.clusterIP", "spec.type"],
 };
-const FIELD_PATHS = { source: "source.component", "status.successful": "status.succeeded" };
+const FIELD_PATHS: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(
+    REFERENCE_FIELDS.map((name) => [`regarding.${name}`, `involvedObject.${name}`]),
+  ),
+  reportingController: "reportingComponent",
+  source: "source.component",
+  "status.successful": "status.succeeded",
+};
 /** The values that field selectors use for absent non-string fields. */
 const ZERO_VALUES = {
   "spec.hostNetwork": "false",

@@ -4,8 +4,14 @@ import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type { ResourceChange } from "../../model/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import { type ObjectList, type VersionedObject, withResourceVersion } from "./client.ts";
-import { MAX_WATCH_DURATION_MS, MAX_WATCHES, WATCH_RETRY_MS } from "./limits.ts";
-import { createResourceExpiredError, formatObjectResponse } from "./read.ts";
+import {
+  MAX_WATCH_DURATION_MS,
+  MAX_WATCHES,
+  MIN_BOOKMARK_INTERVAL_MS,
+  WATCH_RETRY_MS,
+} from "./limits.ts";
+import { createResourceExpiredError } from "./list-pages.ts";
+import { formatBookmark, formatObjectResponse } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam, parseUintQueryParam } from "./request.ts";
 import { type ObjectSelector, parseObjectSelector } from "./selection.ts";
 import { isTransient, toFailureStatus } from "./status.ts";
@@ -17,6 +23,9 @@ interface ObjectEvent {
 }
 
 type WatchEvent = ObjectEvent | { readonly type: "BOOKMARK"; readonly object: object };
+
+/** Sorts after every row ID, so that a list has no rows. */
+const AFTER_ALL_ROWS = "~";
 
 /** The starting point of a watch. */
 interface WatchStart {
@@ -36,6 +45,10 @@ export class WatchServer {
 
   constructor(logger: Logger) {
     this.#logger = logger;
+  }
+
+  get openWatches(): number {
+    return this.#active;
   }
 
   async serve(request: ApiRequest): Promise<void> {
@@ -96,7 +109,10 @@ async function findStart(
     ? parseBoolQueryParam(query, "sendInitialEvents")
     : version === 0;
   // Always list first. This rejects an unauthorized watch before the response status has been sent.
-  const { pages, index } = await client.list(selection, clock);
+  const { pages, index } = await client.list(
+    wantsObjects ? selection : { ...selection, after: AFTER_ALL_ROWS },
+    clock,
+  );
   if (wantsObjects) return { objects: pages, index, repeated: [] };
   pages[Symbol.dispose]();
   // A resource version above the current index was issued by a previous cluster at this address, so
@@ -105,7 +121,9 @@ async function findStart(
   if (version <= 1) return { objects: undefined, index: version || index, repeated: [] };
   // A leader of an earlier version writes several objects of a kind in one log entry. Their events
   // share a version, so send them all again.
-  const { changes = [] } = await client.waitForChanges(selection.target, version - 1, signal, 1);
+  const { changes = [] } = await client.waitForChanges(selection.target, version - 1, signal, {
+    maxWaitMs: 1,
+  });
   const shared = changes.filter((change) => change.index === version);
   return { objects: undefined, index: version, repeated: shared.length > 1 ? shared : [] };
 }
@@ -119,6 +137,8 @@ async function* generateEvents(
 ): AsyncGenerator<readonly WatchEvent[]> {
   const { client, query, clock } = request;
   let { index } = start;
+  const sendsBookmarks = parseBoolQueryParam(query, "allowWatchBookmarks");
+  let bookmark = { index, at: clock.now() };
   for (let page = await start.objects?.next(); page; page = await start.objects?.next())
     yield page.map((object) => ({ type: "ADDED", object }));
   if (parseBoolQueryParam(query, "sendInitialEvents"))
@@ -128,15 +148,20 @@ async function* generateEvents(
     try {
       const { changes, index: next } = await client.waitForChanges(selection.target, index, signal);
       if (changes === undefined) throw createResourceExpiredError(index);
-      if (changes.length === 0 && next > index && parseBoolQueryParam(query, "allowWatchBookmarks"))
-        yield [buildBookmark(request, next)];
       index = next;
       yield* splitBySize(selectEvents(changes, selection));
+      // Without bookmarks, a client whose selectors match nothing would fall behind the history.
+      const isDue = clock.now() - bookmark.at >= MIN_BOOKMARK_INTERVAL_MS;
+      if (sendsBookmarks && isDue && index > bookmark.index) {
+        bookmark = { index, at: clock.now() };
+        yield [buildBookmark(request, index)];
+      }
     } catch (error) {
-      if (!isTransient(error)) throw error;
+      if (!signal.aborted && !isTransient(error)) throw error;
       await sleepUnlessAborted(clock, WATCH_RETRY_MS, signal);
     }
   }
+  if (sendsBookmarks && index > bookmark.index) yield [buildBookmark(request, index)];
 }
 
 function* selectEvents(
@@ -174,7 +199,7 @@ export function toWatchEvents(
     : [...toEvent("DELETED", previous, current ? index - 1 : index), ...toEvent("ADDED", current)];
 }
 
-function buildBookmark({ view }: ApiRequest, index: number, annotations?: object): WatchEvent {
+function buildBookmark(request: ApiRequest, index: number, annotations?: object): WatchEvent {
   const metadata = { resourceVersion: String(index), annotations };
-  return { type: "BOOKMARK", object: { kind: view.kind, apiVersion: view.apiVersion, metadata } };
+  return { type: "BOOKMARK", object: formatBookmark(request, metadata) };
 }

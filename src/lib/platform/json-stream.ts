@@ -17,7 +17,7 @@ export interface JsonListFormat<Row> {
   readonly writeRow: (row: Row) => string;
   /** The text before the first row and after the last. The defaults are `[` and `]`. */
   readonly open?: string;
-  readonly close?: string;
+  readonly close?: string | (() => string);
   /**
    * Set if many streams receive the same page objects. Each page is then encoded and compressed
    * once per `writeRow` function, and the result lives as long as the page.
@@ -42,7 +42,8 @@ export function encodeJsonList<Row>(
       while (state !== "closed") {
         const page = await pages.next();
         if (page === undefined) {
-          const text = state === "empty" ? open + close : close;
+          const end = typeof close === "string" ? close : close();
+          const text = state === "empty" ? open + end : end;
           state = "closed";
           return Buffer.from(text);
         }

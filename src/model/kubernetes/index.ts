@@ -1,4 +1,5 @@
 export * from "./autoscaling.ts";
+export * from "./build-info.ts";
 export * from "./cluster.ts";
 export type * from "./failure.ts";
 export * from "./host-access.ts";
@@ -11,4 +12,3 @@ export * from "./quantity.ts";
 export * from "./selectors.ts";
 export * from "./service-access.ts";
 export * from "./workloads.ts";
-export * from "./build-info.ts";

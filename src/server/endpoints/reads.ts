@@ -25,11 +25,11 @@ import {
 } from "../state/index.ts";
 import { readWorkloadsActive } from "../workload-activation.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
+import { readKubernetesEnabled, readNodePods } from "./kubelet.ts";
 import { readNamespace } from "./namespace.ts";
 import { readJoinTokenVersion } from "./node-tokens.ts";
 import { createQueryNotFoundError, findQueryResults, resolveQuery } from "./query-resolve.ts";
 import { checkQueryId } from "./query-rules.ts";
-import { readKubernetesEnabled, readNodePods } from "./kubelet.ts";
 import { readResourceChanges, readResources } from "./resources.ts";
 import { readTxn } from "./txn-read.ts";
 
@@ -137,7 +137,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     return { index, value: cluster === undefined ? [] : getTrustedCaCertificates(cluster) };
   },
   "Kubernetes.Allowed": () => ({ index: 1, value: true }),
-  "Kubernetes.List": (state, { target }, _watch, scan) => readResources(state, target, scan),
+  "Kubernetes.List": (state, request, _watch, scan) => readResources(state, request, scan),
   "Kubernetes.Changes": readResourceChanges,
   "Kubelet.Enabled": (state, _request, watch) => readKubernetesEnabled(state, watch),
   "Kubelet.Pods": (state, { nodeId }) => readNodePods(state, nodeId),

@@ -5,7 +5,6 @@ import {
   getResource,
   type MethodRequest,
   type MethodResponse,
-  type ResourceTarget,
 } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import type { ClusterRow } from "../../model/workload/index.ts";
@@ -18,13 +17,13 @@ const CLUSTER_POLL_MS = 50;
 
 export function readResources(
   state: StateStore,
-  { kind, namespace, name }: ResourceTarget,
+  { target: { kind, namespace, name }, after }: MethodRequest<"Kubernetes.List">,
   scan?: PageScan,
 ): IndexedResult<MethodResponse<"Kubernetes.List">["value"]> {
   const isExact = name !== "" && (namespace !== "" || !getResourceInfo(kind).namespaced);
   const rows = isExact
     ? [getResource(state.resources.rows, kind, namespace, name) ?? []].flat()
-    : state.resources.list(buildResourcePrefix(kind, namespace || undefined), name, scan);
+    : state.resources.list(buildResourcePrefix(kind, namespace || undefined), name, scan, after);
   const index = Math.max(1, state.lastIndex);
   return { index, value: { rows, index } };
 }

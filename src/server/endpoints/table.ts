@@ -33,6 +33,7 @@ import { deleteAcl, writeAcl } from "./acl/table.ts";
 import { deregisterFromCatalog, registerInCatalog } from "./catalog.ts";
 import { applyConfigEntry, deleteConfigEntry } from "./config-entries.ts";
 import { updateCoordinate } from "./coordinate.ts";
+import { authorizeKubeletRequest, locateKubelet } from "./kubelet.ts";
 import { applyKv, applyTxn } from "./kv.ts";
 import { validateAdmission, validateNodeReport } from "./node-input.ts";
 import { attachNodeToken, renewNodeToken } from "./node-tokens.ts";
@@ -46,7 +47,6 @@ import {
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
 import { fetchRaftServerStates, traceEntry } from "./raft.ts";
-import { authorizeKubeletRequest, locateKubelet } from "./kubelet.ts";
 import { enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";

@@ -68,6 +68,8 @@ export interface RowSelection<Row, Result> {
   /** The least that a row is charged, even if it is skipped. */
   readonly minBytes?: number;
   readonly measure?: (result: Result) => number;
+  /** If set, the rows with a smaller key are not visited. */
+  readonly start?: string;
 }
 
 /** Returns the rows under a prefix, or as many as the scan allows. */
@@ -86,18 +88,21 @@ export function selectRows<Row, Result>(
   tree: CowTree<Row>,
   prefix: string,
   scan: PageScan | undefined,
-  { select, minBytes = MIN_ROW_BYTES, measure = estimateSizeBySampling }: RowSelection<Row, Result>,
+  selection: RowSelection<Row, Result>,
 ): Result[] {
+  const { select, minBytes = MIN_ROW_BYTES, measure = estimateSizeBySampling } = selection;
+  const start =
+    selection.start !== undefined && selection.start > prefix ? selection.start : prefix;
   const results: Result[] = [];
   if (scan?.isProbe === true) {
     // Counting rows is far cheaper than selecting and measuring them.
     const maxRows = Math.ceil(scan.remainingBytes / minBytes);
-    if (tree.valuesInRange(prefix, getPrefixRangeEnd(prefix), maxRows + 1).length > maxRows) {
+    if (tree.valuesInRange(start, getPrefixRangeEnd(prefix), maxRows + 1).length > maxRows) {
       scan.next = prefix;
       return results;
     }
   }
-  tree.scan(scan?.resume(prefix) ?? prefix, (key, row) => {
+  tree.scan(scan?.resume(start) ?? start, (key, row) => {
     if (!key.startsWith(prefix)) return false;
     const result = select(row);
     if (scan !== undefined) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, it } from "node:test";
-import { fetchContainerStats } from "../../../src/agent/usage/engine-stats.ts";
+import { fetchEngineStats, toUsageCounters } from "../../../src/agent/usage/engine-stats.ts";
 import { DockerClient, parseDockerHost } from "../../../src/lib/docker-client/index.ts";
 import { realClock } from "../../../src/lib/platform/index.ts";
 import { parseByteSize } from "../../../src/lib/util/byte-size.ts";
@@ -64,7 +64,7 @@ it("measures a container within 10% of `docker stats`", { timeout: 600_000 }, as
     assert(expected.memoryBytes > 20e6 && expected.cpuCores > 0, "the script is still starting");
     assertClose(task?.usage?.cpuCores, expected.cpuCores, "CPU");
     assertClose(task?.usage?.memoryBytes, expected.memoryBytes, "memory");
-    const fallback = await fetchContainerStats(engine, container);
+    const fallback = toUsageCounters(await fetchEngineStats(engine, container));
     assertClose(fallback?.memoryBytes, expected.memoryBytes, "memory from the stats API");
     t.diagnostic(JSON.stringify({ docker: expected, kvorum: task?.usage }));
     return true;

@@ -18,9 +18,13 @@ export class ResourceReader {
     return this.#source.tables.objects.rows.resources;
   }
 
-  /** Returns the rows under an ID prefix, or only those with this name if it is not empty. */
-  list(prefix: string, name: string, scan?: PageScan): readonly ResourceRow[] {
+  /**
+   * Returns the rows under an ID prefix, or only those with this name if it is not empty. The list
+   * starts at the ID `start`.
+   */
+  list(prefix: string, name: string, scan?: PageScan, start = ""): readonly ResourceRow[] {
     return selectRows(this.#source.tables.objects.rows.resources, prefix, scan, {
+      start,
       select: (row) => (name === "" || row.object.metadata.name === name ? row : undefined),
     });
   }

@@ -8,13 +8,12 @@ import {
   isSameMachine,
   isTransferActive,
   type NodeRow,
-  TASK_STATES,
   toVolumeNodeRef,
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
 import { replaceEmptyClaimVolumes } from "./restore-claims.ts";
-import { keepSlotVolumes } from "./restore-volumes.ts";
+import { hasEnded, keepSlotVolumes } from "./restore-volumes.ts";
 import type { Steps } from "./steps.ts";
 import type { StateTables } from "./tables/tables.ts";
 import { WATCH_TOPICS } from "./topics.ts";
@@ -28,7 +27,12 @@ export interface PreserveMembershipOptions {
   readonly index: number;
   /** Accessor ID of the token that requested the restore, or empty. */
   readonly callerTokenId: string;
+  /** The cluster's log version before the restore. */
+  readonly logVersion: number;
 }
+
+/** The log version from which a restore keeps what is known of lost tasks and of backups. */
+const KEEP_HISTORY_LOG_VERSION = 5;
 
 /**
  * Copies the running cluster's membership into a restored state. Membership consists of the
@@ -54,6 +58,9 @@ export function* preserveMembershipOnRestore(transfer: PreserveMembershipOptions
   });
   yield* keepBackupSeries(transfer);
   yield* endVolumeTransfers(transfer);
+  if (transfer.logVersion < KEEP_HISTORY_LOG_VERSION) return;
+  yield* dropEndedTasksOfDownNodes(transfer);
+  yield* keepBackupResults(transfer);
 }
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
@@ -166,13 +173,27 @@ function* detachAbsentNodes(transfer: PreserveMembershipOptions): Steps {
     yield 1;
     if (task.nodeId === "") continue;
     if (isMember(task.nodeId)) putRow(transfer, "tasks", task);
-    else if (TASK_STATES.indexOf(task.status.state) <= TASK_STATES.indexOf("running"))
-      objects.remove("tasks", task.id);
+    else if (!hasEnded(task.status.state)) objects.remove("tasks", task.id);
   }
   for (const network of listRows(transfer.restored, "networks")) {
     yield 1;
     const containers = network.containers?.filter(({ nodeId }) => isMember(nodeId));
     putRow(transfer, "networks", containers === undefined ? network : { ...network, containers });
+  }
+}
+
+/**
+ * Deletes the restored tasks that have ended or been deleted since the backup, if their node is
+ * down. That node cannot report their end again, so a StatefulSet would wait for it instead of
+ * running the pod elsewhere. A job's task stays, because its node knows whether it has completed.
+ */
+function* dropEndedTasksOfDownNodes({ current, restored }: PreserveMembershipOptions): Steps {
+  for (const { id, nodeId, status, jobIteration } of listRows(restored, "tasks")) {
+    yield 1;
+    if (hasEnded(status.state) || jobIteration !== undefined) continue;
+    if (current.objects.rows.nodes.get(nodeId)?.status.state !== "down") continue;
+    const latest = current.objects.rows.tasks.get(id);
+    if (latest === undefined || hasEnded(latest.status.state)) restored.objects.remove("tasks", id);
   }
 }
 
@@ -257,6 +278,26 @@ function* keepBackupSeries(options: PreserveMembershipOptions): Steps {
     if (current === undefined || series?.id === row.backup?.series?.id) continue;
     const { series: _series, ...state } = row.backup ?? {};
     putRow(options, "volumes", { ...row, backup: { ...state, ...(series && { series }) } });
+  }
+}
+
+/**
+ * Keeps the time and result of each volume's last backup, because a restore does not change the
+ * repository. Forgets a backup that was running in the snapshot and has ended since.
+ */
+function* keepBackupResults(options: PreserveMembershipOptions): Steps {
+  for (const { hold, ...row } of listRows(options.restored, "volumes")) {
+    yield 1;
+    const latest = options.current.objects.rows.volumes.get(row.id)?.backup;
+    if (latest === undefined) continue;
+    const { job: latestJob, ...results } = latest;
+    const { job } = row.backup ?? {};
+    const hasJobEnded = job?.kind === "backup" && job.id !== latestJob?.id;
+    putRow(options, "volumes", {
+      ...row,
+      ...(hold && !(hasJobEnded && hold.id === job.id) && { hold }),
+      backup: { ...results, ...(job && !hasJobEnded && { job }) },
+    });
   }
 }
 

@@ -173,7 +173,7 @@ function findService({ objects }: StateTables, name: string): ServiceRow | undef
   return objects.rows.services.get(objects.findId("services", name.toLowerCase()) ?? "");
 }
 
-function hasEnded(state: TaskRow["status"]["state"]): boolean {
+export function hasEnded(state: TaskRow["status"]["state"]): boolean {
   return TASK_STATES.indexOf(state) > TASK_STATES.indexOf("running");
 }
 

@@ -398,6 +398,7 @@ export class StateStore implements TableReadContext {
         restored: tables,
         index,
         callerTokenId: keep.tokenId,
+        logVersion: this.clusterVersion,
       });
     const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
     this.#indexOffset += index - commandIndex;

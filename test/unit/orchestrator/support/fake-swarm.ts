@@ -83,6 +83,11 @@ export class FakeSwarm implements AsyncDisposable {
     return this.store.workloads.view();
   }
 
+  /** Records in the log that all servers have the current version. */
+  raiseVersion(): void {
+    this.#apply(encodeCommand({ type: "version.raise", body: { version: LOG_VERSION } }));
+  }
+
   /** Simulates a leader change. */
   electLeader(): void {
     void this.#term?.[Symbol.asyncDispose]();

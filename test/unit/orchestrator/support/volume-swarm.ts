@@ -67,6 +67,7 @@ export class VolumeSwarm extends KubeSwarm {
       ends: (task: TaskRow) => swarm.#count(task),
     };
     const swarm: VolumeSwarm = new VolumeSwarm({ ...options, behaviour });
+    swarm.raiseVersion();
     swarm.addCluster({ TaskHistoryRetentionLimit: 1 });
     swarm.write(createDefaultNetworks(swarm.context.platform.random));
     for (const host of ["h1", "h2", "h3"]) swarm.join(host);

@@ -97,7 +97,8 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
     );
   const bound = own ?? dataNode;
   if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
-  const doubt = own && checkInheritedData(context, task, own);
+  const checkInheritance = task.slot === 0 ? checkPredecessorData : checkInheritedData;
+  const doubt = own && checkInheritance(context, task, own);
   if (doubt !== undefined) return doubt;
   const found = searchData(context, task, { rows, bound, hasSlotNode: own !== undefined });
   if (found !== undefined && "kind" in found) return found;
@@ -182,6 +183,34 @@ function checkInheritedData(
         `the data for ${name} on ${heir.hostname} may be outdated, because a volume of that name has moved to ${listHostnames(newer)}`,
         `Choose a copy with: kvorum volume adopt --node NODE ${name}`,
       );
+  }
+  return undefined;
+}
+
+/**
+ * Makes a global task wait while a removed node of the same name still has its volume. The volume
+ * passes to the new node only after all nodes have reported their data.
+ */
+function checkPredecessorData(
+  { service, volumes, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  heir: VolumeNodeRef,
+): DataObstacle | undefined {
+  const isLeftBehind = ({ row, node, isStale }: VolumePlace): boolean =>
+    !isStale &&
+    row.data === "required" &&
+    node.hostname === heir.hostname &&
+    nodeLoads.host(node.nodeId) === undefined;
+  for (const { localName } of listSlotStorage(service, task, nodeLoads.host(heir.nodeId)?.node)) {
+    if (volumes.findPlace(localName, heir) !== undefined) continue;
+    const row = volumes.listPlaces(localName).find(isLeftBehind)?.row;
+    if (row === undefined) continue;
+    const target = `--node ${heir.hostname} ${formatVolumeReference(row)}`;
+    return block(
+      `the data of volume ${localName} was on an earlier node named ${heir.hostname}`,
+      `Bring the data back with: kvorum volume restore ${target}`,
+      `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+    );
   }
   return undefined;
 }

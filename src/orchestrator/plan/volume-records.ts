@@ -2,12 +2,12 @@
 import { BugError } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
-  BACKUP_LABELS,
   buildSlotVolumeSpec,
   ENGINE_VOLUME_LABELS,
   getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
+  hasBackupLabels,
   hasComposeStorage,
   isEngineManagedVolume,
   isOneOff,
@@ -228,10 +228,11 @@ function describeUse(
   storage: SlotStorage | undefined,
 ): VolumeRow {
   const { spec } = draft.service;
-  // A global service starts with an empty volume on each new node, so its data counts as required
-  // only if the volume has a backup schedule.
-  const isBackedUp = BACKUP_LABELS.schedule in row.spec.Labels;
-  const isRequired = row.binding !== undefined && (isBackedUp || !getServiceView(spec).isGlobal);
+  // A global service starts with an empty volume on each new node, so such a volume is required
+  // only if it is backed up. A claim exists once in the cluster, even if a DaemonSet mounts it.
+  const isPerNode = row.service !== undefined && getServiceView(spec).isGlobal;
+  const isBackedUp = hasBackupLabels(row) || row.backup?.savedAt !== undefined;
+  const isRequired = row.binding !== undefined && (isBackedUp || !isPerNode);
   const used = isRequired && row.data !== "required" ? { ...row, data: "required" as const } : row;
   if (storage === undefined || !draft.isCurrent(task)) return used;
   if (row.service !== spec.Name && row.service !== "") return used;

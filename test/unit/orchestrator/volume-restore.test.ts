@@ -1,10 +1,22 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { getVolumeLocalName } from "../../../src/model/workload/index.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
-import { type DeployOptions, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+import { StateStore } from "../../../src/server/state/index.ts";
+import {
+  buildClaimContainer,
+  buildStatefulSet,
+  CLAIM_SPEC,
+  type DeployOptions,
+  VolumeSwarm,
+  volume,
+} from "./support/volume-swarm.ts";
 import { explain } from "./support/workloads.ts";
 
+const EMPTY_SNAPSHOT = Buffer.concat([
+  ...new StateStore({ pause: async () => undefined }).snapshot().chunks(),
+]);
 const SWARM_SERVICE: DeployOptions = { mounts: [volume("data")] };
 const KINDS: Readonly<Record<string, DeployOptions>> = {
   "a Swarm service's volume": SWARM_SERVICE,
@@ -76,6 +88,32 @@ describe("the restore of a snapshot that predates a volume's row", () => {
   });
 });
 
+describe("the restore of a snapshot that has a pod on a node that is now down", () => {
+  for (const isDeleted of [true, false])
+    it(`${isDeleted ? "replaces" : "waits for"} the pod if it was ${isDeleted ? "" : "not "}deleted by force`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+      await swarm.run(500);
+      const [{ id, serviceName } = assert.fail()] = listRows(swarm.view.tasks);
+      const lost = swarm.hosts(serviceName);
+      const target = lost === "h1" ? "h2" : "h1";
+      const snapshot = swarm.save();
+      swarm.setPower(lost, false);
+      await swarm.run(500);
+      swarm.seed(target, getVolumeLocalName(listRows(swarm.view.volumes)[0] ?? assert.fail()));
+      swarm.counts.clear();
+      await swarm.run(100);
+      await swarm.control("Volume.Adopt", { targets: ["default/data-set-0"], node: target });
+      if (isDeleted) swarm.write([{ table: "tasks", seen: undefined, delete: id }]);
+      await swarm.run(500);
+      swarm.restore(snapshot);
+      swarm.restartControllers();
+      await swarm.run(500);
+      const nodeIds = listRows(swarm.view.tasks).map(({ nodeId }) => nodeId);
+      assert.deepEqual(nodeIds, [swarm.findNodeId(isDeleted ? target : lost)]);
+    });
+});
+
 describe("a volume with backups", () => {
   function recordBackup(swarm: VolumeSwarm): void {
     const [row = assert.fail()] = listRows(swarm.view.volumes);
@@ -95,17 +133,14 @@ describe("a volume with backups", () => {
     assert.equal(listRows(swarm.view.volumes)[0]?.backup?.series?.id, "series");
   });
 
-  it("makes a global service wait for its data on new machines", async () => {
-    await using swarm = await VolumeSwarm.create();
-    const VolumeOptions = { Labels: { "kvorum.backup": "1h" } };
-    const mounts = [{ ...volume("data"), VolumeOptions }];
-    await swarm.deploy("db", { mounts, isGlobal: true, constraints: ["node.hostname==h2"] });
-    await swarm.run(500);
+  const BACKED_UP = { ...volume("data"), VolumeOptions: { Labels: { "kvorum.backup": "1h" } } };
+  const GLOBAL = { mounts: [BACKED_UP], isGlobal: true, constraints: ["node.hostname==h2"] };
+
+  /** Restores the cluster onto empty machines, of which the `mute` ones report no volumes. */
+  async function restoreOntoNewMachines(swarm: VolumeSwarm, mute: readonly string[] = []) {
     const snapshot = swarm.save();
-    await swarm.control("Service.Remove", { target: "db" });
-    await swarm.run(500);
-    for (const { id } of listRows(swarm.view.volumes))
-      swarm.write([{ table: "volumes", seen: undefined, delete: id }]);
+    swarm.restore(EMPTY_SNAPSHOT);
+    for (const host of mute) swarm.mute.add(host);
     for (const host of ["h1", "h2", "h3"]) {
       swarm.disk(host).clear();
       swarm.join(host);
@@ -114,8 +149,41 @@ describe("a volume with backups", () => {
     swarm.restore(snapshot);
     swarm.restartControllers();
     await swarm.run(500);
-    assert.equal(swarm.hosts("db"), "");
-    assert.deepEqual(swarm.ls(), ["data h2 missing"]);
+  }
+
+  for (const [kind, options] of Object.entries({
+    Swarm: GLOBAL,
+    // Compose declares no volume object for a global service.
+    Compose: { ...GLOBAL, project: "shop", external: ["data"] },
+  }))
+    it(`makes a global ${kind} service wait for its data on new machines`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      await swarm.deploy("db", options);
+      await swarm.run(500);
+      await restoreOntoNewMachines(swarm, ["h3"]);
+      assert.match(swarm.pending(), /was on an earlier node named h2/);
+      swarm.mute.clear();
+      await swarm.run(500);
+      assert.match(swarm.pending(), /is missing on node h2/);
+      assert.deepEqual([swarm.hosts("db"), swarm.ls()], ["", ["data h2 missing"]]);
+    });
+
+  it("makes a DaemonSet wait for the data of its claim", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const labels = { app: "set" };
+    const spec = {
+      nodeSelector: { "kubernetes.io/hostname": "h2" },
+      containers: [buildClaimContainer()],
+      volumes: [{ name: "data", persistentVolumeClaim: { claimName: "data" } }],
+    };
+    swarm.apply("PersistentVolumeClaim", "data", { spec: CLAIM_SPEC });
+    swarm.apply("DaemonSet", "set", {
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    });
+    await swarm.run(500);
+    assert.equal(listRows(swarm.view.volumes)[0]?.data, "required");
+    await restoreOntoNewMachines(swarm);
+    assert.match(swarm.pending(), /default\/data is missing on node h2/);
   });
 
   it("has why offer the backup, and warn of the stale copy, when its node is lost", async () => {

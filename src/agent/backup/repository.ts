@@ -105,6 +105,26 @@ export class BackupRepository {
     await this.#restic.run(["unlock"], RESTIC_QUERY_TIMEOUT_MS, signal).catch(crashOnBug);
   }
 
+  /**
+   * Returns the ID of the lock that a deletion holds, if there is one. A running restic replaces its
+   * lock every five minutes, which changes the ID.
+   */
+  async findExclusiveLock(signal: AbortSignal): Promise<string | undefined> {
+    const query = (...args: string[]): Promise<string> =>
+      this.#restic.run([...args, "--no-lock", "--quiet"], RESTIC_QUERY_TIMEOUT_MS, signal);
+    // An exclusive lock admits no other, so several locks belong to backups or to a live process.
+    const [id, ...others] = (await query("list", "locks")).match(/^[0-9a-f]{64}$/gm) ?? [];
+    if (id === undefined || others.length > 0) return undefined;
+    // The lock may have been released since the listing.
+    const lock = await query("cat", "lock", id).catch(crashOnBug);
+    return /"exclusive":\s*true/.test(lock ?? "") ? id : undefined;
+  }
+
+  /** Removes every lock. This is safe only while the exclusive lock of a dead process exists. */
+  async removeAllLocks(signal: AbortSignal): Promise<void> {
+    await this.#restic.run(["unlock", "--remove-all"], RESTIC_QUERY_TIMEOUT_MS, signal);
+  }
+
   async #retryWhileLocked<T>(
     waitMs: number,
     signal: AbortSignal,

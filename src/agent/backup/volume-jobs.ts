@@ -24,7 +24,7 @@ import { type BackupRepository, findBackup } from "./repository.ts";
 const LABEL_RESTORE = "io.kvorum.volume.restore";
 const MAX_SUGGESTED_BACKUPS = 4;
 const LOCK_ADVICE =
-  "A dead machine's lock lapses after 30 minutes. If no restic is running, remove it with: restic unlock --remove-all";
+  "The leader removes a dead machine's lock after 7 minutes. If no restic is running, remove it with: restic unlock --remove-all";
 
 export interface JobContext {
   readonly nodeName: string;
@@ -131,8 +131,19 @@ export function restoreVolume(
     return exists;
   };
   return runInTurn(context, "restore", lease, async () => {
-    await checkExists();
-    const backup = chooseBackup(await repository.list(signal), volume, job.backupId);
+    const exists = await checkExists();
+    const { backup, alternatives } = chooseBackup(
+      await repository.list(signal),
+      volume,
+      job.backupId,
+    );
+    // The newest backup has the data that a volume has lost. But a user who replaces existing data,
+    // or takes another volume's, may well want the data from before it started over.
+    if (alternatives.length > 0 && (exists || backup.volumeId !== volume.id))
+      throw new KvorumError(
+        "conflict",
+        `the volume may have started over, or others had its name; choose with --backup: ${describeBackups([backup, ...alternatives])}`,
+      );
     const origin = `${backup.node}, ${formatGoJsonTime(backup.time)}`;
     if (job.needsOwnBackup === true && backup.volumeId !== volume.id)
       throw new KvorumError(
@@ -159,6 +170,10 @@ export function restoreVolume(
     );
     await lease.renew();
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
+    if (alternatives.length > 0) {
+      const warning = `This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: ${describeBackups(alternatives)}`;
+      return { backupId: backup.id, warnings: [warning, ...warnings] };
+    }
     if (job.backupId !== undefined || backup.volumeId === volume.id)
       return { backupId: backup.id, warnings };
     const warning = `The volume has no backup of its own, so this is the backup of another volume that had its name (${origin}).`;
@@ -208,18 +223,21 @@ function isFromOtherNamespace(backup: StoredBackup, volume: VolumeRow, notBefore
   return backup.namespaceUid !== getVolumeNamespaceUid(volume);
 }
 
-/** Returns the backup with an ID, or else the volume's newest. */
+/**
+ * Returns the backup with an ID, or else the volume's newest. The alternatives are the newest
+ * backups of its other series, the latest first.
+ */
 function chooseBackup(
   stored: readonly StoredBackup[],
   volume: VolumeRow,
   id: string | undefined,
-): StoredBackup {
+): { readonly backup: StoredBackup; readonly alternatives: readonly StoredBackup[] } {
   const tenant = getVolumeTenant(volume);
   // Access to a claim gives access only to the backups of its namespace.
   const allowed = stored.filter(
     (backup) => backup.kind === "volume" && (tenant === "" || backup.tenant === tenant),
   );
-  if (id !== undefined) return findBackup(allowed, id);
+  if (id !== undefined) return { backup: findBackup(allowed, id), alternatives: [] };
   const name = getVolumeDisplayName(volume);
   const related = listVolumeBackups(allowed, { volumeId: volume.id, name, tenant });
   const own = related.filter(({ volumeId }) => volumeId === volume.id);
@@ -228,15 +246,16 @@ function chooseBackup(
   if (newest === undefined)
     throw new KvorumError("not-found", "the repository has no backup of the volume");
   const newestOfSeries = new Map(candidates.map((backup) => [backup.series, backup]));
-  if (newestOfSeries.size === 1) return newest;
-  const choices = [...newestOfSeries.values()]
-    .sort((a, b) => b.time - a.time)
+  newestOfSeries.delete(newest.series);
+  const alternatives = [...newestOfSeries.values()].sort((a, b) => b.time - a.time);
+  return { backup: newest, alternatives };
+}
+
+function describeBackups(backups: readonly StoredBackup[]): string {
+  return backups
     .slice(0, MAX_SUGGESTED_BACKUPS)
-    .map((one) => `${one.id.slice(0, 8)} (${one.node}, ${formatGoJsonTime(one.time)})`);
-  throw new KvorumError(
-    "conflict",
-    `the volume may have started over, or others had its name; choose with --backup: ${choices.join(", ")}`,
-  );
+    .map((one) => `${one.id.slice(0, 8)} (${one.node}, ${formatGoJsonTime(one.time)})`)
+    .join(", ");
 }
 
 async function stopUsers(context: JobContext, localName: string, lease: JobLease): Promise<void> {

@@ -88,6 +88,8 @@ export const REQUEST_LIMIT_BURST_SECONDS = 10;
 export const REQUEST_LIMIT_LOG_INTERVAL_MS = 10_000;
 /** Pruning reads the repository's whole index and blocks backups, so it runs once a day. */
 export const BACKUP_PRUNE_INTERVAL_MS = 86_400_000;
+/** A running restic renews its lock every five minutes, so one that lasts this long is abandoned. */
+export const ABANDONED_LOCK_AGE_MS = 420_000;
 /** Bounds the length of restic's command line. */
 export const MAX_EXPIRED_BACKUPS_PER_RUN = 1_000;
 /** Maximum number of HTTP requests that wait for a listing of the repository. */

@@ -3,12 +3,14 @@ import { type BackupRepository, findBackup, listExpiredBackups } from "../../age
 import type { BackupStore } from "../../api/consul/index.ts";
 import { encryptBackup } from "../../cluster/storage/index.ts";
 import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { createChildAbortController } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 import type { BackupOptions } from "./backups.ts";
 import {
+  ABANDONED_LOCK_AGE_MS,
   BACKUP_CHECK_INTERVAL_MS,
   BACKUP_PRUNE_INTERVAL_MS,
   BACKUP_RETRY_MS,
@@ -32,7 +34,10 @@ export function createBackupStore(repository: BackupRepository, signal: AbortSig
 export interface RepositorySchedulerOptions
   extends Omit<BackupOptions, "dataDir" | "getSnapshotBytes"> {
   readonly nodeName: string;
-  readonly repository: Pick<BackupRepository, "list" | "save" | "remove">;
+  readonly repository: Pick<
+    BackupRepository,
+    "list" | "save" | "remove" | "findExclusiveLock" | "removeStaleLocks" | "removeAllLocks"
+  >;
   /** Returns `undefined` until the first leader has created the cluster. */
   readonly getClusterId: () => string | undefined;
 }
@@ -50,6 +55,8 @@ export class RepositoryScheduler {
   /** Monotonic times. */
   #nextRunAt = 0;
   #nextPruneAt = 0;
+  /** The repository's exclusive lock at the last check, and the monotonic time of its discovery. */
+  #exclusiveLock: { readonly id: string; readonly since: number } | undefined;
 
   constructor(options: RepositorySchedulerOptions) {
     this.#options = options;
@@ -83,12 +90,14 @@ export class RepositoryScheduler {
     if (!isLeader() || clusterId === undefined) {
       this.#newestAt = undefined;
       this.#nextRunAt = 0;
+      this.#exclusiveLock = undefined;
       return;
     }
     this.#newestAt ??= clock.wall();
     if (clock.now() < this.#nextRunAt) return;
     try {
       const backups = await this.#options.repository.list(signal);
+      await this.#checkExclusiveLock(signal);
       const savedAt = await this.#saveIfDue(backups, clusterId, signal);
       this.#newestAt = savedAt;
       await this.#removeExpired(backups, signal);
@@ -103,6 +112,27 @@ export class RepositoryScheduler {
       metrics.counter("backup.failures", "Scheduled backups that failed").add(1);
       this.#logger.error("Scheduled backup to the repository failed", fields);
     }
+  }
+
+  /**
+   * Removes the lock of a leader that died while it deleted backups, which would block all backups
+   * for half an hour. Throws `conflict` while the lock's process may be alive.
+   */
+  async #checkExclusiveLock(signal: AbortSignal): Promise<void> {
+    const { platform, repository, isLeader } = this.#options;
+    const now = platform.clock.now();
+    const id = await repository.findExclusiveLock(signal);
+    if (id !== this.#exclusiveLock?.id)
+      this.#exclusiveLock = id === undefined ? undefined : { id, since: platform.clock.now() };
+    if (this.#exclusiveLock === undefined) return;
+    if (now - this.#exclusiveLock.since < ABANDONED_LOCK_AGE_MS || !isLeader()) {
+      // This frees the repository at once if the process ran on this machine.
+      await repository.removeStaleLocks(signal);
+      if ((await repository.findExclusiveLock(signal)) === undefined) return;
+      throw new KvorumError("conflict", `another process holds the exclusive lock ${id}`);
+    }
+    await repository.removeAllLocks(signal);
+    this.#logger.warn("Removed an abandoned lock from the backup repository", { lock: id });
   }
 
   /** Returns the Unix time of the newest snapshot. Adds a new one to `backups`. */
@@ -151,7 +181,14 @@ export class RepositoryScheduler {
     const ids = expired.slice(0, MAX_EXPIRED_BACKUPS_PER_RUN).map(({ id }) => id);
     if (ids.length === 0 || !isLeader()) return;
     const prunes = clock.now() >= this.#nextPruneAt;
-    await repository.remove(ids, prunes, signal);
+    // The next leader may remove the lock, so the deletion must end with this server's term.
+    using term = createChildAbortController(signal);
+    const watchTerm = (): void => {
+      if (isLeader()) timer = clock.after(BACKUP_CHECK_INTERVAL_MS, watchTerm);
+      else term.abort(new KvorumError("conflict", "this server is no longer the leader"));
+    };
+    let timer = clock.after(BACKUP_CHECK_INTERVAL_MS, watchTerm);
+    await repository.remove(ids, prunes, term.signal).finally(() => timer[Symbol.dispose]());
     if (prunes) this.#nextPruneAt = clock.now() + BACKUP_PRUNE_INTERVAL_MS;
     this.#logger.info("Deleted expired backups", { count: ids.length, pruned: prunes });
   }

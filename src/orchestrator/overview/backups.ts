@@ -2,6 +2,7 @@ import { getNextCronTime } from "../../lib/platform/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { ClusterProblem } from "../../model/index.ts";
 import {
+  BACKUP_LABELS,
   formatVolumeReference,
   getActiveBackupJob,
   getBackupDueTime,
@@ -65,10 +66,13 @@ function explainMissedBackup(
   const isRunning = getActiveBackupJob(row, now) !== undefined;
   // The first backup of an old volume is late from the moment that it gets its label.
   if (dueAt > now || (isRunning && savedAt === undefined)) return undefined;
+  // A volume that has just been restored equals its backup, so its delay counts from the restore.
+  if (outcome?.kind === "restore" && outcome.error === undefined)
+    dueAt = Math.max(dueAt, outcome.at);
   const nextDueAt = getBackupDueTime(row, getNextCronTime, dueAt);
   if (now < Math.min(nextDueAt, dueAt + MAX_BACKUP_DELAY_MS)) return undefined;
   if (isRunning) return "its backup is late, and still running";
-  return node?.status.state === "ready"
-    ? "its backup is late; check that the node has the data, and see the node's log"
-    : "its backup is late, because its node is unavailable";
+  if (node?.status.state !== "ready") return "its backup is late, because its node is unavailable";
+  const hookAdvice = row.spec.Labels[BACKUP_LABELS.hook] ? " and a running task for the hook" : "";
+  return `its backup is late; check that the node has the data${hookAdvice}, and see the node's log`;
 }

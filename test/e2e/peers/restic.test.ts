@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { createSecretKey, randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -11,9 +11,12 @@ import { after, before, describe, it } from "node:test";
 import { type BackupDescription, BackupRepository } from "../../../src/agent/backup/repository.ts";
 import type { ResticOptions } from "../../../src/agent/backup/restic.ts";
 import { decryptBackup } from "../../../src/cluster/storage/index.ts";
+import { ABANDONED_LOCK_AGE_MS } from "../../../src/daemon/roles/limits.ts";
 import { RepositoryScheduler } from "../../../src/daemon/roles/repository.ts";
 import { createRealPlatform } from "../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { createTempDirectory } from "../../support/processes.ts";
 import { findCurrentProgram } from "../../support/programs.ts";
@@ -125,6 +128,41 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     });
     assert.equal(countFiles("snapshots"), 1);
     assert.equal(countFiles("locks"), 0);
+  });
+
+  it("is unlocked by the leader once another machine's exclusive lock is no longer renewed", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    // `check` takes the lock, and then waits for a writer to open the index that is a FIFO.
+    const index = join(settings.repository, "index", "0".repeat(64));
+    execFileSync("mkfifo", [index]);
+    const script = 'hostname dead-machine && exec restic --no-cache "$@"';
+    const holder = spawn("unshare", ["--uts", "sh", "-c", script, "sh", "check"], {
+      env: {
+        ...settings.env,
+        RESTIC_REPOSITORY: settings.repository,
+        RESTIC_PASSWORD_FILE: settings.passwordFile,
+      },
+      stdio: "ignore",
+    });
+    t.after(() => holder.kill("SIGKILL"));
+    await until("the repository is locked", () => repository.findExclusiveLock(signal));
+    holder.kill("SIGKILL");
+    rmSync(index);
+
+    const clock = new ManualClock();
+    const scheduler = new RepositoryScheduler({
+      ...{ repository, platform: { ...platform, clock }, datacenter: "dc1", nodeName: "n1" },
+      settings: { directory: "", intervalMs: 3_600_000, retain: 1 },
+      isLeader: () => true,
+      getClusterId: () => "unlocked",
+      saveSnapshot: () => Promise.reject(new KvorumError("conflict", "no snapshot is needed")),
+      getMasterKey: () => undefined,
+    });
+    await scheduler.check(signal);
+    assert.equal(countFiles("locks"), 1);
+    clock.advanceTo(clock.now() + ABANDONED_LOCK_AGE_MS);
+    await scheduler.check(signal);
+    assert.equal(await repository.findExclusiveLock(signal), undefined);
   });
 
   it("takes encrypted snapshots of a new cluster without expiring the old one's", async (t) => {

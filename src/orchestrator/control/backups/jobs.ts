@@ -40,11 +40,7 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
     checkCanStartJob(row, now);
     if (getNextBackupAttemptTime(row, getNextCronTime) > now)
       throw createPreconditionError("no backup is due");
-    // The deployment that adds a hook also replaces the tasks, which would interrupt the hook.
-    const isSettling = ({ updatedAt }: ServiceRow): boolean =>
-      Math.abs(now - updatedAt) < BACKUP_HOOK_DELAY_MS;
-    if (row.spec.Labels[BACKUP_LABELS.hook] && listVolumeServices(view, row).some(isSettling))
-      throw createPreconditionError("the volume's service has just changed");
+    if (row.spec.Labels[BACKUP_LABELS.hook]) checkHookCanStart(view, row, now);
   } else if (requested.expiresAt <= now) throw createLostJobError();
   const job: BackupJob = {
     ...(requested ?? { id: jobId, kind: "backup", nodeId }),
@@ -62,6 +58,19 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
   const notBefore = job.allowsEarlierNamespace ? undefined : namespace?.createdAt;
   const clusterId = view.cluster?.id ?? "";
   return { volume: row, job, clusterId, series: series.id, hook, notBefore };
+}
+
+/**
+ * Postpones a scheduled backup while its hook has no stable task to run in, as after a deployment
+ * or a restore. If that lasts, the overview reports the backup as late.
+ */
+function checkHookCanStart(view: WorkloadStateView, row: VolumeRow, now: number): void {
+  const isSettling = ({ updatedAt }: ServiceRow): boolean =>
+    Math.abs(now - updatedAt) < BACKUP_HOOK_DELAY_MS;
+  if (listVolumeServices(view, row).some(isSettling))
+    throw createPreconditionError("the volume's service has just changed");
+  if (listHookTasks(view, row).length === 0)
+    throw createPreconditionError("no running task uses the volume");
 }
 
 export function renewBackupJob(
@@ -119,7 +128,8 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
   tx.put("volumes", {
     ...released,
     ...(hold !== undefined && hold.id !== job.id && { hold }),
-    ...(!isBackup && !hasFailed && { data: "required" }),
+    // Data that a user has backed up is worth waiting for, even that of a global service.
+    ...(!hasFailed && (!isBackup || row.data === undefined) && { data: "required" }),
     backup: {
       ...state,
       outcome,
@@ -154,12 +164,7 @@ function createLostJobError(): Error {
 function locateHook(view: WorkloadStateView, row: VolumeRow): BackupGrant["hook"] {
   const command = row.spec.Labels[BACKUP_LABELS.hook];
   if (!command) return undefined;
-  const tenant = getVolumeTenant(row);
-  const tasks = listVolumeTasks(view, row).filter(({ status, desiredState, serviceId }) => {
-    const service = view.services.get(serviceId);
-    const isOwn = tenant === "" || (service !== undefined && getVolumeTenant(service) === tenant);
-    return isOwn && status.state === "running" && desiredState === "running";
-  });
+  const tasks = listHookTasks(view, row);
   const task = tasks.find(
     (one) =>
       !hasTaskHostAccess(view, one) ||
@@ -172,6 +177,16 @@ function locateHook(view: WorkloadStateView, row: VolumeRow): BackupGrant["hook"
         ? "the hook cannot run, because no running task uses the volume"
         : `service ${tasks[0].serviceName} has host privileges, such as a bind mount, so the hook runs only if its container has the same ${BACKUP_LABELS.hook} label`,
   };
+}
+
+/** Lists the running tasks that use a volume and belong to its tenant. */
+function listHookTasks(view: WorkloadStateView, row: VolumeRow): readonly TaskRow[] {
+  const tenant = getVolumeTenant(row);
+  return listVolumeTasks(view, row).filter(({ status, desiredState, serviceId }) => {
+    const service = view.services.get(serviceId);
+    const isOwn = tenant === "" || (service !== undefined && getVolumeTenant(service) === tenant);
+    return isOwn && status.state === "running" && desiredState === "running";
+  });
 }
 
 /** Returns the name of the first container that mounts a volume. */

@@ -274,6 +274,32 @@ describe("a volume's backup", () => {
     assert.equal(fixture.backups.length, 1);
   });
 
+  it("postpones a scheduled hook while no task runs, and is late if that lasts", async () => {
+    await using fixture = await Fixture.create({ ...STOP, "kvorum.backup.hook": "id" });
+    const { swarm } = fixture;
+    const Mode = { Replicated: { Replicas: 0 } };
+    swarm.setService(swarm.view.idOf("services", "db") ?? "", { Mode });
+    await fixture.run(500);
+    await fixture.skip(3_600_000);
+    assert.equal(fixture.problems, "");
+    await fixture.skip(3_600_000);
+    assert.match(fixture.problems, /is late; .* a running task for the hook/);
+  });
+
+  it("is neither late nor interrupted after the restore of an old snapshot", async () => {
+    await using fixture = await Fixture.create(STOP);
+    let snapshot: Uint8Array | undefined;
+    fixture.onTransfer = async () => {
+      snapshot ??= fixture.swarm.save();
+    };
+    await fixture.request("backup");
+    await fixture.skip(7_200_000);
+    fixture.swarm.restore(snapshot ?? assert.fail("no backup ran"));
+    assert.equal(fixture.problems, "");
+    await fixture.run(1_000);
+    assert.deepEqual([fixture.problems, fixture.backups.length], ["", 2]);
+  });
+
   it("runs no hook in a container with host privileges", async () => {
     await using fixture = await Fixture.create({ "kvorum.backup.hook": "id" }, [bind("/", "/h")]);
     assert.match((await fixture.request("backup")) ?? "", /service db has host privileges/);
@@ -302,8 +328,9 @@ describe("a volume on a new machine", () => {
     fixture.onTransfer = async () => undefined;
     for (const [writer, count] of JSON.parse(fixture.backups[0]?.data ?? ""))
       swarm.counts.set(writer, count);
+    await fixture.skip(3_600_000);
     assert.equal(await fixture.request("restore"), undefined);
-    assert.equal(swarm.hosts("db"), fixture.host);
+    assert.deepEqual([swarm.hosts("db"), fixture.problems], [fixture.host, ""]);
   });
 
   it("can be restored if the snapshot was taken during a backup", async () => {
@@ -331,6 +358,11 @@ describe("a volume on a new machine", () => {
       (await fixture.request("restore", { replaces: true })) ?? "",
       /started over.* --backup: \w+ \(.+\), \w+ \(/,
     );
+    await fixture.replaceMachine();
+    assert.equal(await fixture.request("restore", { needsOwnBackup: true }), undefined);
+    const { backupId, warnings } = fixture.row.backup?.outcome ?? {};
+    assert.equal(backupId, "0001");
+    assert.match(warnings?.[0] ?? "", /For its earlier data, .* --backup: 0000 /);
   });
 });
 

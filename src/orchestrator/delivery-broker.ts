@@ -1,5 +1,8 @@
 import type { Clock } from "../lib/platform/index.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
+import { CowTree } from "../lib/util/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
+import { SetMap } from "../lib/util/set-map.ts";
 import type { MethodRequest } from "../model/index.ts";
 import {
   DELIVERY_FEATURE_LEVEL,
@@ -29,8 +32,15 @@ interface Candidate {
 }
 
 interface Search {
+  readonly receiverId: string;
   readonly job: DeliveryJob;
-  /** The nodes that may still have the delivery, by ID, the most likely first. */
+  /** The IDs of the nodes that must not send: the receiver, and the senders that have failed. */
+  readonly excluded: ReadonlySet<string>;
+  /** Yields the IDs of the nodes to ask, the most likely first. An ID can occur twice. */
+  readonly remaining: Iterator<string>;
+  /** The IDs that `remaining` has yielded. */
+  readonly visited: Set<string>;
+  /** The nodes that have been asked and may still have the delivery, by ID. */
   readonly candidates: Map<string, Candidate>;
   requestedAt: number;
   sender?: NodeRow;
@@ -43,13 +53,23 @@ export function supportsDeliveries({ description }: NodeRow): boolean {
 
 /**
  * Finds a sender for each node that needs a delivery. The leader stores nothing and sees none of
- * the data. After an election, the receivers' repeated requests start new searches.
+ * the data. After an election, the receivers' repeated requests start new searches. A call costs
+ * only as much as the nodes that it asks or the searches that it answers.
  */
 export class DeliveryBroker {
   readonly #clock: Pick<Clock, "now">;
-  /** The searches by receiver ID and then by the name of the delivery. */
-  readonly #searches = new Map<string, Map<string, Search>>();
   readonly #copies: SpareCopyPlanner;
+  /** All searches, in the order of their last request. */
+  readonly #searches = new Set<Search>();
+  readonly #byReceiver = new SetMap<string, Search>();
+  /** The searches that have no sender yet, by the name of the delivery. */
+  readonly #openByName = new SetMap<string, Search>();
+  /** The searches that have no sender yet, by the IDs of their candidates. */
+  readonly #openByCandidate = new SetMap<string, Search>();
+  #knownNodes = new CowTree<NodeRow>().freeze();
+  /** The IDs of the nodes in `#knownNodes` that can send. */
+  readonly #managers = new Set<string>();
+  readonly #workers = new Set<string>();
 
   constructor(clock: Pick<Clock, "now">, copies: SpareCopyPlanner) {
     this.#copies = copies;
@@ -63,8 +83,11 @@ export class DeliveryBroker {
     ask: (nodeIds: readonly string[]) => void,
   ): DeliverySearch {
     const now = this.#clock.now();
+    this.#updateSenders(view);
     const search = this.#findOrStart(view, request);
     search.requestedAt = now;
+    this.#searches.delete(search);
+    this.#searches.add(search);
     const { sender, candidates } = search;
     if (sender !== undefined) {
       const senderName = sender.description?.Hostname || sender.id;
@@ -75,8 +98,15 @@ export class DeliveryBroker {
       if (due.length === DELIVERY_NODES_PER_EVENT) break;
       if (now - candidate.askedAt < ANSWER_TIMEOUT_MS) continue;
       candidate.askedAt = now;
-      if (++candidate.questions > MAX_QUESTIONS_PER_NODE) candidates.delete(id);
+      if (++candidate.questions > MAX_QUESTIONS_PER_NODE) this.#dropCandidate(search, id);
       else due.push(id);
+    }
+    while (due.length < DELIVERY_NODES_PER_EVENT) {
+      const id = this.#takeNextSender(search);
+      if (id === undefined) break;
+      candidates.set(id, { questions: 1, askedAt: now });
+      this.#openByCandidate.add(id, search);
+      due.push(id);
     }
     if (due.length > 0) ask(due);
     return { state: candidates.size === 0 ? "missing" : "searching" };
@@ -90,18 +120,22 @@ export class DeliveryBroker {
     this.#expire();
     this.#copies.record(nodeId, names);
     const sender = view.nodes.get(nodeId);
+    if (sender === undefined) return [];
     const held = new Set(names);
     const jobs: DeliveryJob[] = [];
-    for (const search of [...this.#searches.values()].flatMap((own) => [...own.values()])) {
-      const candidate = search.candidates.get(nodeId);
-      if (sender === undefined || candidate === undefined || search.sender !== undefined) continue;
-      if (!held.has(search.job.name)) search.candidates.delete(nodeId);
-      // A busy node remains a candidate for as long as it answers.
-      else if (jobs.length >= capacity) candidate.questions = 0;
-      else {
+    for (const name of held)
+      for (const search of this.#openByName.get(name)) {
+        if (jobs.length >= capacity) break;
+        if (search.excluded.has(nodeId)) continue;
         search.sender = sender;
+        this.#close(search);
         jobs.push(search.job);
       }
+    for (const search of this.#openByCandidate.get(nodeId)) {
+      const candidate = search.candidates.get(nodeId);
+      // A busy node remains a candidate for as long as it answers.
+      if (candidate !== undefined && held.has(search.job.name)) candidate.questions = 0;
+      else this.#dropCandidate(search, nodeId);
     }
     return jobs;
   }
@@ -110,7 +144,7 @@ export class DeliveryBroker {
     view: WorkloadStateView,
     { nodeId, name, listener, avoided }: Request<"Delivery.Request">,
   ): Search {
-    const known = this.#searches.get(nodeId)?.get(name);
+    const known = [...this.#byReceiver.get(nodeId)].find(({ job }) => job.name === name);
     if (known?.job.endpoint.key === listener.key) return known;
     this.#expire();
     const receiver = view.nodes.get(nodeId);
@@ -122,29 +156,76 @@ export class DeliveryBroker {
         "permission-denied",
         "it is delivered only for tasks of the Compose project that deployed it",
       );
-    const own = this.#searches.get(nodeId) ?? new Map<string, Search>();
-    if (known === undefined && own.size >= MAX_SEARCHES_PER_NODE)
+    if (known !== undefined) this.#forget(known);
+    if (this.#byReceiver.get(nodeId).size >= MAX_SEARCHES_PER_NODE)
       throw new KvorumError("too-many-requests", "the node waits for too many deliveries");
-    const isHolder = (id: string): boolean => this.#copies.getState(id, name) === "held";
-    const ids = listCandidates(view, isHolder).filter(
-      (id) => id !== nodeId && !avoided.includes(id),
-    );
-    const search = {
+    const search: Search = {
+      receiverId: nodeId,
       job: { name, endpoint: { ...listener, host: receiver.status.address } },
-      candidates: new Map(
-        ids.map((id) => [id, { questions: 0, askedAt: Number.NEGATIVE_INFINITY }]),
-      ),
+      excluded: new Set([nodeId, ...avoided]),
+      remaining: this.#listLikelySenders(name),
+      visited: new Set(),
+      candidates: new Map(),
       requestedAt: this.#clock.now(),
     };
-    this.#searches.set(nodeId, own.set(name, search));
+    this.#byReceiver.add(nodeId, search);
+    this.#openByName.add(name, search);
     return search;
+  }
+
+  /** Applies the changes to the nodes since the last call. */
+  #updateSenders({ nodes }: WorkloadStateView): void {
+    for (const { key, after } of diffTrees(this.#knownNodes, nodes)) {
+      const canSend = after && after.status.state !== "down" && supportsDeliveries(after);
+      const group = after?.spec.Role === "manager" ? this.#managers : this.#workers;
+      for (const ids of [this.#managers, this.#workers])
+        if (canSend && ids === group) ids.add(key);
+        else ids.delete(key);
+    }
+    this.#knownNodes = nodes;
+  }
+
+  /** Yields the known holders, then the managers, where most projects are deployed, then the rest. */
+  *#listLikelySenders(name: string): Generator<string> {
+    yield* this.#copies.listHolders(name);
+    yield* this.#managers;
+    yield* this.#workers;
+  }
+
+  /** Returns the next node for a search to ask, or `undefined` if it has asked them all. */
+  #takeNextSender({ remaining, visited, excluded }: Search): string | undefined {
+    for (let next = remaining.next(); next.done !== true; next = remaining.next()) {
+      const id = next.value;
+      const canSend = this.#managers.has(id) || this.#workers.has(id);
+      if (!canSend || visited.has(id) || excluded.has(id)) continue;
+      visited.add(id);
+      return id;
+    }
+    return undefined;
+  }
+
+  #dropCandidate(search: Search, nodeId: string): void {
+    search.candidates.delete(nodeId);
+    this.#openByCandidate.delete(nodeId, search);
+  }
+
+  /** Hides a search from further offers. */
+  #close(search: Search): void {
+    for (const nodeId of search.candidates.keys()) this.#dropCandidate(search, nodeId);
+    this.#openByName.delete(search.job.name, search);
+  }
+
+  #forget(search: Search): void {
+    this.#close(search);
+    this.#byReceiver.delete(search.receiverId, search);
+    this.#searches.delete(search);
   }
 
   #expire(): void {
     const oldest = this.#clock.now() - SEARCH_EXPIRY_MS;
-    for (const [nodeId, own] of this.#searches) {
-      for (const [name, { requestedAt }] of own) if (requestedAt < oldest) own.delete(name);
-      if (own.size === 0) this.#searches.delete(nodeId);
+    for (const search of this.#searches) {
+      if (search.requestedAt >= oldest) return;
+      this.#forget(search);
     }
   }
 }
@@ -155,18 +236,4 @@ function mayReceive({ spec, serviceName, desiredState }: TaskRow, name: string):
     desiredState !== "remove" &&
     listAllowedDeliveries(serviceName, spec).includes(name)
   );
-}
-
-/**
- * Returns the IDs of the reachable nodes. The known holders come first, and then the managers,
- * where most projects are deployed.
- */
-function listCandidates(view: WorkloadStateView, isHolder: (nodeId: string) => boolean): string[] {
-  const rank = ({ id, spec }: NodeRow): number =>
-    isHolder(id) ? 0 : spec.Role === "manager" ? 1 : 2;
-  return [...view.nodes.entries()]
-    .map(([, node]) => node)
-    .filter((node) => node.status.state !== "down" && supportsDeliveries(node))
-    .sort((a, b) => rank(a) - rank(b))
-    .map(({ id }) => id);
 }

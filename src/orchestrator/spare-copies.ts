@@ -2,6 +2,7 @@ import { type Clock, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import type { Scope } from "../lib/util/scope.ts";
+import { SetMap } from "../lib/util/set-map.ts";
 import { untilAborted } from "../lib/util/steps.ts";
 import { SPARE_COPY_EVENT } from "../model/index.ts";
 import {
@@ -51,6 +52,8 @@ export class SpareCopyPlanner {
   readonly #services = new Map<string, ServiceRow>();
   /** The copies by the name of the delivery and then by node ID. */
   readonly #copies = new Map<string, Map<string, Copy>>();
+  /** The names of the deliveries in `#copies` by node ID. */
+  readonly #namesByNode = new SetMap<string, string>();
 
   constructor(clock: Pick<Clock, "now">) {
     this.#clock = clock;
@@ -60,7 +63,10 @@ export class SpareCopyPlanner {
   start(context: OrchestratorContext, term: Scope): void {
     const { clock } = context.platform;
     const wake = new InterruptibleSleeper(clock);
-    term.defer(() => this.#copies.clear());
+    term.defer(() => {
+      this.#copies.clear();
+      this.#namesByNode.clear();
+    });
     term.spawn("spare copies", async (signal) => {
       signal.addEventListener("abort", wake.call);
       // The previous term may have ended in the middle of a plan.
@@ -98,13 +104,15 @@ export class SpareCopyPlanner {
     const due = new Set<string>();
     for (const [name, copies] of this.#copies) {
       if (!needed.has(name)) this.#copies.delete(name);
-      else
-        for (const [nodeId, copy] of copies) {
-          if (copy.askAt > now) continue;
+      for (const [nodeId, copy] of copies) {
+        if (!needed.has(name)) this.#namesByNode.delete(nodeId, name);
+        else if (copy.askAt <= now) {
           due.add(nodeId);
           copy.askAt = now + copy.retryMs;
           copy.retryMs = Math.min(2 * copy.retryMs, RECHECK_INTERVAL_MS);
         }
+      }
+      yield;
     }
     return [...due];
   }
@@ -118,13 +126,13 @@ export class SpareCopyPlanner {
     const held = new Set(names);
     const errors = new Map(failures.map(({ name, error }) => [name, error]));
     const wanted: string[] = [];
-    for (const [name, copies] of this.#copies) {
-      const state = copies.get(nodeId)?.state;
+    for (const name of new Set([...this.#namesByNode.get(nodeId), ...names])) {
+      const state = this.getState(nodeId, name);
       const error = errors.get(name);
-      if (held.has(name)) copies.set(nodeId, this.#createCopy("held", RECHECK_INTERVAL_MS));
-      else if (state === "held") copies.delete(nodeId);
+      if (held.has(name)) this.#put(nodeId, name, { state: "held" }, RECHECK_INTERVAL_MS);
+      else if (state === "held") this.#delete(nodeId, name);
       else if (state === "wanted" && error !== undefined)
-        copies.set(nodeId, { ...this.#createCopy("failed", FAILURE_RETRY_MS), error });
+        this.#put(nodeId, name, { state: "failed", error }, FAILURE_RETRY_MS);
       else if (state === "wanted") wanted.push(name);
     }
     return wanted;
@@ -132,6 +140,12 @@ export class SpareCopyPlanner {
 
   getState(nodeId: string, name: string): Copy["state"] | undefined {
     return this.#copies.get(name)?.get(nodeId)?.state;
+  }
+
+  /** Yields the IDs of the nodes that are known to have a delivery. */
+  *listHolders(name: string): Generator<string> {
+    for (const [nodeId, { state }] of this.#copies.get(name) ?? [])
+      if (state === "held") yield nodeId;
   }
 
   /** Reports for each delivery whether it survives the loss of a node. */
@@ -152,20 +166,29 @@ export class SpareCopyPlanner {
     let count = 0;
     for (const [nodeId, { state, askAt }] of copies) {
       const isLost = (view.nodes.get(nodeId)?.status.state ?? "down") === "down";
-      if (isLost || (state === "failed" && askAt <= this.#clock.now())) copies.delete(nodeId);
+      if (isLost || (state === "failed" && askAt <= this.#clock.now())) this.#delete(nodeId, name);
       else if (state !== "failed") count++;
     }
     if (count >= TARGET_COPIES) return;
     for (const { id } of listEligibleNodes(view, service)) {
       if (count >= TARGET_COPIES || copies.size >= MAX_ATTEMPTED_COPIES) return;
       if (copies.has(id)) continue;
-      copies.set(id, this.#createCopy("wanted", 0));
+      this.#put(id, name, { state: "wanted" }, 0);
       count++;
     }
   }
 
-  #createCopy(state: Copy["state"], askInMs: number): Copy {
-    return { state, askAt: this.#clock.now() + askInMs, retryMs: FIRST_RETRY_MS };
+  /** Records a node's copy, unless no service needs the delivery. */
+  #put(nodeId: string, name: string, copy: Pick<Copy, "state" | "error">, askInMs: number): void {
+    const copies = this.#copies.get(name);
+    if (copies === undefined) return;
+    copies.set(nodeId, { ...copy, askAt: this.#clock.now() + askInMs, retryMs: FIRST_RETRY_MS });
+    this.#namesByNode.add(nodeId, name);
+  }
+
+  #delete(nodeId: string, name: string): void {
+    this.#copies.get(name)?.delete(nodeId);
+    this.#namesByNode.delete(nodeId, name);
   }
 }
 

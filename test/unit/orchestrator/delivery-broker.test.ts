@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { CowTree } from "../../../src/lib/util/cow-tree.ts";
 import { formatDeliveredImage, withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { DeliveryBroker } from "../../../src/orchestrator/delivery-broker.ts";
 import { SpareCopyPlanner } from "../../../src/orchestrator/spare-copies.ts";
@@ -13,17 +14,24 @@ const IMAGE = formatDeliveredImage("shop-app:latest", { project: "shop", configD
 function createCluster(
   serviceName = "shop_app",
   spec: object = { ContainerSpec: { Image: IMAGE } },
+  moreReceivers: readonly string[] = [],
 ) {
+  const reads = { count: 0 };
   const createNode = (id: string): object => ({
     id,
     spec: {},
     status: { state: "ready", address: `${id}.test` },
-    description: { FeatureLevel: id === "old" ? 2 : 3 },
+    get description() {
+      reads.count++;
+      return { FeatureLevel: id === "old" ? 2 : 3 };
+    },
   });
   const task = { serviceName, spec, desiredState: "running", status: { state: "preparing" } };
+  const nodes = new CowTree<object>();
+  for (const id of ["a", "b", "c", "old", ...moreReceivers]) nodes.set(id, createNode(id));
   const view = {
-    nodes: new Map(["a", "b", "c", "old"].map((id) => [id, createNode(id)])),
-    tasksOfNode: (id: string) => (id === "a" ? [task] : []),
+    nodes: nodes.freeze(),
+    tasksOfNode: (id: string) => (id === "a" || moreReceivers.includes(id) ? [task] : []),
   } as unknown as WorkloadStateView;
   const clock = new ManualClock();
   const broker = new DeliveryBroker(clock, new SpareCopyPlanner(clock));
@@ -32,6 +40,7 @@ function createCluster(
   return {
     clock,
     asked,
+    reads,
     request: (nodeId = "a", name = IMAGE) =>
       broker.request(view, { nodeId, name, listener, avoided: [] }, (ids) => asked.push(...ids)),
     offer: (nodeId: string, names = [IMAGE], capacity = 1) =>
@@ -58,6 +67,16 @@ describe("the delivery broker", () => {
     offer("b", []);
     while (request().state === "searching") clock.advanceTo(clock.now() + 1_000);
     assert.deepEqual(asked, ["b", "c", "c", "c"]);
+  });
+
+  it("reads each node once, however many nodes search at the same time", () => {
+    const receivers = Array.from({ length: 300 }, (_, at) => `n${at}`);
+    const { request, offer, reads, clock } = createCluster("shop_app", undefined, receivers);
+    for (const id of receivers) request(id);
+    assert.equal(reads.count, receivers.length + 4);
+    assert.equal(offer("b", [IMAGE], 2).length, 2);
+    clock.advanceTo(clock.now() + 6_000);
+    assert.deepEqual(offer("b"), [], "the other searches have expired");
   });
 
   it("refuses a node without such a task, another project, and files without a bind mount", () => {

@@ -73,6 +73,16 @@ describe("the spare copies of a delivery", () => {
     assert.equal(plan(), "b");
   });
 
+  it("are not visited by the report of a node that has none", (t) => {
+    const { planner, plan } = createCluster("abcd");
+    plan();
+    const getState = t.mock.method(planner, "getState");
+    planner.record("d", []);
+    assert.equal(getState.mock.callCount(), 0);
+    planner.record("a", []);
+    assert.equal(getState.mock.callCount(), 1);
+  });
+
   it("reach only nodes that may run a service of the image's project", () => {
     assert.equal(createCluster("abc", "other_app").plan(), "");
     const { planner, plan, clock, getView, services } = createCluster("abc", "shop_app", [

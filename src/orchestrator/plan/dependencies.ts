@@ -84,8 +84,8 @@ function getProgress(
     const isComplete = task.status.state === "complete";
     // A service that was stopped has to start again.
     if (task.status.state === "shutdown") return false;
-    if (Condition === "started")
-      return isComplete || task.status.startedAt !== undefined || isTaskAwaitingHealth(task);
+    const hasStarted = task.status.startedAt !== undefined || isTaskAwaitingHealth(task);
+    if (Condition === "started") return isComplete || (hasStarted && !isLost(task));
     if (isComplete) return Condition === "completed" || service.job !== undefined;
     return Condition === "ready" && shouldTaskRun(task) && isTaskReady(task) && !isLost(task);
   };

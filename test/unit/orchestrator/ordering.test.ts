@@ -131,6 +131,21 @@ describe("a service with dependencies", () => {
     });
   }
 
+  it("does not count a dependency as started while its node is down", async () => {
+    await using swarm = createSwarm(2);
+    const Placement = { Constraints: ["node.id==n1"] };
+    swarm.addService("db", { TaskTemplate: template({ Placement }) });
+    await swarm.run(1_000);
+    swarm.setMemberStatus("n1", "failed");
+    await swarm.run(1_000);
+    swarm.addService("app", dependOn("started"));
+    await swarm.run(1_000);
+    assert.match(explain(swarm, "app"), /waiting for service db to start/);
+    swarm.setMemberStatus("n1", "alive");
+    await swarm.run(3_000);
+    assert.deepEqual(swarm.images("app"), ["app:1"]);
+  });
+
   for (const update of [{}, { UpdateConfig: budget(1, 0) }]) {
     it(`keeps running its old version until the new migration job succeeds (update budgets configured: ${Object.keys(update).length})`, async () => {
       await using swarm = createJobSwarm();

@@ -1,6 +1,6 @@
 import { parseIpBytes } from "../../../lib/util/ip.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
-import { MAX_SERVICE_PORTS } from "../limits.ts";
+import { EXPANDED_VALUES_PER_PORT, MAX_SERVICE_PORTS } from "../limits.ts";
 import type { YamlValue } from "../syntax/yaml.ts";
 import {
   declareIgnoredKey,
@@ -103,7 +103,7 @@ export const portListDecoder: YamlDecoder<readonly ComposePort[]> = (list, conte
     const { target, published, host_ip, name, protocol = "tcp", mode = "ingress" } = ranges;
     const pairs = pairPorts(target, published, value.at, context);
     total += pairs.length;
-    context.budget.spendOn(pairs, value.at);
+    context.budget.spend(pairs.length * EXPANDED_VALUES_PER_PORT, value.at);
     const common = {
       protocol,
       mode,

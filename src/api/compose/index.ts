@@ -26,6 +26,7 @@ export { type ComposeLoaderHost, createInMemoryLoaderHost, STDIN_PATH } from "./
 export { type ComposeProject, findProjectName, loadComposeProject } from "./project/load.ts";
 export { loadStackProject } from "./project/load-stack.ts";
 export {
+  describeUnpairedSidecar,
   getServiceProgress,
   hasContainerStarted,
   isTaskAbandoned,

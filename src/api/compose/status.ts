@@ -4,6 +4,7 @@ import {
   isTaskReady,
   NETWORK_OWNER_ENDED,
   type ServiceRow,
+  type ServiceSpec,
   TASK_STATES,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -142,6 +143,18 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   return blocked === undefined
     ? toProgress("pending")
     : { ...toProgress("blocked"), detail: blocked };
+}
+
+/** Describes the mismatch if a sidecar and the owner of its network differ in their replicas. */
+export function describeUnpairedSidecar(
+  { Mode, TaskTemplate: { NetworkOwner } }: ServiceSpec,
+  all: readonly ServiceSpec[],
+): string | undefined {
+  const owner = NetworkOwner && all.find(({ Name }) => Name === NetworkOwner.Service);
+  const own = Mode.Replicated?.Replicas;
+  const wanted = owner?.Mode.Replicated?.Replicas;
+  if (!own || !wanted || own === wanted) return undefined;
+  return `it is scaled to ${own}, but shares the network of ${owner?.Name}, which is scaled to ${wanted}`;
 }
 
 function isUpToDate(task: TaskRow, service: ServiceRow): boolean {

@@ -376,7 +376,7 @@ describe("compose restart", () => {
     assert.deepEqual([code, err], [0, "Restarting service shop_app\n"]);
   });
 
-  it("warns about an edited file that it does not copy", async () => {
+  it("fails if it restarts a service without an edit to its copied files", async () => {
     const mount = {
       Type: "bind",
       Source: import.meta.filename,
@@ -386,7 +386,7 @@ describe("compose restart", () => {
     const template = { ContainerSpec: { Mounts: [mount] }, ForceUpdate: 0 };
     const spec = withDeliveredFiles(template, mount, "0".repeat(64));
     const { code, err } = await restart(spec, { specIndex: 2, spec });
-    assert.equal(code, 0, err);
+    assert.equal(code, 1, err);
     assert.match(err, /Warning: the task has an earlier copy of .*; run kvorum compose up -d/);
   });
 });

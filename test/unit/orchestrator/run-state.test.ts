@@ -3,12 +3,14 @@ import { describe, it } from "node:test";
 import { planOneOff } from "../../../src/api/compose/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import {
+  formatDeliveredImage,
   isReadOnlyAction,
   type RunStateChange,
   type StreamAction,
   type TaskRow,
 } from "../../../src/model/workload/index.ts";
 import { handleControlRequest, listRows } from "../../../src/orchestrator/control/index.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { resolveStreamTarget } from "../../../src/orchestrator/streams/target.ts";
 import { bind, VolumeSwarm } from "./support/volume-swarm.ts";
 
@@ -31,6 +33,19 @@ function listRunning({ view }: VolumeSwarm): TaskRow[] {
     .filter(({ status }) => status.state === "running")
     .sort((a, b) => a.slot - b.slot);
 }
+
+it("a delivered image waits with a reason beside an agent that cannot receive it", async () => {
+  await using swarm = await VolumeSwarm.create();
+  for (const node of listRows(swarm.view.nodes)) {
+    const description = { ...(node.description ?? assert.fail()), FeatureLevel: 1 };
+    const put = { ...omitStoreMetadata(node), description };
+    swarm.write([{ table: "nodes", seen: undefined, put }]);
+  }
+  const image = formatDeliveredImage("app", { project: "shop", configDigest: "a".repeat(64) });
+  await swarm.deploy("shop_app", { project: "shop", image });
+  await swarm.run(500);
+  assert.match(swarm.pending(), /the agent is too old .* upgrade it/);
+});
 
 describe("Service.SetRunState", () => {
   for (const actions of [["stop", "start"], ["restart"]] as const)

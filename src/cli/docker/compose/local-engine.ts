@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { readConfigDigest } from "../../../lib/archive/index.ts";
 import {
   DEFAULT_DOCKER_HOST,
@@ -12,6 +13,7 @@ import { parseJsonTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { normalizeArchitecture, type Platform } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
+import { describeErrorResponse } from "../engine-api.ts";
 
 /** How long a registry may take to resolve a tag. */
 const REGISTRY_TIMEOUT_MS = 20_000;
@@ -165,13 +167,22 @@ export class LocalDockerClient implements Disposable {
 
 /**
  * Returns the address of the Docker Engine. In order of precedence, it uses `--engine-api`,
- * `DOCKER_HOST`, the agent's engine setting and the default socket.
+ * `DOCKER_HOST`, the agent's engine setting and the default socket. Rejects with the missing
+ * permission if the token may not read that setting and the default socket does not exist.
  */
-async function findEngineAddress({ api, flags, terminal }: DockerCommandContext): Promise<string> {
+export async function findEngineAddress(
+  { api, flags, terminal }: DockerCommandContext,
+  defaultHost: string = DEFAULT_DOCKER_HOST,
+): Promise<string> {
   const { KVORUM_ENGINE_API: engineApi, DOCKER_HOST: dockerHost } = terminal.env;
   const explicit = flags.string("engine-api") || engineApi || dockerHost;
   if (explicit) return explicit;
   const self = await api.client.call("GET", "/v1/agent/self");
+  if (self.status === 403 && !existsSync(defaultHost.replace("unix://", "")))
+    throw new KvorumError(
+      "permission-denied",
+      `cannot ask the agent for its Docker Engine: ${describeErrorResponse(self)}; use a token with agent:read for this node, or set DOCKER_HOST`,
+    );
   const config: { readonly Stats?: { readonly engine?: { readonly address?: string } } } =
     self.status === 200 ? JSON.parse(self.body.toString("utf8")) : {};
   const configured = config.Stats?.engine?.address;
@@ -180,5 +191,5 @@ async function findEngineAddress({ api, flags, terminal }: DockerCommandContext)
       "unavailable",
       "the agent has no Docker Engine, and DOCKER_HOST is not set",
     );
-  return configured || DEFAULT_DOCKER_HOST;
+  return configured || defaultHost;
 }

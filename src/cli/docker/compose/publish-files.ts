@@ -22,6 +22,7 @@ import type { Terminal } from "../../command.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { describeErrorResponse } from "../engine-api.ts";
 import { isForced, type PublishOptions } from "./publish-images.ts";
+import { WorkloadApiMissingError } from "./workload-api.ts";
 
 interface FilePublishOptions extends PublishOptions {
   readonly nodeCount: number;
@@ -94,17 +95,22 @@ export async function republishFiles(
   return edited.size === 0 ? undefined : storeFiles(call, spec, edited, false);
 }
 
-/** Warns that a command in a task, such as a reload, does not see edits to its copied files. */
+/**
+ * Warns that a command in a task, such as a reload, does not see edits to its copied files. Returns
+ * whether there are any.
+ */
 export async function warnAboutEditedFiles(
   terminal: Terminal,
   { spec }: Pick<TaskRow, "spec">,
-): Promise<void> {
+): Promise<boolean> {
   const main = spec.ContainerSpec ?? {};
   const packed = await packMounts(listCopiedMounts(main));
   // The project's directory may be on another machine.
-  if (typeof packed === "string") return;
-  for (const { Source } of selectEdited(main, packed).keys())
+  if (typeof packed === "string") return false;
+  const edited = selectEdited(main, packed);
+  for (const { Source } of edited.keys())
     terminal.error(`Warning: the task has an earlier copy of ${Source}; run kvorum compose up -d`);
+  return edited.size > 0;
 }
 
 function selectEdited(
@@ -164,6 +170,7 @@ async function storeFiles(
     if (isDryRun) continue;
     const path = `/v1/workload/files/${digest}`;
     const response = await api.client.call("PUT", path, { body: archive });
+    if (response.status === 404) throw new WorkloadApiMissingError();
     if (response.status !== 200)
       throw new KvorumError(
         "unavailable",

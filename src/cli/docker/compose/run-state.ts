@@ -13,6 +13,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getServiceView,
+  type NamespaceContents,
   type RunStateChange,
   type ServiceRow,
   type TaskRow,
@@ -68,7 +69,11 @@ export const composeStartCommand: DockerCommand = {
       throw new BadRequestError(
         `${missing === undefined ? `project "${selection.name}"` : `service "${missing}"`} has no container to start; run kvorum compose up`,
       );
-    return startServices(call, selection.name, addRelated(selection, dependsOn), "start");
+    const services = addRelated(selection, dependsOn);
+    const stopped = services.filter((row) => needsStart(row, selection.contents));
+    for (const row of stopped) await deployEditedFiles(call, selection, row);
+    const code = await startServices(call, selection.name, services, "start");
+    return code || (selection.project ? 0 : await checkCopiedFiles(call, stopped));
   },
 };
 
@@ -89,11 +94,12 @@ export const composeRestartCommand: DockerCommand = {
       const follows = follower?.depends_on?.[getComposeServiceName(row)]?.restart === true;
       return follows && !call.flags.bool("no-deps");
     };
-    for (const wave of splitIntoWaves(addRelated(selection, isFollowedBy))) {
+    const services = addRelated(selection, isFollowedBy);
+    for (const wave of splitIntoWaves(services)) {
       const code = await restartServices(call, selection, wave);
       if (code !== 0) return code;
     }
-    return 0;
+    return selection.project ? 0 : checkCopiedFiles(call, services);
   },
 };
 
@@ -124,11 +130,12 @@ export const composeKillCommand: DockerCommand = {
       await waitForTasks(call, name, services, (tasks) => !tasks.some(isStopping));
     } else {
       report(call, services, "signal");
-      for (const { spec } of services)
-        await warnAboutEditedFiles(call.terminal, { spec: spec.TaskTemplate });
       if (flags.bool("dry-run")) return 0;
       for (const { id } of services.flatMap(listRunning))
         await runTaskAction(api.client, id, { kind: "signal", signal });
+      const code = await checkCopiedFiles(call, services);
+      // By convention, only SIGHUP asks a program to read its files again.
+      if (/^((SIG)?HUP|1)$/i.test(signal)) return code;
     }
     return 0;
   },
@@ -208,29 +215,58 @@ async function stopServices(
  */
 async function restartServices(
   call: DockerCommandContext,
-  { name, project, contents }: Selection,
+  selection: Selection,
   services: readonly ServiceRow[],
 ): Promise<number> {
-  const { api, flags, terminal } = call;
+  const { name, contents } = selection;
   const unchanged: ServiceRow[] = [];
   for (const row of services) {
-    const edited =
-      project && !flags.bool("dry-run") && (await republishFiles(call, row, project.directory));
-    if (!edited) {
+    const { Suspended: _suspended, ...spec } = row.spec;
+    if (!(await deployEditedFiles(call, selection, { ...row, spec }))) {
       unchanged.push(row);
       continue;
     }
-    const { Suspended: _suspended, ...spec } = edited;
-    const request = { namespace: name, owner: getProjectOwner(name), services: [spec] };
-    printChanges({ ...terminal, print: terminal.error }, await sendApplyRequest(api, request));
     const code = await waitForServices(
-      api,
-      { ...terminal, print: () => undefined },
-      { project: name, before: contents, services: [spec.Name], goal: "ready", timeoutMs: 0 },
+      call.api,
+      { ...call.terminal, print: () => undefined },
+      {
+        project: name,
+        before: contents,
+        services: [spec.Name],
+        goal: "ready",
+        timeoutMs: 0,
+        checksDependencies: true,
+      },
     );
     if (code !== 0) return code;
   }
   return startServices(call, name, unchanged, "restart");
+}
+
+/** Deploys a service's spec with its edited project files. Returns false if there are none. */
+async function deployEditedFiles(
+  call: DockerCommandContext,
+  { name, project }: Selection,
+  row: ServiceRow,
+): Promise<boolean> {
+  const { api, flags, terminal } = call;
+  if (project === undefined || flags.bool("dry-run")) return false;
+  const spec = await republishFiles(call, row, project.directory);
+  if (spec === undefined) return false;
+  const request = { namespace: name, owner: getProjectOwner(name), services: [spec] };
+  printChanges({ ...terminal, print: terminal.error }, await sendApplyRequest(api, request));
+  return true;
+}
+
+/** Names the edits that the services' copied files lack. Returns the exit code 1 if there are any. */
+async function checkCopiedFiles(
+  { terminal }: DockerCommandContext,
+  services: readonly ServiceRow[],
+): Promise<number> {
+  let code = 0;
+  for (const { spec } of services)
+    if (await warnAboutEditedFiles(terminal, { spec: spec.TaskTemplate })) code = 1;
+  return code;
 }
 
 /** Starts or restarts the services, and waits for their new tasks. Returns the exit code. */
@@ -242,16 +278,9 @@ async function startServices(
 ): Promise<number> {
   const { api, flags, terminal } = call;
   const before = await readNamespace(api, project);
-  const isAffected = (row: ServiceRow): boolean =>
-    action === "restart" ||
-    row.spec.Suspended === true ||
-    hasStopped(row, before.tasks) ||
-    hasExitedReplica(row, before);
-  const affected = services.filter(isAffected);
+  const affected = services.filter((row) => action === "restart" || needsStart(row, before));
   report(call, affected, action);
   if (flags.bool("dry-run")) return 0;
-  for (const { spec } of affected)
-    await warnAboutEditedFiles(terminal, { spec: spec.TaskTemplate });
   await setRunState(api, services, action, getGraceMs(call));
   await waitForTasks(
     call,
@@ -273,6 +302,14 @@ async function startServices(
   );
   if (code === 0) await waitForTasks(call, project, services, (tasks) => !tasks.some(isStarting));
   return code;
+}
+
+function needsStart(row: ServiceRow, contents: NamespaceContents): boolean {
+  return (
+    row.spec.Suspended === true ||
+    hasStopped(row, contents.tasks) ||
+    hasExitedReplica(row, contents)
+  );
 }
 
 function isStopping(task: TaskRow): boolean {

@@ -33,7 +33,7 @@ import {
 import { loadProjectWithOverrides } from "./run-overrides.ts";
 import { composeUpCommand, planDeployment } from "./up.ts";
 import { POLL_INTERVAL_MS, waitForServices } from "./wait.ts";
-import { printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
+import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
 /** How long a task may wait for the same reason before the reason is printed. */
 const QUIET_WAIT_MS = 3000;
@@ -82,6 +82,8 @@ export const composeRunCommand: DockerCommand = {
     const deployment = toDeploymentCall(call, [key]);
     const project = await loadProjectFromFlags(deployment);
     const overridden = await loadProjectWithOverrides(call, project, args);
+    // An agent or leader without this route would create the job, and then fail to attach to it.
+    if (!flags.bool("detach")) await callWorkloadApi(call.api, "cluster");
     const code = flags.bool("no-deps") ? 0 : await startDependencies(call, project, key);
     if (code !== 0) return code;
     const request = await createJob(call, overridden, key);

@@ -1,5 +1,6 @@
 import {
   type ComposeProject,
+  describeUnpairedSidecar,
   followReplacements,
   hasExitedReplica,
   isProjectObject,
@@ -12,6 +13,7 @@ import {
 import { realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ApplyRequest, NamespaceContents } from "../../../model/workload/index.ts";
+import type { Terminal } from "../../command.ts";
 import { FlagSet } from "../../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { DockerFlag } from "../flags.ts";
@@ -176,7 +178,7 @@ export const composeUpCommand: DockerCommand = {
         realClock.now() >= deadline ||
         !tasks.some((task) => task.desiredState === "remove" && isTaskRunning(task)),
     );
-    return 0;
+    return checkSidecars(terminal, deployed, services);
   },
 };
 
@@ -308,6 +310,23 @@ async function startExitedReplicas(
     }));
     await sendApplyRequest(api, { ...request, services, remove: [] });
   }
+}
+
+/** Returns the exit code 1 if one of the services is, or has, a sidecar with unpaired replicas. */
+function checkSidecars(
+  terminal: Terminal,
+  { services }: NamespaceContents,
+  names: readonly string[],
+): number {
+  const specs = services.map(({ spec }) => spec).filter(({ Suspended }) => !Suspended);
+  const errors = specs.flatMap((spec) => {
+    const pair = [spec.Name, spec.TaskTemplate.NetworkOwner?.Service ?? ""];
+    const isNamed = pair.some((name) => names.includes(name));
+    const mismatch = isNamed ? describeUnpairedSidecar(spec, specs) : undefined;
+    return mismatch === undefined ? [] : [`Service ${spec.Name} is not ready: ${mismatch}`];
+  });
+  for (const error of errors) terminal.error(error);
+  return errors.length === 0 ? 0 : 1;
 }
 
 function getRecreateMode(flags: FlagSet): "always" | "changed" | "never" {

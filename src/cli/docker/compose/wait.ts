@@ -1,5 +1,6 @@
 import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import {
+  describeUnpairedSidecar,
   getServiceProgress,
   hasContainerStarted,
   isTaskAbandoned,
@@ -39,6 +40,8 @@ interface WaitOptions {
   readonly timeoutMs: number;
   /** Set if the command starts replicas without updating them, so their version may be old. */
   readonly keepsVersions?: boolean;
+  /** Set if the command updates the services without starting their dependencies. */
+  readonly checksDependencies?: boolean;
 }
 
 export interface ServiceState extends ServiceProgress {
@@ -118,6 +121,7 @@ export async function waitForServices(
   const printedProgress = new Set<string>();
   const start = realClock.now();
   let lastActive = start;
+  let lastUnheld = start;
   for (;;) {
     const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
     const contents = await pollNamespace(api, terminal, project, leftMs);
@@ -127,7 +131,7 @@ export async function waitForServices(
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
       if (reported.get(row.id) !== state && ["started", "ready", "completed"].includes(state))
-        terminal.print(`Service ${row.spec.Name} ${state === "ready" ? "is running" : state}`);
+        terminal.print(`Service ${row.spec.Name} ${describeState(row, state, contents)}`);
       reported.set(row.id, state);
     }
     const reverted = states.find(({ row }) => isRolledBack(row, options.before));
@@ -148,6 +152,14 @@ export async function waitForServices(
     const waiting = states.filter((each) => !hasReachedGoal(each, goal));
     if (waiting.length === 0) return 0;
     const now = realClock.now();
+    const [hold] = options.checksDependencies
+      ? waiting.flatMap(({ row }) => describeHeldUpdate(row, contents) ?? [])
+      : [];
+    if (hold === undefined) lastUnheld = now;
+    else if (now - lastUnheld >= BLOCKED_GRACE_MS) {
+      terminal.error(hold);
+      return 1;
+    }
     if (!waiting.every((each) => isStalled(each, states))) lastActive = now;
     const hasTimedOut = timeoutMs > 0 && now - start >= timeoutMs;
     if (hasTimedOut || (goal === "started" && now - lastActive >= BLOCKED_GRACE_MS)) {
@@ -159,6 +171,48 @@ export async function waitForServices(
     }
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+function describeState(
+  { spec }: ServiceRow,
+  state: ServiceState["state"],
+  { services }: NamespaceContents,
+): string {
+  const specs = services.map((row) => row.spec);
+  const mismatch = state === "completed" ? undefined : describeUnpairedSidecar(spec, specs);
+  if (mismatch !== undefined) return `is degraded: ${mismatch}`;
+  return state === "ready" ? "is running" : state;
+}
+
+/** Explains why a service's update has not begun, if a dependency cannot recover by itself. */
+function describeHeldUpdate(
+  { id, spec, specIndex }: ServiceRow,
+  { services, tasks }: NamespaceContents,
+): string | undefined {
+  const hasBegun = tasks.some(
+    (task) =>
+      task.serviceId === id &&
+      task.specIndex === specIndex &&
+      !["new", "pending"].includes(task.status.state),
+  );
+  if (hasBegun) return undefined;
+  for (const { Service } of spec.DependsOn?.filter(({ Optional }) => !Optional) ?? []) {
+    const row = services.find((other) => other.spec.Name === Service);
+    const obstacle = row === undefined ? "does not exist" : describeObstacle(row, tasks);
+    if (obstacle !== undefined)
+      return `Service ${spec.Name} is not updated, because its dependency ${Service} ${obstacle}; run kvorum compose up -d`;
+  }
+  return undefined;
+}
+
+/** Returns what keeps a dependency from meeting its condition, as the end of a sentence. */
+function describeObstacle(row: ServiceRow, tasks: readonly TaskRow[]): string | undefined {
+  if (row.spec.Suspended === true) return "is stopped";
+  const progress = getServiceProgress(row, tasks);
+  if (progress.state === "blocked") return `cannot start: ${progress.detail}`;
+  if (progress.state === "completed" && row.job === undefined) return "has exited";
+  const hasFailed = hasServiceFailed({ row, ...progress }, [], "ready");
+  return hasFailed ? `has failed: ${progress.detail}` : undefined;
 }
 
 /**

@@ -1,0 +1,156 @@
+// Checks that the Compose commands neither hang nor claim a success that they have not had.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { after, describe, it } from "node:test";
+import type { DockerCommandContext } from "../../../src/cli/docker/command.ts";
+import { findEngineAddress } from "../../../src/cli/docker/compose/local-engine.ts";
+import { STACK_SERVICE_LABEL, withDeliveredFiles } from "../../../src/model/workload/index.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { kvorum } from "./support.ts";
+
+const directory = createTempDirectory("compose-status");
+after(() => removeDirectory(directory));
+const file = join(directory, "compose.yaml");
+writeFileSync(file, "{ name: shop, services: { app: &a { image: process, command: x }, db: *a } }");
+
+const mount = { Type: "bind", Source: file, Target: "/a", ReadOnly: true } as const;
+/** A task template whose copy of a project file differs from that file. */
+const OUTDATED = withDeliveredFiles(
+  { ContainerSpec: { Mounts: [mount] }, ForceUpdate: 0 },
+  mount,
+  "0".repeat(64),
+);
+
+function createService(id: string, fields: object = {}): object {
+  const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" };
+  const Mode = { Replicated: { Replicas: 1 } };
+  const Labels = { [STACK_SERVICE_LABEL]: id };
+  const spec = { Name: `shop_${id}`, Namespace: "shop", Labels, Owner, Mode };
+  return { id, specIndex: 2, spec: { ...spec, TaskTemplate: { ForceUpdate: 0 }, ...fields } };
+}
+
+function createTask(serviceId: string, fields: object = {}): object {
+  const status = { state: "running", error: "", containerId: "c" };
+  const task = { id: serviceId, serviceId, slot: 1, nodeId: "n", specIndex: 2, spec: {}, status };
+  return { ...task, desiredState: "running", ...fields };
+}
+
+/**
+ * Runs a command against an agent whose project never changes. The agent responds with status 404
+ * to the paths that match `missing`, as one of an earlier version does.
+ */
+async function compose(args: string, project: object, missing = /^$/) {
+  const applied: string[] = [];
+  const answers: Readonly<Record<string, object>> = {
+    "/v1/workload/namespace/shop": {
+      networks: [],
+      secrets: [],
+      configs: [],
+      volumes: [],
+      ...project,
+    },
+    "/v1/workload/cluster": { nodes: [{ id: "n" }], networks: [], localNodeId: "n" },
+    "/v1/workload/apply": { objects: [] },
+    "/v1/engine/nodes": [],
+    "/v1/engine/networks": [],
+    "/v1/engine/info": { Swarm: { NodeID: "n" } },
+  };
+  const agent = createServer(async (request, response) => {
+    const { url = "" } = request;
+    const body = await text(request);
+    if (url.endsWith("/apply")) applied.push(body);
+    if (missing.test(url)) response.writeHead(404).end();
+    else if (url.endsWith("/streams")) response.writeHead(400).end("unknown action");
+    else response.end(JSON.stringify(answers[url] ?? {}));
+  }).listen(0, "127.0.0.1");
+  await once(agent, "listening");
+  const env = { CONSUL_HTTP_ADDR: `127.0.0.1:${(agent.address() as AddressInfo).port}` };
+  const outcome = await kvorum(["compose", "-f", file, ...args.split(" ")], { env });
+  agent.closeAllConnections();
+  agent.close();
+  return { ...outcome, applied };
+}
+
+describe("a service with an edited project file", () => {
+  it("makes restart fail with the reason if a failed dependency holds the update", async () => {
+    const DependsOn = [{ Service: "shop_db", Condition: "completed" }];
+    const status = { state: "failed", error: "exit 4", containerId: "c" };
+    const { code, err } = await compose("restart app", {
+      services: [createService("app", { TaskTemplate: OUTDATED, DependsOn }), createService("db")],
+      tasks: [
+        createTask("app", { specIndex: 1 }),
+        createTask("db", { status, desiredState: "shutdown", reason: { by: "policy" } }),
+      ],
+    });
+    assert.equal(code, 1);
+    assert.match(err, /shop_app is not updated, because its dependency shop_db has failed: exit 4/);
+  });
+
+  it("gets the edit when it is started", async () => {
+    const { code, err, applied } = await compose("start app", {
+      services: [createService("app", { TaskTemplate: OUTDATED, Suspended: true })],
+      tasks: [createTask("app")],
+    });
+    assert.deepEqual([code, err, applied.length], [0, "Starting service shop_app\n", 1]);
+    assert.match(applied[0] ?? "", /"io.kvorum.files:\/a":"(?!0{64})/);
+  });
+
+  it("makes a reload by SIGHUP fail", async () => {
+    const project = { services: [createService("app", { TaskTemplate: OUTDATED })], tasks: [] };
+    const { code, err } = await compose("kill -s HUP app", project);
+    assert.equal(code, 1);
+    assert.match(err, /has an earlier copy of/);
+  });
+});
+
+it("compose up reports a sidecar as degraded if its owner has more replicas", async () => {
+  const TaskTemplate = { ForceUpdate: 0, NetworkOwner: { Service: "shop_db" } };
+  const project = {
+    services: [
+      createService("app", { TaskTemplate }),
+      createService("db", { Mode: { Replicated: { Replicas: 2 } } }),
+    ],
+    tasks: [createTask("app"), createTask("db"), createTask("db", { id: "db2", slot: 2 })],
+  };
+  const detached = await compose("up -d", project);
+  assert.match(detached.out, /^Service shop_app is degraded: .* shop_db, which is scaled to 2\n/);
+  const awaited = await compose("up --wait db", project);
+  assert.match(awaited.err, /Service shop_app is not ready/);
+  assert.deepEqual([detached.code, awaited.code], [0, 1]);
+});
+
+it("compose names the missing permission if it cannot find the agent's engine", async () => {
+  const headers = { "x-kvorum-missing-permission": "agent: read" };
+  const denial = { status: 403, headers, body: Buffer.from("Permission denied") };
+  const call = {
+    api: { client: { call: async () => denial } },
+    flags: { string: () => "" },
+    terminal: { env: {} },
+  } as unknown as DockerCommandContext;
+  await assert.rejects(
+    findEngineAddress(call, `unix://${directory}/absent`),
+    /Permission denied \(missing agent: read\); .* or set DOCKER_HOST/,
+  );
+  assert.equal(await findEngineAddress(call, `unix://${file}`), `unix://${file}`);
+});
+
+describe("an agent without the newer routes", () => {
+  const services = [createService("app", { TaskTemplate: OUTDATED })];
+  const project = { services, tasks: [createTask("app")] };
+  const commands = ["stop", "start", "restart", "kill", "kill -s HUP", "ls", "top", "images"];
+  for (const args of [...commands, "run --rm app x", "exec -d app x", `cp app:/a ${directory}`])
+    it(`makes compose ${args.replace(directory, "DIR")} ask for an upgrade, and deploy nothing`, async () => {
+      const { code, err, applied } = await compose(
+        args,
+        project,
+        /run-state|files|cluster|projects/,
+      );
+      assert.deepEqual([code, applied], [1, []]);
+      assert.match(err, /upgrade the agent and all servers/);
+    });
+});

@@ -5,9 +5,11 @@ import {
   ENDPOINT_NETWORK,
   type EndpointRow,
   getTaskLabels,
+  listTaskBackendPorts,
   type RoutingTableUpdate,
   type ServiceRoutingInfo,
   type ServiceRow,
+  type TaskBackendPorts,
   type TaskRoutingInfo,
   type TaskRow,
 } from "../model/workload/index.ts";
@@ -30,6 +32,8 @@ const PUBLISH_LABELS = "kvorum.publish.";
  * with an object ID.
  */
 const INGRESS_ID = "/ingress";
+/** The ID under which the history records the tasks whose backend ports have changed. */
+const TASK_PORTS_ID = "/task-ports";
 
 type Head = Omit<ServiceRoutingInfo, "tasks">;
 type Changes = Omit<RoutingTableUpdate, "seen">;
@@ -64,6 +68,8 @@ export class VersionedRoutingTable {
   readonly #selectors = new SelectorIndex();
   #hasTaskIndex = false;
   readonly #routes = new IngressResolver();
+  /** The backend ports of the tasks that have any, by task ID. */
+  readonly #taskPorts = new Map<string, TaskBackendPorts>();
   readonly #history = new RoutingChangeLog();
   /**
    * Maps each draining task to the table version that removed it. These tasks get no traffic,
@@ -101,6 +107,7 @@ export class VersionedRoutingTable {
     yield* this.#applyEndpointChanges(before, view);
     // The first call has loaded the tasks together with their services and endpoints.
     if (before !== undefined) yield* this.#applyTaskChanges(before, view);
+    else for (const [id, task] of view.tasks.entries()) yield this.#readTaskPorts(view, id, task);
     this.#commit();
   }
 
@@ -183,6 +190,7 @@ export class VersionedRoutingTable {
       if (after === undefined && old !== undefined) this.#removeTask(old);
       else if (after !== undefined && (isSelectable(old) || isSelectable(after)))
         this.#readTask(view, after, old);
+      this.#readTaskPorts(view, key, after);
       yield;
     }
     for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
@@ -195,9 +203,27 @@ export class VersionedRoutingTable {
         continue;
       for (const task of view.tasksOfNode(key)) {
         this.#readTask(view, task);
+        this.#readTaskPorts(view, task.id, task);
         yield;
       }
     }
+  }
+
+  #readTaskPorts(view: WorkloadStateView, taskId: string, task: TaskRow | undefined): void {
+    const ports = task === undefined || isTaskTerminal(task) ? [] : listTaskBackendPorts(task);
+    const node = ports.length > 0 ? view.nodes.get(task?.nodeId ?? "") : undefined;
+    const entry = node && { taskId, nodeId: node.id, host: node.status.address, ports };
+    if (deepEqual(entry, this.#taskPorts.get(taskId))) return;
+    if (entry === undefined) this.#taskPorts.delete(taskId);
+    else this.#taskPorts.set(taskId, entry);
+    this.#history.add(TASK_PORTS_ID, taskId);
+  }
+
+  #listTaskPorts(taskIds: Iterable<string>): Pick<Changes, "taskPorts"> {
+    const taskPorts = [...taskIds].map(
+      (taskId) => this.#taskPorts.get(taskId) ?? { taskId, nodeId: "", host: "", ports: [] },
+    );
+    return taskPorts.length === 0 ? {} : { taskPorts };
   }
 
   /** Removes a task that is about to stop, and returns the first version without it. */
@@ -240,12 +266,13 @@ export class VersionedRoutingTable {
         services: [...this.#entries.values()].map(toTrafficService),
         removed: [],
         ingress,
+        ...this.#listTaskPorts(this.#taskPorts.keys()),
       };
     const services: ServiceRoutingInfo[] = [];
     const removed: string[] = [];
     const changed: NonNullable<RoutingTableUpdate["changed"]>[number][] = [];
     for (const [id, tasks] of changes) {
-      if (id === INGRESS_ID) continue;
+      if (id === INGRESS_ID || id === TASK_PORTS_ID) continue;
       const entry = this.#entries.get(id);
       if (entry === undefined) removed.push(id);
       else if (tasks === "all" || !partial) services.push(toTrafficService(entry));
@@ -265,6 +292,7 @@ export class VersionedRoutingTable {
       removed,
       ...(partial && { changed }),
       ...(changes.has(INGRESS_ID) && { ingress }),
+      ...this.#listTaskPorts(changes.get(TASK_PORTS_ID) ?? []),
     };
   }
 

@@ -90,6 +90,20 @@ export function listTaskPorts({ spec, endpoint }: ServiceRow): readonly PortConf
   return [...endpoint.ports, ...added];
 }
 
+/** Returns the node ports of a task that serve only as backends of published ports and routes. */
+export function listTaskBackendPorts({
+  ports,
+  status,
+}: Pick<TaskRow, "ports" | "status">): readonly PortConfig[] {
+  return status.ports.filter(({ TargetPort, Protocol = "tcp" }) => {
+    const published = ports.filter(
+      (port) => port.TargetPort === TargetPort && (port.Protocol ?? "tcp") === Protocol,
+    );
+    // A port that is also published in host mode is public on purpose.
+    return published.length > 0 && published.every(({ PublishMode }) => PublishMode !== "host");
+  });
+}
+
 /**
  * Converts a service's route labels to a `RouteSpec`. Returns `undefined` if the labels define no
  * route.

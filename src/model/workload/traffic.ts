@@ -163,6 +163,16 @@ export interface NodeAddresses {
   readonly addresses?: readonly string[];
 }
 
+/** The ports that a task has opened on its node as backends of published ports and routes. */
+export interface TaskBackendPorts {
+  readonly taskId: string;
+  readonly nodeId: string;
+  /** The node's address. */
+  readonly host: string;
+  /** Empty once the task has ended. */
+  readonly ports: readonly PortConfig[];
+}
+
 /** Routing changes since the previous response. */
 export interface RoutingTableUpdate {
   /** The version of this state, to send in the next request. */
@@ -177,6 +187,11 @@ export interface RoutingTableUpdate {
    * field.
    */
   readonly nodes?: NodeAddresses;
+  /**
+   * The changed backend ports, also of tasks that are not ready or are stopping. Older leaders omit
+   * this field.
+   */
+  readonly taskPorts?: readonly TaskBackendPorts[];
   /**
    * The ingress configuration, which is present only if it has changed. If a full snapshot omits
    * this field, there are no routes.

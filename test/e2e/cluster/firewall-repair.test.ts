@@ -32,6 +32,7 @@ const SERVICES = [
   service("far", 8080, { nodeId: "peer", host: "10.9.2.2", port: 40000 }),
   service("near", 8081, { nodeId: "here", host: "10.9.1.1", port: 40001 }),
 ];
+const REMOTE_TASK = { taskId: "far", nodeId: "peer", host: "10.9.2.2", ports: ports(80, 40000) };
 const LOCAL_TASKS = [
   {
     spec: {},
@@ -155,6 +156,7 @@ inNamespace(
             whole: seen === "",
             services: seen === "" ? SERVICES : [],
             removed: [],
+            ...(seen === "" && { taskPorts: [REMOTE_TASK] }),
             ...listed,
           };
         };
@@ -216,6 +218,13 @@ inNamespace(
         assert.equal(await connects("client", "10.9.1.1", 40001), false);
       });
 
+      it("forwards to another node's task port only through the published port", async (t) => {
+        t.after(() => shell("iptables -w -F DOCKER-USER"));
+        shell("iptables -w -A DOCKER-USER -j ACCEPT");
+        await until("the task responds", () => connects("client", "10.9.1.1", 8080));
+        assert.equal(await connects("client", "10.9.2.2", 40000), false);
+      });
+
       it("blocks a node that was removed", async () => {
         nodes = ["10.9.1.1"];
         await until("the node is gone", () => !rules().includes("-s 10.9.2.2"));
@@ -256,6 +265,8 @@ inNamespace(
         await startAgent({ path: "agent", allowedCidrs: ["10.9.1.7/24"] });
         await until("the port is open", () => connects("client", "10.9.1.1", 40001));
         assert.doesNotMatch(rules(), /KVORUM-(PORT|PUBLISH|FORWARD)/);
+        shell("iptables -w -A DOCKER-USER -j ACCEPT");
+        await until("the other node's port is open", () => connects("client", "10.9.2.2", 40000));
       });
 
       it("does not restrict task ports if an older leader sends no node list", async () => {

@@ -149,6 +149,53 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
     await checkDeclaredMatrix();
   });
 
+  clusterTest("opens task ports only to the nodes' own processes", async () => {
+    const { manager, worker } = cluster;
+    await cluster.createService("till", manager, "--network", "front", "-p", "8082:80");
+    const targets: Record<string, string> = {};
+    for (const [host, service] of [
+      [worker, "shop"],
+      [manager, "till"],
+    ] as const) {
+      const { id } = await cluster.findTask(host, service, "front");
+      const [port = ""] = /\d+$/m.exec(await host.engine("port", id, "80")) ?? [];
+      targets[service] = fetchFrom(`${host.address}:${port}`);
+      for (const node of [manager, worker])
+        await until(`${node.name} guards the port of ${service}`, async () =>
+          RegExp(`TASK-.*[ ,]${port}\\b`).test(await node.command("iptables-save")),
+        );
+    }
+    const checks = Object.entries(sources).map(([from, source]) =>
+      assertReaches(source, targets, { from, expected: from === "user" ? "shop till" : "" }),
+    );
+    await Promise.all(checks);
+  });
+
+  clusterTest("limits a load balancer to its source ranges, and lists only serving nodes", async () => {
+    const { manager, worker, outside } = cluster;
+    const balancer = (port: number, spec: object): object =>
+      buildService(`default/port${port}`, {
+        ...{ type: "LoadBalancer", allocateLoadBalancerNodePorts: false },
+        ...{ selector: { app: "app" }, ports: [{ port, targetPort: 80 }], ...spec },
+      });
+    await cluster.apply(
+      balancer(9001, { loadBalancerSourceRanges: [`${outside.address}/32`] }),
+      balancer(9002, { loadBalancerSourceRanges: [`${manager.address}/32`] }),
+      balancer(9003, { externalTrafficPolicy: "Local" }),
+    );
+    const targets = {
+      forOutsider: fetchFrom(`${worker.address}:9001`),
+      forManager: fetchFrom(`${worker.address}:9002`),
+      withPod: fetchFrom(`${manager.address}:9003`),
+      withoutPod: fetchFrom(`${worker.address}:9003`),
+    };
+    const expectations = { outsider: "forOutsider withPod", user: "forManager withPod" };
+    for (const [from, expected] of Object.entries(expectations))
+      await assertReaches(getSource(from), targets, { from, expected });
+    const addresses = "jsonpath={.status.loadBalancer.ingress[*].ip}";
+    assert.equal(await cluster.kubectl("get", "svc", "port9003", "-o", addresses), manager.address);
+  });
+
   clusterTest("keeps the client's address if the kernel forwards to local tasks only", async () => {
     const { manager, outside } = cluster;
     await cluster.createService("solo", manager, "--network", "front", "-p", "8081:80");

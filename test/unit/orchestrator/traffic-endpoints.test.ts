@@ -163,3 +163,20 @@ it("publishes each route's target port on the node when a task has no network", 
     [[{ Protocol: "tcp", TargetPort: 90, PublishMode: "ingress" }]],
   );
 });
+
+it("the routing table lists a task's backend ports until the task has ended", async () => {
+  const swarm = await createSwarm();
+  const table = new VersionedRoutingTable();
+  const ports = [{ Protocol: "tcp", TargetPort: 80, PublishedPort: 40_000 }] as const;
+  const listChanges = (state: TaskRow["status"]["state"]) => {
+    const since = state === "starting" ? 0 : table.version;
+    changeTask(swarm, "blue", ({ status }) => ({ status: { ...status, state, ports } }));
+    table.applyView(swarm.view);
+    const { taskPorts = [], removed } = table.since(since, EXTENDED);
+    assert.deepEqual(removed, []);
+    return taskPorts.map((task) => task.ports);
+  };
+  assert.deepEqual(listChanges("starting"), [ports]);
+  assert.deepEqual(listChanges("running"), []);
+  assert.deepEqual(listChanges("shutdown"), [[]]);
+});

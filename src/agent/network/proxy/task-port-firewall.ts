@@ -1,28 +1,30 @@
 import type { Clock, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/workload/index.ts";
+import { listTaskBackendPorts, type NodeAddresses, type PortConfig, type RoutingTableUpdate, type TaskBackendPorts, type TaskRow } from "../../../model/workload/index.ts";
 import {
   canonicalizeCidr,
   EMPTY_IPTABLES_RULE_SET,
   Firewall,
   type IptablesRuleSet,
-  type IptablesTables,
   ignoreCommandFailure,
   Reconciler,
 } from "../host/index.ts";
 import { IP_FAMILIES, type IpFamily } from "./kernel-rules.ts";
 
 const PORTS_CHAIN = "KVORUM-TASK-PORTS";
+const REMOTE_PORTS_CHAIN = "KVORUM-TASK-REMOTE";
 const SOURCES_CHAIN = "KVORUM-TASK-SOURCES";
+/** The limit of the `multiport` match. */
+const MAX_PORTS_PER_RULE = 15;
 /**
  * Use the mangle table, because its rules run before Docker's NAT rules rewrite the packet's
- * destination.
+ * destination. A connection that the kernel forwards for a published port therefore still has that
+ * port, and passes.
  */
-const HOOK = {
-  table: "mangle",
-  chain: "PREROUTING",
-  rule: `-m addrtype --dst-type LOCAL -m conntrack --ctstate NEW -j ${PORTS_CHAIN}`,
-};
+const HOOKS = [
+  `-m addrtype --dst-type LOCAL -m conntrack --ctstate NEW -j ${PORTS_CHAIN}`,
+  `-m addrtype ! --dst-type LOCAL -m conntrack --ctstate NEW -j ${REMOTE_PORTS_CHAIN}`,
+].map((rule) => ({ table: "mangle", chain: "PREROUTING", rule }));
 
 export interface TaskPortFirewallOptions {
   readonly clock: Clock;
@@ -41,6 +43,9 @@ export type GuardedTask = Pick<TaskRow, "ports" | "status">;
  * Restricts the host ports of tasks behind published ports, so that only cluster nodes can connect
  * to them. Otherwise a client could bypass the firewall rules for a published port, or forge a
  * PROXY protocol header.
+ *
+ * A container's connection to another node is masqueraded, so that node cannot tell it from a
+ * proxy's. Each node therefore also checks the packets that it forwards to other nodes' task ports.
  */
 export class TaskPortFirewall implements AsyncDisposable {
   readonly #options: TaskPortFirewallOptions;
@@ -50,6 +55,8 @@ export class TaskPortFirewall implements AsyncDisposable {
    * and the nodes are known.
    */
   #ports: readonly PortConfig[] | undefined;
+  /** The backend ports on other nodes by task ID, or `undefined` until the leader has responded. */
+  #remotePorts: Map<string, TaskBackendPorts> | undefined;
   /**
    * The cluster's node addresses, or `unsupported` if the leader's version does not provide them.
    */
@@ -69,8 +76,8 @@ export class TaskPortFirewall implements AsyncDisposable {
   }
 
   /**
-   * Digest of the known node addresses, or empty. It is `undefined` until this node gets a task
-   * with a port to protect, because the list of addresses can be large.
+   * Digest of the known node addresses, or empty. It is `undefined` until there is a port to
+   * protect, because the list of addresses can be large.
    */
   get digest(): string | undefined {
     if (!this.#needsNodes) return undefined;
@@ -78,10 +85,25 @@ export class TaskPortFirewall implements AsyncDisposable {
   }
 
   async setTasks(tasks: readonly GuardedTask[]): Promise<void> {
-    this.#needsNodes ||= tasks.some((task) => task.ports.some((port) => !isHostMode(port)));
+    this.#needsNodes ||= tasks.some((task) => task.ports.some((port) => port.PublishMode !== "host"));
     const ports = tasks.flatMap(listTaskBackendPorts);
     if (deepEqual(ports, this.#ports)) return;
     this.#ports = ports;
+    await this.#reconciler.request();
+  }
+
+  /** Updates the ports of other nodes' tasks from the leader's response. */
+  async updateRemotePorts(
+    { whole, taskPorts = [] }: Pick<RoutingTableUpdate, "whole" | "taskPorts">,
+    ownNodeId: string,
+  ): Promise<void> {
+    if (!whole && taskPorts.length === 0) return;
+    if (whole || this.#remotePorts === undefined) this.#remotePorts = new Map();
+    for (const task of taskPorts) {
+      if (task.ports.length === 0 || task.nodeId === ownNodeId) this.#remotePorts.delete(task.taskId);
+      else this.#remotePorts.set(task.taskId, task);
+    }
+    this.#needsNodes ||= this.#remotePorts.size > 0;
     await this.#reconciler.request();
   }
 
@@ -97,16 +119,20 @@ export class TaskPortFirewall implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#reconciler[Symbol.asyncDispose]();
-    const hasPorts = (this.#ports?.length ?? 0) > 0;
-    if (this.#rules === "present" && !(this.#options.keepRules && hasPorts))
+    if (this.#rules === "present" && !(this.#options.keepRules && this.#hasPorts))
       await this.#remove().catch(ignoreCommandFailure);
+  }
+
+  get #hasPorts(): boolean {
+    return (this.#ports?.length ?? 0) + (this.#remotePorts?.size ?? 0) > 0;
   }
 
   async #reconcile(): Promise<boolean> {
     const ports = this.#ports;
     const nodes = this.#nodes;
-    if (ports === undefined) return false;
-    if (ports.length === 0 || nodes === "unsupported") {
+    const remote = this.#remotePorts;
+    if (ports === undefined || remote === undefined) return false;
+    if (!this.#hasPorts || nodes === "unsupported") {
       // Ignore failures: an agent without access to the firewall cannot have left rules there.
       if (this.#rules === "unknown") await this.#remove().catch(ignoreCommandFailure);
       if (this.#rules === "present") await this.#remove();
@@ -115,16 +141,10 @@ export class TaskPortFirewall implements AsyncDisposable {
     }
     if (nodes === undefined) return false;
     const sources = [...this.#options.allowedCidrs, ...nodes.addresses];
+    const guarded = { local: ports, remote: [...remote.values()], sources };
     let changed = false;
     for (const family of IP_FAMILIES) {
-      const firewall = this.#firewall(family);
-      const actual = await firewall.read();
-      if (
-        await firewall.apply(
-          guardRules(ports, { sources, version: family.version, actual }),
-          actual,
-        )
-      )
+      if (await this.#firewall(family).apply(buildGuardRules(guarded, family.version)))
         changed = true;
       this.#rules = "present";
     }
@@ -139,57 +159,64 @@ export class TaskPortFirewall implements AsyncDisposable {
     return new Firewall({
       processes: this.#options.processes,
       program,
-      owns: (chain) => chain === PORTS_CHAIN || chain === SOURCES_CHAIN,
+      owns: (chain) => [PORTS_CHAIN, REMOTE_PORTS_CHAIN, SOURCES_CHAIN].includes(chain),
     });
   }
 }
 
-/** Returns the node ports of a task that serve only as backends of published ports. */
-function listTaskBackendPorts({ ports, status }: GuardedTask): readonly PortConfig[] {
-  return status.ports.filter(({ TargetPort, Protocol = "tcp" }) => {
-    const published = ports.filter(
-      (port) => port.TargetPort === TargetPort && (port.Protocol ?? "tcp") === Protocol,
-    );
-    // A port that is also published in host mode is public on purpose.
-    return published.length > 0 && !published.some(isHostMode);
-  });
-}
-
-function isHostMode({ PublishMode }: PortConfig): boolean {
-  return PublishMode === "host";
-}
-
-interface GuardContext {
-  /** Addresses and CIDR blocks of either IP version. */
+interface GuardedPorts {
+  readonly local: readonly PortConfig[];
+  readonly remote: readonly TaskBackendPorts[];
+  /** The addresses and CIDR blocks that may connect, of either IP version. */
   readonly sources: readonly string[];
-  readonly version: IpFamily["version"];
-  readonly actual: IptablesTables;
 }
 
-function guardRules(
-  ports: readonly PortConfig[],
-  { sources, version, actual }: GuardContext,
+function buildGuardRules(
+  { local, remote, sources }: GuardedPorts,
+  version: IpFamily["version"],
 ): IptablesRuleSet {
-  const portRules = ports.map(
+  const toCidrs = (address: string): readonly string[] => {
+    const cidr = canonicalizeCidr(address);
+    return cidr?.includes(":") === (version === 6) ? [cidr] : [];
+  };
+  const localRules = local.map(
     ({ Protocol = "tcp", PublishedPort }) =>
       `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`,
   );
-  // Allow connections from local containers. They can already reach other nodes' backend ports,
-  // because their traffic is masqueraded with this node's address.
-  const bridges = (actual["nat"]?.get("POSTROUTING") ?? []).flatMap(
-    (rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? [],
-  );
-  const cidrs = sources
-    .flatMap((source) => canonicalizeCidr(source) ?? [])
-    .filter((cidr) => cidr.includes(":") === (version === 6));
   const sourceRules = [
-    ...["lo", "docker+", ...bridges].map((device) => `-i ${device} -j RETURN`),
-    ...cidrs.map((cidr) => (cidr.endsWith("/0") ? "-j RETURN" : `-s ${cidr} -j RETURN`)),
+    "-i lo -j RETURN",
+    ...sources
+      .flatMap(toCidrs)
+      .map((cidr) => (cidr.endsWith("/0") ? "-j RETURN" : `-s ${cidr} -j RETURN`)),
     "-j DROP",
   ];
   const mangle = new Map([
-    [PORTS_CHAIN, [...new Set(portRules)].sort()],
+    [PORTS_CHAIN, [...new Set(localRules)].sort()],
+    [REMOTE_PORTS_CHAIN, buildRemoteRules(remote, toCidrs)],
     [SOURCES_CHAIN, [...new Set(sourceRules)]],
   ]);
-  return { chains: { mangle }, hooks: [HOOK] };
+  return { chains: { mangle }, hooks: HOOKS, isUnordered: (chain) => chain === REMOTE_PORTS_CHAIN };
+}
+
+/** Groups the ports by node and protocol, so that a packet passes few rules. */
+function buildRemoteRules(
+  tasks: readonly TaskBackendPorts[],
+  toCidrs: (address: string) => readonly string[],
+): readonly string[] {
+  const portsByMatch = new Map<string, Set<number>>();
+  for (const { host, ports } of tasks)
+    for (const cidr of toCidrs(host))
+      for (const { Protocol = "tcp", PublishedPort = 0 } of ports) {
+        const match = `-d ${cidr} -p ${Protocol}`;
+        portsByMatch.set(match, (portsByMatch.get(match) ?? new Set<number>()).add(PublishedPort));
+      }
+  const rules: string[] = [];
+  for (const [match, ports] of portsByMatch) {
+    const sorted = [...ports].sort((a, b) => a - b);
+    for (let at = 0; at < sorted.length; at += MAX_PORTS_PER_RULE) {
+      const list = sorted.slice(at, at + MAX_PORTS_PER_RULE).join();
+      rules.push(`${match} -m multiport --dports ${list} -j ${SOURCES_CHAIN}`);
+    }
+  }
+  return rules;
 }

@@ -187,6 +187,7 @@ export class TrafficRouter implements AsyncDisposable {
     this.setLocalTasks([]);
     this.guardTaskPorts([]);
     const nothing = { whole: true, services: [], removed: [] };
+    this.#guardRemotePorts(nothing, "");
     this.#apply(nothing, "");
     this.#save();
     runInBackground(
@@ -266,6 +267,7 @@ export class TrafficRouter implements AsyncDisposable {
         tookMs += clock.now();
         if (signal.aborted) return;
         backoff.reset();
+        this.#guardRemotePorts(changes, port.nodeId);
         if (isEmpty(changes)) {
           seen = changes.seen;
           continue;
@@ -292,6 +294,11 @@ export class TrafficRouter implements AsyncDisposable {
         await sleepUnlessAborted(clock, backoff.nextMs(), signal);
       }
     }
+  }
+
+  #guardRemotePorts(changes: Omit<RoutingTableUpdate, "seen">, nodeId: string): void {
+    if (this.#guard !== undefined)
+      runInBackground(this.#guard.updateRemotePorts(changes, nodeId), this.#logError);
   }
 
   #apply(changes: Omit<RoutingTableUpdate, "seen">, nodeId: string): void {

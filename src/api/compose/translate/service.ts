@@ -37,7 +37,6 @@ const CONDITIONS = {
 /** Matches the labels that Kvorum reads from a service, and not from its containers. */
 const SERVICE_LABEL =
   /^kvorum\.(autoscale|placement|publish|rebalance|restart-grace|route|schedule|update)(\.|$)/;
-const LOOPBACK_ADDRESS = /^(127\.|\[?::1\]?$)/;
 
 /** Translates a service. `scale` overrides its number of replicas. Rejects with `ComposeError`. */
 export async function buildServiceSpec(
@@ -126,11 +125,6 @@ function buildPorts(context: ServiceTranslationContext): PortConfig[] {
     diagnostics.warn(getKeyLocation(service, "ports"), "ignored: network_mode is none");
     return [];
   }
-  if (ports.some(({ mode, host_ip = "" }) => mode !== "host" && LOOPBACK_ADDRESS.test(host_ip)))
-    diagnostics.warn(
-      getKeyLocation(service, "ports"),
-      "the cluster's nodes and containers can reach a port on a loopback address through the task's own port: use mode: host to prevent that",
-    );
   return ports
     .toSorted((a, b) => (a.published ?? 0) - (b.published ?? 0))
     .map(({ name, target, published, protocol, mode, host_ip: address }) => ({

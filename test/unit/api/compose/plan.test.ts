@@ -93,12 +93,6 @@ describe("translation", () => {
       assert.equal(getWarnings(await read(app("labels: { kvorum.backup.hook: sync }"))), "");
     });
 
-    it(`warns that containers reach a proxied loopback port in ${read.name}`, async () => {
-      const warn = async (port: string) => getWarnings(await read(app(`ports: [${port}]`)));
-      assert.match(await warn("'127.0.0.1:81:80'"), /containers can reach .*mode: host/);
-      assert.equal(await warn("{ host_ip: 127.0.0.1, published: 81, target: 80, mode: host }"), "");
-    });
-
     it(`rejects cluster and npipe mounts and suggests another mount type in ${read.name}`, async () => {
       for (const [type, advice] of Object.entries({ cluster: "volume", npipe: "bind" }))
         await assert.rejects(read(app(`volumes: [{ type: ${type}, source: a, target: /a }]`)), {

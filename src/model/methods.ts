@@ -572,7 +572,12 @@ export const RPC_METHODS = {
   ),
   /** Long-polls for changes to the network policies and to the pods that they can select. */
   "Swarm.Policies": defineWriteMethod(
-    { nodeId: stringSchema, since: stringSchema, waitMs: finiteNumberSchema },
+    {
+      nodeId: stringSchema,
+      since: stringSchema,
+      waitMs: finiteNumberSchema,
+      isolated: optional(list(stringSchema)),
+    },
     declareResponseType<PolicyUpdate>(),
   ),
   /**

@@ -1,7 +1,7 @@
 // Network policies in the form that the leader sends to the nodes, which enforce them.
 import type { LabelRequirement } from "../../lib/util/label-selector.ts";
 import type { ContainerPort } from "./container.ts";
-import type { Labels } from "./spec.ts";
+import type { Labels, PortConfig } from "./spec.ts";
 
 /** The label under which selectors see a namespace's name. */
 export const NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name";
@@ -53,6 +53,8 @@ export interface PolicyMember {
   readonly address: string;
   /** The ports that have a name. */
   readonly ports: readonly ContainerPort[];
+  /** The ports that a pod opens on its node. Absent if there are none. */
+  readonly hostPorts?: readonly PortConfig[];
 }
 
 interface PolicyNamespace {
@@ -68,6 +70,8 @@ export interface PolicyUpdateRequest {
   /** The `version` of the last update that the node has applied, or empty. */
   readonly since: string;
   readonly waitMs: number;
+  /** The IDs of the pods that the node isolates. */
+  readonly isolated?: readonly string[] | undefined;
 }
 
 /** The changed entries. While no policy is enforced, there are no entries at all. */
@@ -79,4 +83,9 @@ export interface PolicyUpdate {
   readonly isComplete: boolean;
   readonly entries: readonly PolicyEntry[];
   readonly removed: readonly string[];
+  /**
+   * The pods in the request's `isolated` that no longer exist. Without policies the leader lists no
+   * members, so `removed` cannot tell a removed pod from one that is no longer isolated.
+   */
+  readonly gone?: readonly string[];
 }

@@ -46,7 +46,9 @@ export function toPodMember(task: TaskRow, networkId: string): PolicyMember | un
   if (address === undefined) return undefined;
   const ports = listContainers(spec).flatMap(({ Ports = [] }) => Ports.filter(({ Name }) => Name));
   const labels = getTaskLabels(task);
-  return { kind: "member", id, nodeId, namespace: spec.Namespace, labels, address, ports };
+  const hostPorts = task.ports.filter(({ PublishMode }) => PublishMode === "host");
+  const member = { id, nodeId, namespace: spec.Namespace, labels, address, ports };
+  return { kind: "member", ...member, ...(hostPorts.length > 0 && { hostPorts }) };
 }
 
 /**

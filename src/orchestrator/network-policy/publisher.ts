@@ -31,7 +31,7 @@ export class NetworkPolicyPublisher {
    * Returns the changes since a version, waiting up to `waitMs` for one. The result reflects every
    * write that preceded the call. Rejects with code `unavailable` when the term ends.
    */
-  async changes({ since, waitMs }: PolicyUpdateRequest): Promise<PolicyUpdate> {
+  async changes({ since, waitMs, isolated = [] }: PolicyUpdateRequest): Promise<PolicyUpdate> {
     this.#epochId ??= this.#start();
     const [epochId, version] = since.split("/");
     const known = epochId === this.#epochId ? Number(version) : 0;
@@ -46,10 +46,13 @@ export class NetworkPolicyPublisher {
     if (this.#term.closed)
       throw new KvorumError("unavailable", "The leader has changed; retry the request");
     const { index } = this.#table;
+    const { tasks } = this.#context.view();
+    const gone = isolated.filter((id) => tasks.get(id) === undefined);
     return {
       version: `${this.#epochId}/${this.#table.version}`,
       index,
       ...this.#table.since(known),
+      ...(gone.length > 0 && { gone }),
     };
   }
 

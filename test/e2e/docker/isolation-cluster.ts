@@ -152,7 +152,12 @@ export class IsolationCluster implements AsyncDisposable {
 }
 
 /** Builds a pod with the label `app=NAME`. `name` has the form `NAMESPACE/NAME`. */
-export function buildPod(name: string, host: Host, container: object = {}): object {
+export function buildPod(
+  name: string,
+  host: Host,
+  container: object = {},
+  spec: object = {},
+): object {
   const [namespace, app] = name.split("/");
   return {
     apiVersion: "v1",
@@ -160,6 +165,7 @@ export function buildPod(name: string, host: Host, container: object = {}): obje
     metadata: { namespace, name: app, labels: { app } },
     spec: {
       nodeSelector: { "kubernetes.io/hostname": host.name },
+      ...spec,
       containers: [
         {
           name: "main",

@@ -157,6 +157,29 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
     await assertReaches(pods.db.run, dbPorts, { from: "db", expected: "80 81 90 service" });
   });
 
+  clusterTest("close a host port to the containers of its own node, and to IPv6", async () => {
+    const { worker, outside } = cluster;
+    for (const [number, host] of [worker, outside].entries())
+      await host.command("ip", "addr", "add", `fd00::${number + 1}/64`, "dev", "eth0", "nodad");
+    const hostPort = fetchFrom(`${worker.address}:7000`);
+    const targets = { hostPort, ipv6: fetchFrom("[fd00::1]:7000") };
+    const container: Source = (script) =>
+      worker.engine("run", "--rm", "busybox:1", "sh", "-c", script);
+    const node: Source = (script) => worker.command("sh", "-c", script);
+    await Promise.all([
+      assertReaches(pods.stranger.run, targets, { from: "stranger", expected: "" }),
+      assertReaches(container, targets, { from: "container", expected: "" }),
+      assertReaches(outsider, targets, { from: "outsider", expected: "" }),
+      assertReaches(pods.db.run, targets, { from: "db", expected: "hostPort" }),
+      assertReaches(node, targets, { from: "node", expected: "hostPort ipv6" }),
+    ]);
+    const ingress = [{ ports: [{ port: "sql" }] }];
+    await cluster.apply(buildPolicy("all", { ...selectApp("db"), ingress }));
+    await assertReaches(container, targets, { from: "container", expected: "hostPort" });
+    await assertReaches(outsider, targets, { from: "outsider", expected: "hostPort ipv6" });
+    await cluster.kubectl("delete", "networkpolicy", "all");
+  });
+
   clusterTest("admit a namespace by its labels, the proxy, and an address block", async () => {
     const team = { namespaceSelector: { matchLabels: { team: "data" } } };
     const ingress = [
@@ -247,6 +270,55 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
       await until(
         "no rule is left",
         async () => !/-NP-/.test(await worker.command("sh", "-c", save)),
+      );
+    },
+  );
+
+  clusterTest(
+    "outlast a restore that removes them, which gives no address to two pods",
+    async () => {
+      const { manager, worker } = cluster;
+      const snapshot = "/run/policies.snap";
+      const restored = [
+        ["near", worker],
+        ["far", manager],
+      ] as const;
+      await cluster.apply(...restored.map(([name, host]) => buildPod(`default/${name}`, host)));
+      const near = await cluster.findTask(worker, "near", "kubernetes");
+      const far = await cluster.findTask(manager, "far", "kubernetes");
+      await cluster.kvorum("snapshot", "save", snapshot);
+      await cluster.kubectl("delete", "pod", "near", "far");
+
+      // These pods take the freed addresses and one more, and ignore the stop signal.
+      const command = ["sh", "-c", SERVE.replace("'exit 0'", "''")];
+      const names = ["late1", "late2", "late3"];
+      const late = names.map((name) =>
+        buildPod(`default/${name}`, worker, { command }, { terminationGracePeriodSeconds: 300 }),
+      );
+      const selector = { matchExpressions: [{ key: "app", operator: "In", values: names }] };
+      await cluster.apply(buildPolicy("late", { podSelector: selector }), ...late);
+      const stopping = await Promise.all(
+        names.map((name) => cluster.findTask(worker, name, "kubernetes")),
+      );
+      const findAt = (address: string): Pod =>
+        stopping.find((pod) => pod.address === address) ?? assert.fail(`${address} was not reused`);
+      const [atNear, atFar] = [findAt(near.address), findAt(far.address)];
+      const other = stopping.find((pod) => pod !== atNear && pod !== atFar) ?? assert.fail();
+      await cluster.kvorum("snapshot", "restore", snapshot);
+
+      const farAgain = await cluster.findTask(manager, "far", "kubernetes");
+      await farAgain.run("echo far > /tmp/name");
+      await until("the old pod's node reaches the restored pod", () =>
+        pods.stranger.run(`timeout 2 wget -qO- http://${far.address}/name`),
+      );
+      const targets = { atNear: fetchFrom(near.address), other: fetchFrom(other.address) };
+      await assertReaches(pods.stranger.run, targets, { from: "stranger", expected: "" });
+      assert.doesNotMatch(await worker.engine("ps", "--format", "{{.Names}}"), /^near\./m);
+      await worker.engine("kill", ...stopping.map(({ id }) => id));
+      await assertReaches(pods.stranger.run, targets, { from: "stranger", expected: "atNear" });
+      await until(
+        "no rule is left",
+        async () => !/-NP-/.test(await worker.command("iptables-save")),
       );
     },
   );

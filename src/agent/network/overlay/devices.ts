@@ -70,6 +70,8 @@ export class OverlayDeviceManager {
    * containers yet.
    */
   readonly #joining = new Map<string, number>();
+  /** The bridge ports that are kept down. */
+  #disconnected: ReadonlySet<string> = new Set();
   /** Whether the last reconciliation found no containers, and none was attached since. */
   #isUnused = false;
   readonly #queue = new SerialQueue(MAX_QUEUED_DEVICE_CHANGES);
@@ -148,6 +150,19 @@ export class OverlayDeviceManager {
     return this.#queue.run(async () => {
       const local = this.#networks.get(vxlanId);
       if (local !== undefined) await this.#setForwardingTable(vxlanId, local, forwarding);
+    });
+  }
+
+  /** Cuts these containers off from their network, and reconnects all others. */
+  setDisconnected(endpointIds: readonly string[]): Promise<void> {
+    return this.#queue.run(async () => {
+      const before = this.#disconnected;
+      const after = new Set(endpointIds.map(getBridgePortName));
+      this.#disconnected = after;
+      await this.#kernel.runBatchIgnoringErrors("ip", [
+        ...[...before].filter((port) => !after.has(port)).map((port) => `link set ${port} up`),
+        ...[...after].filter((port) => !before.has(port)).map((port) => `link set ${port} down`),
+      ]);
     });
   }
 
@@ -299,7 +314,8 @@ export class OverlayDeviceManager {
     links: ReadonlyMap<string, NetworkLink>,
   ): Promise<boolean> {
     if (!links.has(getVxlanName(desired.network.vxlanId))) await this.#createVxlan(desired.network);
-    const lines = planNetworkDeviceChanges(desired, links);
+    const ports = new Set([...desired.ports].filter((port) => !this.#disconnected.has(port)));
+    const lines = planNetworkDeviceChanges({ ...desired, ports }, links);
     await this.#kernel.runBatch("ip", lines);
     return lines.length > 0;
   }

@@ -1,3 +1,4 @@
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import {
   type Logger,
   NamespaceNetwork,
@@ -7,7 +8,8 @@ import {
   startStandbyServer,
   stopStandbyServer,
 } from "../../../lib/platform/index.ts";
-import { assert } from "../../../lib/util/assert.ts";
+import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
+import { assert, crashOnBug } from "../../../lib/util/assert.ts";
 import { Backoff } from "../../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
@@ -29,6 +31,7 @@ import {
 import { Reconciler } from "../host/index.ts";
 import { NetworkPolicyEnforcer, type PolicySource } from "../policy/index.ts";
 import { OverlayDeviceManager } from "./devices.ts";
+import { DisplacedContainerFinder } from "./displaced-containers.ts";
 import {
   buildDockerNetworkSettings,
   type DockerNetworkSettings,
@@ -127,6 +130,7 @@ export class OverlayNetworkManager {
   #latest: NodeNetworks | undefined;
   #policies: NetworkPolicyEnforcer | undefined;
   readonly #addresses: ContainerAddressTracker;
+  readonly #displaced = new DisplacedContainerFinder();
   readonly #deviceReconciler: Reconciler;
   readonly #tunnelReconciler: Reconciler;
   #onAttachable: (networks: readonly NetworkRow[]) => void = () => undefined;
@@ -264,6 +268,7 @@ export class OverlayNetworkManager {
       source,
     );
     this.#syncPolicies();
+    scope.spawn("overlay containers", (signal) => this.#adoptContainers(source.engine, signal));
   }
 
   /**
@@ -431,6 +436,32 @@ export class OverlayNetworkManager {
     }
   }
 
+  /** Learns the addresses of a previous run's containers, as soon as the engine responds. */
+  async #adoptContainers(engine: DockerClient, signal: AbortSignal): Promise<void> {
+    const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
+    while (!signal.aborted) {
+      try {
+        for (const { id } of this.#devices.networks)
+          for (const engineId of this.#known.listEngineIds(id))
+            await raceWithAbortSignal(this.#displaced.adopt(engine, engineId, id), signal);
+        return await this.#disconnectDisplaced();
+      } catch (error) {
+        crashOnBug(error);
+        await sleepUnlessAborted(this.#options.platform.clock, backoff.nextMs(), signal);
+      }
+    }
+  }
+
+  /** Keeps a container from answering for an address that now belongs to another node's task. */
+  async #disconnectDisplaced(): Promise<void> {
+    if (this.#latest === undefined || this.#source === undefined) return;
+    const isRemote = (networkId: string, address: string): boolean =>
+      this.#forwardingTables.get(networkId)?.has(address) === true;
+    await this.#devices.setDisconnected(
+      this.#displaced.find(this.#latest, this.#source.nodeId, isRemote),
+    );
+  }
+
   async #watch(source: OverlayClusterClient, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#options;
     let index = 0;
@@ -457,6 +488,7 @@ export class OverlayNetworkManager {
     this.#port = latest.dataPathPort;
     this.#forwardingTables = buildForwardingTables(latest, source.nodeId);
     await this.#setEncryptsAll(latest.encryptsAll);
+    await this.#disconnectDisplaced();
     await this.#updateForwardingTables();
     this.#resolveFirstUpdate();
     this.#onAttachable(latest.attachable);
@@ -544,6 +576,7 @@ export class OverlayNetworkManager {
   ): ReturnType<NetworkDriverBackend["joins"]> {
     const joined = await this.#join(network, endpointId);
     const [address = ""] = addresses;
+    this.#displaced.add(endpointId, network.id, address);
     if (this.#addresses.isConfined(network.id, address)) {
       const mac = deriveContainerMac(addresses);
       await this.#sourceGuard.confineOverlayPort({ endpointId, mac, addresses });
@@ -555,6 +588,7 @@ export class OverlayNetworkManager {
   }
 
   async #leave(endpointId: string): Promise<void> {
+    this.#displaced.remove(endpointId);
     await this.#devices.detach(endpointId);
     await this.#policies?.leave();
     await this.virtualAddresses.renew();

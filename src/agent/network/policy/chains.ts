@@ -21,6 +21,8 @@ export const DIRECTIONS: readonly PolicyDirection[] = ["ingress", "egress"];
 export const DISPATCH_CHAINS = { ingress: `${PREFIX}IN`, egress: `${PREFIX}OUT` } as const;
 /** The chains that drop the packets of unknown addresses while an isolated pod starts. */
 export const GATE_CHAINS = { ingress: `${PREFIX}GATE-IN`, egress: `${PREFIX}GATE-OUT` } as const;
+/** The chain that checks connections to host ports that the engine's proxy process would accept. */
+export const HOST_PORTS_CHAIN = `${PREFIX}HOST-PORTS`;
 /** The options that match the isolated pod's address, and its peer's. */
 export const POD_OPTIONS = { ingress: "-d", egress: "-s" } as const;
 export const PEER_OPTIONS = { ingress: "-s", egress: "-d" } as const;

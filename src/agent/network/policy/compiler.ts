@@ -7,7 +7,9 @@ import {
   type PolicyDirection,
   type PolicyEntry,
   type PolicyMember,
+  type PolicyPort,
   type PolicyRule,
+  type PortConfig,
   type TrafficPolicy,
 } from "../../../model/workload/index.ts";
 import { DIRECTIONS, getChainName, matchPorts } from "./chains.ts";
@@ -17,6 +19,7 @@ const DNS_PORT = 53;
 
 /** The allowed connections of a local pod in one direction. All others are dropped. */
 export interface Isolation {
+  readonly podId: string;
   readonly direction: PolicyDirection;
   readonly address: string;
   readonly chain: string;
@@ -25,6 +28,11 @@ export interface Isolation {
   readonly peerSets: readonly PeerSet[];
   /** Whether the pod may query the cluster's DNS service. */
   readonly allowsDns: boolean;
+  /** The pod's host ports, each with the sets among `peerSets` that may connect to it. */
+  readonly hostPorts: readonly {
+    readonly port: PortConfig;
+    readonly peerSets: readonly PeerSet[];
+  }[];
 }
 
 type Steps<T = void> = Generator<void, T>;
@@ -135,13 +143,20 @@ export class PolicyCompiler {
       const allowed = policies.flatMap((policy) => policy[direction] ?? []);
       const peerSets = new Set<PeerSet>();
       const rules = new Set<string>();
+      const hostPorts = (direction === "ingress" ? (pod.hostPorts ?? []) : []).map((port) => ({
+        port,
+        peerSets: [] as PeerSet[],
+      }));
       for (const rule of allowed)
         for (const { spec, matches } of listJumps(rule, direction, pod)) {
           const set = yield* this.#ensurePeerSet(spec);
           peerSets.add(set);
           for (const match of matches) rules.add(`${match} -j ${set.chain}`.trimStart());
+          for (const { port, peerSets: admitted } of hostPorts)
+            if (coversPort(rule, port, pod)) admitted.push(set);
         }
       isolations.push({
+        podId: pod.id,
         direction,
         address: pod.address,
         chain: getChainName("pod", [pod.id, direction]),
@@ -149,6 +164,7 @@ export class PolicyCompiler {
         rules: [`-s ${pod.address}/32 -d ${pod.address}/32 -j ACCEPT`, ...rules, "-j DROP"],
         peerSets: [...peerSets],
         allowsDns: direction === "egress" && allowed.some((rule) => this.#allowsDns(rule)),
+        hostPorts,
       });
     }
     yield;
@@ -180,6 +196,19 @@ export class PolicyCompiler {
 
 function selects({ namespace, selector }: TrafficPolicy, pod: PolicyMember): boolean {
   return namespace === pod.namespace && matchesLabelRequirements(selector, pod.labels);
+}
+
+/** Reports whether an ingress rule applies to the container port behind a host port. */
+function coversPort(
+  { ports }: PolicyRule,
+  { Protocol = "tcp", TargetPort = 0 }: PortConfig,
+  pod: PolicyMember,
+): boolean {
+  const covers = (port: PolicyPort): boolean =>
+    "name" in port
+      ? pod.ports.some(({ Name, Port }) => Name === port.name && Port === TargetPort)
+      : port.first <= TargetPort && TargetPort <= port.last;
+  return ports?.some((port) => port.protocol === Protocol && covers(port)) ?? true;
 }
 
 /**

@@ -22,7 +22,12 @@ import { DISPATCH_CHAINS, isPolicyChain } from "./chains.ts";
 import { type Isolation, PolicyCompiler } from "./compiler.ts";
 import { GatewayTracker, type LocalEndpoints } from "./gateway.ts";
 import { PolicyFirewall } from "./policy-firewall.ts";
-import { buildGatewayRules, buildOverlayRules } from "./rule-sets.ts";
+import {
+  buildGatewayRules,
+  buildIpv6Rules,
+  buildOverlayRules,
+  type GatewayState,
+} from "./rule-sets.ts";
 
 /** Duration of a long poll. It is shorter than the timeout of a call to the leader. */
 const POLL_WAIT_MS = 10_000;
@@ -62,7 +67,7 @@ export class NetworkPolicyEnforcer {
   readonly #compiler: PolicyCompiler;
   readonly #gateway: GatewayTracker;
   readonly #overlayFirewall: Firewall;
-  readonly #firewalls: { readonly overlay: PolicyFirewall; readonly host: PolicyFirewall };
+  readonly #firewalls: Readonly<Record<"overlay" | "host" | "ipv6", PolicyFirewall>>;
   readonly #rules: Reconciler;
   /** Reads gateway addresses. It is apart from `#rules`, for which the engine may be waiting. */
   readonly #locator: Reconciler;
@@ -73,7 +78,10 @@ export class NetworkPolicyEnforcer {
   #appliedIndex = -1;
   /** IDs of local pods that the cluster has removed, but whose containers may still run. */
   readonly #departed = new Set<string>();
+  /** IDs of the isolated pods that no longer exist, according to the last update. */
+  #gone: ReadonlySet<string> = new Set();
   #isolations: readonly Isolation[] = [];
+  #hasWarnedOfIpv6 = false;
   #fetching: Promise<void> | undefined;
   #isWatching = false;
 
@@ -89,6 +97,7 @@ export class NetworkPolicyEnforcer {
     this.#firewalls = {
       overlay: new PolicyFirewall(this.#overlayFirewall),
       host: new PolicyFirewall(new Firewall(firewall)),
+      ipv6: new PolicyFirewall(new Firewall({ ...firewall, program: "ip6tables" })),
     };
     this.#rules = scope.use(
       new Reconciler({
@@ -129,7 +138,7 @@ export class NetworkPolicyEnforcer {
   async admit(task: Pick<TaskRow, "id" | "createIndex" | "status">): Promise<void> {
     this.watch();
     const { entries } = this.#compiler;
-    const isCovered = (): boolean => entries.size === 0 || entries.has(task.id);
+    const isCovered = (): boolean => !this.#hasPolicies || entries.has(task.id);
     const isKnown = (): boolean => this.#appliedIndex >= task.createIndex && isCovered();
     try {
       // The first request may be a shared one that was sent before the task was assigned.
@@ -170,6 +179,11 @@ export class NetworkPolicyEnforcer {
     if (this.#isolations.length > 0) await this.#rules.request();
   }
 
+  /** Whether the leader lists any entries, which it does only while a policy exists. */
+  get #hasPolicies(): boolean {
+    return this.#compiler.entries.size > this.#departed.size;
+  }
+
   #isIsolated(address: string): boolean {
     return this.#isolations.some((isolation) => isolation.address === address);
   }
@@ -207,7 +221,8 @@ export class NetworkPolicyEnforcer {
 
   async #fetch(waitMs: number): Promise<void> {
     const before = this.#received;
-    const update = await this.#source.fetch({ since: before.version, waitMs });
+    const isolated = [...new Set(this.#isolations.map(({ podId }) => podId))];
+    const update = await this.#source.fetch({ since: before.version, waitMs, isolated });
     // Skip the response if a newer one to a concurrent request has overtaken it.
     if (this.#received === before || update.index >= this.#received.index) {
       this.#received = { version: update.version, index: update.index };
@@ -231,12 +246,31 @@ export class NetworkPolicyEnforcer {
     const hostRules = gateway
       ? buildGatewayRules(isolations, gateway, this.#source.nameServers)
       : EMPTY_IPTABLES_RULE_SET;
-    return (await this.#firewalls.host.apply(hostRules, verify)) || changed;
+    const hostChanged = await this.#firewalls.host.apply(hostRules, verify);
+    return (await this.#writeIpv6Rules(gateway, verify)) || hostChanged || changed;
+  }
+
+  /** A failure is only logged, so that a node without IPv6 still runs isolated pods. */
+  async #writeIpv6Rules(gateway: GatewayState | undefined, verify: boolean): Promise<boolean> {
+    const rules = gateway ? buildIpv6Rules(this.#isolations, gateway) : EMPTY_IPTABLES_RULE_SET;
+    try {
+      return await this.#firewalls.ipv6.apply(rules, verify);
+    } catch (error) {
+      crashOnBug(error);
+      if (!this.#hasWarnedOfIpv6)
+        this.#options.logger.warn(
+          "Failed to apply network policies to the IPv6 clients of host ports; install ip6tables, or disable IPv6",
+          { error: getErrorMessage(error) },
+        );
+      this.#hasWarnedOfIpv6 = true;
+      return false;
+    }
   }
 
   *#compile(updates: readonly PolicyUpdate[]): Generator<void, readonly Isolation[]> {
     const compiler = this.#compiler;
-    for (const { isComplete, entries, removed } of updates) {
+    for (const { isComplete, entries, removed, gone } of updates) {
+      this.#gone = new Set(gone);
       for (const id of isComplete ? compiler.entries.keys() : removed) this.#departed.add(id);
       for (const entry of entries) {
         this.#departed.delete(entry.id);
@@ -252,10 +286,10 @@ export class NetworkPolicyEnforcer {
       this.#departed.delete(id);
       yield* compiler.set(id, undefined);
     }
-    // A restore can remove a pod together with its policies, so a departed pod keeps its rules. The
-    // exception is a leader without policies: it lists no pods, so every pod looks departed.
-    const hasPolicies = compiler.entries.size > this.#departed.size;
-    return yield* compiler.compile(hasPolicies ? this.#departed : undefined);
+    // A restore can remove a pod together with its policies, so a departed pod keeps its rules. A
+    // leader without policies lists no pods, so every pod looks departed, and it names the gone ones.
+    const frozen = [...this.#departed].filter((id) => this.#hasPolicies || this.#gone.has(id));
+    return yield* compiler.compile(new Set(frozen));
   }
 
   #isLocal({ nodeId }: { readonly nodeId: string }): boolean {

@@ -36,6 +36,11 @@ export class PeerSet {
     this.blockRules = namedPorts === undefined ? [...new Set(blocks)] : [];
   }
 
+  /** Whether the set accepts every address. */
+  get acceptsAll(): boolean {
+    return this.#spec.peers === undefined;
+  }
+
   /** All rules of the chain. The array stays the same until a rule changes. */
   get rules(): readonly string[] {
     this.#rules ??= [...new Set([this.blockRules, ...this.#rulesByMember.values()].flat())];

@@ -1,4 +1,8 @@
-import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
+import {
+  DockerApiError,
+  type DockerClient,
+  inspectOrEmpty,
+} from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
@@ -123,6 +127,7 @@ export class DockerNetworkManager {
         continue;
       }
       const { name, isShared } = await this.#ensure(network);
+      if (isShared) await this.#checkAddressesFree(name, task.id, addresses);
       if (network.spec.Name === ENDPOINT_NETWORK && task.spec.Namespace !== undefined)
         await this.#shared?.admitPod(task);
       mode ??= name;
@@ -154,6 +159,33 @@ export class DockerNetworkManager {
         getTaskView(task.spec).main.DNSConfig,
       ),
     };
+  }
+
+  /**
+   * Rejects with code `unavailable` while another running container has one of a task's addresses,
+   * as it can after a restore. The caller retries.
+   */
+  async #checkAddressesFree(
+    network: string,
+    taskId: string,
+    addresses: readonly string[],
+  ): Promise<void> {
+    const { Containers } = await inspectOrEmpty(
+      this.#engine,
+      `/networks/${encodeURIComponent(network)}`,
+    );
+    for (const [id, endpoint] of Object.entries(asJsonObject(Containers))) {
+      const { Name, IPv4Address, IPv6Address } = asJsonObject(endpoint);
+      const address = addresses.find((one) => one === IPv4Address || one === IPv6Address);
+      if (address === undefined || String(Name).endsWith(taskId)) continue;
+      // After a crash, the engine may still list the endpoint of a container that is gone.
+      const { State } = await inspectOrEmpty(this.#engine, `/containers/${id}/json`);
+      if (asJsonObject(State)["Running"] === true)
+        throw new KvorumError(
+          "unavailable",
+          `waiting for the container ${Name} to stop and release ${address}`,
+        );
+    }
   }
 
   /** Returns the names of a task's networks that the agent's overlay driver provides. */

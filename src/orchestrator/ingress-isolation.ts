@@ -1,6 +1,7 @@
 import {
   findCoveringWildcard,
   getRouteTenant,
+  getRulePriority,
   type IngressRoute,
   listRouteHosts,
   OPERATOR_TENANT,
@@ -10,7 +11,7 @@ import {
 /** The stored rules for one host. */
 interface HostRules {
   readonly tenants: Set<string>;
-  /** The oldest default route of each tenant. */
+  /** The default route that applies to each tenant. */
   readonly defaults: Map<string, IngressRoute>;
   coversAllPaths: boolean;
 }
@@ -35,7 +36,10 @@ export class IngressIsolation {
     const tenant = getRouteTenant(spec);
     const rules = this.#hosts.get(route.host) ?? this.#addHost(route.host);
     rules.tenants.add(tenant);
-    if (route.match === "default" && !rules.defaults.has(tenant)) rules.defaults.set(tenant, route);
+    const rival = rules.defaults.get(tenant);
+    const wins =
+      rival === undefined || getRulePriority(route.options) > getRulePriority(rival.options);
+    if (route.match === "default" && wins) rules.defaults.set(tenant, route);
     rules.coversAllPaths ||= route.match === "prefix" && route.path === "/";
   }
 
@@ -64,19 +68,30 @@ export class IngressIsolation {
     const tenant = getRouteTenant(spec);
     const hosts = requested.map((host) => host.toLowerCase());
     if (tenant === OPERATOR_TENANT) return hosts.length === 0 ? [""] : hosts;
-    const isOwn = (host: string): boolean => {
-      const patterns = [host, findCoveringWildcard(host) ?? host];
-      const pattern = patterns.find((each) => this.#hosts.has(each)) ?? "";
-      const tenants = this.#hosts.get(pattern)?.tenants;
-      if (tenants?.has(tenant) !== true) return false;
-      return !tenants.has(OPERATOR_TENANT) || this.#isAssigned(tenant, pattern);
-    };
+    const isOwn = (host: string): boolean => this.#isOwn(tenant, host);
     if (hosts.length === 0) return listRouteHosts(spec).filter(isOwn);
     return hosts.flatMap((host) => {
       // Namespaces often hold copies of one wildcard certificate. Each serves its own hosts.
       const covered = this.#hosts.has(host) && isOwn(host) ? [] : (this.#covered.get(host) ?? []);
       return isOwn(host) && covered.every(isOwn) ? [host] : covered.filter(isOwn);
     });
+  }
+
+  /** Returns the names below the wildcards in `hosts` for which `spec` may not serve a certificate. */
+  listForeignHosts(spec: RouteSpec, hosts: readonly string[]): readonly string[] {
+    const tenant = getRouteTenant(spec);
+    if (tenant === OPERATOR_TENANT) return [];
+    return hosts
+      .flatMap((host) => this.#covered.get(host) ?? [])
+      .filter((host) => !this.#isOwn(tenant, host));
+  }
+
+  #isOwn(tenant: string, host: string): boolean {
+    const patterns = [host, findCoveringWildcard(host) ?? host];
+    const pattern = patterns.find((each) => this.#hosts.has(each)) ?? "";
+    const tenants = this.#hosts.get(pattern)?.tenants;
+    if (tenants?.has(tenant) !== true) return false;
+    return !tenants.has(OPERATOR_TENANT) || this.#isAssigned(tenant, pattern);
   }
 
   #findWildcardRules(host: string): HostRules | undefined {

@@ -6,6 +6,8 @@ import { listAssignedHosts } from "../model/kubernetes/index.ts";
 import {
   type BasicAuthOptions,
   getPasswordFileId,
+  getRouteLabels,
+  getRulePriority,
   type IngressCertificate,
   type IngressProxyConfig,
   type IngressRoute,
@@ -72,7 +74,7 @@ export class IngressResolver {
     const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
     for (const change of diffTrees(oldServices, view.services)) {
       const { key, after } = change;
-      const spec = after && toRouteSpec(after.spec.Name, after.spec.Labels);
+      const spec = after && toRouteSpec(after.spec.Name, getRouteLabels(after.spec));
       isStale ||= !deepEqual(spec, this.#labeled.get(key)?.spec);
       isStale ||= this.#isReferenced("service", change) && !hasSameBackend(change);
       if (after === undefined || spec === undefined) this.#labeled.delete(key);
@@ -146,6 +148,8 @@ export class IngressResolver {
       }
       yield;
     }
+    // The sort is stable, so the oldest of equally restricted rules still wins.
+    routes.sort((a, b) => getRulePriority(b.options) - getRulePriority(a.options));
     for (const barrier of isolation.listBarriers()) routes.push(barrier);
     for (const spec of specs) {
       for (const { Secret } of spec.Tls ?? [])
@@ -226,6 +230,8 @@ function listCertificates(
     const secret = view.secrets.get(view.idOf("secrets", Secret) ?? "");
     const pair = secret && readKeyPair(secret.spec);
     const hosts = isolation.listCertificateHosts(spec, Hosts);
-    return pair === undefined || hosts.length === 0 ? [] : [{ name: Secret, hosts, ...pair }];
+    if (pair === undefined || hosts.length === 0) return [];
+    const except = isolation.listForeignHosts(spec, hosts);
+    return [{ name: Secret, hosts, ...(except.length > 0 && { except }), ...pair }];
   });
 }

@@ -18,10 +18,12 @@ export function* findHostsWithoutSecret(
   certificates: readonly IngressCertificate[],
 ): Generator<void, ReadonlyMap<string, string>> {
   const covered = new Set(certificates.flatMap(({ hosts }) => hosts));
+  const excepted = new Set(certificates.flatMap(({ except = [] }) => except));
   const hosts = new Map<string, string>();
   for (const spec of specs) {
     for (const host of listRouteHosts(spec)) {
-      const isCovered = covered.has(host) || covered.has(findCoveringWildcard(host) ?? host);
+      const wildcard = excepted.has(host) ? undefined : findCoveringWildcard(host);
+      const isCovered = covered.has(host) || covered.has(wildcard ?? host);
       if (host !== "" && !isCovered && !hosts.has(host)) hosts.set(host, getRouteTenant(spec));
     }
     yield;

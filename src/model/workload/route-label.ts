@@ -8,7 +8,7 @@ import {
 } from "./route-options.ts";
 import type { RouteSpec } from "./routing.ts";
 import type { ServiceRow, TaskRow } from "./rows.ts";
-import type { Labels, PortConfig } from "./spec.ts";
+import type { Labels, PortConfig, ServiceSpec } from "./spec.ts";
 
 /** A service label that lists HTTP routes as `[HOST][/PATH]:PORT`, separated by commas. */
 export const ROUTE_LABEL = "kvorum.route";
@@ -19,6 +19,9 @@ export const ROUTE_SECRET_LABELS: readonly string[] = [
   ROUTE_TLS_LABEL,
   `${ROUTE_LABEL}.basic-auth`,
 ];
+
+/** The route labels that keep clients away. */
+const RESTRICTING_LABELS = ["allow", "deny", "basic-auth"].map((name) => `${ROUTE_LABEL}.${name}`);
 
 const ROUTE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)?(\/[^\s?#]*)?:(\d{1,5})$/;
 const MAX_PORT = 65_535;
@@ -102,6 +105,21 @@ export function listTaskBackendPorts({
     // A port that is also published in host mode is public on purpose.
     return published.length > 0 && published.every(({ PublishMode }) => PublishMode !== "host");
   });
+}
+
+/**
+ * Returns the labels that define a service's routes. A restriction counts on the service's container
+ * too, because ignoring it there would leave the route open.
+ */
+export function getRouteLabels({
+  Labels,
+  TaskTemplate,
+}: Pick<ServiceSpec, "Labels" | "TaskTemplate">): Labels {
+  if (!(ROUTE_LABEL in Labels)) return Labels;
+  const restrictions = Object.entries(TaskTemplate.ContainerSpec?.Labels ?? {}).filter(([label]) =>
+    RESTRICTING_LABELS.includes(label),
+  );
+  return { ...Object.fromEntries(restrictions), ...Labels };
 }
 
 /**

@@ -38,6 +38,12 @@ export function restrictsAccess(options: RouteOptions | undefined): boolean {
   return (options?.Closed ?? options?.Allow ?? options?.Deny ?? options?.BasicAuth) !== undefined;
 }
 
+/** Ranks rules with the same host and path: a closed one wins, and then a restricted one. */
+export function getRulePriority(options: RouteOptions | undefined): number {
+  if (options?.Closed !== undefined) return 2;
+  return restrictsAccess(options) ? 1 : 0;
+}
+
 /** Reports whether a proxy that knows no options must keep a rule closed. */
 export function needsEnforcement(options: RouteOptions | undefined): boolean {
   return Object.entries(options ?? {}).some(

@@ -108,6 +108,8 @@ export interface IngressCertificate {
   readonly name: string;
   /** Server names in the format of `RouteRule.Host`. */
   readonly hosts: readonly string[];
+  /** Names below a wildcard in `hosts` that belong to another tenant, and do not get it. */
+  readonly except?: readonly string[];
   /** The certificate chain and the private key in PEM format. */
   readonly certificate: string;
   readonly key: string;

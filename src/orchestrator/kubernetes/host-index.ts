@@ -2,6 +2,7 @@ import type { ResourceRow } from "../../model/index.ts";
 import { listAssignedHosts } from "../../model/kubernetes/index.ts";
 import {
   findCoveringWildcard,
+  getRouteLabels,
   getRouteTenant,
   listRouteHosts,
   type ServiceRow,
@@ -83,7 +84,7 @@ function listRouteClaims(row: IndexedRoute | undefined): readonly Claim[] {
 
 /** Returns the route that a service's labels define, if any. */
 export function toLabelRoute(row: ServiceRow | undefined): IndexedRoute | undefined {
-  const spec = row && toRouteSpec(row.spec.Name, row.spec.Labels);
+  const spec = row && toRouteSpec(row.spec.Name, getRouteLabels(row.spec));
   return row && spec && { id: row.id, createIndex: row.createIndex, spec };
 }
 

@@ -1,4 +1,9 @@
-import { getRouteTenant, type RouteRule, type RouteSpec } from "../../model/workload/index.ts";
+import {
+  getRouteTenant,
+  getRulePriority,
+  type RouteRule,
+  type RouteSpec,
+} from "../../model/workload/index.ts";
 
 /** A stored route, or the route of a service's labels with the ID and age of that service. */
 export interface IndexedRoute {
@@ -10,6 +15,7 @@ export interface IndexedRoute {
 interface Contender {
   readonly route: IndexedRoute;
   readonly isClosed: boolean;
+  readonly priority: number;
 }
 
 /** Finds the rules that get no requests, because another route has the same host and path. */
@@ -33,10 +39,10 @@ export class RuleIndex {
     for (const rule of after.spec.Rules) {
       const key = getRuleKey(rule);
       const contenders = this.#contenders.get(key) ?? new Map<string, Contender>();
-      // As in the proxy, closing a default backend does not give it precedence.
-      const isClosed = rule.Options?.Closed !== undefined && rule.Match !== "default";
-      if (isClosed || !contenders.has(after.id))
-        contenders.set(after.id, { route: after, isClosed });
+      const isClosed = rule.Options?.Closed !== undefined;
+      const priority = getRulePriority(rule.Options);
+      if (priority > (contenders.get(after.id)?.priority ?? -1))
+        contenders.set(after.id, { route: after, isClosed, priority });
       this.#contenders.set(key, contenders);
       this.#onChange(key);
     }
@@ -55,8 +61,10 @@ export class RuleIndex {
     const other = isSameTenant ? `the route ${winner.route.spec.Name}` : "another tenant's route";
     const subject =
       rule.Match === "default" ? "The default backend" : `The rule for ${rule.Host}${rule.Path}`;
-    return winner.isClosed
-      ? `${subject} gets status 503, because ${other} is closed there. Fix that route`
+    if (winner.isClosed)
+      return `${subject} gets status 503, because ${other} is closed there. Fix that route`;
+    return winner.priority > getRulePriority(rule.Options)
+      ? `${subject} has no effect, because ${other} has the same rule with restrictions. Remove one of them`
       : `${subject} has no effect, nor have its restrictions, because ${other} is older and has the same rule. Remove one of them`;
   }
 }
@@ -69,7 +77,7 @@ export function getRuleKey({ Host, Path, Match }: RouteRule): string {
 
 /** Orders equal rules as the resolver and the proxy do. */
 function precedes(a: Contender, b: Contender): boolean {
-  if (a.isClosed !== b.isClosed) return a.isClosed;
+  if (a.priority !== b.priority) return a.priority > b.priority;
   const age = a.route.createIndex - b.route.createIndex;
   return age === 0 ? a.route.id < b.route.id : age < 0;
 }

@@ -39,6 +39,8 @@ export class CertificateStore {
   #loaded = new Map<string, LoadedCertificate>();
   #byHost = new Map<string, LoadedCertificate>();
   #routedHosts: ReadonlySet<string> = new Set();
+  /** The names that get no wildcard's certificate, because it belongs to another tenant. */
+  #excepted: ReadonlySet<string> = new Set();
 
   constructor(logger: Logger) {
     this.#logger = logger;
@@ -66,13 +68,16 @@ export class CertificateStore {
       for (const host of entry.hosts) if (!this.#byHost.has(host)) this.#byHost.set(host, loaded);
     }
     this.#routedHosts = new Set(routes.map(({ host }) => host));
+    this.#excepted = new Set(certificates.flatMap(({ except = [] }) => except));
     this.#placeholder = ec;
     this.#own = this.#findHarmlessDefault() ?? rsa;
   }
 
   find(serverName: string): SecureContext | undefined {
     const name = serverName.toLowerCase();
-    const patterns = listHostPatterns(name).filter((pattern) => pattern !== "");
+    const patterns = this.#excepted.has(name)
+      ? [name]
+      : listHostPatterns(name).filter((pattern) => pattern !== "");
     const named = patterns.map((pattern) => this.#byHost.get(pattern)).find(Boolean);
     if (named !== undefined) return named.context;
     // The certificate without a host may belong to another tenant than the name's routes.

@@ -66,7 +66,7 @@ describe("an Ingress that is not served as written", () => {
   it("gets an event, a problem and no address if an older Ingress has the same host and path", async () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "shop", { rules: [rule("shop.test", "/app")] });
-    swarm.apply("Ingress", "copy", { spec: { rules: [rule("shop.test", "/app/")] } }, RESTRICTED);
+    swarm.apply("Ingress", "copy", { spec: { rules: [rule("shop.test", "/app/")] } });
     await swarm.run(300);
     assert.deepEqual(listEvents(swarm), ["shop RuleShadowed"]);
     assert.deepEqual(listConflicts(swarm), ["Ingress shop/copy"]);
@@ -75,6 +75,18 @@ describe("an Ingress that is not served as written", () => {
     await swarm.run(300);
     assert.deepEqual(listConflicts(swarm), []);
     assert.equal(hasAddress(swarm, "copy"), true);
+  });
+
+  it("yields to a newer rule with restrictions, also as a default backend", async () => {
+    await using swarm = await startTenants();
+    const spec = { rules: [rule("shop.test", "/app")], defaultBackend: backend };
+    await applyIngress(swarm, "shop", spec);
+    swarm.apply("Ingress", "copy", { spec }, RESTRICTED);
+    await swarm.run(300);
+    assert.deepEqual(listConflicts(swarm), ["Ingress shop/web"]);
+    const matcher = new RouteMatcher(resolve(swarm).routes);
+    for (const path of ["/app", "/other"])
+      assert.deepEqual(matcher.find("shop.test", path)?.options?.Allow, ["::1"], path);
   });
 
   it("is told when a restricted pattern of another Ingress closes the whole host", async () => {
@@ -132,6 +144,17 @@ describe("owners of route hosts", () => {
     runSteps(resolver.applyView(before, swarm.view));
     assert.equal(resolver.ingress.certificates.length, 1);
     assert.deepEqual(listConflicts(swarm), []);
+  });
+
+  it("withholds a namespace's wildcard certificate from an operator's host, which then needs its own", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "shop", { rules: [rule("*.test")], tls: tls("*.test") });
+    swarm.addService("blog", { Labels: { "kvorum.route": "a.test:80" } });
+    const resolver = new IngressResolver();
+    runSteps(resolver.applyView(undefined, swarm.view));
+    const [{ hosts, except } = assert.fail()] = resolver.ingress.certificates;
+    assert.deepEqual([hosts, except], [["*.test"], ["a.test"]]);
+    assert.deepEqual([...resolver.hostsWithoutSecret.keys()], ["a.test"]);
   });
 
   it("keeps a host and its certificate from an older Ingress of another namespace until it is free", async () => {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RouteMatcher } from "../../../../src/agent/network/ingress/route-matcher.ts";
 import {
+  getRouteLabels,
   type IngressRoute,
   readIngressAnnotations,
   toRouteSpec,
@@ -194,6 +195,20 @@ describe("route options", () => {
       RewritePrefix: "/",
     });
     assert.match(read({ "kvorum.route.allow": "" })?.Closed ?? "", /kvorum.route.allow/);
+  });
+
+  it("include the restrictions among a container's labels, and nothing else from there", () => {
+    const Labels = { "kvorum.route": ":80", "kvorum.route.deny": "::2" };
+    const own = {
+      "kvorum.route.allow": "::1",
+      "kvorum.route.deny": "::3",
+      "kvorum.route.rewrite": "/",
+    };
+    const TaskTemplate = { ContainerSpec: { Labels: own }, ForceUpdate: 0 };
+    assert.deepEqual(getRouteLabels({ Labels, TaskTemplate }), {
+      ...Labels,
+      "kvorum.route.allow": "::1",
+    });
   });
 
   it("are rejected as new labels while a server would ignore them", () => {

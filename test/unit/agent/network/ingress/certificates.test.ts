@@ -62,6 +62,12 @@ describe("certificates of the ingress proxy", () => {
     await assertServed({ ...own, "": "rsa.test" });
   });
 
+  it("does not serve a wildcard certificate for the names that it excepts", async () => {
+    const wildcard = { ...(await build("*.test", "ec")), except: ["bare.test"] };
+    await node.set([], { routes, certificates: [wildcard] });
+    await assertServed({ "ec.test": "*.test", "bare.test": SELF_SIGNED });
+  });
+
   it("answers its own HTTP-01 challenges before it redirects a host to HTTPS by default", async () => {
     const challenges = [{ host: "bare.test", token: "t1", keyAuthorization: "t1.key" }];
     const exempt = {

@@ -139,6 +139,36 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
     }
   });
 
+  clusterTest("lets a task send only from its own IPv6 address", async () => {
+    const { manager } = cluster;
+    await manager.docker(
+      "network",
+      "create",
+      "-d",
+      "overlay",
+      "--ipv6",
+      "--subnet=fd10::/64",
+      "six",
+    );
+    for (const name of ["ping", "pong"])
+      await cluster.createService(name, manager, "--network=six");
+    const ping = await cluster.findTask(manager, "ping", "six");
+    const pong = await cluster.findTask(manager, "pong", "six");
+    const [target = ""] = /fd10:[\da-f:]+/.exec(await pong.run("ip -6 addr")) ?? [];
+    const countEchoes = async (): Promise<number> =>
+      Number(await pong.run("awk '$1 == \"Icmp6InEchos\" { print $2 }' /proc/net/snmp6"));
+    await until("the tasks reach each other", () => ping.run(`ping -c1 -W1 ${target}`));
+    const before = await countEchoes();
+    await manager.engine(
+      ...["run", "--rm", `--network=container:${ping.id}`, "--cap-add=NET_ADMIN", "busybox:1"],
+      ...["sh", "-c"],
+      `ip addr add fd10::99/64 dev eth0 && while ip -6 addr | grep -q tentative; do sleep 0.2; done &&
+        { ping -c1 -W1 -I fd10::99 ${target}; ip addr del fd10::99/64 dev eth0; } && ping -c1 ${target}`,
+    );
+    assert.equal((await countEchoes()) - before, 1);
+    await manager.docker("service", "rm", "ping", "pong");
+  });
+
   clusterTest("gains only the declared route and port, on both data paths", async () => {
     await cluster.createService("shop", cluster.worker, "--network", "front", "-p", "8080:80");
     const route = "kvorum.route=keys.test:80";
@@ -171,30 +201,36 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
     await Promise.all(checks);
   });
 
-  clusterTest("limits a load balancer to its source ranges, and lists only serving nodes", async () => {
-    const { manager, worker, outside } = cluster;
-    const balancer = (port: number, spec: object): object =>
-      buildService(`default/port${port}`, {
-        ...{ type: "LoadBalancer", allocateLoadBalancerNodePorts: false },
-        ...{ selector: { app: "app" }, ports: [{ port, targetPort: 80 }], ...spec },
-      });
-    await cluster.apply(
-      balancer(9001, { loadBalancerSourceRanges: [`${outside.address}/32`] }),
-      balancer(9002, { loadBalancerSourceRanges: [`${manager.address}/32`] }),
-      balancer(9003, { externalTrafficPolicy: "Local" }),
-    );
-    const targets = {
-      forOutsider: fetchFrom(`${worker.address}:9001`),
-      forManager: fetchFrom(`${worker.address}:9002`),
-      withPod: fetchFrom(`${manager.address}:9003`),
-      withoutPod: fetchFrom(`${worker.address}:9003`),
-    };
-    const expectations = { outsider: "forOutsider withPod", user: "forManager withPod" };
-    for (const [from, expected] of Object.entries(expectations))
-      await assertReaches(getSource(from), targets, { from, expected });
-    const addresses = "jsonpath={.status.loadBalancer.ingress[*].ip}";
-    assert.equal(await cluster.kubectl("get", "svc", "port9003", "-o", addresses), manager.address);
-  });
+  clusterTest(
+    "limits a load balancer to its source ranges, and lists only serving nodes",
+    async () => {
+      const { manager, worker, outside } = cluster;
+      const balancer = (port: number, spec: object): object =>
+        buildService(`default/port${port}`, {
+          ...{ type: "LoadBalancer", allocateLoadBalancerNodePorts: false },
+          ...{ selector: { app: "app" }, ports: [{ port, targetPort: 80 }], ...spec },
+        });
+      await cluster.apply(
+        balancer(9001, { loadBalancerSourceRanges: [`${outside.address}/32`] }),
+        balancer(9002, { loadBalancerSourceRanges: [`${manager.address}/32`] }),
+        balancer(9003, { externalTrafficPolicy: "Local" }),
+      );
+      const targets = {
+        forOutsider: fetchFrom(`${worker.address}:9001`),
+        forManager: fetchFrom(`${worker.address}:9002`),
+        withPod: fetchFrom(`${manager.address}:9003`),
+        withoutPod: fetchFrom(`${worker.address}:9003`),
+      };
+      const expectations = { outsider: "forOutsider withPod", user: "forManager withPod" };
+      for (const [from, expected] of Object.entries(expectations))
+        await assertReaches(getSource(from), targets, { from, expected });
+      const addresses = "jsonpath={.status.loadBalancer.ingress[*].ip}";
+      assert.equal(
+        await cluster.kubectl("get", "svc", "port9003", "-o", addresses),
+        manager.address,
+      );
+    },
+  );
 
   clusterTest("keeps the client's address if the kernel forwards to local tasks only", async () => {
     const { manager, outside } = cluster;

@@ -43,8 +43,14 @@ const HTTP2_REQUEST = {
   "accept-encoding": "gzip, deflate",
 };
 
-/** A web server that responds with 1 KiB, and reports its port in a header. */
+/**
+ * A web server that responds with 1 KiB, and reports its port in a header. An interrupted benchmark
+ * kills the agent, whose process tasks would outlive it, so the server exits once the process in its
+ * argument is gone. The command line of a zombie is empty.
+ */
 const BACKEND_SCRIPT = `
+  const agentFile = "/proc/" + process.argv[1] + "/cmdline";
+  setInterval(() => fs.existsSync(agentFile) && fs.readFileSync(agentFile).length || process.exit(), 1000);
   const body = Buffer.alloc(1024, "x");
   const { PORT } = process.env;
   const headers = { "Content-Type": "text/plain", "Content-Length": body.length, "X-Port": PORT };
@@ -159,7 +165,7 @@ async function startKvorum(host: ProxyHost, program: string): Promise<ProxyUnder
   run([
     ...["service", "create", "--detach", "--name", "web"],
     ...["--label", "kvorum.route=localhost/api:80", "--label", "kvorum.route.tls=tls"],
-    ...["process", process.execPath, "-e", BACKEND_SCRIPT],
+    ...["process", process.execPath, "-e", BACKEND_SCRIPT, String(agent.pid)],
   ]);
   return { at: 0, process: agent, ports: { HTTP: 80, HTTPS: 443 } };
 }

@@ -1,6 +1,13 @@
 import type { Clock, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { listTaskBackendPorts, type NodeAddresses, type PortConfig, type RoutingTableUpdate, type TaskBackendPorts, type TaskRow } from "../../../model/workload/index.ts";
+import {
+  listTaskBackendPorts,
+  type NodeAddresses,
+  type PortConfig,
+  type RoutingTableUpdate,
+  type TaskBackendPorts,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
 import {
   canonicalizeCidr,
   EMPTY_IPTABLES_RULE_SET,
@@ -85,7 +92,9 @@ export class TaskPortFirewall implements AsyncDisposable {
   }
 
   async setTasks(tasks: readonly GuardedTask[]): Promise<void> {
-    this.#needsNodes ||= tasks.some((task) => task.ports.some((port) => port.PublishMode !== "host"));
+    this.#needsNodes ||= tasks.some((task) =>
+      task.ports.some((port) => port.PublishMode !== "host"),
+    );
     const ports = tasks.flatMap(listTaskBackendPorts);
     if (deepEqual(ports, this.#ports)) return;
     this.#ports = ports;
@@ -100,7 +109,8 @@ export class TaskPortFirewall implements AsyncDisposable {
     if (!whole && taskPorts.length === 0) return;
     if (whole || this.#remotePorts === undefined) this.#remotePorts = new Map();
     for (const task of taskPorts) {
-      if (task.ports.length === 0 || task.nodeId === ownNodeId) this.#remotePorts.delete(task.taskId);
+      if (task.ports.length === 0 || task.nodeId === ownNodeId)
+        this.#remotePorts.delete(task.taskId);
       else this.#remotePorts.set(task.taskId, task);
     }
     this.#needsNodes ||= this.#remotePorts.size > 0;

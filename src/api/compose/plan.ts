@@ -17,6 +17,7 @@ import {
   type Platform,
   parseDeliveredImage,
   parseVolumeRenewal,
+  ROUTE_LABEL,
   ROUTE_SECRET_LABELS,
   SERVICE_OPTION_LABELS,
   type ServiceRow,
@@ -130,7 +131,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     };
     warnAboutLocalProvider(translated, options, diagnostics);
     warnAboutClientAddress(translated, diagnostics);
-    return { ...spec, TaskTemplate };
+    return { ...spec, Labels: withoutDormantRoute(translated, row, diagnostics), TaskTemplate };
   });
   const defined = new Set(
     Object.keys(project.allServices).map((key) => getServiceName(project, key)),
@@ -284,6 +285,29 @@ function findLastRenewal(name: string, { volumes }: NamespaceContents): string |
     .sort((a, b) => b.createIndex - a.createIndex)
     .map((row) => parseVolumeRenewal(name, getVolumeLocalName(row)))
     .find((renewal) => renewal !== undefined);
+}
+
+/**
+ * Returns a service's labels, without a route that is already deployed as an ineffective container
+ * label. Earlier releases ignored it there, and an upgrade must not make a private service public.
+ */
+function withoutDormantRoute(
+  { service, spec }: TranslatedService,
+  row: ServiceRow | undefined,
+  diagnostics: DiagnosticCollector,
+): ServiceSpec["Labels"] {
+  const { [ROUTE_LABEL]: route, ...others } = spec.Labels;
+  const isDormant =
+    route !== undefined &&
+    service.deploy?.labels?.[ROUTE_LABEL] === undefined &&
+    row?.spec.Labels[ROUTE_LABEL] === undefined &&
+    row?.spec.TaskTemplate.ContainerSpec?.Labels?.[ROUTE_LABEL] === route;
+  if (!isDormant) return spec.Labels;
+  diagnostics.warn(
+    getKeyLocation(service, "labels"),
+    `${ROUTE_LABEL} had no effect here when the service was deployed, so the route stays closed; move it to deploy.labels to open it`,
+  );
+  return others;
 }
 
 /** Pins a service to the local node if its image or mounted files exist only there. */

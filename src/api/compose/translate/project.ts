@@ -118,9 +118,9 @@ async function translateData(
   diagnostics: DiagnosticCollector,
 ): Promise<Map<string, SpecWithLocation<SecretSpec>>> {
   const used = new Set(
-    contexts.flatMap(({ service }) => [
-      ...(service[section] ?? []).map(({ source }) => source),
-      ...(section === "secrets" ? listRouteSecrets(service) : []),
+    contexts.flatMap((context) => [
+      ...(context.service[section] ?? []).map(({ source }) => source),
+      ...(section === "secrets" ? listRouteSecrets(context) : []),
     ]),
   );
   const createsAll = project.dialect === "stack" && contexts.length > 0;

@@ -11,7 +11,6 @@ import {
 import { createComposeError } from "../diagnostics.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeFileSource } from "../schema/file.ts";
-import type { ComposeService } from "../schema/service.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
@@ -21,6 +20,7 @@ import {
   toObjectName,
   withProjectLabel,
 } from "./context.ts";
+import { getServiceLabels } from "./service-labels.ts";
 
 export type SecretOrConfigSection = "secrets" | "configs";
 /** The names of secrets and configs in the cluster, by their keys in the file. */
@@ -119,18 +119,21 @@ export function buildSecretAndConfigRefs(
 }
 
 /** Returns the secrets that a service's route labels name. */
-export function listRouteSecrets({ deploy }: ComposeService): readonly string[] {
-  return ROUTE_SECRET_LABELS.flatMap((label) => deploy?.labels?.[label]?.trim() || []);
+export function listRouteSecrets(context: ServiceTranslationContext): readonly string[] {
+  const labels = getServiceLabels(context);
+  return ROUTE_SECRET_LABELS.flatMap((label) => labels[label]?.trim() || []);
 }
 
 /** Returns the route labels that name a secret of the project, with its name in the cluster. */
 export function resolveRouteSecrets(
-  { project, service }: ServiceTranslationContext,
+  context: ServiceTranslationContext,
   names: SecretAndConfigNames,
 ): Labels {
+  const { project } = context;
+  const labels = getServiceLabels(context);
   return Object.fromEntries(
     ROUTE_SECRET_LABELS.flatMap((label) => {
-      const key = service.deploy?.labels?.[label]?.trim() ?? "";
+      const key = labels[label]?.trim() ?? "";
       const source = getOwnEntry(project.document.secrets, key);
       if (source === undefined) return [];
       return [[label, names.secrets.get(key) ?? getResourceName(project, key, source)]];

@@ -26,6 +26,7 @@ import {
   buildUpdateConfig,
 } from "./policies.ts";
 import { resolveRouteSecrets, type SecretAndConfigNames } from "./secrets-configs.ts";
+import { getServiceLabels } from "./service-labels.ts";
 import { buildSharedNetwork, isSidecar, listSidecars } from "./sidecars.ts";
 
 const CONDITIONS = {
@@ -61,7 +62,7 @@ export async function buildServiceSpec(
   return {
     Name: getServiceName(project, key),
     Labels: {
-      ...withProjectLabel(project, deploy.labels),
+      ...withProjectLabel(project, getServiceLabels(context)),
       ...resolveRouteSecrets(context, names),
       [STACK_IMAGE_LABEL]: getImageName(project, key, service),
       ...(isCompose ? { [STACK_SERVICE_LABEL]: key } : {}),
@@ -78,9 +79,11 @@ export async function buildServiceSpec(
   };
 }
 
-function warnAboutMisplacedLabels({ service, diagnostics }: ServiceTranslationContext): void {
+function warnAboutMisplacedLabels(context: ServiceTranslationContext): void {
+  const { service, diagnostics } = context;
+  const applied = getServiceLabels(context);
   for (const name of Object.keys(service.labels ?? {}))
-    if (SERVICE_LABEL.test(name) && service.deploy?.labels?.[name] === undefined)
+    if (SERVICE_LABEL.test(name) && applied[name] === undefined)
       diagnostics.warn(
         getKeyLocation(service, "labels"),
         `${name} has no effect on a container: move it to deploy.labels`,

@@ -87,10 +87,17 @@ describe("translation", () => {
       assert.match(getWarnings(workload), /:6: .*ports: ignored: network_mode is none/);
     });
 
-    it(`warns about a route label outside deploy.labels in ${read.name}`, async () => {
+    it(`warns about a route option in labels without a route in ${read.name}`, async () => {
       const labels = "labels: { kvorum.route.allow: 10.0.0.0/8, team: shop }";
       assert.match(getWarnings(await read(app(labels))), /route.allow has no .*deploy.labels$/);
       assert.equal(getWarnings(await read(app("labels: { kvorum.backup.hook: sync }"))), "");
+    });
+
+    it(`applies a route's restriction from labels in ${read.name}`, async () => {
+      const deploy = "deploy: { labels: { kvorum.route: ':80' } }";
+      const workload = await read(app("labels: { kvorum.route.allow: '::1' }", deploy));
+      assert.equal(getSpec(workload).Labels["kvorum.route.allow"], "::1");
+      assert.equal(getWarnings(workload), "");
     });
 
     it(`rejects cluster and npipe mounts and suggests another mount type in ${read.name}`, async () => {
@@ -176,6 +183,21 @@ describe("planComposeUp", () => {
     );
     const alone = { ...workload, services: workload.services.slice(1) };
     assert.equal(planComposeUp(alone, options).request.services?.[0]?.DependsOn, undefined);
+  });
+
+  it("opens a route in labels, unless an earlier release has deployed it without effect", async () => {
+    const yaml = app("labels: { kvorum.route: 'a.test:80' }");
+    const workload = await readCompose(yaml);
+    const spec = getSpec(workload);
+    const up = (...specs: readonly object[]) => {
+      const services = specs.map((one) => ({ spec: one }) as ServiceRow);
+      const plan = planComposeUp(workload, { current: { ...EMPTY, services } });
+      return [plan.request.services?.[0]?.Labels["kvorum.route"], /closed/.test(getWarnings(plan))];
+    };
+    assert.deepEqual(up(), ["a.test:80", false]);
+    assert.deepEqual(up(spec), ["a.test:80", false]);
+    assert.deepEqual(up({ ...spec, Labels: {} }), [undefined, true]);
+    assert.equal(getSpec(await readStack(yaml)).Labels["kvorum.route"], undefined);
   });
 
   it("warns about Traefik's container labels and a DNS port that hides the client's address", async () => {

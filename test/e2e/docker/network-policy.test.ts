@@ -165,6 +165,10 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
     const targets = { hostPort, ipv6: fetchFrom("[fd00::1]:7000") };
     const container: Source = (script) =>
       worker.engine("run", "--rm", "busybox:1", "sh", "-c", script);
+    // This server stands in for the proxy process of an older engine, which listens only on IPv4.
+    const standIn =
+      "echo ok > /run/index.html; exec /bin/busybox httpd -f -h /run -p [fd00::1]:7000";
+    worker.spawn("httpd", ["sh", "-c", standIn]);
     const node: Source = (script) => worker.command("sh", "-c", script);
     await Promise.all([
       assertReaches(pods.stranger.run, targets, { from: "stranger", expected: "" }),
@@ -288,6 +292,9 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
       const far = await cluster.findTask(manager, "far", "kubernetes");
       await cluster.kvorum("snapshot", "save", snapshot);
       await cluster.kubectl("delete", "pod", "near", "far");
+      // A new leader allocates the lowest free addresses first.
+      await manager.stopAgent();
+      await manager.startAgent();
 
       // These pods take the freed addresses and one more, and ignore the stop signal.
       const command = ["sh", "-c", SERVE.replace("'exit 0'", "''")];

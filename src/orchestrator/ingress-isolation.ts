@@ -77,7 +77,7 @@ export class IngressIsolation {
     });
   }
 
-  /** Returns the names below the wildcards in `hosts` for which `spec` may not serve a certificate. */
+  /** Returns the names below the wildcards in `hosts` that belong to another tenant. */
   listForeignHosts(spec: RouteSpec, hosts: readonly string[]): readonly string[] {
     const tenant = getRouteTenant(spec);
     if (tenant === OPERATOR_TENANT) return [];

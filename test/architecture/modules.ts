@@ -87,7 +87,13 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   ],
   "agent/network/host": ["lib/platform"],
   "agent/network/ingress": ["lib/platform", "lib/pki", "model", "agent/network/proxy"],
-  "agent/network/overlay": ["lib/platform", "model", "agent/network/host", "agent/network/policy"],
+  "agent/network/overlay": [
+    "lib/platform",
+    "model",
+    "lib/docker-client",
+    "agent/network/host",
+    "agent/network/policy",
+  ],
   "agent/network/policy": ["lib/platform", "model", "lib/docker-client", "agent/network/host"],
   "agent/network/proxy": ["lib/platform", "model", "agent/network/host"],
   "agent/network/proxy-process": [

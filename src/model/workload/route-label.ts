@@ -108,8 +108,8 @@ export function listTaskBackendPorts({
 }
 
 /**
- * Returns the labels that define a service's routes. A restriction counts on the service's container
- * too, because ignoring it there would leave the route open.
+ * Returns the labels that define a service's routes. A restriction counts in the container's
+ * labels too, because ignoring it there would leave the route open.
  */
 export function getRouteLabels({
   Labels,

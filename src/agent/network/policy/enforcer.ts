@@ -287,7 +287,7 @@ export class NetworkPolicyEnforcer {
       yield* compiler.set(id, undefined);
     }
     // A restore can remove a pod together with its policies, so a departed pod keeps its rules. A
-    // leader without policies lists no pods, so every pod looks departed, and it names the gone ones.
+    // leader without policies lists no pods, so all look departed. It names the gone ones.
     const frozen = [...this.#departed].filter((id) => this.#hasPolicies || this.#gone.has(id));
     return yield* compiler.compile(new Set(frozen));
   }

@@ -302,15 +302,27 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
       const late = names.map((name) =>
         buildPod(`default/${name}`, worker, { command }, { terminationGracePeriodSeconds: 300 }),
       );
-      const selector = { matchExpressions: [{ key: "app", operator: "In", values: names }] };
-      await cluster.apply(buildPolicy("late", { podSelector: selector }), ...late);
+      await cluster.apply(...late);
       const stopping = await Promise.all(
-        names.map((name) => cluster.findTask(worker, name, "kubernetes")),
+        names.map(async (name) => ({
+          name,
+          ...(await cluster.findTask(worker, name, "kubernetes")),
+        })),
       );
-      const findAt = (address: string): Pod =>
-        stopping.find((pod) => pod.address === address) ?? assert.fail(`${address} was not reused`);
-      const [atNear, atFar] = [findAt(near.address), findAt(far.address)];
-      const other = stopping.find((pod) => pod !== atNear && pod !== atFar) ?? assert.fail();
+      const isolated = stopping.filter(({ address }) => address !== far.address);
+      const other = isolated.find(({ address }) => address !== near.address) ?? assert.fail();
+      assert.deepEqual(
+        isolated.map(({ address }) => address).sort(),
+        [near.address, other.address].sort(),
+        "both addresses are reused",
+      );
+      await cluster.apply(...isolated.map(({ name }) => buildPolicy(name, selectApp(name))));
+      const targets = { atNear: fetchFrom(near.address), other: fetchFrom(other.address) };
+      await assertReaches(pods.stranger.run, targets, {
+        from: "stranger",
+        expected: "",
+        settles: true,
+      });
       await cluster.kvorum("snapshot", "restore", snapshot);
 
       const farAgain = await cluster.findTask(manager, "far", "kubernetes");
@@ -318,7 +330,6 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
       await until("the old pod's node reaches the restored pod", () =>
         pods.stranger.run(`timeout 2 wget -qO- http://${far.address}/name`),
       );
-      const targets = { atNear: fetchFrom(near.address), other: fetchFrom(other.address) };
       await assertReaches(pods.stranger.run, targets, { from: "stranger", expected: "" });
       assert.doesNotMatch(await worker.engine("ps", "--format", "{{.Names}}"), /^near\./m);
       await worker.engine("kill", ...stopping.map(({ id }) => id));

@@ -1,6 +1,16 @@
 import { getPrefixRangeEnd, type TreeView } from "../lib/util/cow-tree.ts";
 import type { DeleteChange, ObjectRow, PutChange } from "./changes.ts";
-import type { AnyKubeObject, Kind, KubeObject, KubeObjectOfKind } from "./kubernetes/index.ts";
+import {
+  type AnyKubeObject,
+  asDefinition,
+  type CustomKind,
+  type CustomResourceDefinition,
+  getDefinedKind,
+  getDefinitionName,
+  type Kind,
+  type KubeObject,
+  type KubeObjectOfKind,
+} from "./kubernetes/index.ts";
 
 /**
  * A stored Kubernetes object. The ID is `KIND/NAMESPACE/NAME`, so the table is ordered by kind and
@@ -61,6 +71,23 @@ export function* iterateResources<K extends Kind>(
   const prefix = buildResourcePrefix(kind, namespace);
   for (const [, row] of resources.entries(prefix, getPrefixRangeEnd(prefix)))
     yield row as ResourceRow<KubeObject> as ResourceRow<KubeObjectOfKind<K>>;
+}
+
+export function listDefinitions(
+  resources: TreeView<ResourceRow>,
+): readonly CustomResourceDefinition[] {
+  const rows = listResources(resources, "CustomResourceDefinition");
+  return rows.flatMap(({ object }) => asDefinition(object) ?? []);
+}
+
+/** Returns the definition of a custom kind, or `undefined` if it has been deleted. */
+export function findDefinition(
+  resources: TreeView<ResourceRow>,
+  kind: CustomKind,
+): CustomResourceDefinition | undefined {
+  const row = getResource(resources, "CustomResourceDefinition", "", getDefinitionName(kind));
+  const definition = asDefinition(row?.object);
+  return definition && getDefinedKind(definition) === kind ? definition : undefined;
 }
 
 /**

@@ -73,6 +73,7 @@ export class TestApi implements AsyncDisposable {
       clock,
       random,
       logger: log.logger,
+      getLocalRows: () => node.state.resources.rows,
       getAdminToken: () => ADMIN_TOKEN,
     });
     const ca = await createCa("test", clock.wall());

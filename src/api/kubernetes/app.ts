@@ -7,6 +7,8 @@ import {
   reviewAccess,
 } from "./access-review.ts";
 import { authenticate } from "./authenticate.ts";
+import { convertCustomObjects } from "./custom/conversion.ts";
+import { listDeprecationWarnings } from "./custom/resources.ts";
 import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
 import { findDiscoveryDocument } from "./discovery.ts";
 import { explainNotFound } from "./foreign-services.ts";
@@ -105,22 +107,25 @@ async function handle(
   if (path === "/metrics") return metrics.serve(http, client, watches.openWatches);
   if (isNodeProxyPath(path)) return proxyToNode(http, client);
   if (path === REVIEW_PATH && method === "POST") return reviewAccess(http, client);
-  const document = findDiscoveryDocument(path.replace(/\/$/, "")) ?? findOpenApiDocument(path);
+  const rows = options.getLocalRows();
+  const document = findDiscoveryDocument(http, rows) ?? (await findOpenApiDocument(http, rows));
   if (document !== undefined) {
     if (method !== "GET") throw createMethodNotAllowedError();
     return document;
   }
   const query = new URLSearchParams(http.querystring);
   if (isMetricsPath(path)) return readMetrics({ http, query, client, clock: options.clock });
-  const route = parseRoute(path);
+  const route = parseRoute(path, rows);
+  warnings.push(...listDeprecationWarnings(route.resource));
+  convertCustomObjects(client, route.resource);
   if (POD_STREAM_SUBRESOURCES.some((name) => name === route.subresource)) {
     const stream = await authorizePodStream(client, route, { message: http.req, query });
     http.respond = false;
     http.status = 200;
     return getPodStreamServer(options).serve(stream, http.res);
   }
-  const { clock, random } = options;
-  const request = { ...route, http, query, client, warnings, clock, random };
+  const { clock, random, getLocalRows } = options;
+  const request = { ...route, http, query, client, warnings, clock, random, getLocalRows };
   if (method === "GET" && parseBoolQueryParam(query, "watch")) return watches.serve(request);
   const pathKind = route.subresource ?? (route.target.name === "" ? "collection" : "object");
   const handler = HANDLERS.get(`${pathKind} ${method}`);

@@ -1,6 +1,11 @@
 import { type Clock, streamPages } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { mapPages, type PageStream, prependPages } from "../../lib/util/page-stream.ts";
+import {
+  mapPages,
+  mapPagesAsync,
+  type PageStream,
+  prependPages,
+} from "../../lib/util/page-stream.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type {
   KubeletEndpoint,
@@ -8,6 +13,8 @@ import type {
   MethodResponse,
   NodeUsage,
   ReadOptions,
+  ResourceChange,
+  ResourceRow,
   ResourceTarget,
   ResourceWriteResult,
   RpcBackend,
@@ -43,6 +50,8 @@ export interface WriteOutcome {
  */
 export class ResourceClient {
   readonly token: string;
+  /** Converts stored objects to the version of the request. It is set for custom resources. */
+  convert = async (objects: readonly AnyKubeObject[]): Promise<readonly AnyKubeObject[]> => objects;
   readonly #backend: RpcBackend;
   readonly #options: ReadOptions;
 
@@ -83,10 +92,12 @@ export class ResourceClient {
             [value.rows],
             mapPages(more, ({ rows }) => rows),
           );
-    const pages = mapPages(stored, (rows) =>
-      rows
-        .filter(({ id, object }) => id > after && matches(object))
-        .map(({ object, modifyIndex }) => withResourceVersion(object, modifyIndex)),
+    const pages = mapPages(
+      mapPagesAsync(stored, (rows) => this.#convertRows(rows)),
+      (rows) =>
+        rows
+          .filter(({ id, object }) => id > after && matches(object))
+          .map(({ object, modifyIndex }) => withResourceVersion(object, modifyIndex)),
     );
     return { pages, index: value.index };
   }
@@ -95,7 +106,7 @@ export class ResourceClient {
     const { value } = await explainDenial(target, "read", async () =>
       this.#backend.call("Kubernetes.List", { target, options: this.#options }),
     );
-    const [row] = value.rows;
+    const [row] = await this.#convertRows(value.rows);
     return row && withResourceVersion(row.object, row.modifyIndex);
   }
 
@@ -150,7 +161,7 @@ export class ResourceClient {
       const { value } = await explainDenial(target, "read", async () =>
         this.#backend.call("Kubernetes.Changes", { target, options }, (each) => (cancel = each)),
       );
-      return value;
+      return { ...value, changes: value.changes && (await this.#convertChanges(value.changes)) };
     } finally {
       signal.removeEventListener("abort", onAbort);
     }
@@ -168,6 +179,21 @@ export class ResourceClient {
     return explainDenial(request.target, "write", async () =>
       toOutcome(await this.#backend.call("Kubernetes.Delete", { ...request, options })),
     );
+  }
+
+  async #convertRows(rows: readonly ResourceRow[]): Promise<readonly ResourceRow[]> {
+    const objects = await this.convert(rows.map(({ object }) => object));
+    return rows.map((row, at) => ({ ...row, object: objects[at] ?? row.object }));
+  }
+
+  async #convertChanges(changes: readonly ResourceChange[]): Promise<readonly ResourceChange[]> {
+    const rows = changes.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
+    const converted = (await this.#convertRows(rows)).values();
+    return changes.map(({ index, before, after }) => ({
+      index,
+      before: before && converted.next().value,
+      after: after && converted.next().value,
+    }));
   }
 }
 

@@ -35,7 +35,7 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
   const { client, target, view } = request;
   const options = await readDeletion(request);
   const { object, isRemoved } = await client.delete({ target, ...options, evict: false });
-  if (!isRemoved) return view.present(object);
+  if (!isRemoved) return view.present(await convertDeleted(request, object));
   const { group, plural } = getResourceInfo(target.kind);
   const details = { name: target.name, group, kind: plural, uid: object.metadata.uid };
   return buildSuccessStatus({ details });
@@ -47,7 +47,7 @@ export async function deleteCollection(request: ApiRequest): Promise<undefined> 
   if (kind === "Namespace" || (getResourceInfo(kind).namespaced && namespace === ""))
     throw createMethodNotAllowedError();
   const options = await readDeletion(request);
-  const selection = parseObjectSelector(request.target, query);
+  const selection = parseObjectSelector(request, query);
   const { pages, index } = await client.list(selection, clock);
   const names = await collectPages(mapPages(pages, (page) => page.map(getName)));
   const deleted: VersionedObject[] = [];
@@ -57,13 +57,22 @@ export async function deleteCollection(request: ApiRequest): Promise<undefined> 
     await slices.next();
     const target = { kind, namespace, name };
     try {
-      deleted.push((await client.delete({ target, ...options, evict: false })).object);
+      const { object } = await client.delete({ target, ...options, evict: false });
+      deleted.push(await convertDeleted(request, object));
     } catch (error) {
       if (!(error instanceof StatusError) || error.failure.code !== 404) throw error;
     }
   }
   const format = getListFormat(request, String(index));
   return sendList(request, streamPages(clock, splitBySize(deleted)), format);
+}
+
+async function convertDeleted(
+  { client }: ApiRequest,
+  object: VersionedObject,
+): Promise<VersionedObject> {
+  const [converted = object] = await client.convert([object]);
+  return { ...converted };
 }
 
 function getName({ metadata }: VersionedObject): string {

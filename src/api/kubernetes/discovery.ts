@@ -1,9 +1,20 @@
-import { getResourceInfo, type Kind, KUBERNETES_VERSION } from "../../model/kubernetes/index.ts";
+import type { Context } from "koa";
+import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { ResourceRow } from "../../model/index.ts";
+import {
+  getResourceInfo,
+  type Kind,
+  KUBERNETES_VERSION,
+  splitApiVersion,
+} from "../../model/kubernetes/index.ts";
+import { toArrayOrEmpty, toObjectOrEmpty } from "../../model/kubernetes/schema/index.ts";
 import {
   ACCESS_REVIEW_API_VERSION,
   ACCESS_REVIEW_KIND,
   ACCESS_REVIEW_RESOURCE_NAME,
 } from "./access-review.ts";
+import { findAggregatedDocument } from "./aggregated-discovery.ts";
+import { type CustomResource, listCustomResources } from "./custom/resources.ts";
 import { METRICS_API_VERSION, METRICS_RESOURCES } from "./metrics.ts";
 import {
   API_VERSIONS,
@@ -11,12 +22,12 @@ import {
   SERVED_RESOURCES,
   type ServedResource,
   type Subresource,
-  splitApiVersion,
 } from "./resources.ts";
 
 const SHORT_NAMES: Partial<Record<Kind, string>> = {
   ConfigMap: "cm",
   CronJob: "cj",
+  CustomResourceDefinition: "crd crds",
   DaemonSet: "ds",
   Deployment: "deploy",
   Endpoints: "ep",
@@ -65,11 +76,55 @@ const SUBRESOURCES: Readonly<Record<Subresource, object>> = {
   portforward: { verbs: ["create", "get"], kind: "PodPortForwardOptions" },
 };
 
+const DISCOVERY_PATH = /^\/(?:api|apis(?:\/[^/]+){0,2})$/;
 const DOCUMENTS: ReadonlyMap<string, object | string> = buildDocuments();
 
 /** Returns the response for a discovery, version or health path. */
-export function findDiscoveryDocument(path: string): object | string | undefined {
-  return DOCUMENTS.get(path);
+export function findDiscoveryDocument(
+  http: Context,
+  rows: TreeView<ResourceRow>,
+): object | string | undefined {
+  const path = http.path.replace(/\/$/, "");
+  if (!DISCOVERY_PATH.test(path)) return DOCUMENTS.get(path);
+  const documents = new Map([...DOCUMENTS, ...buildCustomDocuments(listCustomResources(rows))]);
+  return findAggregatedDocument(http, path, documents) ?? documents.get(path);
+}
+
+/** Builds the documents of the groups that definitions add, and the list of all groups. */
+function buildCustomDocuments(resources: readonly CustomResource[]): Map<string, object> {
+  const lists = new Map<string, object[]>();
+  for (const resource of resources) {
+    const { apiVersion } = resource.view;
+    lists.set(apiVersion, [...(lists.get(apiVersion) ?? []), ...describeResource(resource)]);
+  }
+  const apiVersions = [...lists.keys()].sort(compareApiVersions);
+  const names = new Set(apiVersions.map((apiVersion) => splitApiVersion(apiVersion).group));
+  const groups = [...names].map((name) => describeGroup(name, apiVersions));
+  const builtIn = toObjectOrEmpty(DOCUMENTS.get("/apis"));
+  const documents = new Map<string, object>();
+  documents.set("/apis", { ...builtIn, groups: [...toArrayOrEmpty(builtIn["groups"]), ...groups] });
+  for (const group of groups)
+    documents.set(`/apis/${group.name}`, { kind: "APIGroup", apiVersion: "v1", ...group });
+  for (const [groupVersion, list] of lists) {
+    const header = { kind: "APIResourceList", apiVersion: "v1", groupVersion };
+    documents.set(getApiPath(groupVersion), { ...header, resources: list });
+  }
+  return documents;
+}
+
+/**
+ * Orders by group, and then by preference: stable versions come before beta and alpha versions,
+ * and higher numbers before lower ones. Names of any other form come last.
+ */
+function compareApiVersions(a: string, b: string): number {
+  const toSortKey = (apiVersion: string): string => {
+    const { group, version } = splitApiVersion(apiVersion);
+    const [, major, stage, minor] = /^v(\d{1,6})(?:(alpha|beta)(\d{1,6}))?$/.exec(version) ?? [];
+    if (major === undefined) return `${group} 3${version}`;
+    const rank = [undefined, "beta", "alpha"].indexOf(stage);
+    return `${group} ${rank}${9_999_999 - Number(major)}${9_999_999 - Number(minor ?? 0)}`;
+  };
+  return toSortKey(a) < toSortKey(b) ? -1 : 1;
 }
 
 function buildDocuments(): Map<string, object | string> {
@@ -117,23 +172,25 @@ function listResources(groupVersion: string): object {
   return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources };
 }
 
-function describeResource({ kind, subresources }: ServedResource): readonly object[] {
+function describeResource({ kind, view, subresources, custom }: ServedResource): readonly object[] {
   const { plural, namespaced } = getResourceInfo(kind);
   const shortName = SHORT_NAMES[kind];
   const main = {
     name: plural,
-    singularName: kind.toLowerCase(),
+    singularName: custom?.names.singular ?? kind.toLowerCase(),
     namespaced,
-    kind,
+    kind: view.kind,
+    shortNames: custom?.names.shortNames,
+    categories: custom?.names.categories,
     verbs: VERBS.filter((verb) => kind !== "Namespace" || verb !== "deletecollection"),
-    ...(shortName !== undefined && { shortNames: [shortName] }),
+    ...(shortName !== undefined && { shortNames: shortName.split(" ") }),
     ...(CATEGORY_ALL.includes(kind) && { categories: ["all"] }),
   };
   const children = subresources.map((name) => ({
     name: `${plural}/${name}`,
     singularName: "",
     namespaced,
-    kind,
+    kind: view.kind,
     ...SUBRESOURCES[name],
   }));
   return [main, ...children];

@@ -1,7 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { ResourceRow, RpcBackend } from "../../model/index.ts";
 import type { Pod } from "../../model/kubernetes/index.ts";
 
 export interface KubernetesApiOptions {
@@ -14,6 +15,11 @@ export interface KubernetesApiOptions {
    * tokens.
    */
   readonly getAdminToken: () => string | undefined;
+  /**
+   * Returns this server's copy of the Kubernetes objects, from which it reads the definitions of
+   * custom resources. The copy may lag behind the leader's.
+   */
+  readonly getLocalRows: () => TreeView<ResourceRow>;
   /** If absent, the streaming subresources of pods respond with 501. */
   readonly podStreams?: PodStreamServer;
 }

@@ -1,10 +1,10 @@
 /** Maximum size of a request body or of a patched object, as in Kubernetes. */
 export const MAX_BODY_BYTES = 3 * 1024 * 1024;
 /**
- * Maximum nesting depth of a request body. The deepest real objects, including `managedFields`,
- * have about 16 levels.
+ * Maximum nesting depth of a request body. The deepest real objects are definitions of
+ * custom resources, with about 45 levels.
  */
-export const MAX_BODY_DEPTH = 40;
+export const MAX_BODY_DEPTH = 100;
 /** Maximum number of items in any list in a request body. This limit bounds the cost of a merge. */
 export const MAX_LIST_ITEMS = 10_000;
 /**

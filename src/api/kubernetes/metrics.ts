@@ -43,12 +43,12 @@ export function isMetricsPath(path: string): boolean {
 export async function readMetrics(request: MetricsRequest): Promise<object | undefined> {
   const { http, query, client, clock } = request;
   // Metrics have the same paths and selectors as the objects that they describe.
-  const { target, subresource } = parseRoute(`/api/v1/${http.path.slice(PREFIX.length)}`);
+  const { target, resource, subresource } = parseRoute(`/api/v1/${http.path.slice(PREFIX.length)}`);
   if (subresource !== undefined || !["Node", "Pod"].includes(target.kind))
     throw createPathNotFoundError();
   if (http.method !== "GET" || parseBoolQueryParam(query, "watch"))
     throw createMethodNotAllowedError();
-  const selection = parseObjectSelector(target, query);
+  const selection = parseObjectSelector({ target, resource }, query);
   using pages = (await client.list(selection, clock)).pages;
   const now = clock.wall();
   const measure =

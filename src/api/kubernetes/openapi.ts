@@ -1,20 +1,31 @@
-import { getResourceInfo, KUBERNETES_VERSION } from "../../model/kubernetes/index.ts";
+import type { Context } from "koa";
+import { inputQueue } from "../../lib/platform/index.ts";
+import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { ResourceRow } from "../../model/index.ts";
+import {
+  getResourceInfo,
+  KUBERNETES_VERSION,
+  splitApiVersion,
+} from "../../model/kubernetes/index.ts";
 import {
   getSchemaName,
+  getVersionSchema,
+  OBJECT_META_SCHEMA,
   OPENAPI_SCHEMAS,
   type OpenApiSchema,
   SCHEMA_REF_PREFIX,
 } from "../../model/kubernetes/schema/index.ts";
+import { listCustomResources } from "./custom/resources.ts";
 import {
-  API_VERSIONS,
+  type CustomVersion,
   getApiPath,
   SERVED_RESOURCES,
   type ServedResource,
-  splitApiVersion,
 } from "./resources.ts";
-import { PATCH_TYPES } from "./write.ts";
+import { listPatchTypes } from "./write.ts";
 
 const V3 = "/openapi/v3";
+const METADATA_REFERENCE = { $ref: SCHEMA_REF_PREFIX + OBJECT_META_SCHEMA };
 const WRITE_PARAMETERS = ["dryRun", "fieldManager", "fieldValidation"].map((name) => ({
   name,
   in: "query",
@@ -22,28 +33,60 @@ const WRITE_PARAMETERS = ["dryRun", "fieldManager", "fieldValidation"].map((name
 }));
 
 /** Returns the OpenAPI document at a path. Documents are built on demand; clients cache them. */
-export function findOpenApiDocument(path: string): object | undefined {
+export async function findOpenApiDocument(
+  http: Context,
+  rows: TreeView<ResourceRow>,
+): Promise<object | undefined> {
+  const { path } = http;
   // kubectl needs an OpenAPI v2 document to apply a `List`. An empty body is sufficient, because it
   // is a valid protobuf message.
   if (path === "/openapi/v2") return Buffer.alloc(0);
+  if (!path.startsWith(V3)) return undefined;
+  const served = [...SERVED_RESOURCES, ...listCustomResources(rows)];
   if (path === V3) {
-    const paths = API_VERSIONS.map(getApiPath);
+    const paths = served.map(({ view }) => getApiPath(view.apiVersion));
     const entries = paths.map((each) => [each.slice(1), { serverRelativeURL: V3 + each }]);
     return { paths: Object.fromEntries(entries) };
   }
-  const apiVersion = API_VERSIONS.find((each) => V3 + getApiPath(each) === path);
-  return apiVersion === undefined ? undefined : buildDocument(apiVersion);
+  const resources = served.filter(({ view }) => V3 + getApiPath(view.apiVersion) === path);
+  if (resources.length === 0) return undefined;
+  http.type = "json";
+  return inputQueue.run(encodeDocument(resources));
 }
 
-function buildDocument(apiVersion: string): object {
-  const resources = SERVED_RESOURCES.filter(({ view }) => view.apiVersion === apiVersion);
+/** Encodes one schema per step, because the definitions of one group can take megabytes. */
+function* encodeDocument(resources: readonly ServedResource[]): Generator<void, Buffer> {
   const schemas = new Map<string, OpenApiSchema>();
-  for (const { kind } of resources) collectSchemas(getReference(apiVersion, kind), schemas);
-  return {
+  for (const resource of resources) {
+    if (resource.custom === undefined) collectSchemas(getReference(resource), schemas);
+    else {
+      collectSchemas(METADATA_REFERENCE, schemas);
+      schemas.set(getResourceSchemaName(resource), describeCustomKind(resource.custom));
+    }
+  }
+  const header = JSON.stringify({
     openapi: "3.0.0",
     info: { title: "Kubernetes", version: KUBERNETES_VERSION },
     paths: Object.fromEntries(resources.map(describePath)),
-    components: { schemas: Object.fromEntries(schemas) },
+  });
+  const parts = [Buffer.from(`${header.slice(0, -1)},"components":{"schemas":{`)];
+  for (const [name, schema] of schemas) {
+    yield;
+    parts.push(Buffer.from(`${parts.length > 1 ? "," : ""}"${name}":${JSON.stringify(schema)}`));
+  }
+  return Buffer.concat([...parts, Buffer.from("}}}")]);
+}
+
+function describeCustomKind({ definition, names, version }: CustomVersion): OpenApiSchema {
+  const schema = getVersionSchema(version) as OpenApiSchema;
+  const text = { type: "string" };
+  const properties = { apiVersion: text, kind: text, ...schema.properties };
+  return {
+    ...schema,
+    properties: { ...properties, metadata: METADATA_REFERENCE },
+    "x-kubernetes-group-version-kind": [
+      { group: definition.spec.group, version: version.name, kind: names.kind },
+    ],
   };
 }
 
@@ -51,16 +94,17 @@ function buildDocument(apiVersion: string): object {
  * Builds the OpenAPI operation that clients read to discover a kind's schema, patch types and
  * options.
  */
-function describePath({ kind, view: { apiVersion } }: ServedResource): readonly [string, object] {
-  const { plural, namespaced } = getResourceInfo(kind);
-  const schema = getReference(apiVersion, kind);
+function describePath(resource: ServedResource): readonly [string, object] {
+  const { apiVersion, kind } = resource.view;
+  const { plural, namespaced } = getResourceInfo(resource.kind);
+  const schema = getReference(resource);
   const patch = {
     "x-kubernetes-action": "patch",
     "x-kubernetes-group-version-kind": { ...splitApiVersion(apiVersion), kind },
     parameters: WRITE_PARAMETERS,
     requestBody: {
       content: Object.fromEntries(
-        PATCH_TYPES.map((type) => [type, { schema: { type: "object" } }]),
+        listPatchTypes(resource).map((type) => [type, { schema: { type: "object" } }]),
       ),
     },
     responses: { 200: { description: "OK", content: { "application/json": { schema } } } },
@@ -69,8 +113,14 @@ function describePath({ kind, view: { apiVersion } }: ServedResource): readonly 
   return [`${getApiPath(apiVersion)}${scope}/${plural}/{name}`, { patch }];
 }
 
-function getReference(apiVersion: string, kind: string): OpenApiSchema {
-  return { $ref: SCHEMA_REF_PREFIX + getSchemaName(apiVersion, kind) };
+function getReference(resource: ServedResource): OpenApiSchema {
+  return { $ref: SCHEMA_REF_PREFIX + getResourceSchemaName(resource) };
+}
+
+function getResourceSchemaName({ view: { apiVersion, kind }, custom }: ServedResource): string {
+  if (custom === undefined) return getSchemaName(apiVersion, kind);
+  const { group, version } = splitApiVersion(apiVersion);
+  return [...group.split(".").reverse(), version, kind].join(".");
 }
 
 function collectSchemas(

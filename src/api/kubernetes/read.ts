@@ -16,7 +16,7 @@ export async function getObject(request: ApiRequest): Promise<object> {
 
 /** Streams a list, or the part of it that the client asks for, from one view of the store. */
 export async function listObjects(request: ApiRequest): Promise<undefined> {
-  const selection = parseObjectSelector(request.target, request.query);
+  const selection = parseObjectSelector(request, request.query);
   const { pages, index, getContinuation } = await readListPart(request, selection);
   using objects = pages;
   return await sendList(request, objects, getListFormat(request, String(index)), getContinuation);
@@ -28,7 +28,7 @@ export function formatObjectResponse(request: ApiRequest, object: VersionedObjec
   if (format === undefined) return request.view.present(object);
   if (format !== "Table") return toPartialMetadata(object);
   const metadata = { resourceVersion: object.metadata.resourceVersion };
-  const table = buildTable(request.target.kind, [object], getTableOptions(request));
+  const table = buildTable(request.resource, [object], getTableOptions(request));
   return { kind: format, apiVersion: "meta.k8s.io/v1", metadata, ...table };
 }
 
@@ -37,20 +37,24 @@ export function getListFormat(
   request: ApiRequest,
   resourceVersion: string | undefined,
 ): ListFormat {
-  const { view, target } = request;
+  const { view, resource } = request;
   const metadata = { resourceVersion };
   const format = getFormat(request);
   if (format === undefined) {
-    const envelope = { kind: `${view.kind}List`, apiVersion: view.apiVersion, metadata };
+    const envelope = {
+      kind: resource.custom?.names.listKind ?? `${view.kind}List`,
+      apiVersion: view.apiVersion,
+      metadata,
+    };
     return { envelope, field: "items", toItem: (object) => view.present(object) };
   }
   const envelope = { kind: format, apiVersion: "meta.k8s.io/v1", metadata };
   if (format !== "Table") return { envelope, field: "items", toItem: toPartialMetadata };
   const options = getTableOptions(request);
   return {
-    envelope: { ...envelope, columnDefinitions: listColumnDefinitions(target.kind) },
+    envelope: { ...envelope, columnDefinitions: listColumnDefinitions(resource) },
     field: "rows",
-    toItem: (object) => buildTableRow(target.kind, object, options),
+    toItem: (object) => buildTableRow(resource, object, options),
   };
 }
 

@@ -5,7 +5,9 @@ import type { KubernetesApiOptions } from "./interfaces.ts";
 import type { ResourceRoute } from "./route.ts";
 
 /** An authenticated request for a resource. */
-export interface ApiRequest extends ResourceRoute, Pick<KubernetesApiOptions, "clock" | "random"> {
+export interface ApiRequest
+  extends ResourceRoute,
+    Pick<KubernetesApiOptions, "clock" | "random" | "getLocalRows"> {
   readonly http: Context;
   readonly query: URLSearchParams;
   readonly client: ResourceClient;

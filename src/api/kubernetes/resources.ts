@@ -1,5 +1,8 @@
 import {
   type BuiltInKind,
+  type CustomResourceDefinition,
+  type DefinitionNames,
+  type DefinitionVersion,
   getApiVersion,
   KIND_NAMES,
   type Kind,
@@ -16,6 +19,16 @@ export interface ServedResource {
   /** The version and schema of the objects that `view` converts from and to. */
   readonly stored: { readonly apiVersion: string; readonly type: StructType };
   readonly subresources: readonly Subresource[];
+  /** Only a custom resource has these fields. */
+  readonly custom?: CustomVersion;
+  readonly scaleView?: ResourceView;
+}
+
+/** The part of a definition that describes one served version. */
+export interface CustomVersion {
+  readonly definition: CustomResourceDefinition;
+  readonly names: DefinitionNames;
+  readonly version: DefinitionVersion;
 }
 
 export type Subresource = "status" | "scale" | "eviction" | PodStreamName;
@@ -47,11 +60,6 @@ export const API_VERSIONS: readonly string[] = [
 /** Returns the URL path of a group version, such as `/api/v1` or `/apis/apps/v1`. */
 export function getApiPath(apiVersion: string): string {
   return `/${apiVersion === "v1" ? "api" : "apis"}/${apiVersion}`;
-}
-
-export function splitApiVersion(apiVersion: string): { group: string; version: string } {
-  const slash = apiVersion.indexOf("/");
-  return { group: apiVersion.slice(0, Math.max(0, slash)), version: apiVersion.slice(slash + 1) };
 }
 
 function describeBuiltInKind(kind: BuiltInKind): ServedResource {

@@ -1,6 +1,8 @@
-import type { ResourceTarget } from "../../model/index.ts";
+import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
+import { findCustomResource } from "./custom/resources.ts";
 import { SERVED_RESOURCES, type ServedResource, type Subresource } from "./resources.ts";
 import { type ResourceView, SCALE_VIEW } from "./views.ts";
 
@@ -14,18 +16,23 @@ export interface ResourceRoute {
 
 const RESOURCE_PATH = /^\/(?:api\/(v1)|apis\/([^/]+\/[^/]+))((?:\/[^/]+){1,5})\/?$/;
 
-/** Parses a path such as `/apis/apps/v1/namespaces/shop/deployments/web/scale`, or throws 404. */
-export function parseRoute(path: string): ResourceRoute {
+/**
+ * Parses a path such as `/apis/apps/v1/namespaces/shop/deployments/web/scale`, or throws 404. Finds
+ * custom resources only if `rows` is given.
+ */
+export function parseRoute(path: string, rows?: TreeView<ResourceRow>): ResourceRoute {
   const [, core, grouped, rest = ""] = RESOURCE_PATH.exec(path) ?? [];
   const segments = rest.split("/").slice(1).map(decodeSegment);
   const isNamespaced =
     segments[0] === "namespaces" && segments.length > 2 && segments[2] !== "status";
   const namespace = isNamespaced ? (segments[1] ?? "") : "";
-  const [plural, name = "", child, excess] = segments.slice(isNamespaced ? 2 : 0);
-  const resource = SERVED_RESOURCES.find(
-    ({ kind, view }) =>
-      view.apiVersion === (core ?? grouped) && getResourceInfo(kind).plural === plural,
-  );
+  const [plural = "", name = "", child, excess] = segments.slice(isNamespaced ? 2 : 0);
+  const resource =
+    SERVED_RESOURCES.find(
+      ({ kind, view }) =>
+        view.apiVersion === (core ?? grouped) && getResourceInfo(kind).plural === plural,
+    ) ??
+    (rows && findCustomResource(rows, grouped ?? "", plural));
   const subresource = resource?.subresources.find((each) => each === child);
   if (resource === undefined || subresource !== child || excess !== undefined)
     throw createPathNotFoundError();
@@ -33,7 +40,7 @@ export function parseRoute(path: string): ResourceRoute {
     ? isNamespaced || name === ""
     : !isNamespaced;
   if (!hasValidScope) throw createPathNotFoundError();
-  const view = subresource === "scale" ? SCALE_VIEW : resource.view;
+  const view = subresource === "scale" ? (resource.scaleView ?? SCALE_VIEW) : resource.view;
   return { target: { kind: resource.kind, namespace, name }, resource, subresource, view };
 }
 

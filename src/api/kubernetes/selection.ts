@@ -3,11 +3,14 @@ import type { ResourceTarget } from "../../model/index.ts";
 import {
   type AnyKubeObject,
   getResourceInfo,
+  isResourceKind,
   type Kind,
   matchesSelector,
   type SelectorRequirement,
 } from "../../model/kubernetes/index.ts";
 import { createBadRequestError, getNestedField } from "../../model/kubernetes/schema/index.ts";
+import type { ServedResource } from "./resources.ts";
+import type { ResourceRoute } from "./route.ts";
 
 /** The objects that a list or watch request selects. */
 export interface ObjectSelector {
@@ -83,11 +86,11 @@ const OPERATORS: Readonly<Record<string, SelectorRequirement["operator"]>> = {
 
 /** Parses `labelSelector` and `fieldSelector`. Throws `StatusError` with code 400. */
 export function parseObjectSelector(
-  target: ResourceTarget,
+  { target, resource }: Pick<ResourceRoute, "target" | "resource">,
   query: URLSearchParams,
 ): ObjectSelector {
   const matchExpressions = parseLabelSelector(query.get("labelSelector") ?? "");
-  const fields = parseFieldSelector(target.kind, query.get("fieldSelector") ?? "");
+  const fields = parseFieldSelector(resource, query.get("fieldSelector") ?? "");
   const findExact = (name: string): string =>
     fields.find(({ field, isEqual }) => isEqual && field === `metadata.${name}`)?.value ?? "";
   const namespace = getResourceInfo(target.kind).namespaced
@@ -126,8 +129,14 @@ function parseRequirement(term: string): SelectorRequirement {
   return { key, operator, values: list.split(",").map((value) => value.trim()) };
 }
 
-function parseFieldSelector(kind: Kind, text: string): readonly FieldRequirement[] {
-  const selectable = ["metadata.name", "metadata.namespace", ...(SELECTABLE_FIELDS[kind] ?? [])];
+function parseFieldSelector(
+  { kind, custom }: ServedResource,
+  text: string,
+): readonly FieldRequirement[] {
+  const own =
+    custom?.version.selectableFields?.map(({ jsonPath }) => jsonPath.slice(1)) ??
+    SELECTABLE_FIELDS[kind];
+  const selectable = ["metadata.name", "metadata.namespace", ...(own ?? [])];
   return (text.match(/(?:\\.|[^,])+/gs) ?? []).map((term) => {
     const [, field, operator, value = ""] = /^([^=!]*)(==?|!=)(.*)$/s.exec(term) ?? [];
     if (field === undefined)
@@ -139,6 +148,7 @@ function parseFieldSelector(kind: Kind, text: string): readonly FieldRequirement
 }
 
 function readField(object: AnyKubeObject, field: string): string {
+  if (!isResourceKind(object.kind)) return String(getNestedField(object, field) ?? "");
   const value = getNestedField(object, getOwnEntry(FIELD_PATHS, field) ?? field);
   return String(value ?? getOwnEntry(ZERO_VALUES, field) ?? "");
 }

@@ -75,7 +75,7 @@ export class WatchServer {
     const timeoutMs =
       (parseUintQueryParam(query, "timeoutSeconds") ?? 0) * 1000 || MAX_WATCH_DURATION_MS;
     using _timer = clock.after(Math.min(timeoutMs, MAX_WATCH_DURATION_MS), () => end.abort());
-    const selection = parseObjectSelector(request.target, query);
+    const selection = parseObjectSelector(request, query);
     const start = await findStart(request, selection, signal);
     using _objects = start.objects;
     http.respond = false;

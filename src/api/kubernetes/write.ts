@@ -4,6 +4,7 @@ import { formatTime, getResourceInfo } from "../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
   createConflictError,
+  createInvalidObjectError,
   createNotFoundError,
   decodeObject,
   getNestedField,
@@ -14,6 +15,7 @@ import {
 } from "../../model/kubernetes/schema/index.ts";
 import { checkDepthAndListLimits, getMediaType, readObjectBody, readPatchBody } from "./body.ts";
 import type { VersionedObject } from "./client.ts";
+import { waitForLocalDefinition } from "./custom/resources.ts";
 import { listNameConflictWarnings } from "./foreign-services.ts";
 import { MAX_FIELD_MANAGER_LENGTH, MAX_PATCH_ATTEMPTS, MAX_WARNINGS } from "./limits.ts";
 import { applyConfiguration } from "./merge/apply.ts";
@@ -21,6 +23,7 @@ import { applyJsonPatch, applyMergePatch } from "./merge/json-patches.ts";
 import { type FieldManager, recordManagedFieldsUpdate } from "./merge/managed-fields.ts";
 import { applyStrategicPatch } from "./merge/strategic.ts";
 import { type ApiRequest, isDryRun, parseBoolQueryParam, parseEnumParam } from "./request.ts";
+import type { ServedResource } from "./resources.ts";
 import { createMethodNotAllowedError } from "./route.ts";
 import { listWarnings } from "./warnings.ts";
 
@@ -30,7 +33,7 @@ const PATCHERS = {
   "application/merge-patch+json": applyMergePatch,
   "application/strategic-merge-patch+json": applyStrategicPatch,
 };
-export const PATCH_TYPES = [
+const PATCH_TYPES = [
   ...(Object.keys(PATCHERS) as (keyof typeof PATCHERS)[]),
   APPLY_PATCH_MEDIA_TYPE,
 ] as const;
@@ -42,6 +45,13 @@ export const PATCH_TYPES = [
 const SUFFIX_ALPHABET = "bcdfghjklmnpqrstvwxz2456789";
 const SUFFIX_LENGTH = 5;
 const MAX_GENERATED_NAME_LENGTH = 63;
+
+/** Returns the patch types of a resource. A strategic merge needs the schema of a built-in kind. */
+export function listPatchTypes({
+  custom,
+}: ServedResource): readonly (typeof PATCH_TYPES)[number][] {
+  return PATCH_TYPES.filter((type) => custom === undefined || !type.includes("strategic"));
+}
 
 export async function createObject(request: ApiRequest): Promise<object> {
   const { target } = request;
@@ -58,12 +68,18 @@ export async function createObject(request: ApiRequest): Promise<object> {
 
 export async function replaceObject(request: ApiRequest): Promise<object> {
   const input = await readInput(request);
+  const needsVersion = request.resource.custom !== undefined && request.subresource !== "scale";
+  if (needsVersion && getNestedField(input, "metadata.resourceVersion") === undefined) {
+    const message = "Invalid value: 0: must be specified for an update";
+    const cause = { field: "metadata.resourceVersion", reason: "FieldValueInvalid", message };
+    throw createInvalidObjectError(request.target, [cause], request.view.kind);
+  }
   return updateObject(request, (live) => convertUpdate(request, input, live));
 }
 
 export async function patchObject(request: ApiRequest): Promise<object> {
   const { http, view, target, query } = request;
-  const mediaType = getMediaType(http, PATCH_TYPES);
+  const mediaType = getMediaType(http, listPatchTypes(request.resource));
   const patch = await readPatchBody(http, mediaType);
   if (mediaType === APPLY_PATCH_MEDIA_TYPE) return applyObject(request, patch);
   if (query.has("force"))
@@ -167,6 +183,7 @@ async function store(
   if (subresource === undefined) request.warnings.push(...listWarnings(outcome.object));
   if (live === undefined)
     request.warnings.push(...(await listNameConflictWarnings(client, target)));
+  if (!outcome.isRemoved) await waitForLocalDefinition(request, outcome.object);
   http.status = live === undefined ? 201 : 200;
   return view.present(outcome.object);
 }
@@ -243,5 +260,7 @@ function getManager({ query, http, resource, subresource, clock }: ApiRequest): 
       `fieldManager may not be more than ${MAX_FIELD_MANAGER_LENGTH} characters`,
     );
   const { apiVersion, type } = resource.stored;
-  return { name, subresource, apiVersion, type, time: formatTime(clock.wall()) };
+  const isStatusSeparate =
+    resource.custom === undefined || resource.subresources.includes("status");
+  return { name, subresource, isStatusSeparate, apiVersion, type, time: formatTime(clock.wall()) };
 }

@@ -110,6 +110,7 @@ export class KubernetesListener implements AsyncDisposable {
       clock,
       random,
       logger: this.#logger,
+      getLocalRows: () => this.#agent.state.resources.rows,
       podStreams: new TaskPodStreams({ backend, clock, logger: this.#logger }),
       getAdminToken: () => (callers.aclsDenyByDefault ? undefined : this.#adminToken),
     });

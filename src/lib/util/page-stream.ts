@@ -39,6 +39,15 @@ export function mapPages<From, To>(
   };
 }
 
+/** Like `mapPages`, for a transformation that waits or slices its own work. */
+export function mapPagesAsync<From, To>(
+  pages: PageStream<From>,
+  transform: (page: From) => Promise<To>,
+): PageStream<To> {
+  const mapped = mapPages(pages, transform);
+  return { ...mapped, next: async () => await mapped.next() };
+}
+
 /** Reads a stream to its end and returns all pages. */
 export async function collectPages<Page>(stream: PageStream<Page>): Promise<Page[]> {
   using pages = stream;

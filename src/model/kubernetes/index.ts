@@ -1,6 +1,7 @@
 export * from "./autoscaling.ts";
 export * from "./build-info.ts";
 export * from "./cluster.ts";
+export * from "./definitions.ts";
 export type * from "./failure.ts";
 export * from "./host-access.ts";
 export * from "./kinds.ts";
@@ -11,4 +12,5 @@ export * from "./pod.ts";
 export * from "./quantity.ts";
 export * from "./selectors.ts";
 export * from "./service-access.ts";
+export * from "./webhooks.ts";
 export * from "./workloads.ts";

@@ -71,6 +71,7 @@ export const RESOURCE_KINDS = {
   Secret: namespaced("", "secrets"),
   Service: namespaced("", "services"),
   ServiceAccount: namespaced("", "serviceaccounts"),
+  CustomResourceDefinition: clusterScoped("apiextensions.k8s.io", "customresourcedefinitions"),
   ControllerRevision: namespaced("apps", "controllerrevisions"),
   DaemonSet: namespaced("apps", "daemonsets"),
   Deployment: namespaced("apps", "deployments"),

@@ -1,22 +1,29 @@
+import { findDefinition } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  getResourceInfo,
+  isCustomKind,
   isResourceKind,
+  type Kind,
   type OwnerReference,
+  splitApiVersion,
 } from "../../model/kubernetes/index.ts";
-import { isTerminating, NAMESPACED_KINDS, withMetadata, withoutFinalizer } from "./objects.ts";
+import { isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { INDEXES, ROW_INDEXES } from "./topics.ts";
+import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
 
 export const PROPAGATION_FINALIZERS = ["orphan", "foregroundDeletion"];
 
 /**
- * Deletes the object if its owners are gone or its namespace is terminating, and carries out its
- * part of orphan and foreground deletions.
+ * Deletes the object if its owners are gone or its namespace or definition is terminating, and
+ * carries out its part of orphan and foreground deletions.
  */
 export function collectGarbage(pass: ReconcileContext): void {
-  if (pass.batch.get(pass.id)?.metadata.namespace === undefined) return;
+  const kind = pass.batch.get(pass.id)?.kind;
+  // A Node exists as long as its member does, whatever its owners are.
+  if (kind === undefined || kind === "Node") return;
   if (isNamespaceTerminating(pass) && isStillGuarding(pass)) return;
-  for (const step of [followNamespace, followOwners, finalize]) {
+  for (const step of [followDefinition, followNamespace, followOwners, finalize]) {
     const object = pass.batch.get(pass.id);
     if (object !== undefined) step(pass, object);
   }
@@ -43,13 +50,22 @@ function isStillGuarding(pass: ReconcileContext): boolean {
   return pass.index.members.count(key) > 0;
 }
 
+function followDefinition(pass: ReconcileContext, object: AnyKubeObject): void {
+  if (!isCustomKind(object.kind)) return;
+  // No subscription is needed: when a definition is deleted, its objects are queued.
+  const definition = findDefinition(pass.view.resources, object.kind);
+  // Without a definition, no client can reach the object to remove its finalizers.
+  if (definition === undefined) pass.remove(object);
+  else if (isTerminating(definition)) pass.delete(object);
+}
+
 function followNamespace(pass: ReconcileContext, object: AnyKubeObject): void {
-  if (isNamespaceTerminating(pass)) pass.delete(object);
+  if (object.kind !== "Namespace" && isNamespaceTerminating(pass)) pass.delete(object);
 }
 
 function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
   const { ownerReferences: references = [], ...metadata } = object.metadata;
-  const states = references.map((reference) => getOwnerState(pass, reference));
+  const states = references.map((reference) => getOwnerState(pass, object, reference));
   if (states.includes("orphaning")) {
     const ownerReferences = references.filter((_, at) => states[at] !== "orphaning");
     pass.put({
@@ -75,11 +91,14 @@ function finalize(pass: ReconcileContext, object: AnyKubeObject): void {
 }
 
 function hasDependents(pass: ReconcileContext, { metadata }: AnyKubeObject): boolean {
-  const key = NAMESPACED_KINDS.map((kind) =>
-    INDEXES.dependents(kind, pass.namespace, metadata.uid),
-  ).find((each) => pass.index.members.count(each) > 0);
-  if (key !== undefined) pass.subscribe(key);
-  return key !== undefined;
+  const key = INDEXES.allDependents(metadata.uid);
+  for (const id of pass.index.members.get(key)) {
+    const [kind, namespace] = id.split("/");
+    if (kind === "Node" || (metadata.namespace ?? namespace) !== namespace) continue;
+    pass.subscribe(key);
+    return true;
+  }
+  return false;
 }
 
 /**
@@ -93,13 +112,30 @@ function withForegroundDeletion<T extends AnyKubeObject>(object: T): T {
 
 function getOwnerState(
   pass: ReconcileContext,
-  { kind, name, uid }: OwnerReference,
+  dependent: AnyKubeObject,
+  reference: OwnerReference,
 ): "present" | "orphaning" | "waiting" | "gone" {
-  // An owner of an unknown kind cannot be looked up, so its dependents are never collected.
-  if (!isResourceKind(kind)) return "present";
-  const owner = pass.getSpec(kind, name);
-  if (owner?.metadata.uid !== uid) return "gone";
+  const kind = findOwnerKind(pass, reference);
+  // An owner that cannot be looked up counts as present, so that its dependents are kept.
+  if (kind === undefined) return "present";
+  if (getResourceInfo(kind).namespaced && dependent.metadata.namespace === undefined)
+    return "present";
+  const owner = pass.getSpec(kind, reference.name);
+  if (owner?.metadata.uid !== reference.uid) return "gone";
   const finalizers = isTerminating(owner) ? (owner.metadata.finalizers ?? []) : [];
   if (finalizers.includes("orphan")) return "orphaning";
   return finalizers.includes("foregroundDeletion") ? "waiting" : "present";
+}
+
+/** Returns the kind under which an owner is stored, or `undefined` if no such kind is defined. */
+function findOwnerKind(
+  pass: ReconcileContext,
+  { apiVersion, kind }: OwnerReference,
+): Kind | undefined {
+  const { group } = splitApiVersion(apiVersion);
+  // The group of a custom resource always has a dot.
+  if (isResourceKind(kind) && (!group.includes(".") || group === getResourceInfo(kind).group))
+    return kind;
+  pass.subscribe(TOPICS.definition(group, kind));
+  return pass.index.getCustomKind(group, kind);
 }

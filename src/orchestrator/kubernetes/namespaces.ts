@@ -1,6 +1,5 @@
-import { getPrefixRangeEnd } from "../../lib/util/cow-tree.ts";
-import { buildResourcePrefix } from "../../model/index.ts";
-import { isTerminating, NAMESPACED_KINDS } from "./objects.ts";
+import { hasObjects } from "./definitions.ts";
+import { isTerminating, listNamespacedKinds } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
 /**
@@ -14,9 +13,6 @@ export function reconcileNamespace(pass: ReconcileContext): void {
   else if (namespace.metadata.finalizers === undefined && isEmpty(pass)) pass.remove(namespace);
 }
 
-function isEmpty({ view, namespace }: ReconcileContext): boolean {
-  return NAMESPACED_KINDS.every((kind) => {
-    const prefix = buildResourcePrefix(kind, namespace);
-    return view.resources.entries(prefix, getPrefixRangeEnd(prefix)).next().done === true;
-  });
+function isEmpty({ view: { resources }, namespace }: ReconcileContext): boolean {
+  return !listNamespacedKinds(resources).some((kind) => hasObjects(resources, kind, namespace));
 }

@@ -4,6 +4,7 @@ import { buildResourceId, getResourceId, listResources } from "../../model/index
 import {
   type AnyKubeObject,
   type BuiltInKind,
+  DEFINITION_FINALIZER,
   formatTime,
   getApiVersion,
   getResourceInfo,
@@ -16,7 +17,7 @@ import { generateUuid } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { ChangeBatch } from "./change-batch.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
-import { withMetadata } from "./objects.ts";
+import { PERMANENT_NAMESPACES, withFinalizer, withMetadata } from "./objects.ts";
 
 /** Reads the objects of one namespace by name, and stages changes to them. It performs no I/O. */
 export class ObjectEditor {
@@ -99,10 +100,21 @@ export class ObjectEditor {
     this.batch.stageObject(getResourceId(object), undefined);
   }
 
-  /** Deletes an object as the API does: pods and objects with finalizers only start terminating. */
-  delete(object: AnyKubeObject): void {
-    const { finalizers = [], deletionTimestamp } = object.metadata;
-    if (object.kind !== "Pod" && finalizers.length === 0) this.remove(object);
+  /**
+   * Deletes an object as the API does: pods, namespaces, definitions and objects with finalizers
+   * only start terminating.
+   */
+  delete(stored: AnyKubeObject): void {
+    const object =
+      stored.kind === "CustomResourceDefinition"
+        ? withFinalizer(stored, DEFINITION_FINALIZER)
+        : stored;
+    const { name, finalizers = [], deletionTimestamp } = object.metadata;
+    if (object.kind === "Namespace") {
+      if (deletionTimestamp !== undefined || PERMANENT_NAMESPACES.includes(name)) return;
+      const marked = withMetadata(object, { deletionTimestamp: formatTime(this.now) });
+      this.put({ ...marked, status: { phase: "Terminating" } });
+    } else if (object.kind !== "Pod" && finalizers.length === 0) this.remove(object);
     else if (deletionTimestamp === undefined) {
       const wanted = object.kind === "Pod" ? object.spec.terminationGracePeriodSeconds : 0;
       const grace = Math.min(wanted, MAX_TERMINATION_GRACE_SECONDS);

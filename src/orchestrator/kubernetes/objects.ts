@@ -1,4 +1,6 @@
 import { createHash } from "node:crypto";
+import type { TreeView } from "../../lib/util/cow-tree.ts";
+import { listDefinitions, type ResourceRow } from "../../model/index.ts";
 import type {
   Condition,
   Event,
@@ -6,7 +8,14 @@ import type {
   ObjectMeta,
   OwnerReference,
 } from "../../model/kubernetes/index.ts";
-import { formatTime, KIND_NAMES, parseTime, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import {
+  formatTime,
+  getDefinedKind,
+  KIND_NAMES,
+  type Kind,
+  parseTime,
+  RESOURCE_KINDS,
+} from "../../model/kubernetes/index.ts";
 import type { ObjectOwner } from "../../model/workload/index.ts";
 import { EVENT_TTL_MS } from "./limits.ts";
 
@@ -14,7 +23,13 @@ const HASH_LENGTH = 10;
 
 /** The namespaces that cannot be deleted. */
 export const PERMANENT_NAMESPACES = ["default", "kube-system", "kube-public"];
-export const NAMESPACED_KINDS = KIND_NAMES.filter((kind) => RESOURCE_KINDS[kind].namespaced);
+const NAMESPACED_KINDS = KIND_NAMES.filter((kind) => RESOURCE_KINDS[kind].namespaced);
+
+/** Returns the built-in and custom kinds that a namespace can contain. */
+export function listNamespacedKinds(resources: TreeView<ResourceRow>): readonly Kind[] {
+  const namespaced = listDefinitions(resources).filter(({ spec }) => spec.scope === "Namespaced");
+  return [...NAMESPACED_KINDS, ...namespaced.map(getDefinedKind)];
+}
 
 /** Returns a short digest of a JSON value that does not depend on the order of its keys. */
 export function hashValue(value: unknown): string {

@@ -67,7 +67,9 @@ export function* findOrphanedService(
 
 /** Reports whether an object is a ReplicaSet whose pods run in the service of its Deployment. */
 export function isDeploymentRevision(object: KubeObject): boolean {
-  return object.kind === "ReplicaSet" && findController(object)?.kind === "Deployment";
+  const controller = object.kind === "ReplicaSet" ? findController(object) : undefined;
+  // A custom kind, whose group has a dot, may also be called Deployment.
+  return controller?.kind === "Deployment" && !controller.apiVersion.includes(".");
 }
 
 /** Reports whether a pod belongs to a workload that has no service yet. */

@@ -6,6 +6,7 @@ import { CLUSTER_ID, reconcileCluster } from "./cluster.ts";
 import { reconcileCronJob } from "./cron-jobs.ts";
 import { reconcileDaemonSet } from "./daemon-sets.ts";
 import { reconcileConfigMap, reconcileSecret } from "./data.ts";
+import { reconcileDefinition } from "./definitions.ts";
 import { reconcileDeployment } from "./deployments.ts";
 import { expireEvents } from "./events.ts";
 import { collectGarbage } from "./garbage.ts";
@@ -32,6 +33,8 @@ export function* reconcileObject(pass: ReconcileContext): Steps {
   switch (pass.kind) {
     case "ConfigMap":
       return reconcileConfigMap(pass);
+    case "CustomResourceDefinition":
+      return reconcileDefinition(pass);
     case "Event":
       // The ID without a name stands for all events of the namespace.
       return pass.name === "" ? expireEvents(pass) : undefined;

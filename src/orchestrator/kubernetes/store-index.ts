@@ -3,17 +3,28 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   buildResourceId,
   buildResourcePrefix,
+  findDefinition,
   getResource,
+  getResourceId,
   type ResourceRow,
 } from "../../model/index.ts";
-import type { AnyKubeObject, LoadBalancerStatus } from "../../model/kubernetes/index.ts";
+import {
+  type AnyKubeObject,
+  asDefinition,
+  type CustomKind,
+  getDefinedKind,
+  getServedNames,
+  isCustomKind,
+  type Kind,
+  type LoadBalancerStatus,
+} from "../../model/kubernetes/index.ts";
 import type { NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { RoutingTablePublisher } from "../routing-publisher.ts";
 import { HostIndex } from "./host-index.ts";
 import { MultiMap } from "./multi-map.ts";
 import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
-import { getEventExpiry, isTerminating, NAMESPACED_KINDS } from "./objects.ts";
+import { getEventExpiry, isTerminating, listNamespacedKinds } from "./objects.ts";
 import { diffRows, findOwnerId, OWNED_TABLES, type OwnedRow } from "./owned-rows.ts";
 import type { Steps } from "./steps.ts";
 import { listIndexKeys, listServiceKeys, listTaskKeys, ROW_INDEXES, TOPICS } from "./topics.ts";
@@ -49,6 +60,11 @@ export class StoreIndex {
   #nodeIds: ReadonlyMap<string, string> = new Map();
   /** The names of each namespace's events, ordered by expiry. */
   readonly #events = new Map<string, CowTree<string>>();
+  /**
+   * The stored kinds of custom resources, by the topic of their definition. An entry outlives its
+   * definition, so that the dependents of its last objects are still collected.
+   */
+  readonly #customKinds = new Map<string, CustomKind>();
   readonly #summaries = new Map<string, unknown>();
   readonly #listener: ChangeListener;
   #view: WorkloadStateView | undefined;
@@ -68,7 +84,12 @@ export class StoreIndex {
       this.hosts.updateObject(before, after);
       // A new leader queues every object anyway.
       if (previous !== undefined && isNamespaceEnding(after) && !isNamespaceEnding(before))
-        yield* this.#enqueueContents(view, after?.object.metadata.name ?? "");
+        yield* this.#enqueueContents(
+          view,
+          listNamespacedKinds(view.resources),
+          after?.object.metadata.name,
+        );
+      yield* this.#updateDefinition(view, before?.object, after?.object);
       yield;
     }
     yield* this.#updateOwnedRows(previous, view);
@@ -93,6 +114,11 @@ export class StoreIndex {
 
   getNodeId(name: string): string | undefined {
     return this.#nodeIds.get(name);
+  }
+
+  /** Returns the kind under which the objects of a group and kind are stored, if it is defined. */
+  getCustomKind(group: string, kind: string): CustomKind | undefined {
+    return this.#customKinds.get(TOPICS.definition(group, kind));
   }
 
   /** Returns the names of a namespace's events. The event that expires first comes first. */
@@ -134,6 +160,9 @@ export class StoreIndex {
       isNamespaceEnding(getResource(view.resources, "Namespace", "", namespace))
     )
       enqueue(buildResourceId("Namespace", "", namespace));
+    if (after !== undefined || !isCustomKind(object.kind)) return;
+    const definition = findDefinition(view.resources, object.kind);
+    if (definition !== undefined && isTerminating(definition)) enqueue(getResourceId(definition));
   }
 
   #reindex(id: string, previousKeys: readonly string[], keys: readonly string[]): void {
@@ -161,8 +190,29 @@ export class StoreIndex {
     this.#listener.enqueue(buildResourcePrefix("Event", namespace));
   }
 
-  *#enqueueContents({ resources }: WorkloadStateView, namespace: string): Steps {
-    for (const kind of NAMESPACED_KINDS) {
+  *#updateDefinition(
+    view: WorkloadStateView,
+    before?: AnyKubeObject,
+    after?: AnyKubeObject,
+  ): Steps {
+    const definition = asDefinition(after ?? before);
+    if (definition === undefined) return;
+    const kind = getDefinedKind(definition);
+    const names = getServedNames(definition);
+    if (names !== undefined) {
+      const topic = TOPICS.definition(definition.spec.group, names.kind);
+      if (this.#customKinds.get(topic) !== kind) this.#listener.fire(topic);
+      this.#customKinds.set(topic, kind);
+    }
+    if (after === undefined || isTerminating(after)) yield* this.#enqueueContents(view, [kind]);
+  }
+
+  *#enqueueContents(
+    { resources }: WorkloadStateView,
+    kinds: readonly Kind[],
+    namespace?: string,
+  ): Steps {
+    for (const kind of kinds) {
       const prefix = buildResourcePrefix(kind, namespace);
       for (const [id] of resources.entries(prefix, getPrefixRangeEnd(prefix))) {
         this.#listener.enqueue(id);

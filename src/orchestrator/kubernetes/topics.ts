@@ -9,7 +9,12 @@ import { toProtocol } from "./translate/container.ts";
 export type IndexKey<K extends Kind> = string & { readonly memberKind?: K };
 
 /** The kinds that controllers can list by namespace. */
-export type ListedKind = SelectedKind | "IngressClass" | "Service" | "StorageClass";
+export type ListedKind =
+  | SelectedKind
+  | "CustomResourceDefinition"
+  | "IngressClass"
+  | "Service"
+  | "StorageClass";
 /** The kinds that controllers can select by label. Only ownerless ReplicaSets are indexed. */
 export type SelectedKind = "Pod" | "ReplicaSet";
 
@@ -24,6 +29,8 @@ export const INDEXES = {
   ): IndexKey<K> => `label:${kind}/${namespace}/${key}=${value}`,
   dependents: <K extends Kind>(kind: K, namespace: string, ownerUid: string): IndexKey<K> =>
     `dependents:${kind}/${namespace}/${ownerUid}`,
+  /** The dependents of any kind, in any namespace. */
+  allDependents: (ownerUid: string): string => `owned-by:${ownerUid}`,
   podsByClaim: (namespace: string, claimName: string): IndexKey<"Pod"> =>
     `claim-users:${namespace}/${claimName}`,
   volumesByClaim: (claimUid: string): IndexKey<"PersistentVolume"> => `bound:${claimUid}`,
@@ -62,6 +69,8 @@ export const TOPICS = {
   rule: (key: string): string => `rule:${key}`,
   /** Why a host has no fresh certificate from ACME. */
   acmeProblem: (host: string): string => `acme-problem:${host}`,
+  /** The definition of a custom kind, by the group and the kind that clients use. */
+  definition: (group: string, kind: string): string => `definition:${kind}.${group}`,
   /** Whether any route exists. */
   ingressProxy: "ingress-proxy",
 };
@@ -69,7 +78,10 @@ export const TOPICS = {
 /** Returns the keys of the indexes that contain an object. They never depend on its status. */
 export function listIndexKeys(object: AnyKubeObject): readonly string[] {
   const { namespace = "", ownerReferences = [] } = object.metadata;
-  const owners = ownerReferences.map(({ uid }) => INDEXES.dependents(object.kind, namespace, uid));
+  const owners = ownerReferences.flatMap(({ uid }) => [
+    INDEXES.dependents(object.kind, namespace, uid),
+    INDEXES.allDependents(uid),
+  ]);
   return [...owners, ...listKindSpecificKeys(object, namespace)];
 }
 
@@ -100,6 +112,7 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
         ),
       ];
     }
+    case "CustomResourceDefinition":
     case "IngressClass":
     case "StorageClass":
       return [INDEXES.kind(object.kind, "")];

@@ -141,6 +141,7 @@ function prune(
       prune(child.value, child.type, joinFieldPath(path, child.step), abandoned),
     ])
     .filter(([, child]) => child !== undefined);
+  if (abandoned.has(path) && entries.length === 0) return undefined;
   return type?.kind === "list" ? entries.map(([, child]) => child) : Object.fromEntries(entries);
 }
 

@@ -1,7 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   getChildType,
-  toArrayOrEmpty,
+  isUnstructuredObject,
   toObjectOrEmpty,
   type UnstructuredObject,
   type ValueType,
@@ -42,10 +42,10 @@ export function listChildFields(
   value: unknown,
   type: ValueType | undefined,
 ): readonly ChildField[] | undefined {
-  if (type?.kind === "list" && type.applyKeys !== undefined) {
+  if (type?.kind === "list" && type.applyKeys !== undefined && Array.isArray(value)) {
     const { applyKeys } = type;
     const prefix = applyKeys.length === 0 ? "v" : "k";
-    return toArrayOrEmpty(value).map((item) => ({
+    return value.map((item) => ({
       step: `${prefix}:${getListItemMergeKey(item, type, applyKeys)}`,
       key: "",
       value: item,
@@ -53,7 +53,9 @@ export function listChildFields(
     }));
   }
   if ((type?.kind !== "struct" && type?.kind !== "map") || type.atomic) return undefined;
-  return Object.entries(toObjectOrEmpty(value)).map(([key, child]) => ({
+  // A custom object may have `null`, or any other value where its schema allows one.
+  if (!isUnstructuredObject(value)) return undefined;
+  return Object.entries(value).map(([key, child]) => ({
     step: `f:${key}`,
     key,
     value: child,

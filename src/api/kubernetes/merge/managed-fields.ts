@@ -22,6 +22,8 @@ import {
 export interface FieldManager {
   readonly name: string;
   readonly subresource: string | undefined;
+  /** Whether only the `status` subresource writes the status. */
+  readonly isStatusSeparate: boolean;
   readonly time: string;
   /** The stored version and schema of the object. */
   readonly apiVersion: string;
@@ -67,7 +69,7 @@ export function* recordManagedFieldsUpdate(
 /** Returns the values that the manager can own, based on the subresource that it writes to. */
 export function* flattenManagedFields(
   object: UnstructuredObject | undefined,
-  { subresource, type }: FieldManager,
+  { subresource, isStatusSeparate, type }: FieldManager,
 ): Generator<void, ReadonlyMap<FieldPath, FieldNode>> {
   const { status, ...rest } = omitFields(object ?? {}, "apiVersion", "kind");
   const metadata = Object.fromEntries(
@@ -76,7 +78,9 @@ export function* flattenManagedFields(
     ),
   );
   const nodes = yield* flattenObject(
-    subresource === "status" ? { status } : { ...rest, metadata },
+    subresource === "status"
+      ? { status }
+      : { ...rest, metadata, ...(!isStatusSeparate && { status }) },
     type,
   );
   for (const name of ["metadata", "spec", "status"]) nodes.delete(joinFieldPath("", `f:${name}`));

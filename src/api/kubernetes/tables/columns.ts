@@ -10,8 +10,10 @@ export interface TableColumn<T> {
   readonly name: string;
   /** Shown only with `-o wide`. */
   readonly isWide?: boolean;
+  /** The type, format and description that a definition gives the column. */
+  readonly header?: object;
   /** `now` is Unix time in milliseconds. */
-  readonly cell: (object: T, now: number) => string | number | boolean;
+  readonly cell: (object: T, now: number) => string | number | boolean | null;
 }
 
 export const EMPTY_CELL_TEXT = "<none>";

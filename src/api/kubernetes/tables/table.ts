@@ -1,4 +1,6 @@
-import type { AnyKubeObject, Kind } from "../../../model/kubernetes/index.ts";
+import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";
+import { getCustomColumns } from "../custom/columns.ts";
+import type { ServedResource } from "../resources.ts";
 import { CLUSTER_COLUMNS } from "./cluster.ts";
 import { createFieldCell, defineColumn, NAME_COLUMN, type TableColumn } from "./columns.ts";
 import { NETWORKING_COLUMNS } from "./networking.ts";
@@ -19,32 +21,37 @@ export interface TableOptions<T> {
 
 /** Builds the table that `kubectl get` prints. */
 export function buildTable<T extends AnyKubeObject>(
-  kind: Kind,
+  resource: ServedResource,
   objects: readonly T[],
   options: TableOptions<T>,
 ): object {
-  const rows = objects.map((object) => buildTableRow(kind, object, options));
-  return { columnDefinitions: listColumnDefinitions(kind), rows };
+  const rows = objects.map((object) => buildTableRow(resource, object, options));
+  return { columnDefinitions: listColumnDefinitions(resource), rows };
 }
 
-export function listColumnDefinitions(kind: Kind): readonly object[] {
-  return getColumns(kind).map(({ name, isWide }) => ({
+export function listColumnDefinitions(resource: ServedResource): readonly object[] {
+  return getColumns(resource).map(({ name, isWide, header }) => ({
     name,
     type: "string",
     format: name === "Name" ? "name" : "",
     description: "",
+    ...header,
     priority: isWide ? 1 : 0,
   }));
 }
 
 export function buildTableRow<T extends AnyKubeObject>(
-  kind: Kind,
+  resource: ServedResource,
   object: T,
   { now, embed }: TableOptions<T>,
 ): object {
-  return { cells: getColumns(kind).map(({ cell }) => cell(object, now)), object: embed(object) };
+  return {
+    cells: getColumns(resource).map(({ cell }) => cell(object, now)),
+    object: embed(object),
+  };
 }
 
-function getColumns(kind: Kind): readonly TableColumn<AnyKubeObject>[] {
+function getColumns({ kind, custom }: ServedResource): readonly TableColumn<AnyKubeObject>[] {
+  if (custom !== undefined) return getCustomColumns(custom.version);
   return (COLUMNS[kind] ?? DEFAULT_COLUMNS) as readonly TableColumn<AnyKubeObject>[];
 }

@@ -5,26 +5,17 @@ import type { JsonValue } from "../../../lib/util/json.ts";
 import { canonicalizeQuantity, formatTime, parseTime } from "../index.ts";
 import { createBadRequestError } from "./errors.ts";
 import { isUnstructuredObject, type UnstructuredObject } from "./fields.ts";
-import type { ScalarType, SchemaField, StructType, ValueType } from "./table.ts";
-
-export interface DecodedObject {
-  readonly value: UnstructuredObject;
-  /**
-   * The paths of the input fields that the schema does not define. These fields are omitted from
-   * `value`.
-   */
-  readonly unknownFields: readonly string[];
-}
+import type { DecodedObject, ScalarType, SchemaField, StructType, ValueType } from "./table.ts";
 
 /**
  * Numeric and boolean fields in which 0 or false means "not set". In all other fields, such as
  * `replicas`, zero is a meaningful value.
  */
 const ZERO_IS_UNSET: ReadonlySet<string> = new Set(
-  `failureThreshold generation globalDefault healthCheckNodePort hostIPC hostNetwork hostPID
+  `deprecated failureThreshold generation globalDefault healthCheckNodePort hostIPC hostNetwork hostPID
   hostPort initialDelaySeconds minReadySeconds nodePort number observedGeneration paused
-  periodSeconds publishNotReadyAddresses readOnly stdin stdinOnce successThreshold targetPort
-  timeoutSeconds tty unschedulable`.split(/\s+/),
+  periodSeconds preserveUnknownFields publishNotReadyAddresses readOnly stdin stdinOnce
+  successThreshold targetPort timeoutSeconds tty unschedulable`.split(/\s+/),
 );
 /** Optional string fields in which an empty string has a different meaning than an absent value. */
 const EMPTY_IS_SET: ReadonlySet<string> = new Set(["storageClassName"]);
@@ -37,6 +28,7 @@ const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.(\d{1,9}))?(?:Z|[+-]\d\d:\
  * `StatusError` with code 400 if a value has the wrong type.
  */
 export function decodeObject(input: unknown, type: StructType, partial = false): DecodedObject {
+  if (type.decode !== undefined) return type.decode(input, partial);
   const decoder = new Decoder(type.name, partial);
   return { value: decoder.decodeStruct(input, type, ""), unknownFields: decoder.unknownFields };
 }

@@ -52,6 +52,8 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
     ProjectedVolumeSource: withFileMode,
     ServiceAccountTokenProjection: withDefaults({ expirationSeconds: 3600 }),
 
+    CustomResourceDefinitionSpec: defaultDefinitionSpec,
+
     ReplicationController: defaultReplicationController,
     ReplicaSetSpec: withDefaults({ replicas: 1, template: {} }),
     DeploymentSpec: withDefaults({
@@ -121,6 +123,7 @@ const DEFAULTERS: ReadonlyMap<string, Defaulter> = new Map(
  * unknown fields. It is idempotent. Throws as `decodeObject` does.
  */
 export function normalizeObject(input: unknown, type: StructType): UnstructuredObject {
+  if (type.decode !== undefined) return type.decode(input, false).value;
   const defaulted = applyDefaults(decodeObject(input, type).value, type);
   // Apply defaults a second time. The first pass can add a struct whose own defaults, from the
   // schema or from `DEFAULTERS`, are still missing.
@@ -213,6 +216,13 @@ function defaultJob(job: UnstructuredObject): UnstructuredObject {
     podReplacementPolicy: spec["podFailurePolicy"] === undefined ? "TerminatingOrFailed" : "Failed",
   };
   return inheritTemplateLabels({ ...job, spec: { ...defaults, ...spec } });
+}
+
+function defaultDefinitionSpec(spec: UnstructuredObject): UnstructuredObject {
+  const names = toObjectOrEmpty(spec["names"]);
+  const kind = String(names["kind"] ?? "");
+  const derived = kind !== "" && { singular: kind.toLowerCase(), listKind: `${kind}List` };
+  return { conversion: { strategy: "None" }, ...spec, names: { ...derived, ...names } };
 }
 
 function defaultServiceSpec(spec: UnstructuredObject): UnstructuredObject {

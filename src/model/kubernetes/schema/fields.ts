@@ -25,6 +25,18 @@ export function getNestedField(value: unknown, path: string): unknown {
     );
 }
 
+/** Returns a copy of an object with a value at a dotted path. Adds the missing parents. */
+export function withNestedField(
+  object: UnstructuredObject,
+  path: string,
+  value: unknown,
+): UnstructuredObject {
+  const [key = "", rest] = path.split(/\.(.*)/s);
+  if (rest === undefined) return { ...object, [key]: value };
+  const parent = toObjectOrEmpty(getNestedField(object, key));
+  return { ...object, [key]: withNestedField(parent, rest, value) };
+}
+
 /** Returns a copy of an object without the given keys. */
 export function omitFields(value: object, ...keys: readonly string[]): UnstructuredObject {
   return Object.fromEntries(Object.entries(value).filter(([key]) => !keys.includes(key)));

@@ -2,4 +2,5 @@ export * from "./decode.ts";
 export * from "./defaults.ts";
 export * from "./errors.ts";
 export * from "./fields.ts";
+export * from "./structural.ts";
 export * from "./table.ts";

@@ -1,4 +1,5 @@
 import { assert } from "../../../lib/util/assert.ts";
+import type { UnstructuredObject } from "./fields.ts";
 import schemas from "./schemas.json" with { type: "json" };
 
 /** An OpenAPI schema, with Kubernetes' extensions and the protobuf field number. */
@@ -53,6 +54,19 @@ export interface StructType {
   readonly fields: ReadonlyMap<string, SchemaField>;
   /** True if server-side apply replaces the whole value and does not merge its fields. */
   readonly atomic: boolean;
+  /** The type of the fields that a custom schema allows without naming them. */
+  readonly otherFields?: ValueType | undefined;
+  /** Replaces the generic decoder for a custom object, which has other rules. */
+  readonly decode?: (input: unknown, partial: boolean) => DecodedObject;
+}
+
+export interface DecodedObject {
+  readonly value: UnstructuredObject;
+  /**
+   * The paths of the input fields that the schema does not define. These fields are omitted from
+   * `value`.
+   */
+  readonly unknownFields: readonly string[];
 }
 
 interface MapType {
@@ -123,7 +137,7 @@ export function getStructType(name: string): StructType {
 
 /** Returns the type of a struct's field or a map's value, or `undefined` if there is none. */
 export function getChildType(type: ValueType | undefined, key: string): ValueType | undefined {
-  if (type?.kind === "struct") return type.fields.get(key)?.type;
+  if (type?.kind === "struct") return type.fields.get(key)?.type ?? type.otherFields;
   return type?.kind === "map" ? type.item : undefined;
 }
 

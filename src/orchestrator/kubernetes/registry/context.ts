@@ -31,14 +31,23 @@ export async function planAndCommitWrite(
   { target, dryRun }: { readonly target: ResourceTarget; readonly dryRun: boolean },
   plan: (view: WorkloadStateView) => WritePlan,
 ): Promise<ResourceWriteResult> {
-  try {
+  return reportFailure(async () => {
     for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
       const { kind, object, seen, changes } = plan(context.view());
       if (dryRun || changes.length === 0) return { kind, object, index: seen };
       const { index, conflicts } = await context.write(changes, { atomic: true, origin: "client" });
       if (conflicts.length === 0) return { kind, object, index };
     }
-    return { kind: "failed", failure: createConflictError(target).failure };
+    throw createConflictError(target);
+  });
+}
+
+/** Runs a request, and returns a `StatusError` as a result, which can be sent over RPC. */
+export async function reportFailure(
+  run: () => Promise<ResourceWriteResult>,
+): Promise<ResourceWriteResult> {
+  try {
+    return await run();
   } catch (error) {
     if (!(error instanceof StatusError)) throw error;
     return { kind: "failed", failure: error.failure };

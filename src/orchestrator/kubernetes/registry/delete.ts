@@ -12,6 +12,7 @@ import {
 import {
   type AnyKubeObject,
   CLAIM_RETENTION_FINALIZER,
+  DEFINITION_FINALIZER,
   formatTime,
   matchesSelector,
   type Pod,
@@ -139,9 +140,14 @@ function getFinalizers(
   ];
 }
 
-/** Holds back an edited StatefulSet, whose claims may still follow an earlier retention policy. */
+/**
+ * Holds back a definition, whose objects must be deleted first, and an edited StatefulSet, whose
+ * claims may still follow an earlier retention policy.
+ */
 function listRetentionFinalizers(object: AnyKubeObject): readonly string[] {
   const { generation = 1, deletionTimestamp } = object.metadata;
+  if (object.kind === "CustomResourceDefinition" && deletionTimestamp === undefined)
+    return [DEFINITION_FINALIZER];
   const hasClaims = object.kind === "StatefulSet" && object.spec.volumeClaimTemplates !== undefined;
   return hasClaims && generation > 1 && deletionTimestamp === undefined
     ? [CLAIM_RETENTION_FINALIZER]

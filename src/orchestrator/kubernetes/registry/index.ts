@@ -1,2 +1,2 @@
 export { deleteObject } from "./delete.ts";
-export { writeObject } from "./write.ts";
+export { writeObject } from "./requests.ts";

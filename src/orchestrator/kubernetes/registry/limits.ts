@@ -4,10 +4,10 @@
  */
 export const MAX_OBJECT_BYTES = 1.5 * 1024 * 1024;
 /**
- * Maximum nesting depth of an object. The deepest real objects, which include `managedFields`, have
- * about 16 levels.
+ * Maximum nesting depth of an object. The deepest real objects are definitions of custom
+ * resources, with about 45 levels.
  */
-export const MAX_OBJECT_DEPTH = 40;
+export const MAX_OBJECT_DEPTH = 100;
 /** Kubernetes' limits for the data of a ConfigMap or Secret, and for all annotations. */
 export const MAX_DATA_BYTES = 1024 * 1024;
 export const MAX_ANNOTATION_BYTES = 256 * 1024;

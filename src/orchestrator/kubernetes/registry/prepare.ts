@@ -5,6 +5,7 @@ import {
   type AnyKubeObject,
   DEFAULT_CLASS_ANNOTATION,
   formatTime,
+  isResourceKind,
   type Job,
   type Kind,
   type PersistentVolumeClaim,
@@ -31,6 +32,7 @@ const SYSTEM_FIELDS = [
 ];
 const KINDS_WITH_GENERATION: readonly Kind[] = [
   "CronJob",
+  "CustomResourceDefinition",
   "DaemonSet",
   "Deployment",
   "Ingress",
@@ -110,7 +112,7 @@ export function markPolicyEnforced(context: RegistryContext, object: AnyKubeObje
   return { ...object, metadata: { ...object.metadata, annotations } };
 }
 
-function withStatus(object: object, status: unknown): AnyKubeObject {
+export function withStatus(object: object, status: unknown): AnyKubeObject {
   const result: object = {
     ...omitFields(object, "status"),
     ...(status !== undefined && { status }),
@@ -119,6 +121,7 @@ function withStatus(object: object, status: unknown): AnyKubeObject {
 }
 
 function buildInitialStatus({ apiVersion, kind }: AnyKubeObject): unknown {
+  if (!isResourceKind(kind)) return undefined;
   const type = getSchemaForKind(apiVersion, kind).fields.get("status")?.type;
   if (type?.kind !== "struct") return undefined;
   return decodeObject({ phase: INITIAL_PHASES[kind] }, type).value;

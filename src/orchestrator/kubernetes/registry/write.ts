@@ -11,6 +11,7 @@ import {
 } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
+  asDefinition,
   getApiVersion,
   getResourceInfo,
   isResourceKind,
@@ -28,9 +29,11 @@ import {
   getSchemaForKind,
   normalizeObject,
   omitFields,
+  type StructType,
   toObjectOrEmpty,
 } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { withDefinitionStatus } from "../definitions.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
@@ -45,13 +48,13 @@ import {
 import { findMissingPrivilege, withNameSuffixMark } from "./privileges.ts";
 import { validateObject } from "./validation/index.ts";
 
-type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
+export type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
 
 /**
  * Decodes an object, fills in defaults, validates it and stores it. If the object is unchanged,
  * nothing is committed.
  */
-export function writeObject(
+export function writeBuiltInObject(
   context: RegistryContext,
   request: WriteRequest,
   privileges: ObjectWritePrivileges,
@@ -61,7 +64,7 @@ export function writeObject(
   );
 }
 
-function planWrite(
+export function planWrite(
   context: RegistryContext,
   view: WorkloadStateView,
   request: WriteRequest,
@@ -85,10 +88,21 @@ function planWrite(
   const denial = findMissingPrivilege(view, allocated, before, privileges);
   if (denial !== undefined) throw createForbiddenError(target, denial);
   const marked = markPolicyEnforced(context, withNameSuffixMark(allocated, before, privileges));
-  return planUpdate(bumpGenerationIfSpecChanged(marked, before), seen, row);
+  const object = bumpGenerationIfSpecChanged(marked, before);
+  const definition = asDefinition(object);
+  const now = context.platform.clock.wall();
+  return planUpdate(
+    definition ? withDefinitionStatus(definition, view.resources, now) : object,
+    seen,
+    row,
+  );
 }
 
-function planUpdate(object: AnyKubeObject, seen: number, row: ResourceRow | undefined): WritePlan {
+export function planUpdate(
+  object: AnyKubeObject,
+  seen: number,
+  row: ResourceRow | undefined,
+): WritePlan {
   if (row !== undefined && canDeleteImmediately(object))
     return { kind: "deleted", object, seen, changes: [buildResourceDeleteChange(row)] };
   const changes = deepEqual(object, row?.object) ? [] : [buildResourcePutChange(object, seen)];
@@ -99,13 +113,18 @@ function planUpdate(object: AnyKubeObject, seen: number, row: ResourceRow | unde
  * Decodes an object and checks that it matches the kind, namespace and name for which the request
  * was authorized.
  */
-function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget): AnyKubeObject {
+export function decodeInput(
+  input: unknown,
+  { kind, namespace, name }: ResourceTarget,
+  custom?: { readonly apiVersion: string; readonly type: StructType },
+): AnyKubeObject {
   if (exceedsDepth(input, MAX_OBJECT_DEPTH))
     throw createBadRequestError(`the object is nested more than ${MAX_OBJECT_DEPTH} levels deep`);
   if (getResourceInfo(kind).namespaced === (namespace === ""))
     throw createBadRequestError(`the namespace does not match the scope of ${kind}`);
-  if (!isResourceKind(kind)) throw createNotFoundError({ kind, name });
-  const apiVersion = getApiVersion(kind);
+  const builtIn = isResourceKind(kind) ? getApiVersion(kind) : undefined;
+  const apiVersion = custom?.apiVersion ?? builtIn;
+  if (apiVersion === undefined) throw createNotFoundError({ kind, name });
   const metadata = {
     ...omitFields(
       toObjectOrEmpty(getNestedField(input, "metadata")),
@@ -122,14 +141,14 @@ function decodeInput(input: unknown, { kind, namespace, name }: ResourceTarget):
     ...omitFields(toObjectOrEmpty(input), "apiVersion", "kind"),
     metadata,
   };
-  const object = normalizeObject(bound, getSchemaForKind(apiVersion, kind));
+  const object = normalizeObject(bound, custom?.type ?? getSchemaForKind(apiVersion, kind));
   if (Buffer.byteLength(JSON.stringify(object)) > MAX_OBJECT_BYTES)
     throw createRequestTooLargeError(`the limit for an object is ${MAX_OBJECT_BYTES} bytes`);
   // The schema has checked the type of every field. Validation checks that required ones exist.
   return object as unknown as AnyKubeObject;
 }
 
-function checkPreconditions(
+export function checkPreconditions(
   view: WorkloadStateView,
   { target, seen }: WriteRequest,
   { metadata: { uid } }: AnyKubeObject,

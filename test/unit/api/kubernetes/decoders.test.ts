@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { decodeProtobuf } from "../../../../src/api/kubernetes/protobuf.ts";
+import { SERVED_RESOURCES } from "../../../../src/api/kubernetes/resources.ts";
 import { parseLabelSelector } from "../../../../src/api/kubernetes/selection.ts";
 import { buildTable } from "../../../../src/api/kubernetes/tables/table.ts";
 import {
@@ -100,6 +101,8 @@ describe("Kubernetes decoders", () => {
       for (const kind of KIND_NAMES) {
         const apiVersion = getApiVersion(kind);
         const type = getSchemaForKind(apiVersion, kind);
+        const resource = SERVED_RESOURCES.find((each) => each.kind === kind);
+        assert(resource !== undefined);
         const input = {
           ...Object(generateValue(type, random)),
           apiVersion,
@@ -111,7 +114,7 @@ describe("Kubernetes decoders", () => {
           assert.deepEqual(normalizeObject(object, type), object);
           if (validateObject(object, undefined).length > 0) return;
           assert.deepEqual(validateObject(object, object), []);
-          buildTable(kind, [object], { now: 0, embed: () => null });
+          buildTable(resource, [object], { now: 0, embed: () => null });
         }, `seed ${seed}, ${kind}`);
       }
     }

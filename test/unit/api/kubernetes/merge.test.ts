@@ -23,6 +23,7 @@ const type = getSchemaForKind("v1", "Pod");
 const createManager = (name: string, time = "2026-01-01T00:00:00Z"): FieldManager => ({
   name,
   subresource: undefined,
+  isStatusSeparate: true,
   apiVersion: "v1",
   type,
   time,

@@ -1,0 +1,134 @@
+import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import type { TreeView } from "../../../lib/util/cow-tree.ts";
+import {
+  getResource,
+  getResourceId,
+  listDefinitions,
+  type ResourceRow,
+} from "../../../model/index.ts";
+import {
+  asDefinition,
+  type CustomResourceDefinition,
+  getDefinedKind,
+  getServedNames,
+  type KubeObject,
+  type ScalePaths,
+  splitApiVersion,
+} from "../../../model/kubernetes/index.ts";
+import {
+  createBadRequestError,
+  getCustomType,
+  getNestedField,
+  toObjectOrEmpty,
+  withNestedField,
+} from "../../../model/kubernetes/schema/index.ts";
+import type { KubernetesApiOptions } from "../interfaces.ts";
+import type { CustomVersion, ServedResource } from "../resources.ts";
+import { type ResourceView, SCALE_VIEW } from "../views.ts";
+
+export interface CustomResource extends ServedResource {
+  readonly custom: CustomVersion;
+}
+
+const MAX_DEFINITION_WAIT_MS = 2_000;
+const DEFINITION_POLL_MS = 10;
+
+const served = new WeakMap<CustomResourceDefinition, readonly CustomResource[]>();
+
+/** Returns every served version of every definition. */
+export function listCustomResources(rows: TreeView<ResourceRow>): readonly CustomResource[] {
+  return listDefinitions(rows).flatMap(listServedVersions);
+}
+
+export function findCustomResource(
+  rows: TreeView<ResourceRow>,
+  apiVersion: string,
+  plural: string,
+): CustomResource | undefined {
+  const name = `${plural}.${splitApiVersion(apiVersion).group}`;
+  const definition = asDefinition(getResource(rows, "CustomResourceDefinition", "", name)?.object);
+  const versions = definition === undefined ? [] : listServedVersions(definition);
+  return versions.find(({ view }) => view.apiVersion === apiVersion);
+}
+
+/**
+ * Waits until this server has applied the write of a definition, so that the client can use the
+ * definition in its next request. Does nothing for other kinds or for a dry run.
+ */
+export async function waitForLocalDefinition(
+  { clock, getLocalRows }: Pick<KubernetesApiOptions, "clock" | "getLocalRows">,
+  object: KubeObject,
+): Promise<void> {
+  if (object.kind !== "CustomResourceDefinition") return;
+  const index = Number(object.metadata.resourceVersion ?? 0);
+  for (let waitedMs = 0; waitedMs < MAX_DEFINITION_WAIT_MS; waitedMs += DEFINITION_POLL_MS) {
+    if ((getLocalRows().get(getResourceId(object))?.modifyIndex ?? 0) >= index) return;
+    await sleepUnlessAborted(clock, DEFINITION_POLL_MS);
+  }
+}
+
+/** Returns the warning for requests to a deprecated version, if the version is one. */
+export function listDeprecationWarnings({ custom, view }: ServedResource): readonly string[] {
+  if (custom?.version.deprecated !== true) return [];
+  return [custom.version.deprecationWarning ?? `${view.apiVersion} ${view.kind} is deprecated`];
+}
+
+function listServedVersions(definition: CustomResourceDefinition): readonly CustomResource[] {
+  const names = getServedNames(definition);
+  if (names === undefined) return [];
+  const resources =
+    served.get(definition) ??
+    definition.spec.versions
+      .filter((version) => version.served)
+      .map((version) => describeVersion({ definition, names, version }));
+  served.set(definition, resources);
+  return resources;
+}
+
+function describeVersion(custom: CustomVersion): CustomResource {
+  const { definition, names, version } = custom;
+  const apiVersion = `${definition.spec.group}/${version.name}`;
+  const view: ResourceView = {
+    apiVersion,
+    kind: names.kind,
+    // Discovery describes every version, but only a request needs the compiled schema.
+    get type() {
+      return getCustomType(version);
+    },
+    present: (stored) => ({ ...stored, kind: names.kind }),
+    store: (shown) => ({ ...shown, apiVersion }),
+  };
+  const { status, scale } = version.subresources ?? {};
+  return {
+    kind: getDefinedKind(definition),
+    view,
+    stored: view,
+    subresources: [
+      ...(status ? (["status"] as const) : []),
+      ...(scale ? (["scale"] as const) : []),
+    ],
+    ...(scale && { scaleView: createScaleView(scale) }),
+    custom,
+  };
+}
+
+function createScaleView(paths: ScalePaths): ResourceView {
+  const replicasPath = paths.specReplicasPath.slice(1);
+  return {
+    ...SCALE_VIEW,
+    present: (stored) => ({
+      ...SCALE_VIEW.present({ metadata: stored["metadata"] }),
+      spec: { replicas: getNestedField(stored, replicasPath) ?? 0 },
+      status: {
+        replicas: getNestedField(stored, paths.statusReplicasPath.slice(1)) ?? 0,
+        selector:
+          paths.labelSelectorPath && getNestedField(stored, paths.labelSelectorPath.slice(1)),
+      },
+    }),
+    store(scale, live) {
+      const replicas = Number(getNestedField(scale, "spec.replicas") ?? 0);
+      if (replicas < 0) throw createBadRequestError("spec.replicas must not be negative");
+      return withNestedField(toObjectOrEmpty(live), replicasPath, replicas);
+    },
+  };
+}

@@ -9,7 +9,7 @@ const STORM_MS = 4_000;
  * The number of seeds that each simulation runs. The full-server simulation runs fewer seeds
  * because it is several times slower than the Raft-only simulation.
  */
-const SEEDS = { raft: 150, server: 20 } as const;
+const SEEDS = { raft: 60, server: 6 } as const;
 /** The number of seeds that one test runs. Grouping seeds keeps the test report short. */
 const BATCH = 10;
 

@@ -174,7 +174,12 @@ const admission = record<NodeAdmissionRequest>({
 const logChunk = record<TaskLogChunk>({
   taskId: stringSchema,
   lines: list(
-    record({ stream: oneOf("stdout", "stderr"), at: finiteNumberSchema, text: bytesSchema }),
+    record({
+      stream: oneOf("stdout", "stderr"),
+      at: finiteNumberSchema,
+      text: bytesSchema,
+      isPartial: optional(booleanSchema),
+    }),
   ),
   isLast: booleanSchema,
   fault: stringSchema,

@@ -6,6 +6,7 @@ import {
   expandContainerSpec,
   getDriverCapability,
   getInstanceName,
+  getOrdinalHostname,
   getTaskLabels,
   isTaskEngineUnreachable,
   isTaskReady,
@@ -131,7 +132,7 @@ function findReachableNode(view: WorkloadStateView, task: TaskRow): NodeRow | un
 
 /** Expands the task's hostname template as its node would. */
 function expandHostname(task: TaskRow, { id, description }: NodeRow): string {
-  const { Hostname = "" } = task.spec.ContainerSpec ?? {};
+  const { Hostname = getOrdinalHostname(task) ?? "" } = task.spec.ContainerSpec ?? {};
   if (!Hostname.includes("{{")) return Hostname;
   const { Architecture: architecture = "", OS: os = "" } = description?.Platform ?? {};
   const service = { id: task.serviceId, name: task.serviceName, labels: task.serviceLabels };

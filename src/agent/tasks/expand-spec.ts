@@ -4,6 +4,7 @@ import {
   type EnvSource,
   expandContainerSpec,
   getInstanceName,
+  getOrdinalHostname,
   getTaskView,
   type NodeDescription,
   type SpecTemplateContext,
@@ -11,10 +12,13 @@ import {
 import { TaskError } from "./errors.ts";
 import type { ContainerAssignment, TaskAssignment } from "./interfaces.ts";
 import { MAX_ENV_EXPANSION_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";
-import { resolveValueSource, type TaskFields } from "./task-data.ts";
+import { resolveField, resolveValueSource, type TaskFields } from "./task-data.ts";
 
-/** Matches `$(NAME)`, or the escape sequence `$$`. */
-const VARIABLE_REFERENCE = /\$\$|\$\(([^()]*)\)/g;
+/**
+ * Matches `$(NAME)` up to the first `)`, or the escape sequence `$$`. It also matches the rest of a
+ * text after an unclosed `$(`, so that a text with many of them is read only once.
+ */
+const VARIABLE_REFERENCE = /\$\$|\$\(([^)]*)\)|\$\([^)]*$/g;
 
 /** A container's spec after expansion, and the context of its templates. */
 export interface ExpandedSpec {
@@ -48,7 +52,9 @@ export function expandTemplates(
     Expansion === "templates" ? expandContainerSpec(spec, context) : expandMounts(work, spec);
   const hostNetwork = work.assigned.networks.find((network) => network.spec.Driver === "host");
   const isOnHostNetwork = task.networks.some(({ networkId }) => networkId === hostNetwork?.id);
-  const instance = (isOnHostNetwork ? undefined : getInstanceName(task))
+  const instance = (
+    isOnHostNetwork ? undefined : (getOrdinalHostname(task) ?? getInstanceName(task))
+  )
     ?.slice(0, MAX_HOSTNAME_LENGTH)
     .replace(/[-.]+$/, "");
   return {
@@ -145,13 +151,14 @@ function resolveStaticVariables(
   fields: TaskFields,
 ): ReadonlyMap<string, string> {
   const variables = new Map(parseEnv(Env));
-  for (const { Name, Value = "", Field, Data, NodeResource } of EnvSources) {
+  for (const source of EnvSources) {
+    const { Name, Value = "", Data, NodeResource } = source;
     const isStatic =
       Data === undefined &&
       NodeResource === undefined &&
       listVariableNames(Value).every((name) => variables.has(name));
     if (!isStatic) variables.delete(Name);
-    else variables.set(Name, Field ? fields[Field] : expandVariables(Value, variables));
+    else variables.set(Name, resolveField(source, fields) ?? expandVariables(Value, variables));
   }
   return variables;
 }
@@ -179,7 +186,7 @@ function listVariableNames(text: string): readonly string[] {
 function expandVariables(text: string, variables: ReadonlyMap<string, string>): string {
   let length = text.length;
   return text.replace(VARIABLE_REFERENCE, (match, name: string | undefined) => {
-    const value = name === undefined ? "$" : (variables.get(name) ?? match);
+    const value = name === undefined ? match.replaceAll("$$", "$") : (variables.get(name) ?? match);
     length += value.length - match.length;
     if (length > Math.max(MAX_ENV_EXPANSION_LENGTH, text.length))
       throw new TaskError(`expanding ${match} exceeds ${MAX_ENV_EXPANSION_LENGTH} characters`);

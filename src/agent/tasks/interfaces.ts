@@ -189,6 +189,7 @@ export interface TaskProgress {
 /** Runtime information about a started task. */
 export interface TaskRuntimeInfo {
   readonly containerId: string;
+  readonly imageId?: string;
   readonly pid: number;
   readonly exitCode: number | undefined;
   /** The host ports that the task has bound. */
@@ -268,6 +269,8 @@ export interface TaskDriver extends TaskLifecycle {
     command: readonly string[],
     limits: ActionTimeoutOptions,
   ): Promise<string | undefined>;
+  /** Returns the last bytes of the file at `ExitOutput.Path`, if the driver has mounted one. */
+  readExitOutput?(work: ContainerAssignment, maxBytes: number): Promise<Buffer | undefined>;
   /** Removes the container and the logs of a run that is not in progress. */
   removeRun(work: ContainerAssignment): Promise<void>;
   /** Streams the logs of a task, or of one run, in batches, oldest first. */

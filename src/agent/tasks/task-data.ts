@@ -1,6 +1,9 @@
+import { deriveUid } from "../../lib/platform/index.ts";
+import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
   buildTaskName,
-  type EnvSource,
+  type FileSource,
+  formatMetadataFile,
   getInstanceName,
   getReplicaOrdinal,
   type Labels,
@@ -12,6 +15,9 @@ import { TaskError } from "./errors.ts";
 import type { TaskAssignment, TaskSandbox } from "./interfaces.ts";
 
 export type TaskFields = Readonly<Record<TaskField, string>>;
+
+/** The source of a variable or a file. */
+type ValueSource = Omit<FileSource, "Path" | "Mode">;
 
 /** The agent's name and advertised address. */
 export interface NodeIdentity {
@@ -46,11 +52,14 @@ export function findSecretOrConfigEntries(
  */
 export function resolveValueSource(
   work: TaskAssignment,
-  { Value = "", Field, Data, Key }: Omit<EnvSource, "Name">,
+  source: ValueSource,
   fields: TaskFields,
 ): readonly (readonly [key: string, base64: string])[] {
-  if (Data === undefined)
-    return [["", Buffer.from(Field === undefined ? Value : fields[Field]).toString("base64")]];
+  const { Value = "", Data, Key } = source;
+  if (Data === undefined) {
+    const text = resolveField(source, fields) ?? resolveMetadata(source, work.task) ?? Value;
+    return [["", Buffer.from(text).toString("base64")]];
+  }
   const entries = findSecretOrConfigEntries(work, Data);
   if (entries !== undefined && Key === undefined) return Object.entries(entries);
   const value = entries && Key !== undefined && Object.hasOwn(entries, Key) && entries[Key];
@@ -60,4 +69,19 @@ export function resolveValueSource(
   throw new TaskError(`${Data.Kind} ${JSON.stringify(Data.Name)} ${problem}`, {
     isWaitingForData: true,
   });
+}
+
+/** Returns the task field that a source selects, or `undefined` if it selects none. */
+export function resolveField(
+  { Field, AsUid }: ValueSource,
+  fields: TaskFields,
+): string | undefined {
+  if (Field === undefined) return undefined;
+  return AsUid === true ? deriveUid(fields[Field]) : fields[Field];
+}
+
+function resolveMetadata({ Metadata, Key }: ValueSource, task: TaskRow): string | undefined {
+  const entries = Metadata && task[Metadata];
+  if (entries === undefined) return undefined;
+  return Key === undefined ? formatMetadataFile(entries) : (getOwnEntry(entries, Key) ?? "");
 }

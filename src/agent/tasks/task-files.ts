@@ -201,9 +201,21 @@ export class TaskFileStore {
     return path;
   }
 
-  /** Removes the `/etc/hosts` of one container, or by default of all containers of a task. */
-  async removeHosts(taskId: string, container = ""): Promise<void> {
+  /** Creates the empty file in which a container explains its exit, and returns its path. */
+  async createExitOutput(taskId: string, container: string): Promise<string> {
+    const path = this.getExitOutputPath(taskId, container);
+    await this.#files.write(path, new Uint8Array(), { mode: 0o666, uid: -1, gid: -1 });
+    return path;
+  }
+
+  getExitOutputPath(taskId: string, container: string): string {
+    return `${this.#onDisk}/exits/${taskId}/${container}`;
+  }
+
+  /** Removes the writable files of one container, or by default of all containers of a task. */
+  async removeContainerFiles(taskId: string, container = ""): Promise<void> {
     await this.#files.remove(`${this.#onDisk}/hosts/${taskId}/${container}`);
+    await this.#files.remove(this.getExitOutputPath(taskId, container));
   }
 
   async remove(taskId: string): Promise<void> {
@@ -214,6 +226,7 @@ export class TaskFileStore {
   async removeAll(): Promise<void> {
     await this.#files.remove(await this.#directory);
     await this.#files.remove(`${this.#onDisk}/hosts`);
+    await this.#files.remove(`${this.#onDisk}/exits`);
   }
 }
 

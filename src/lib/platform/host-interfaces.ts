@@ -311,8 +311,8 @@ export interface HttpClientRequest {
   /** Skips TLS certificate verification. */
   readonly skipVerify?: boolean;
   readonly identity?: TlsIdentity | undefined;
-  /** If false, a redirect is returned as the response. Defaults to true. */
-  readonly followRedirects?: boolean;
+  /** Which redirects to follow; by default, all. Any other redirect is returned as the response. */
+  readonly followRedirects?: boolean | ((target: URL) => boolean);
   /**
    * If set, the request bypasses any proxy configured in the environment and connects from the
    * specified network namespace.

@@ -107,7 +107,7 @@ async function exchange(
     sent.on("response", (response) => {
       const status = response.statusCode ?? 0;
       const { location } = response.headers;
-      const follows = request.followRedirects !== false;
+      const follows = followsRedirect(request, location);
       if (follows && [301, 302, 303].includes(status) && !location) {
         response.destroy();
         reject(new Error(`${status} response missing Location header`));
@@ -179,6 +179,15 @@ function withBasicAuth(
 const METHOD = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const CANCELED = "context canceled";
 const TIMED_OUT = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
+
+function followsRedirect(
+  { followRedirects = true, url }: HttpClientRequest,
+  location: string | undefined,
+): boolean {
+  if (typeof followRedirects === "boolean") return followRedirects;
+  const base = bracketIpv6Url(url);
+  return !!location && URL.canParse(location, base) && followRedirects(new URL(location, base));
+}
 
 /** Credential headers, which follow a redirect only to the same host or its subdomains. */
 const CREDENTIALS = ["authorization", "cookie", "cookie2", "www-authenticate"];

@@ -10,6 +10,7 @@ export {
 } from "./connection-owner.ts";
 export { getNextCronTime, requiresBothCronDays } from "./cron.ts";
 export { Deadline } from "./deadline.ts";
+export { deriveUid } from "./derive-uid.ts";
 export {
   connectToHost,
   createTimeoutSignal,

@@ -79,6 +79,8 @@ export interface Container {
   readonly stdin?: boolean;
   readonly stdinOnce?: boolean;
   readonly tty?: boolean;
+  readonly terminationMessagePath?: string;
+  readonly terminationMessagePolicy?: "File" | "FallbackToLogsOnError";
 }
 
 export interface ResourceRequirements {
@@ -279,10 +281,12 @@ interface Affinity {
   readonly podAntiAffinity?: PodAffinity;
 }
 
-interface TopologySpreadConstraint {
+export interface TopologySpreadConstraint {
   readonly maxSkew: number;
   readonly topologyKey: string;
   readonly whenUnsatisfiable: "DoNotSchedule" | "ScheduleAnyway";
+  readonly minDomains?: number;
+  readonly matchLabelKeys?: readonly string[];
   readonly labelSelector?: LabelSelector;
 }
 
@@ -334,4 +338,9 @@ export interface ContainerState {
 /** Returns a pod's init containers, followed by its other containers. */
 export function listContainers(spec: PodSpec): readonly Container[] {
   return [...(spec.initContainers ?? []), ...spec.containers];
+}
+
+/** Reports whether a resource is one that nodes must advertise, such as `nvidia.com/gpu`. */
+export function isExtendedResource(name: string): boolean {
+  return name.includes("/");
 }

@@ -55,6 +55,11 @@ export interface ContainerOptions {
   readonly CpuShares?: number;
   /** The CPUs that the container may use, such as `0-3`. */
   readonly CpuSet?: string;
+  /**
+   * Where the node finds `ContainerExit.output`: in a file that it mounts at `Path`, or else, with
+   * `FallBackToLogs`, at the end of the log of a container that failed.
+   */
+  readonly ExitOutput?: { readonly Path?: string; readonly FallBackToLogs?: boolean };
 }
 
 interface DeviceMapping {
@@ -81,6 +86,8 @@ export interface ContainerAction {
     readonly Path: string;
     readonly Tls?: boolean;
     readonly Headers?: readonly { readonly Name: string; readonly Value: string }[];
+    /** Follows redirects to the same host. Otherwise a redirect counts as success. */
+    readonly FollowRedirects?: boolean;
   };
   readonly Tcp?: { readonly Port: PortReference };
   readonly Grpc?: { readonly Port: PortReference; readonly Service?: string };
@@ -124,6 +131,8 @@ export interface EnvSource {
    */
   readonly NodeResource?: { readonly Name: "NanoCPUs" | "MemoryBytes"; readonly Divisor: number };
   readonly Field?: TaskField;
+  /** Replaces the value of `Field` with the UUID that `deriveUid` makes of it. */
+  readonly AsUid?: boolean;
   readonly Data?: SecretOrConfigRef;
   readonly Key?: string;
 }
@@ -167,6 +176,11 @@ export interface FileSource {
   readonly Mode: number;
   readonly Value?: string;
   readonly Field?: TaskField;
+  readonly AsUid?: boolean;
+  /**
+   * Once the task's row has this map, replaces `Value` with the entry `Key`, or with all entries.
+   */
+  readonly Metadata?: "labels" | "annotations";
   readonly Data?: SecretOrConfigRef;
   readonly Key?: string;
 }
@@ -181,6 +195,8 @@ export interface ContainerStatus {
   readonly reason?: ContainerWaitReason;
   readonly message?: string;
   readonly containerId: string;
+  /** The engine's ID of the image of the latest run. */
+  readonly imageId?: string;
   /** Whether the startup probe has succeeded. */
   readonly started: boolean;
   readonly ready: boolean;
@@ -208,6 +224,8 @@ export interface ContainerExit {
   readonly outOfMemory?: boolean;
   /** Set if Kvorum stopped the container, for example after a failed liveness probe. */
   readonly message?: string;
+  /** The container's own account of its exit. See `ContainerOptions.ExitOutput`. */
+  readonly output?: string;
 }
 
 /** Task options that Docker's Swarm API has no field for. */
@@ -237,9 +255,13 @@ export interface TaskOptions<Container> {
   readonly ContainerRestart?: "always" | "on-failure" | "never";
   /**
    * The prefix and suffix from which the task's instance name (its pod name) is built. That name is
-   * also the default host name.
+   * also the default host name, unless `HostnamePrefix` makes it `PREFIX-ORDINAL`.
    */
-  readonly Instance?: { readonly Prefix: string; readonly Suffix: "id" | "ordinal" | "none" };
+  readonly Instance?: {
+    readonly Prefix: string;
+    readonly Suffix: "id" | "ordinal" | "none";
+    readonly HostnamePrefix?: string;
+  };
   /** The DNS domain that is appended to the host name, such as `db.shop.svc.cluster.local`. */
   readonly Domain?: string;
   /** The group that owns the task's volumes. It is added to the groups of every container. */

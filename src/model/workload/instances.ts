@@ -26,6 +26,20 @@ export function getInstanceName(task: Pick<TaskRow, "id" | "slot" | "spec">): st
   return `${instance.Prefix}-${suffix}`;
 }
 
+/** Returns the host name that a task has because of its position among the replicas, if any. */
+export function getOrdinalHostname(task: Pick<TaskRow, "slot" | "spec">): string | undefined {
+  const prefix = task.spec.Instance?.HostnamePrefix;
+  return prefix && `${prefix}-${getReplicaOrdinal(task)}`;
+}
+
+/** Formats labels or annotations as sorted lines of `key="value"`. */
+export function formatMetadataFile(entries: Labels): string {
+  return Object.keys(entries)
+    .sort()
+    .map((key) => `${key}=${JSON.stringify(entries[key])}`)
+    .join("\n");
+}
+
 /** Returns all containers of a task in start order: init containers, main container, sidecars. */
 export function listContainers(spec: TaskSpec): readonly ContainerSpec[] {
   const main = spec.ContainerSpec === undefined ? [] : [spec.ContainerSpec];

@@ -22,6 +22,8 @@ export interface LogLine {
   readonly at: number;
   /** The line without its trailing newline. */
   readonly text: Uint8Array;
+  /** Set if no newline follows the text, because the output ends there or the line is very long. */
+  readonly isPartial?: boolean;
 }
 
 /** A batch of one task's log lines, oldest first, sent to a log reader. */

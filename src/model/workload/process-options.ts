@@ -70,6 +70,7 @@ const RULES: Readonly<Record<keyof ContainerSpec, Rule>> = {
   StdinOnce: supported,
   RunAsNonRoot: supported,
   CpuShares: supported,
+  ExitOutput: ({ ExitOutput }) => (ExitOutput?.Path ? ["a termination log"] : []),
   Privileged: unsupported("Privileged", "privileged"),
   Devices: unsupported("Devices", "devices"),
   ShmSize: unsupported("ShmSize", "shm_size"),

@@ -357,6 +357,8 @@ export interface TaskRow extends Row {
    * `spec.Labels`.
    */
   readonly labels?: Labels;
+  /** The annotations of the task's pod, if one of its files shows them. */
+  readonly annotations?: Labels;
   /** The `ServiceRow.specIndex` that the task was created from. */
   readonly specIndex: number;
   readonly desiredState: TaskState;

@@ -65,6 +65,13 @@ export interface ServiceMode {
      * The run ends when it exceeds this limit.
      */
     readonly MaxFailures?: number;
+    /** Delays new tasks after a failure: by 10 seconds, doubling until a task succeeds. */
+    readonly BackOff?: boolean;
+    /**
+     * Runs `MaxConcurrent` tasks that share a work queue, whatever `TotalCompletions` is. No task
+     * starts after one has succeeded.
+     */
+    readonly UntilSuccess?: boolean;
   };
   readonly GlobalJob?: Readonly<Record<string, never>>;
 }
@@ -250,6 +257,11 @@ export interface TaskAffinity {
   readonly Effect: "attract" | "repel";
   /** If false, the rule is only a preference. */
   readonly Required: boolean;
+  /**
+   * Excludes a domain that would have more than `MaxSkew` matching tasks above the emptiest domain.
+   * With fewer than `MinDomains` domains, the emptiest counts as having none.
+   */
+  readonly Spread?: { readonly MaxSkew: number; readonly MinDomains: number };
 }
 export interface Platform {
   readonly Architecture?: string;

@@ -1,7 +1,8 @@
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
 import { type CronJob, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
-import { getNextRunTime } from "../next-run.ts";
+import { getNextDueTime } from "./cron-schedule.ts";
 import { recordEvent } from "./events.ts";
 import { findJobOutcome } from "./jobs.ts";
 import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
@@ -11,6 +12,9 @@ import { withJobSelector } from "./registry/prepare.ts";
 import type { Steps } from "./steps.ts";
 
 const MINUTE_MS = 60_000;
+const SCHEDULED_TIME_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp";
+/** `kubectl create job --from` sets this annotation. */
+const INSTANTIATE_ANNOTATION = "cronjob.kubernetes.io/instantiate";
 
 /**
  * Creates a Job for a CronJob's most recent scheduled time, and prunes the CronJob's finished Jobs.
@@ -26,7 +30,7 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
   for (const job of succeeded.slice(spec.successfulJobsHistoryLimit)) pass.delete(job);
   for (const job of listByOutcome("Failed").slice(spec.failedJobsHistoryLimit)) pass.delete(job);
 
-  const active = listByOutcome(undefined);
+  const active = listByOutcome(undefined).filter((job) => isScheduledRun(job, cronJob));
   const dueAt = spec.suspend ? undefined : findDueTime(pass, cronJob);
   const starts =
     dueAt !== undefined && (spec.concurrencyPolicy !== "Forbid" || active.length === 0);
@@ -37,7 +41,7 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
     (jobs.some((job) => job.metadata.name === name) || pass.get("Job", name) !== undefined);
   if (starts && !hasStarted) {
     if (spec.concurrencyPolicy === "Replace") for (const job of active.splice(0)) pass.delete(job);
-    createJob(pass, cronJob, name);
+    createJob(pass, cronJob, { name, dueAt });
   }
   // Record the run only once its Job is stored, or a run that the quota refuses would be lost.
   const lastScheduleTime = hasStarted ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
@@ -58,6 +62,14 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
   pass.put({ ...cronJob, status });
 }
 
+/** Reports whether the controller started a Job. Only such Jobs follow the concurrency policy. */
+function isScheduledRun({ metadata: { name, annotations } }: Job, { metadata }: CronJob): boolean {
+  return (
+    name.replace(/-\d+$/, "") === metadata.name &&
+    annotations?.[INSTANTIATE_ANNOTATION] === undefined
+  );
+}
+
 /**
  * Returns the most recent time at which the CronJob was due but has not run yet. Also schedules a
  * reconciliation for the next due time.
@@ -66,9 +78,16 @@ function findDueTime(
   pass: ReconcileContext,
   { metadata, spec, status }: CronJob,
 ): number | undefined {
-  const getNext = (after: number): number =>
-    getNextRunTime({ expression: spec.schedule, timeZone: spec.timeZone ?? "" }, after) ??
-    Number.POSITIVE_INFINITY;
+  const schedule = { ...spec, origin: parseTime(metadata.creationTimestamp) };
+  const getNext = (after: number): number => {
+    try {
+      return getNextDueTime(schedule, after) ?? Number.POSITIVE_INFINITY;
+    } catch (error) {
+      // The API rejects invalid schedules, but this server may not know the time zone.
+      crashOnBug(error);
+      return Number.POSITIVE_INFINITY;
+    }
+  };
   pass.scheduleAt(getNext(pass.now));
   const lookbackMs = Math.min(
     MAX_CRON_LOOKBACK_MS,
@@ -91,11 +110,15 @@ function findDueTime(
   return getNext(low);
 }
 
-function createJob(pass: ReconcileContext, cronJob: CronJob, name: string): void {
+function createJob(
+  pass: ReconcileContext,
+  cronJob: CronJob,
+  { name, dueAt }: { readonly name: string; readonly dueAt: number },
+): void {
   const { metadata, spec } = cronJob.spec.jobTemplate;
   const header = pass.getOrCreate("Job", name, {
     ...(metadata?.labels && { labels: metadata.labels }),
-    ...(metadata?.annotations && { annotations: metadata.annotations }),
+    annotations: { ...metadata?.annotations, [SCHEDULED_TIME_ANNOTATION]: formatTime(dueAt) },
     generation: 1,
     ownerReferences: [toControllerReference(cronJob)],
   });

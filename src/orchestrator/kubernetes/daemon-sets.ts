@@ -57,7 +57,7 @@ export function* reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): Ste
 }
 
 function* countEligibleNodes(pass: ReconcileContext, { spec }: DaemonSet): Steps<number> {
-  const placement = translatePlacement(spec.template.spec);
+  const placement = translatePlacement(spec.template);
   pass.subscribe(TOPICS.nodeStates);
   if ((placement.NodeSelectors ?? []).length > 0) pass.subscribe(TOPICS.nodeLabels);
   let count = 0;

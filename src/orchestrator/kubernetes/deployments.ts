@@ -42,6 +42,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
   const history = (yield* pass.listControlled("ReplicaSet", deployment)).sort(
     (a, b) => getRevisionNumber(b) - getRevisionNumber(a),
   );
+  if (spec.paused === true && history.length === 0) return reportUnstarted(pass, deployment);
   const current =
     (spec.paused === true ? history[0] : undefined) ??
     buildCurrentSet(pass, deployment, history[0]);
@@ -104,6 +105,18 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
       conditions: setConditionTransitionTimes(conditions, deployment.status?.conditions, pass.now),
     },
   });
+}
+
+/** Writes the status of a Deployment that has been paused since its creation, and has no pods. */
+function reportUnstarted(pass: ReconcileContext, deployment: Deployment): void {
+  const { spec, metadata } = deployment;
+  const status = { observedGeneration: metadata.generation ?? 0 };
+  const conditions = [
+    buildAvailability(spec.replicas === 0),
+    buildProgress(pass, deployment, status, { name: "", isNewRevision: false }),
+  ];
+  const timed = setConditionTransitionTimes(conditions, deployment.status?.conditions, pass.now);
+  pass.put({ ...deployment, status: { ...status, conditions: timed } });
 }
 
 function* adoptReplicaSets(pass: ReconcileContext, deployment: Deployment): Steps {
@@ -191,7 +204,8 @@ function buildProgress(
   });
   const settle = (next: Condition): Condition =>
     previous !== undefined && previous.reason === next.reason && !isNewRevision ? previous : next;
-  if (spec.paused === true) return settle(build("Unknown", "DeploymentPaused", "is paused"));
+  if (spec.paused === true)
+    return settle({ ...build("Unknown", "DeploymentPaused", ""), message: "Deployment is paused" });
   const { replicas = 0, updatedReplicas = 0, availableReplicas = 0 } = status;
   if ([replicas, updatedReplicas, availableReplicas].every((count) => count === spec.replicas))
     return settle(build("True", "NewReplicaSetAvailable", "has rolled out"));

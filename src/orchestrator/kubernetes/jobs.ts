@@ -16,7 +16,7 @@ import {
 import { recordEvent } from "./events.ts";
 import { findCondition, omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
 import { findService } from "./orphans.ts";
-import { countPods, syncPods } from "./pods.ts";
+import { countPods, isLive, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 import { getTemplateRevision, syncService } from "./workloads.ts";
@@ -45,12 +45,18 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
     spec.completions ??
     Math.max(1, parallelism);
   const previous = findJobOutcome(job);
+  const isIndexed = spec.completionMode === "Indexed";
+  const isWorkQueue = spec.completions === undefined;
   const tasks = yield* syncService(pass, {
     object: job,
     pod: {
       template,
       revision: getTemplateRevision(template),
-      instance: { Prefix: metadata.name, Suffix: "id" },
+      instance: {
+        Prefix: metadata.name,
+        Suffix: "id",
+        ...(isIndexed && { HostnamePrefix: metadata.name }),
+      },
     },
     service: {
       Mode: {
@@ -58,24 +64,28 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
           MaxConcurrent: Math.max(1, parallelism),
           TotalCompletions: completions,
           MaxFailures: backoffLimit,
+          BackOff: true,
+          ...(isWorkQueue && { UntilSuccess: true }),
         },
       },
       Suspended: spec.suspend === true || parallelism === 0 || previous?.type === "Failed",
     },
     replace: "on-failure",
-    adjust: (task) => (spec.completionMode === "Indexed" ? withCompletionIndex(task) : task),
+    adjust: (task) => (isIndexed ? withCompletionIndex(task) : task),
   });
   const live = yield* syncPods(pass, tasks, (task) => ({
     controller: job,
-    template: spec.completionMode === "Indexed" ? withIndexMetadata(template, task) : template,
+    template: isIndexed ? withIndexMetadata(template, task) : template,
   }));
   const succeeded = countTasks(tasks, "complete");
   const startTime =
     spec.suspend === true ? undefined : (job.status?.startTime ?? formatTime(pass.now));
   const hasFailed = service?.job?.failedAt !== undefined;
-  const outcome =
-    previous ??
-    decideOutcome(pass, job, { isComplete: succeeded >= completions, hasFailed, startTime });
+  // The other pods of a work queue may still be busy with their last items.
+  const isComplete = isWorkQueue
+    ? succeeded > 0 && !tasks.some(isLive) && !hasFailed
+    : succeeded >= completions;
+  const outcome = previous ?? decideOutcome(pass, job, { isComplete, hasFailed, startTime });
   if (outcome !== undefined && previous === undefined) {
     const type = outcome.type === "Failed" ? "Warning" : "Normal";
     recordEvent(pass, job, { type, reason: outcome.reason ?? "", message: outcome.message ?? "" });

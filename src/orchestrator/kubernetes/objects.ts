@@ -41,12 +41,6 @@ export function hashValue(value: unknown): string {
   return createHash("sha256").update(canonical).digest("hex").slice(0, HASH_LENGTH);
 }
 
-/** Returns a UUID that is always the same for the same seed. */
-export function deriveUid(seed: string): string {
-  const hex = createHash("sha256").update(seed).digest("hex");
-  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
-}
-
 /**
  * Returns the namespace-qualified name of a secret, config, volume or route. It contains a slash,
  * so it cannot collide with a name that a Docker client chooses.

@@ -57,7 +57,7 @@ function describeContainer(
   const reports: EventReport[] = [];
   const exit = lastState?.terminated;
   if (exit !== undefined && exit.finishedAt !== before?.lastState?.terminated?.finishedAt) {
-    const message = `Container ${name} exited with status ${exit.exitCode}: ${exit.message ?? exit.reason}`;
+    const message = `Container ${name} exited with status ${exit.exitCode}: ${exit.message?.trim() || exit.reason}`;
     reports.push({
       type: "Warning",
       reason: exit.reason === "OOMKilled" ? "OOMKilled" : "Exited",

@@ -161,7 +161,7 @@ function buildContainerStatus(
   return {
     name,
     image,
-    imageID: "",
+    imageID: status?.imageId ? `docker://${status.imageId}` : "",
     ...(status?.containerId && { containerID: `docker://${status.containerId}` }),
     ready: status?.ready === true && !isTaskTerminal(task),
     started: status?.started === true,
@@ -188,14 +188,15 @@ function buildTerminatedState({
   startedAt,
   finishedAt,
   outOfMemory,
-  message,
+  output,
+  message = "",
 }: ContainerExit): ContainerState {
   const reason = code === 0 ? "Completed" : "Error";
   return {
     terminated: {
       exitCode: code,
       reason: outOfMemory === true ? "OOMKilled" : reason,
-      ...(message && { message }),
+      ...((output || message) && { message: output || message }),
       startedAt: formatTime(startedAt),
       finishedAt: formatTime(finishedAt),
     },

@@ -1,7 +1,7 @@
+import { deriveUid } from "../../lib/platform/index.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { getInstanceName, type TaskRow } from "../../model/workload/index.ts";
-import { deriveUid } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
 /** Returns the task that runs a pod. */

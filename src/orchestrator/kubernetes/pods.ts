@@ -1,3 +1,4 @@
+import { deriveUid } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import {
@@ -11,6 +12,7 @@ import {
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
 import {
   getInstanceName,
+  getOrdinalHostname,
   getTaskLabels,
   getTaskReadyTime,
   isTaskNodeUnreachable,
@@ -18,8 +20,8 @@ import {
 } from "../../model/workload/index.ts";
 import { evictTask, isTaskTerminal, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
 import { PROPAGATION_FINALIZERS } from "./garbage.ts";
+import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
 import {
-  deriveUid,
   findController,
   hashValue,
   isTerminating,
@@ -148,6 +150,8 @@ function createPod(
   name: string,
   { controller, template }: PodOwnerAndTemplate,
 ): Pod {
+  const hostname = getOrdinalHostname(task);
+  const spec = { ...applyPodDefaults(template.spec), ...(hostname && { hostname }) };
   const header = pass.buildHeader("Pod", name, {
     uid: deriveUid(task.id),
     generateName: `${task.spec.Instance?.Prefix}-`,
@@ -156,7 +160,7 @@ function createPod(
     annotations: { ...template.metadata?.annotations, [TASK_ID_ANNOTATION]: task.id },
     ownerReferences: [toControllerReference(controller)],
   });
-  return updatePod(pass, { ...header, spec: applyPodDefaults(template.spec) }, task);
+  return updatePod(pass, { ...header, spec }, task);
 }
 
 const podSpecCache = new WeakMap<PodSpec, PodSpec>();
@@ -182,20 +186,25 @@ function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined):
   pass.put(updated);
   if (task !== undefined && isLive(task) && !isTerminating(pod)) {
     recordProbeFailures(pass, pod, task);
-    syncTaskLabels(pass, pod, task);
+    syncTaskMetadata(pass, pod, task);
   }
   return updated;
 }
 
-/** Copies a pod's labels to its task, because Services select tasks. */
-function syncTaskLabels(
-  pass: ReconcileContext,
-  { metadata: { labels = {} } }: Pod,
-  task: TaskRow,
-): void {
-  if (deepEqual(labels, getTaskLabels(task))) return;
-  const put = omitStoreMetadata({ ...task, labels });
-  pass.write({ table: "tasks", seen: task.modifyIndex, put });
+/**
+ * Copies a pod's labels to its task, because Services select tasks. Annotations can be large, so
+ * they are copied only if a file of the task shows them.
+ */
+function syncTaskMetadata(pass: ReconcileContext, { metadata }: Pod, task: TaskRow): void {
+  const { labels = {}, annotations = {} } = metadata;
+  const showsAnnotations = task.spec.Volumes?.some(({ Files = [] }) =>
+    Files.some(({ Metadata }) => Metadata === "annotations"),
+  );
+  const changes = {
+    ...(!deepEqual(labels, getTaskLabels(task)) && { labels }),
+    ...(showsAnnotations && !deepEqual(annotations, task.annotations) && { annotations }),
+  };
+  if (Object.keys(changes).length > 0) putTask(pass, task, { ...task, ...changes });
 }
 
 /** Reports whether a task will never report its end, because its node was removed. */
@@ -226,8 +235,28 @@ function stopTask(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
   // By forcing the deletion, the user asserts that the pod no longer runs on the unreachable node.
   if (isForced(pod) && isTaskNodeUnreachable(task, pass.getNode(task.nodeId)))
     pass.write({ table: "tasks", seen, delete: task.id });
-  else if (isLive(task) || isFinishedJobTask(task))
-    pass.write({ table: "tasks", seen, put: omitStoreMetadata(evictTask(task, pass.now)) });
+  else {
+    const evicted = isLive(task) || isFinishedJobTask(task) ? evictTask(task, pass.now) : task;
+    putTask(pass, task, withDeletionGrace(evicted, pod));
+  }
+}
+
+/**
+ * Returns the task with the grace period that the pod's deletion asked for, or the same task if it
+ * needs no change. Even a forced deletion leaves the containers a second to react to their signal.
+ */
+function withDeletionGrace(task: TaskRow, { metadata, spec }: Pod): TaskRow {
+  const { deletionGracePeriodSeconds: seconds = spec.terminationGracePeriodSeconds } = metadata;
+  const isDefault =
+    seconds === spec.terminationGracePeriodSeconds && task.stopGraceMs === undefined;
+  const stopGraceMs = Math.min(Math.max(seconds, 1), MAX_TERMINATION_GRACE_SECONDS) * 1000;
+  const isSettled = isDefault || isTaskTerminal(task) || task.stopGraceMs === stopGraceMs;
+  return isSettled ? task : { ...task, stopGraceMs };
+}
+
+function putTask(pass: ReconcileContext, stored: TaskRow, changed: TaskRow): void {
+  if (changed !== stored)
+    pass.write({ table: "tasks", seen: stored.modifyIndex, put: omitStoreMetadata(changed) });
 }
 
 /**
@@ -237,7 +266,10 @@ function stopTask(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
 function removeIfStopped(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined): void {
   if (task !== undefined && (isLive(task) || isFinishedJobTask(task))) return;
   const isStopped =
-    task === undefined || isTaskTerminal(task) || task.nodeId === "" || isForced(pod);
+    task === undefined ||
+    isTaskTerminal(task) ||
+    task.nodeId === "" ||
+    (isForced(pod) && withDeletionGrace(task, pod) === task);
   if (isStopped && pod.metadata.finalizers === undefined) pass.remove(pod);
 }
 
@@ -251,7 +283,9 @@ function isForced({ metadata, spec }: Pod): boolean {
  */
 function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
   if (isTerminating(pod)) {
-    if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, findPodTask(pass, pod));
+    const task = findPodTask(pass, pod);
+    if (task !== undefined) putTask(pass, task, withDeletionGrace(task, pod));
+    if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, task);
     return;
   }
   if (isPodFinished(pod)) return;
@@ -260,7 +294,12 @@ function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
   const revision = hashValue(listContainers(pod.spec).map(({ image }) => image));
   const tasks = yield* syncService(pass, {
     object: pod,
-    pod: { template: pod, revision, instance: { Prefix: pod.metadata.name, Suffix: "none" } },
+    pod: {
+      template: pod,
+      revision,
+      instance: { Prefix: pod.metadata.name, Suffix: "none" },
+      uid: pod.metadata.uid,
+    },
     service: {
       Mode: { Replicated: { Replicas: 1 } },
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first", Recreate: true },

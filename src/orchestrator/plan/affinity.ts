@@ -2,18 +2,21 @@ import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
 import {
   getNodeLabels,
   getTaskView,
+  matchesNodeSelectors,
   type NodeRow,
   type TaskAffinity,
   type TaskRow,
   type TaskView,
 } from "../../model/workload/index.ts";
+import { shouldTaskRun } from "./states.ts";
 
 /**
- * A group of scheduled tasks that belong to the same version of a service. They all have the same
- * labels and affinity rules.
+ * A group of scheduled tasks that belong to the same version of a service, and are either all
+ * stopping or all meant to run. They have the same labels and affinity rules.
  */
 interface TaskGroup {
   readonly task: TaskView;
+  readonly isStopping: boolean;
   readonly countsByNode: Map<string, number>;
 }
 
@@ -22,6 +25,13 @@ export interface AffinityTerm {
   readonly rule: TaskAffinity;
   /** Number of matching tasks for each value of the topology label. */
   readonly counts: ReadonlyMap<string, number>;
+  /** For a rule that limits the skew, the highest count at which a location can take the task. */
+  readonly maxCount?: number;
+}
+
+interface NodeSource {
+  find(nodeId: string): NodeRow | undefined;
+  list(): readonly NodeRow[];
 }
 
 const NO_TERMS: readonly AffinityTerm[] = [];
@@ -32,19 +42,20 @@ const NO_TERMS: readonly AffinityTerm[] = [];
  */
 export class AffinityIndex {
   readonly #groupsByNamespace = new Map<string, Map<string, TaskGroup>>();
-  readonly #findNode: (nodeId: string) => NodeRow | undefined;
+  readonly #nodes: NodeSource;
 
-  constructor(findNode: (nodeId: string) => NodeRow | undefined) {
-    this.#findNode = findNode;
+  constructor(nodes: NodeSource) {
+    this.#nodes = nodes;
   }
 
-  add({ spec, serviceId, specIndex, nodeId }: TaskRow, sign: 1 | -1): void {
+  add({ spec, serviceId, specIndex, nodeId, desiredState }: TaskRow, sign: 1 | -1): void {
     const task = getTaskView(spec);
     if (!task.isSubjectToAffinity) return;
     const { namespace } = task;
     const groups = this.#groupsByNamespace.get(namespace) ?? new Map<string, TaskGroup>();
-    const key = `${serviceId} ${specIndex}`;
-    const group = groups.get(key) ?? { task, countsByNode: new Map<string, number>() };
+    const isStopping = !shouldTaskRun({ desiredState });
+    const key = `${serviceId} ${specIndex} ${isStopping}`;
+    const group = groups.get(key) ?? { task, isStopping, countsByNode: new Map<string, number>() };
     const count = (group.countsByNode.get(nodeId) ?? 0) + sign;
     if (count > 0) group.countsByNode.set(nodeId, count);
     else group.countsByNode.delete(nodeId);
@@ -61,8 +72,9 @@ export class AffinityIndex {
   listTerms(task: TaskView): readonly AffinityTerm[] {
     if (!task.isSubjectToAffinity) return NO_TERMS;
     const groups = [...(this.#groupsByNamespace.get(task.namespace)?.values() ?? [])];
-    const own = task.placement.Affinities.flatMap((rule) => {
+    const own = task.placement.Affinities.flatMap((rule): readonly AffinityTerm[] => {
       const matching = groups.filter((group) => selects(rule, group.task));
+      if (rule.Spread !== undefined) return this.#buildSpreadTerms(task, rule, matching);
       const counts = this.#countByLocation(matching, rule);
       // If no matching task is placed yet, a task that matches its own affinity rule may run on any
       // node.
@@ -77,11 +89,35 @@ export class AffinityIndex {
     return [...own, ...others];
   }
 
+  /**
+   * Returns the term of a rule that limits the skew. Only the nodes that the task could use count.
+   * If none of them has the topology label, there is nothing to spread over, and no term.
+   */
+  #buildSpreadTerms(
+    task: TaskView,
+    rule: TaskAffinity,
+    matching: readonly TaskGroup[],
+  ): readonly AffinityTerm[] {
+    const active = matching.filter(({ isStopping }) => !isStopping);
+    const counts = new Map<string, number>();
+    for (const node of this.#nodes.list()) {
+      const location = getLocation(node, rule);
+      const isUsable = node.status.state !== "down" && node.spec.Availability !== "drain";
+      if (location === undefined || !isUsable || !matchesNodeSelectors(task.placement, node))
+        continue;
+      const count = active.reduce((sum, group) => sum + (group.countsByNode.get(node.id) ?? 0), 0);
+      counts.set(location, (counts.get(location) ?? 0) + count);
+    }
+    if (rule.Spread === undefined || counts.size === 0) return NO_TERMS;
+    const lowest = counts.size < rule.Spread.MinDomains ? 0 : Math.min(...counts.values());
+    return [{ rule, counts, maxCount: lowest + rule.Spread.MaxSkew - Number(selects(rule, task)) }];
+  }
+
   #countByLocation(groups: readonly TaskGroup[], rule: TaskAffinity): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const { countsByNode } of groups) {
       for (const [nodeId, count] of countsByNode) {
-        const node = this.#findNode(nodeId);
+        const node = this.#nodes.find(nodeId);
         // Ignore tasks on lost nodes. Otherwise their anti-affinity would keep their replacements
         // out of the same zone.
         if (node === undefined || node.status.state === "down") continue;
@@ -95,9 +131,11 @@ export class AffinityIndex {
 
 /**
  * Reports whether a node satisfies an affinity term. Always returns true if the term is only
- * preferred and not required.
+ * a preference.
  */
 export function satisfiesAffinity(node: NodeRow, term: AffinityTerm): boolean {
+  if (term.maxCount !== undefined)
+    return getLocation(node, term.rule) !== undefined && countNearby(node, term) <= term.maxCount;
   const { Required, Effect } = term.rule;
   return !Required || countNearby(node, term) > 0 === (Effect === "attract");
 }

@@ -1,5 +1,8 @@
+import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import type { ServiceView, TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { MAX_JOB_BACKOFF_MS, MIN_JOB_BACKOFF_MS } from "./limits.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { shouldTaskRun } from "./states.ts";
 
@@ -22,6 +25,37 @@ export function enforceFailureLimit(draft: ServiceDraft): boolean {
   return true;
 }
 
+/**
+ * Reports whether a job may create tasks now. It may not while it backs off after a failure, or
+ * once a task has emptied its work queue.
+ */
+export function mayStartJobTasks(draft: ServiceDraft): boolean {
+  const { mode } = draft.view;
+  if (mode.kind !== "replicated-job" || !(mode.backsOff || mode.isWorkQueue)) return true;
+  const tasks = draft
+    .slots()
+    .flatMap(([, slot]) => slot)
+    .filter(({ jobIteration }) => jobIteration === draft.service.job?.iteration);
+  const successes = tasks.filter(({ status }) => status.state === "complete");
+  if (mode.isWorkQueue && successes.length > 0) return false;
+  const succeededAt = getLatestEnd(successes);
+  const failures = tasks.filter((task) => hasFailed(task) && task.status.at > succeededAt);
+  if (!mode.backsOff || failures.length === 0) return true;
+  const { now } = draft.context;
+  const delayMs = getBackoffMs(failures.length - 1, MIN_JOB_BACKOFF_MS, MAX_JOB_BACKOFF_MS);
+  const end = getDelayEnd(getLatestEnd(failures), delayMs, now);
+  if (end > now) draft.scheduleReplan(end);
+  return end <= now;
+}
+
+function getLatestEnd(tasks: readonly TaskRow[]): number {
+  return tasks.reduce((latest, { status }) => Math.max(latest, status.at), 0);
+}
+
+function hasFailed({ status }: TaskRow): boolean {
+  return status.state === "failed" || status.state === "rejected";
+}
+
 /** Returns how many failures a job's run may have, or `undefined` if there is no limit. */
 export function getFailureLimit({ mode }: ServiceView): number | undefined {
   return mode.kind === "replicated-job" ? mode.maxFailures : undefined;
@@ -32,7 +66,7 @@ export function getFailureLimit({ mode }: ServiceView): number | undefined {
  * number of container restarts.
  */
 function countFailures(slot: SlotTaskList): number {
-  const failed = slot.filter(({ status }) => ["failed", "rejected"].includes(status.state));
+  const failed = slot.filter(hasFailed);
   const tasks = Math.max(failed.length, (failed[0]?.restarts?.count ?? -1) + 1);
   return slot.reduce((sum, task) => sum + countContainerRestarts(task), tasks);
 }

@@ -12,9 +12,9 @@ import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./state
 
 /**
  * Runs a job's tasks to completion, once per run. A new run cancels the previous run's unfinished
- * tasks unless overlap is allowed.
+ * tasks unless overlap is allowed. Without `mayStart`, no task is created.
  */
-export function planJob(draft: ServiceDraft): void {
+export function planJob(draft: ServiceDraft, mayStart: boolean): void {
   const { service } = draft;
   const job = service.job ?? { iteration: 0, startedAt: 0 };
   const { scheduled, overlap } = getJobSchedule(service);
@@ -43,10 +43,11 @@ export function planJob(draft: ServiceDraft): void {
     }
   }
   // A scheduled job first runs when it is due, not when it is created.
-  if ((scheduled && job.iteration === 0) || job.completions === 0) return;
+  if (!mayStart || (scheduled && job.iteration === 0) || job.completions === 0) return;
   const { mode } = draft.view;
   if (mode.kind === "replicated-job") {
-    const completions = job.completions ?? mode.completions;
+    const workers = mode.isWorkQueue ? mode.maxConcurrent : undefined;
+    const completions = workers ?? job.completions ?? mode.completions;
     planCompletions(draft, job.iteration, completions, mode.maxConcurrent ?? completions);
   } else if (!scheduled || !hasFinished(draft, job.iteration)) planGlobalJob(draft, job.iteration);
 }

@@ -57,6 +57,9 @@ export const MAX_NEW_TASKS_PER_PLAN = 500;
  * each such placement evaluates every node.
  */
 export const MAX_AFFINITY_TASKS_PER_PLAN = 50;
+/** Bounds of the delay after a failure in a job that backs off. They are those of Kubernetes. */
+export const MIN_JOB_BACKOFF_MS = 10_000;
+export const MAX_JOB_BACKOFF_MS = 600_000;
 /**
  * Number of volume bindings after which a plan places no further task. The bindings are written in
  * one atomic log entry, which cannot be split.

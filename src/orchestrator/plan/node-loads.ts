@@ -112,7 +112,10 @@ class CountedHost implements SchedulerNodeInfo {
 
 /** Tracks the load on every node, updated incrementally as tasks change. */
 export class NodeLoadTracker {
-  readonly affinities = new AffinityIndex((id) => this.#hosts.get(id)?.node);
+  readonly affinities = new AffinityIndex({
+    find: (id) => this.#hosts.get(id)?.node,
+    list: () => [...this.#hosts.values()].map(({ node }) => node),
+  });
   readonly #hosts = new Map<string, CountedHost>();
   readonly #counts: ServiceCounts = new Map();
   /** For each volume ID, the node ID of each unfinished task that uses it, by task ID. */

@@ -1,4 +1,4 @@
-import type { TaskRow } from "../../model/workload/index.ts";
+import { getTaskView, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
@@ -16,8 +16,9 @@ import { requiresLocalVolumeNode } from "./volumes.ts";
 
 /**
  * Replaces tasks that have ended or cannot stay on their node, as far as the restart policy allows.
+ * Without `replacesEnded`, the tasks that have ended wait for a later plan.
  */
-export function planRestarts(draft: ServiceDraft): void {
+export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
   for (const [, slot] of draft.openSlots()) {
     for (const chain of splitByJobRun(slot)) {
       const [newest, ...older] = chain.filter(shouldTaskRun);
@@ -25,7 +26,9 @@ export function planRestarts(draft: ServiceDraft): void {
       for (const task of older)
         if (isTaskTerminal(task))
           draft.stop(task, { by: "restart", message: "another task has followed it" });
-      if (isTaskTerminal(newest)) replaceEndedTask(draft, newest);
+      if (isTaskTerminal(newest)) {
+        if (replacesEnded) replaceEndedTask(draft, newest);
+      }
       // A global task cannot move to another node, and a sidecar moves only after its owner.
       else if (newest.slot !== 0 && newest.networkTaskId === undefined)
         relocateTask(draft, newest, draft.getFitness(newest));
@@ -68,7 +71,9 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
       message: `${ended}; the restart policy allows no other task`,
     });
   if (isBlockedByLowerOrdinal(draft, task.slot)) return;
-  const delayMs = getRestartDelayMs(task);
+  const { mode } = draft.view;
+  // A job that backs off has already waited before this call.
+  const delayMs = mode.kind === "replicated-job" && mode.backsOff ? 0 : getRestartDelayMs(task);
   draft.stop(task, { by: "restart", message: ended });
   addTask(draft, {
     slot: task.slot,
@@ -102,7 +107,12 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
   // The scheduler only relocates tasks that have not started, so the restart policy does not apply
   // to those moves.
   if (by !== "scheduler" && !isRestartAllowed(task, draft.context.now)) {
-    if (!awaitsNode)
+    // If the node returns, it continues or restarts the containers of such a task by itself.
+    const resumesInPlace =
+      fitness.kind === "lost" &&
+      !fitness.gone &&
+      getTaskView(task.spec).restart.kind === "in-place";
+    if (!awaitsNode && !resumesInPlace)
       draft.stop(task, {
         by: "policy",
         message: `${message}; the restart policy allows no other task`,

@@ -4,7 +4,7 @@ import { planGlobalService } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
 import { reapTasks } from "./history.ts";
 import { stopTasksInSlots } from "./identity.ts";
-import { enforceFailureLimit } from "./job-failures.ts";
+import { enforceFailureLimit, mayStartJobTasks } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
 import { placeTasks } from "./place.ts";
 import { planRebalancing } from "./rebalance.ts";
@@ -50,8 +50,9 @@ function planJobTasks(draft: ServiceDraft): void {
   planScheduledJobRun(draft);
   if (enforceFailureLimit(draft)) return;
   replaceOrphanedSidecars(draft);
-  planRestarts(draft);
-  planJob(draft);
+  const mayStart = mayStartJobTasks(draft);
+  planRestarts(draft, mayStart);
+  planJob(draft, mayStart);
 }
 
 function planServiceTasks(draft: ServiceDraft): void {

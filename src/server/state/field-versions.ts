@@ -118,6 +118,10 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     "Suspended",
     "Mode.ReplicatedJob.MaxFailures",
   ]),
+  ...declareKept(5, SERVICE_SPECS, [
+    "Mode.ReplicatedJob.BackOff",
+    "Mode.ReplicatedJob.UntilSuccess",
+  ]),
   ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
   "services/job.failedAt": [3, "keep"],
   "services/lastAutoscale": [3, "keep"],
@@ -135,6 +139,31 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareRequired(4, TASK_SPECS, ["Volumes.Nfs"]),
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),
   "tasks/labels": [3, "reject"],
+  "tasks/annotations": [5, "keep"],
+  ...declareKept(5, ["tasks/status.containers."], ["imageId", "lastExit.output"]),
+  ...declareKept(5, TASK_SPECS, [
+    "Instance.HostnamePrefix",
+    "Placement.Affinities.Spread",
+    "Volumes.Files.AsUid",
+    "Volumes.Files.Metadata",
+  ]),
+  ...declareKept(
+    5,
+    TASK_SPECS.flatMap((path) =>
+      ["ContainerSpec.", "InitContainers.", "Sidecars."].map((list) => path + list),
+    ),
+    [
+      "ExitOutput",
+      "EnvSources.AsUid",
+      ...[
+        "Probes.Startup",
+        "Probes.Readiness",
+        "Probes.Liveness",
+        "Hooks.PostStart",
+        "Hooks.PreStop",
+      ].map((action) => `${action}.Http.FollowRedirects`),
+    ],
+  ),
   "tasks/status.ready": [3, "keep"],
   "tasks/status.readyChangedAt": [3, "keep"],
   "tasks/status.containers": [3, "keep"],
@@ -223,6 +252,14 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["mountOptions", "nfs", "volumeClaimTemplates.spec.selector"],
   ),
   ...declareKept(4, POD_SPECS, ["securityContext.fsGroupChangePolicy", "volumes.nfs"]),
+  ...declareKept(5, POD_SPECS, [
+    ...["containers.", "initContainers."].flatMap((list) => [
+      `${list}terminationMessagePath`,
+      `${list}terminationMessagePolicy`,
+    ]),
+    "topologySpreadConstraints.minDomains",
+    "topologySpreadConstraints.matchLabelKeys",
+  ]),
   "resources/object.spec.podSelector": [4, "keep"],
   "resources/object.spec.policyTypes": [4, "keep"],
   "resources/object.spec.ingress": [4, "keep"],

@@ -107,6 +107,7 @@ const CONTAINER_WORKLOAD: Required<Omit<ContainerSpec, "PullOptions">> = {
   ShmSize: 1,
   CpuShares: 2,
   CpuSet: "0",
+  ExitOutput: { FallBackToLogs: true },
 };
 const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement">> = {
   NetworkAttachmentSpec: { ContainerID: "a" },

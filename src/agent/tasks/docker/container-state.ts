@@ -57,6 +57,7 @@ export function parseContainerState(container: JsonObject): ContainerState {
     sandbox: getSandboxId(container),
     info: {
       containerId: String(container["Id"] ?? ""),
+      imageId: String(container["Image"] ?? ""),
       pid: Number(state["Pid"] ?? 0),
       exitCode,
       ports: parsePortBindings(getObjectField(network, "Ports")),

@@ -60,7 +60,7 @@ import { getDockerContainerName, getSandboxName } from "./names.ts";
 import { DockerNetworkManager } from "./networks.ts";
 import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
-import { findRegistryAuth } from "./registry-auth.ts";
+import { listRegistryAuths } from "./registry-auth.ts";
 import { commitResumedContainer, getResumedImageName, removeResumedImage } from "./resume.ts";
 import { removePooledSandboxes } from "./sandboxes.ts";
 import {
@@ -151,7 +151,7 @@ export class DockerTaskDriver implements TaskDriver {
     // Containers that this agent created under a previous node ID may still hold this task's ports,
     // addresses and volumes.
     await raceWithAbortSignal(this.#options.orphanCleaner.removeContainers(), signal);
-    const pull = { ...spec, image: spec.Image ?? "", auth: findRegistryAuth(work, spec) };
+    const pull = { ...spec, image: spec.Image ?? "", auths: listRegistryAuths(work, spec) };
     const pullError = await this.#images.pullFor(task, pull, signal);
     try {
       await this.#create(work, await this.#withUser(spec), signal);
@@ -282,10 +282,18 @@ export class DockerTaskDriver implements TaskDriver {
     });
   }
 
+  async readExitOutput(work: ContainerAssignment, maxBytes: number): Promise<Buffer | undefined> {
+    const { files, hostFiles } = this.#options;
+    const path = files.getExitOutputPath(work.task.id, getDockerContainerName(work));
+    const size = (await hostFiles.size(path)) ?? 0;
+    const length = Math.min(size, maxBytes);
+    return size === 0 ? undefined : hostFiles.readAt(path, size - length, length);
+  }
+
   async removeRun(work: ContainerAssignment): Promise<void> {
     this.#fresh.delete(getDockerContainerName(work));
     await removeContainer(this.#engine, getDockerContainerName(work));
-    await this.#options.files.removeHosts(work.task.id, getDockerContainerName(work));
+    await this.#options.files.removeContainerFiles(work.task.id, getDockerContainerName(work));
   }
 
   async remove(taskId: string): Promise<void> {
@@ -309,7 +317,7 @@ export class DockerTaskDriver implements TaskDriver {
     this.#sidecars.forget(taskId);
     await this.#volumes.removeScratch(taskId);
     await this.#options.files.remove(taskId);
-    await this.#options.files.removeHosts(taskId);
+    await this.#options.files.removeContainerFiles(taskId);
   }
 
   removeVolume(volume: VolumeRow): Promise<void> {
@@ -399,18 +407,27 @@ export class DockerTaskDriver implements TaskDriver {
     };
     const isOnOverlay =
       networkContainer === undefined && this.#networks.listOverlayNames(work).length > 0;
-    if (!isOnOverlay || !needsHostsFile(work.task, spec, await this.#getEngineInfo()))
-      return create();
-    // The file must exist before the container, but the default host name is the container's ID.
     const { files } = this.#options;
-    const Source = await files.writeHosts(work.task, name, "");
+    const hasHostsFile =
+      isOnOverlay && needsHostsFile(work.task, spec, await this.#getEngineInfo());
+    const ownFiles: { Type: string; Source: string; Target: string; ReadOnly?: boolean }[] = [];
+    if (hasHostsFile) {
+      // The file must exist before the container, but the default host name is the container's ID.
+      const Source = await files.writeHosts(work.task, name, "");
+      ownFiles.push({ Type: "bind", Source, Target: HOSTS_PATH, ReadOnly: spec.ReadOnly === true });
+    }
+    if (spec.ExitOutput?.Path !== undefined) {
+      const Source = await files.createExitOutput(work.task.id, name);
+      ownFiles.push({ Type: "bind", Source, Target: spec.ExitOutput.Path });
+    }
     try {
-      await create({ Type: "bind", Source, Target: HOSTS_PATH, ReadOnly: spec.ReadOnly === true });
+      await create(...ownFiles);
     } catch (error) {
       // The engine does not see the data directory of an agent that runs in a container.
-      if (!getErrorMessage(error).includes(Source)) throw error;
+      if (!ownFiles.some(({ Source }) => getErrorMessage(error).includes(Source))) throw error;
       return create();
     }
+    if (!hasHostsFile) return;
     const path = `/containers/${joinsSandbox ? getSandboxName(work.task) : name}/json`;
     const owner = await this.#engine.object({ method: "GET", path, signal });
     await files.writeHosts(work.task, name, buildHostsFile(work.task, owner));

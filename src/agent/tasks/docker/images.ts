@@ -20,8 +20,8 @@ export interface ImagePullerOptions {
 
 export interface ImagePullRequest extends Pick<ContainerSpec, "PullPolicy" | "Platform"> {
   readonly image: string;
-  /** The value of `X-Registry-Auth`, or empty. */
-  readonly auth: string;
+  /** The values of `X-Registry-Auth` to try in turn. An empty string pulls anonymously. */
+  readonly auths: readonly string[];
 }
 
 interface Pull {
@@ -132,7 +132,7 @@ export class ImagePuller {
       pull.hasStarted = true;
       this.#unresponsiveUntil.delete(getRegistryHost(image));
     };
-    const result = pullImage(this.#options.engine, request, onResponse)
+    const result = this.#pullWithAnyAuth(request, onResponse)
       .then(() => this.#options.pulledImages.recordPull(image, local))
       .then(
         () => undefined,
@@ -147,7 +147,19 @@ export class ImagePuller {
     return pull;
   }
 
-  /** Rejects with the registry's error. */
+  /** Pulls with each of the credentials until one works. Rejects with the last error. */
+  async #pullWithAnyAuth(
+    request: ImagePullRequest,
+    onResponse: (status: number) => void,
+  ): Promise<void> {
+    for (const [at, auth] of request.auths.entries()) {
+      try {
+        return await pullImage(this.#options.engine, { ...request, auth }, onResponse);
+      } catch (error) {
+        if (!(error instanceof DockerApiError) || at === request.auths.length - 1) throw error;
+      }
+    }
+  }
 }
 
 /** Reports whether an inspected image is for a platform such as `linux/arm/v7`. */

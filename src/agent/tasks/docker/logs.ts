@@ -9,6 +9,12 @@ import type { LogLine, TaskLogOptions } from "../../../model/workload/index.ts";
 
 const SPACE = 32;
 const LINE_END = 10;
+/** The engine stores a longer line in parts of this size, each with a timestamp. */
+const ENGINE_PART_BYTES = 16 * 1024;
+/** Longer lines stay split, since a progress bar may never write a newline. */
+const MAX_LINE_BYTES = 1024 * 1024;
+const MAX_TIMESTAMP_BYTES = 64;
+const TIMESTAMP = /^\d{4}-\d\d-\d\dT[\d:.]+Z $/;
 
 export interface ContainerLogsOptions {
   readonly engine: DockerClient;
@@ -54,11 +60,15 @@ export async function* streamContainerLogs({
     });
   if (stream === undefined) return;
   const reader = hasTerminal ? new TerminalReader() : new DockerFrameReader();
+  const joiner = new LineJoiner();
   try {
     for await (const chunk of stream as AsyncIterable<Buffer>) {
-      const lines = reader.take(chunk).map(parseLogLine);
+      const lines = joiner.join(reader.take(chunk));
       if (lines.length > 0) yield lines;
     }
+    const last = reader instanceof TerminalReader ? joiner.join(reader.flush()) : [];
+    const rest = [...last, ...joiner.flush()];
+    if (rest.length > 0) yield rest;
   } finally {
     stream.destroy();
   }
@@ -67,41 +77,68 @@ export async function* streamContainerLogs({
 /** Parses a log frame. The engine prefixes each line with a timestamp and a space. */
 function parseLogLine({ stream, payload }: DockerStreamFrame): LogLine {
   const spaceAt = payload.indexOf(SPACE);
-  const end = payload.at(-1) === LINE_END ? payload.length - 1 : payload.length;
+  const isPartial = payload.at(-1) !== LINE_END;
   return {
     stream: stream === 2 ? "stderr" : "stdout",
     at: parseJsonTime(payload.toString("latin1", 0, spaceAt)) || 0,
-    text: payload.subarray(spaceAt + 1, end),
+    text: payload.subarray(spaceAt + 1, isPartial ? undefined : -1),
+    ...(isPartial && { isPartial }),
   };
 }
 
-/**
- * Maximum length of a TTY log line. Longer lines are split, since a progress bar may never write a
- * newline.
- */
-const MAX_TERMINAL_LINE_BYTES = 1024 * 1024;
-const MAX_TIMESTAMP_BYTES = 64;
+/** Joins the parts of long lines. Parts of the two streams can alternate. */
+class LineJoiner {
+  readonly #unfinished = new Map<LogLine["stream"], LogLine>();
 
-/** Splits an unframed TTY stream into one frame per line. */
+  join(frames: readonly DockerStreamFrame[]): readonly LogLine[] {
+    return frames.map(parseLogLine).flatMap((part) => {
+      const start = this.#unfinished.get(part.stream);
+      const line =
+        start === undefined
+          ? part
+          : { ...part, at: start.at, text: Buffer.concat([start.text, part.text]) };
+      this.#unfinished.delete(part.stream);
+      if (line.isPartial !== true || line.text.length >= MAX_LINE_BYTES) return [line];
+      this.#unfinished.set(part.stream, line);
+      return [];
+    });
+  }
+
+  /** Returns the lines that the output ended in. */
+  flush(): readonly LogLine[] {
+    return [...this.#unfinished.values()];
+  }
+}
+
+/** Splits an unframed TTY stream into one frame for each line, or each part of a long line. */
 class TerminalReader {
   #rest: Buffer = Buffer.alloc(0);
 
   take(chunk: Buffer): readonly DockerStreamFrame[] {
-    const all = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+    this.#rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
     const frames: DockerStreamFrame[] = [];
-    let begin = 0;
-    for (let end = all.indexOf(LINE_END); end >= 0; end = all.indexOf(LINE_END, begin)) {
-      frames.push({ stream: 1, payload: all.subarray(begin, end + 1) });
-      begin = end + 1;
-    }
-    this.#rest = all.subarray(begin);
-    if (this.#rest.length > MAX_TERMINAL_LINE_BYTES) {
-      frames.push({ stream: 1, payload: this.#rest });
-      // Keep the timestamp prefix, so that the rest of the long line is emitted as a new line with
-      // the same timestamp.
-      const timestampEnd = this.#rest.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE) + 1;
-      this.#rest = this.#rest.subarray(0, timestampEnd);
-    }
+    for (let frame = this.#next(); frame !== undefined; frame = this.#next()) frames.push(frame);
     return frames;
+  }
+
+  flush(): readonly DockerStreamFrame[] {
+    return this.#rest.length === 0 ? [] : [{ stream: 1, payload: this.#rest }];
+  }
+
+  #next(): DockerStreamFrame | undefined {
+    const rest = this.#rest;
+    const stamp = rest.subarray(0, rest.subarray(0, MAX_TIMESTAMP_BYTES).indexOf(SPACE) + 1);
+    const partEnd = stamp.length + ENGINE_PART_BYTES;
+    const lineEnd = rest.subarray(0, partEnd + stamp.length).indexOf(LINE_END) + 1;
+    if (lineEnd > 0) {
+      this.#rest = rest.subarray(lineEnd);
+      return { stream: 1, payload: rest.subarray(0, lineEnd) };
+    }
+    if (rest.length < partEnd + stamp.length) return undefined;
+    // A log driver that stores whole lines does not repeat the timestamp, so add it in that case.
+    const next = rest.subarray(partEnd);
+    const hasStamp = TIMESTAMP.test(next.toString("latin1", 0, stamp.length));
+    this.#rest = hasStamp ? next : Buffer.concat([stamp, next]);
+    return { stream: 1, payload: rest.subarray(0, partEnd) };
   }
 }

@@ -28,7 +28,7 @@ const SINCE = {
 
 export interface ContainerMountBuilderOptions extends VolumeFileAccessorOptions {
   readonly files: TaskFileStore;
-  readonly hostFiles: Pick<FileSystem, "size">;
+  readonly hostFiles: Pick<FileSystem, "size" | "readAt">;
   readonly pausedList: PausedContainersFile;
 }
 

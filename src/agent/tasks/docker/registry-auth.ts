@@ -16,24 +16,27 @@ export function getRegistryHost(image: string): string {
 }
 
 /**
- * Returns the value of `X-Registry-Auth` for a container's image, or an empty string. Uses the pull
+ * Returns the values of `X-Registry-Auth` to try for a container's image, starting with the pull
  * secret entry that matches the image most specifically. A missing secret is skipped, since the
- * image may be public.
+ * image may be public. Without credentials, the only value is an empty string.
  */
-export function findRegistryAuth(work: TaskAssignment, spec: ContainerSpec): string {
+export function listRegistryAuths(work: TaskAssignment, spec: ContainerSpec): readonly string[] {
   const { Image: image = "", PullSecrets = [] } = spec;
   const host = getRegistryHost(image);
   const location = normalizeLocation(image.startsWith(`${host}/`) ? image : `${host}/${image}`);
-  const [best] = PullSecrets.flatMap((secret) =>
+  const matching = PullSecrets.flatMap((secret) =>
     Object.values(findSecretOrConfigEntries(work, secret) ?? {}).flatMap((file) =>
       parseAuths(file, secret.Name),
     ),
   )
     .filter(([prefix]) => isWithin(location, prefix))
     .sort(([one], [other]) => other.length - one.length);
-  if (best === undefined)
-    return (spec.PullOptions ?? getTaskView(work.task.spec).main.PullOptions)?.RegistryAuth ?? "";
-  const [, { auth, ...fields }] = best;
+  if (matching.length === 0)
+    return [(spec.PullOptions ?? getTaskView(work.task.spec).main.PullOptions)?.RegistryAuth ?? ""];
+  return [...new Set(matching.map(([, entry]) => encodeAuth(entry, host)))];
+}
+
+function encodeAuth({ auth, ...fields }: JsonObject, host: string): string {
   const [username, password] = Buffer.from(String(auth ?? ""), "base64")
     .toString("utf8")
     .split(/:(.*)/s);

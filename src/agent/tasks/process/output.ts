@@ -165,6 +165,7 @@ class StreamReader {
         stream: this.#stream,
         at: times[time]?.at ?? 0,
         text: bytes.subarray(begin, end),
+        ...(found < 0 && { isPartial: true }),
       });
       begin = end + 1;
     }

@@ -5,8 +5,9 @@ import {
   type DockerRequest,
 } from "../../../lib/docker-client/index.ts";
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import { isJsonObject } from "../../../lib/util/json.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ContainerSpec, ExecAction, StreamFrame } from "../../../model/workload/index.ts";
+import { parseContainerState } from "../docker/container-state.ts";
 import { type ContainerStreamTarget, forwardOutput, type StreamSession } from "./session.ts";
 
 /** The engine may close the output before it has recorded the exit code. */
@@ -64,7 +65,10 @@ export async function createExec(
   return `/exec/${String(created["Id"])}`;
 }
 
-/** Attaches to a container's main process. The exit code is 0 if the container keeps running. */
+/**
+ * Attaches to a container's main process. The exit code is 0 if the container keeps running.
+ * Rejects with code `bad-request` if the container has exited.
+ */
 export async function attachToContainer(
   { engine, dockerName, spec }: ContainerStreamTarget & { readonly spec: ContainerSpec },
   stdin: boolean,
@@ -74,6 +78,14 @@ export async function attachToContainer(
   const tty = spec.TTY === true;
   const query = `stream=1&stdout=1&stderr=1&stdin=${Number(stdin)}`;
   const connection = await hijack(engine, { path: `${path}/attach?${query}` }, signal);
+  // The engine accepts an attachment to an exited container, and waits for its next start.
+  const state = parseContainerState(
+    await engine.object({ method: "GET", path: `${path}/json`, signal }),
+  );
+  if (state.started && !state.running) {
+    connection.destroy();
+    throw new BadRequestError("Cannot attach: the container has exited");
+  }
   return {
     input: stdin ? connection : undefined,
     ...(tty && { resize: createResizer(engine, path) }),
@@ -83,8 +95,7 @@ export async function attachToContainer(
       const container = await engine
         .object({ method: "GET", path: `${path}/json`, signal })
         .catch(() => undefined);
-      const state = container?.["State"];
-      return isJsonObject(state) ? Number(state["ExitCode"] ?? 0) : 0;
+      return container === undefined ? 0 : (parseContainerState(container).info.exitCode ?? 0);
     },
   };
 }

@@ -115,9 +115,11 @@ async function execBesideProcess(
 }
 
 function sendLogs(batches: AsyncIterable<readonly LogLine[]>, timestamps: boolean): StreamSession {
-  const toFrame = ({ stream, at, text }: LogLine): StreamFrame => {
-    const prefix = timestamps ? `${formatFixedWidthNanoTime(at)} ` : "";
-    const data = Buffer.concat([Buffer.from(prefix), text, NEWLINE]);
+  let isMidLine = false;
+  const toFrame = ({ stream, at, text, isPartial = false }: LogLine): StreamFrame => {
+    const prefix = timestamps && !isMidLine ? `${formatFixedWidthNanoTime(at)} ` : "";
+    const data = Buffer.concat([Buffer.from(prefix), text, ...(isPartial ? [] : [NEWLINE])]);
+    isMidLine = isPartial;
     return { kind: stream === "stdout" ? "data" : "stderr", data };
   };
   return {

@@ -57,15 +57,18 @@ async function performNetworkAction(
   // Tasks rarely have a certificate for their IP address, so TLS is not verified.
   const request = { skipVerify: true, timeoutMs, signal };
   if (action.kind === "http") {
+    const url = new URL(`${action.scheme}://${address}`);
     const { status } = await web.request({
       ...request,
       method: "GET",
       url: `${action.scheme}://${address}${action.path}`,
       headers: buildHeaders(action.headers),
       direct: { namespace },
-      // Do not follow redirects, because a task could use them to make the agent send requests to
-      // any address.
-      followRedirects: false,
+      // A task must not be able to make the agent send requests to other addresses, or to the
+      // node's other ports.
+      followRedirects: (next) =>
+        action.followsRedirects &&
+        (work.run.sandbox.address === "" ? next.host === url.host : next.hostname === url.hostname),
       keepBytes: HEALTH_CHECK_OUTPUT_MAX_BYTES,
     });
     return status >= 200 && status < 400 ? undefined : `HTTP status ${status}`;

@@ -12,6 +12,7 @@ import {
   getContainerView,
   getStopGraceMs,
   getTaskView,
+  isComposeTask,
   type TaskRestart,
   withStopGrace,
 } from "../../../model/workload/index.ts";
@@ -23,6 +24,7 @@ import type {
   ContainerAttempt,
   TaskDriver,
   TaskExit,
+  TaskRuntimeInfo,
 } from "../interfaces.ts";
 import {
   MIN_STOP_GRACE_MS,
@@ -32,6 +34,7 @@ import {
   START_FAILED_EXIT_CODE,
 } from "../limits.ts";
 import type { ContainerActionDeps } from "./actions.ts";
+import { readExitOutput } from "./exit-output.ts";
 import { monitorContainer, runHooks } from "./probes.ts";
 import type { ContainerRecord } from "./record.ts";
 
@@ -46,6 +49,8 @@ export interface ContainerSupervisorDeps extends ContainerActionDeps {
   create(container: ContainerSupervisor, signal: AbortSignal): Promise<void>;
   readonly onAwaitingHealth: AwaitingHealthListener;
   onChange(): void;
+  /** Resolves when the condition holds after a change to the task, or when the signal aborts. */
+  waitUntil(condition: () => boolean, signal: AbortSignal): Promise<undefined>;
   /** Resolves once the current records are on disk. */
   save(): Promise<void>;
 }
@@ -113,7 +118,10 @@ export class ContainerSupervisor {
       signal.throwIfAborted();
       if (this.#status.state === "waiting") await this.#start(signal);
       else
-        this.#recordExit(await this.#explain(await this.#waitForExit(signal)), this.#host.restart);
+        await this.#finishRun(
+          await this.#explain(await this.#waitForExit(signal)),
+          this.#host.restart,
+        );
       await this.#host.save();
     }
   }
@@ -127,14 +135,19 @@ export class ContainerSupervisor {
     if (state === "exited") return;
     const info = await this.#terminate(since);
     if (info === undefined && state === "waiting") return;
-    if (state === "waiting") this.#setRunning(info?.containerId ?? "");
+    if (state === "waiting") this.#setRunning(info);
     // Only the driver can tell whether a container that lost its sandbox ended with its engine.
     const exit =
       info === undefined || restart?.kind === "new-task"
         ? await this.#host.driver.ended(this.work, NEVER_ABORTED)
         : { info, error: "" };
     const mayBeShutdown = this.#isInherited || restart?.kind === "in-place";
-    this.#recordExit(mayBeShutdown ? await this.#explain(exit) : exit, restart);
+    await this.#finishRun(mayBeShutdown ? await this.#explain(exit) : exit, restart);
+  }
+
+  async #finishRun(exit: TaskExit, restart: TaskRestart | undefined): Promise<void> {
+    const output = await readExitOutput(this.work, exit.info.exitCode ?? 0, this.#host);
+    this.#recordExit({ ...exit, output }, restart);
   }
 
   #explain(exit: TaskExit): Promise<TaskExit> {
@@ -156,24 +169,25 @@ export class ContainerSupervisor {
         (await driver.start(this.work, signal, onAwaitingHealth)) ??
         (await driver.ended(this.work, signal)).info;
       this.pid = info.pid;
-      this.#setRunning(info.containerId);
+      this.#setRunning(info);
     } catch (error) {
       crashOnBug(error);
       if (signal.aborted || isTransient(error)) throw error;
       const message = getErrorMessage(error);
-      this.#setRunning("");
+      this.#setRunning(undefined);
       this.#recordExit({ info: { exitCode: START_FAILED_EXIT_CODE }, error: message }, restart);
       if (this.#status.state === "waiting") this.setWaiting("start-failed", message);
     }
   }
 
-  #setRunning(containerId: string): void {
+  #setRunning(info: TaskRuntimeInfo | undefined): void {
     this.#isInherited = false;
     this.#update({
       state: "running",
       reason: undefined,
       message: undefined,
-      containerId,
+      containerId: info?.containerId ?? "",
+      imageId: info?.imageId || undefined,
       restarts: this.work.run.number,
       startedAt: this.#host.clock.wall(),
     });
@@ -221,24 +235,51 @@ export class ContainerSupervisor {
     );
   }
 
-  /** Runs the pre-stop hooks and stops the container. Both share the grace period. */
-  async #terminate(since: number): ReturnType<TaskDriver["stop"]> {
-    const { driver, clock } = this.#host;
+  /**
+   * Runs the pre-stop hooks and stops the container. Both share the grace period, which a user can
+   * shorten in the meantime.
+   */
+  async #terminate(since: number, runsHooks = true): ReturnType<TaskDriver["stop"]> {
+    const { driver, clock, waitUntil } = this.#host;
     const { work } = this;
-    const { preStop, stopGraceMs } = getContainerView(this.spec);
-    const graceMs = stopGraceMs ?? getStopGraceMs(getTaskView(work.task.spec).main);
+    const graceMs = this.#getGraceMs();
     const getLeftMs = (): number => since + graceMs - clock.now();
-    if (this.#status.state === "running") {
-      // A failed hook does not prevent the stop.
-      const limits = { timeoutMs: getLeftMs(), signal: NEVER_ABORTED };
-      await runHooks(preStop, work, { ...this.#host, ...limits });
-    }
-    const leftMs = Math.max(getLeftMs(), Math.min(graceMs, MIN_STOP_GRACE_MS));
-    const spec = withStopGrace(this.spec, leftMs);
-    return driver.stop({ ...work, run: { ...work.run, spec } });
+    const attempt = new AbortController();
+    const stop = async (): ReturnType<TaskDriver["stop"]> => {
+      if (runsHooks && this.#status.state === "running") {
+        // A failed hook does not prevent the stop.
+        const limits = { timeoutMs: getLeftMs(), signal: attempt.signal };
+        await runHooks(getContainerView(this.spec).preStop, work, { ...this.#host, ...limits });
+      }
+      if (attempt.signal.aborted) return undefined;
+      const leftMs = Math.max(getLeftMs(), Math.min(graceMs, MIN_STOP_GRACE_MS));
+      const overrides = work.task.stopGraceMs !== undefined && !isComposeTask(work.task);
+      const task = overrides ? { ...work.task, stopGraceMs: leftMs } : work.task;
+      return driver.stop({
+        ...work,
+        task,
+        run: { ...work.run, spec: withStopGrace(this.spec, leftMs) },
+      });
+    };
+    const shortened = waitUntil(() => this.#getGraceMs() < graceMs, attempt.signal);
+    const stopped = await Promise.race([stop().then((info) => ({ info })), shortened]).finally(() =>
+      attempt.abort(),
+    );
+    return stopped === undefined ? this.#terminate(since, false) : stopped.info;
   }
 
-  #recordExit({ info, error }: RunExit, restart: TaskRestart | undefined): void {
+  #getGraceMs(): number {
+    const { task } = this.work;
+    // The timeout of `compose stop` does not limit the hooks, so only the driver applies it.
+    const requested = isComposeTask(task) ? undefined : task.stopGraceMs;
+    return (
+      requested ??
+      getContainerView(this.spec).stopGraceMs ??
+      getStopGraceMs(getTaskView(task.spec).main)
+    );
+  }
+
+  #recordExit({ info, error, output }: RunExit, restart: TaskRestart | undefined): void {
     const finishedAt = this.#host.clock.wall();
     const lastExit: ContainerExit = {
       code: info.exitCode ?? 0,
@@ -246,6 +287,7 @@ export class ContainerSupervisor {
       finishedAt,
       ...(info.outOfMemory === true && { outOfMemory: true }),
       ...(error !== "" && { message: error }),
+      ...(output && { output }),
     };
     const wasStable = finishedAt - lastExit.startedAt >= RESTART_BACKOFF_RESET_MS;
     this.#shortRuns = wasStable ? 1 : this.#shortRuns + 1;
@@ -293,6 +335,7 @@ type StatusFields = { readonly [K in keyof ContainerStatus]?: ContainerStatus[K]
 interface RunExit {
   readonly info: Pick<TaskExit["info"], "exitCode" | "outOfMemory">;
   readonly error: string;
+  readonly output?: string;
 }
 
 const NEVER_ABORTED = new AbortController().signal;

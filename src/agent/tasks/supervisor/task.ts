@@ -80,6 +80,7 @@ export class TaskSupervisor implements TaskLifecycle {
       onAwaitingHealth: ({ containerId, pid }, failure) =>
         this.#onAwaitingHealth?.({ ...this.#getInfo(0), containerId, pid }, failure),
       onChange: () => this.#publish(),
+      waitUntil: (condition, signal) => this.#waitUntil(condition, signal),
       save: () => this.#save(),
     };
     this.#containers = containers.map(

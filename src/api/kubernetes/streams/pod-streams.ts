@@ -10,10 +10,21 @@ import {
   type TaskStream,
 } from "../../../model/workload/index.ts";
 import type { KubernetesApiOptions, PodStreamRequest, PodStreamServer } from "../interfaces.ts";
+import { CHANNEL_FORWARD_PROTOCOLS, forwardPortChannels } from "./channel-forward.ts";
 import { REMOTE_COMMAND_PROTOCOLS, serveRemoteCommand } from "./command.ts";
 import { PORT_FORWARD_PROTOCOL, PortForwarder } from "./port-forward.ts";
-import { getTaskRefForPod, parseLogRequest, parseRemoteCommandRequest } from "./requests.ts";
-import { acceptWebSocket, type HttpUpgradeRequest, writeToClient } from "./websocket.ts";
+import {
+  getTaskRefForPod,
+  parseForwardedPorts,
+  parseLogRequest,
+  parseRemoteCommandRequest,
+} from "./requests.ts";
+import {
+  acceptWebSocket,
+  type HttpUpgradeRequest,
+  listOfferedProtocols,
+  writeToClient,
+} from "./websocket.ts";
 
 const SPDY = "SPDY/3.1";
 
@@ -63,12 +74,18 @@ export class TaskBackedPodStreamServer implements PodStreamServer {
 
   #forwardPorts(podRequest: PodStreamRequest, upgrade: HttpUpgradeRequest): void {
     const task = getTaskRefForPod(podRequest.pod);
+    const connect = (port: number): Promise<TaskStream> =>
+      this.#open({ ...task, action: { kind: "connect", port } }, podRequest);
+    const logFailure = (error: unknown): void => this.#logFailure(error);
+    if (listOfferedProtocols(upgrade).some((name) => CHANNEL_FORWARD_PROTOCOLS.includes(name))) {
+      const ports = parseForwardedPorts(podRequest.query);
+      const webSocket = acceptWebSocket(upgrade, CHANNEL_FORWARD_PROTOCOLS, this.#options.clock);
+      if (webSocket !== undefined)
+        runInBackground(forwardPortChannels(webSocket, ports, connect), logFailure);
+      return;
+    }
     const client = this.#acceptSpdy(upgrade);
-    if (client === undefined) return;
-    const forwarder = new PortForwarder(client, (port) =>
-      this.#open({ ...task, action: { kind: "connect", port } }, podRequest),
-    );
-    runInBackground(forwarder.run(), (error) => this.#logFailure(error));
+    if (client !== undefined) runInBackground(new PortForwarder(client, connect).run(), logFailure);
   }
 
   /** kubectl tunnels SPDY through a WebSocket, whereas Go programs often use SPDY directly. */

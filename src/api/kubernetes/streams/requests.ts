@@ -5,6 +5,9 @@ import type { StreamRequest, TaskLogOptions } from "../../../model/workload/inde
 import type { PodStreamRequest } from "../interfaces.ts";
 import { parseBoolQueryParam } from "../request.ts";
 
+/** Each forwarded port takes two of the 256 channels of a WebSocket. */
+const MAX_CHANNEL_PORTS = 128;
+
 export interface LogRequest {
   readonly request: StreamRequest;
   readonly limitBytes: number;
@@ -69,6 +72,15 @@ export function parseRemoteCommandRequest({
       ? ({ kind: "exec", command, stdin, tty: parseBoolQueryParam(query, "tty") } as const)
       : ({ kind: "attach", stdin } as const);
   return { request: { ...getTaskRefForPod(pod), container, action }, stdout, stderr };
+}
+
+/** Returns the ports of a port-forward request that does not use SPDY. */
+export function parseForwardedPorts(query: URLSearchParams): readonly number[] {
+  const ports = query.getAll("ports").flatMap((list) => list.split(","));
+  const isPort = (text: string): boolean => /^[1-9]\d*$/.test(text) && Number(text) <= 65_535;
+  if (ports.length === 0 || ports.length > MAX_CHANNEL_PORTS || !ports.every(isPort))
+    throw createBadRequestError(`ports must list 1 to ${MAX_CHANNEL_PORTS} port numbers`);
+  return ports.map(Number);
 }
 
 function selectContainer({ metadata, spec }: Pod, query: URLSearchParams): string {

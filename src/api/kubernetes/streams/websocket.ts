@@ -33,7 +33,7 @@ export function acceptWebSocket(
   protocols: readonly string[],
   clock: Clock,
 ): WebSocket | undefined {
-  const offered = (message.headers[PROTOCOL_HEADER] ?? "").split(",").map((name) => name.trim());
+  const offered = listOfferedProtocols({ message });
   const protocol = protocols.find((name) => offered.includes(name));
   if (protocol === undefined)
     throw createBadRequestError(
@@ -51,6 +51,12 @@ export function acceptWebSocket(
     pingUntilClosed(webSocket, clock);
   });
   return accepted;
+}
+
+export function listOfferedProtocols({
+  message,
+}: Pick<HttpUpgradeRequest, "message">): readonly string[] {
+  return (message.headers[PROTOCOL_HEADER] ?? "").split(",").map((name) => name.trim());
 }
 
 function pingUntilClosed(webSocket: WebSocket, clock: Clock): void {

@@ -109,6 +109,7 @@ const valueSource = {
   Field: optional(
     oneOf<TaskField>("id", "name", "ordinal", "address", "node-name", "node-address"),
   ),
+  AsUid: optionalBooleanSchema,
   Data: optional(dataReference),
   Key: optionalStringSchema,
 };
@@ -121,6 +122,7 @@ const actionFields: FieldSchemas<ContainerAction> = {
       Path: stringSchema,
       Tls: optionalBooleanSchema,
       Headers: optional(list(record({ Name: nonEmptyStringSchema, Value: stringSchema }))),
+      FollowRedirects: optionalBooleanSchema,
     }),
   ),
   Tcp: optional(record({ Port: portReferenceSchema })),
@@ -241,13 +243,23 @@ export const containerFieldSchemas: FieldSchemas<ContainerSpec> = {
   ShmSize: optionalUintSchema,
   CpuShares: optionalUintSchema,
   CpuSet: optionalStringSchema,
+  ExitOutput: optional(
+    record({ Path: optionalStringSchema, FallBackToLogs: optionalBooleanSchema }),
+  ),
 };
 
 export const taskVolumeSchema = record<TaskVolume>({
   Name: nonEmptyStringSchema,
   Scratch: optional(record({ InMemory: optionalBooleanSchema, SizeBytes: optionalUintSchema })),
   Files: optional(
-    list(record({ Path: stringSchema, Mode: integerInRange(0, 0o777), ...valueSource })),
+    list(
+      record({
+        Path: stringSchema,
+        Mode: integerInRange(0, 0o777),
+        ...valueSource,
+        Metadata: optional(oneOf("labels", "annotations")),
+      }),
+    ),
   ),
   Nfs: optional(
     record({

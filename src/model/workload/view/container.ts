@@ -27,6 +27,7 @@ export type ActionView =
       readonly scheme: "http" | "https";
       readonly path: string;
       readonly headers: readonly (readonly [name: string, value: string])[];
+      readonly followsRedirects: boolean;
     }
   /** The spec has no action that this version knows. */
   | { readonly kind: "none" };
@@ -100,6 +101,7 @@ function toAction({ Exec, Sleep, Http, Grpc, Tcp }: ContainerAction): ActionView
     scheme: Http.Tls === true ? "https" : "http",
     path: Http.Path.startsWith("/") ? Http.Path : `/${Http.Path}`,
     headers: (Http.Headers ?? []).map(({ Name, Value }) => [Name, Value]),
+    followsRedirects: Http.FollowRedirects === true,
   };
 }
 

@@ -40,6 +40,8 @@ export type WorkloadMode =
       /** If absent, all completions may run at once. */
       readonly maxConcurrent: number | undefined;
       readonly maxFailures: number | undefined;
+      readonly backsOff: boolean;
+      readonly isWorkQueue: boolean;
     };
 
 export type UpdateStrategy = BatchStrategy | BudgetStrategy;
@@ -116,6 +118,8 @@ function toMode({ Replicated, Global, ReplicatedJob, GlobalJob }: ServiceMode): 
       completions: ReplicatedJob.TotalCompletions ?? 1,
       maxConcurrent: ReplicatedJob.MaxConcurrent,
       maxFailures: ReplicatedJob.MaxFailures,
+      backsOff: ReplicatedJob.BackOff === true,
+      isWorkQueue: ReplicatedJob.UntilSuccess === true,
     };
   if (Global !== undefined) return { kind: "global" };
   return { kind: "replicated", replicas: Replicated?.Replicas ?? 1 };

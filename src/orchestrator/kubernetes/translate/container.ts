@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import type {
   Container,
   EnvVar,
@@ -13,14 +14,20 @@ import type {
   Resources,
   Probe as TaskProbe,
 } from "../../../model/workload/index.ts";
+import { isProcessImage } from "../../../model/workload/index.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "../limits.ts";
 import { type PodContext, resolveFieldRef, resolveResourceVariable } from "./downward-api.ts";
 import { translateSecurityContext } from "./security.ts";
 import { secondsToNanos, toResources } from "./units.ts";
-import { toSecretOrConfigRef, translateMount } from "./volumes.ts";
+import { findVolume, toSecretOrConfigRef, translateMount } from "./volumes.ts";
 
 /** The smallest CPU limit that Linux can enforce. The kubelet also rounds up to this value. */
 const MIN_CPU_LIMIT_NANOS = 10_000_000;
+/** The range of CPU shares that Linux accepts. */
+const MIN_CPU_SHARES = 2;
+const MAX_CPU_SHARES = 262_144;
+/** Programs recognize probes by this header, for example to keep them out of their logs. */
+const PROBE_USER_AGENT = { Name: "User-Agent", Value: "kube-probe/1.34" };
 const PULL_POLICIES = { Always: "always", IfNotPresent: "missing", Never: "never" } as const;
 const PROTOCOLS = { TCP: "tcp", UDP: "udp", SCTP: "sctp" } as const;
 
@@ -47,6 +54,8 @@ export function translateContainer(pod: PodContext, container: Container): Conta
     Expansion: "variables",
     EnvSources: translateEnvironment(pod, container),
     Limits: translateLimits(container),
+    ...(!isProcessImage(container.image) && { CpuShares: toCpuShares(container) }),
+    ExitOutput: translateExitOutput(pod, container),
     StopGracePeriod: secondsToNanos(
       Math.min(pod.spec.terminationGracePeriodSeconds, MAX_TERMINATION_GRACE_SECONDS),
     ),
@@ -84,6 +93,31 @@ function translateLimits({ resources }: Container): Resources {
   return { ...limits, NanoCPUs: Math.max(limits.NanoCPUs, MIN_CPU_LIMIT_NANOS) };
 }
 
+/** Returns the container's weight under contention: 1024 for each core that it requests. */
+function toCpuShares({ resources }: Container): number {
+  const { NanoCPUs = 0 } = toResources({ ...resources?.limits, ...resources?.requests });
+  return Math.min(Math.max(Math.floor((NanoCPUs * 1024) / 1e9), MIN_CPU_SHARES), MAX_CPU_SHARES);
+}
+
+function translateExitOutput(
+  pod: PodContext,
+  container: Container,
+): NonNullable<ContainerSpec["ExitOutput"]> {
+  const { image, terminationMessagePath, terminationMessagePolicy, volumeMounts = [] } = container;
+  const path = posix.join("/", terminationMessagePath ?? "");
+  // The engine creates the file's mount point. That would fail in a read-only volume, and would
+  // leave a file behind in a volume that outlives the pod.
+  const isObstructed = volumeMounts.some(({ name, mountPath, readOnly }) => {
+    const relative = posix.relative(posix.join("/", mountPath), path);
+    const isScratch = findVolume(pod.spec.volumes ?? [], name)?.emptyDir !== undefined;
+    return relative === "" || (!relative.startsWith("..") && (readOnly === true || !isScratch));
+  });
+  return {
+    ...(path !== "/" && !isObstructed && !isProcessImage(image) && { Path: path }),
+    ...(terminationMessagePolicy === "FallbackToLogsOnError" && { FallBackToLogs: true }),
+  };
+}
+
 function translateEnvironment(
   pod: PodContext,
   { name, env = [], envFrom = [] }: Container,
@@ -116,8 +150,19 @@ function translateValue(
 }
 
 function translateProbe(probe: Probe): TaskProbe {
+  const action = translateHandler(probe);
+  const { Http } = action;
+  const { Headers = [] } = Http ?? {};
+  const hasUserAgent = Headers.some(({ Name }) => Name.toLowerCase() === "user-agent");
   return {
-    ...translateHandler(probe),
+    ...action,
+    ...(Http && {
+      Http: {
+        ...Http,
+        Headers: hasUserAgent ? Headers : [...Headers, PROBE_USER_AGENT],
+        FollowRedirects: true,
+      },
+    }),
     InitialDelay: secondsToNanos(probe.initialDelaySeconds ?? 0),
     Interval: secondsToNanos(probe.periodSeconds),
     Timeout: secondsToNanos(probe.timeoutSeconds),

@@ -5,18 +5,26 @@ import {
   type PodTemplateSpec,
   parseQuantity,
   type ResourceFieldSelector,
-  type StringMap,
 } from "../../../model/kubernetes/index.ts";
-import type { EnvSource, TaskField } from "../../../model/workload/index.ts";
+import {
+  type EnvSource,
+  type FileSource,
+  formatMetadataFile,
+  type TaskField,
+} from "../../../model/workload/index.ts";
 
 /** A pod template and the namespace in which it runs. */
 export interface PodContext extends PodTemplateSpec {
   readonly namespace: string;
+  /** The UID of a standalone pod. That of a controller's pod is derived from its task's ID. */
+  readonly uid?: string | undefined;
 }
+
+const METADATA_PATH = /^metadata\.(labels|annotations)(?:\['(.*)'\])?$/;
 
 const TASK_FIELDS: Readonly<Record<string, TaskField>> = {
   "metadata.name": "name",
-  "metadata.uid": "id",
+  "metadata.labels['batch.kubernetes.io/job-completion-index']": "ordinal",
   "metadata.labels['apps.kubernetes.io/pod-index']": "ordinal",
   "metadata.labels['statefulset.kubernetes.io/pod-name']": "name",
   "metadata.annotations['batch.kubernetes.io/job-completion-index']": "ordinal",
@@ -42,15 +50,29 @@ const NODE_RESOURCES: Readonly<
 export function resolveFieldRef(
   pod: PodContext,
   { fieldPath }: FieldSelector,
-): Pick<EnvSource, "Value" | "Field"> {
+): Pick<EnvSource, "Value" | "Field" | "AsUid"> {
+  if (fieldPath === "metadata.uid")
+    return pod.uid === undefined ? { Field: "id", AsUid: true } : { Value: pod.uid };
   const field = getOwnEntry(TASK_FIELDS, fieldPath);
   if (field !== undefined) return { Field: field };
   if (fieldPath === "metadata.namespace") return { Value: pod.namespace };
   if (fieldPath === "spec.serviceAccountName")
     return { Value: pod.spec.serviceAccountName ?? "default" };
-  const [, mapName, key] = /^metadata\.(labels|annotations)(?:\['(.*)'\])?$/.exec(fieldPath) ?? [];
+  const [, mapName, key] = METADATA_PATH.exec(fieldPath) ?? [];
   const map = (mapName === "labels" ? pod.metadata?.labels : pod.metadata?.annotations) ?? {};
-  return { Value: key === undefined ? formatMap(map) : (getOwnEntry(map, key) ?? "") };
+  return { Value: key === undefined ? formatMetadataFile(map) : (getOwnEntry(map, key) ?? "") };
+}
+
+/** Resolves the `fieldRef` of a file, which follows changes to the pod's labels and annotations. */
+export function resolveFileFieldRef(
+  pod: PodContext,
+  selector: FieldSelector,
+): Omit<FileSource, "Path" | "Mode"> {
+  const initial = resolveFieldRef(pod, selector);
+  const [, mapName, key] = METADATA_PATH.exec(selector.fieldPath) ?? [];
+  if (mapName === undefined || initial.Field !== undefined) return initial;
+  const Metadata = mapName === "labels" ? "labels" : "annotations";
+  return { ...initial, Metadata, ...(key !== undefined && { Key: key }) };
 }
 
 /**
@@ -88,11 +110,4 @@ export function resolveResourceVariable(
   const scaled = Math.round(divisor * capacity.scale);
   const Divisor = Math.min(Math.max(scaled, 1), Number.MAX_SAFE_INTEGER);
   return { Value: value, NodeResource: { Name: capacity.name, Divisor } };
-}
-
-function formatMap(map: StringMap): string {
-  return Object.entries(map)
-    .map(([key, value]) => `${key}=${JSON.stringify(value)}`)
-    .sort()
-    .join("\n");
 }

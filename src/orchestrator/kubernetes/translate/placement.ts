@@ -2,19 +2,17 @@ import {
   type NodeSelector,
   type PodAffinity,
   type PodAffinityTerm,
-  type PodSpec,
+  type PodTemplateSpec,
+  type StringMap,
+  type TopologySpreadConstraint,
   toLabelRequirements,
 } from "../../../model/kubernetes/index.ts";
 import type { LabelSelector, Placement, TaskAffinity } from "../../../model/workload/index.ts";
 
 const HOSTNAME_LABEL = "kubernetes.io/hostname";
 
-export function translatePlacement({
-  nodeName,
-  nodeSelector,
-  affinity,
-  topologySpreadConstraints = [],
-}: PodSpec): Placement {
+export function translatePlacement({ metadata, spec }: PodTemplateSpec): Placement {
+  const { nodeName, nodeSelector, affinity, topologySpreadConstraints = [] } = spec;
   const matchLabels = { ...nodeSelector, ...(nodeName && { [HOSTNAME_LABEL]: nodeName }) };
   const common = toLabelRequirements({ matchLabels });
   const required = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
@@ -23,7 +21,9 @@ export function translatePlacement({
   const affinities = [
     ...translateAffinity(affinity?.podAffinity, "attract"),
     ...translateAffinity(affinity?.podAntiAffinity, "repel"),
-    ...topologySpreadConstraints.flatMap((constraint) => translateTerm(constraint, "repel", false)),
+    ...topologySpreadConstraints.flatMap((constraint) =>
+      translateSpread(constraint, metadata?.labels ?? {}),
+    ),
   ];
   return {
     ...(selectors.some((selector) => selector.length > 0) && { NodeSelectors: selectors }),
@@ -58,6 +58,22 @@ function translateAffinity(
     ...required.flatMap((term) => translateTerm(term, effect, true)),
     ...preferred.flatMap(({ podAffinityTerm }) => translateTerm(podAffinityTerm, effect, false)),
   ];
+}
+
+function translateSpread(
+  constraint: TopologySpreadConstraint,
+  labels: StringMap,
+): readonly TaskAffinity[] {
+  const { maxSkew, minDomains = 1, matchLabelKeys = [], whenUnsatisfiable } = constraint;
+  const own = Object.entries(labels).filter(([key]) => matchLabelKeys.includes(key));
+  const ownRequirements = toLabelRequirements({ matchLabels: Object.fromEntries(own) });
+  return translateTerm(constraint, "repel", false).map((rule) => ({
+    ...rule,
+    Selector: [...rule.Selector, ...ownRequirements],
+    ...(whenUnsatisfiable === "DoNotSchedule" && {
+      Spread: { MaxSkew: maxSkew, MinDomains: minDomains },
+    }),
+  }));
 }
 
 function translateTerm(

@@ -9,7 +9,6 @@ import {
   type ContainerSpec,
   isProcessImage,
   type PortConfig,
-  type Resources,
   type ServiceSpec,
   type TaskSpec,
 } from "../../../model/workload/index.ts";
@@ -19,8 +18,8 @@ import type { Steps } from "../steps.ts";
 import { toProtocol, translateContainer } from "./container.ts";
 import type { PodContext } from "./downward-api.ts";
 import { translatePlacement } from "./placement.ts";
+import { sumRequests } from "./requests.ts";
 import { NO_LINKS, translateServiceLinks } from "./service-links.ts";
-import { toResources } from "./units.ts";
 import { toSecretOrConfigRef, translateVolumes } from "./volumes.ts";
 
 /** The container label that records which pod template a task was translated from. */
@@ -38,6 +37,7 @@ export interface PodSource {
   /** The revision of the pod template. Tasks are replaced only when the revision changes. */
   readonly revision: string;
   readonly instance: NonNullable<TaskSpec["Instance"]>;
+  readonly uid?: PodContext["uid"];
 }
 
 export function getTaskRevision({ ContainerSpec: container }: TaskSpec): string | undefined {
@@ -54,9 +54,9 @@ export function withTemplateLabels(template: PodTemplateSpec, labels: StringMap)
 /** Translates a pod template. Returns `undefined` until the pod network exists. */
 export function* translatePod(
   pass: ReconcileContext,
-  { template, revision, instance }: PodSource,
+  { template, revision, instance, uid }: PodSource,
 ): Steps<Pick<ServiceSpec, "TaskTemplate" | "EndpointSpec"> | undefined> {
-  const pod = { ...template, namespace: pass.namespace };
+  const pod = { ...template, namespace: pass.namespace, uid };
   const { spec } = pod;
   const isProcess = spec.containers.every(({ image }) => isProcessImage(image));
   const networkId = isProcess ? "" : findNetwork(pass, spec);
@@ -93,8 +93,9 @@ export function* translatePod(
     Namespace: pod.namespace,
     Labels: pod.metadata?.labels ?? {},
     Instance: { ...instance, Prefix: prefix },
-    Resources: { Reservations: sumRequests(spec) },
-    Placement: translatePlacement(spec),
+    // As in Kubernetes, a container cannot exceed its memory limit by swapping.
+    Resources: { Reservations: sumRequests(spec), ...(!isProcess && { SwapBytes: 0 }) },
+    Placement: translatePlacement(pod),
     Networks: isProcess ? [] : [{ Target: networkId }],
     ForceUpdate: 0,
     Runtime: "container",
@@ -154,25 +155,6 @@ function translateDns({ namespace, spec }: PodContext): NonNullable<ContainerSpe
     Search: [...domains, ...searches],
     Options: all.map(({ name = "", value }) => (value === undefined ? name : `${name}:${value}`)),
   };
-}
-
-/**
- * Returns a pod's effective resource requests. For each resource, this is the sum over the
- * containers that run concurrently, or the largest request of an init container if that is greater.
- */
-function sumRequests({ containers, initContainers = [] }: PodSpec): Resources {
-  const getRequests = ({ resources }: Container): Resources =>
-    toResources({ ...resources?.limits, ...resources?.requests });
-  const running = [
-    ...containers,
-    ...initContainers.filter(({ restartPolicy }) => restartPolicy === "Always"),
-  ];
-  const total = (name: "NanoCPUs" | "MemoryBytes"): number =>
-    Math.max(
-      running.reduce((sum, container) => sum + (getRequests(container)[name] ?? 0), 0),
-      ...initContainers.map((container) => getRequests(container)[name] ?? 0),
-    );
-  return { NanoCPUs: total("NanoCPUs"), MemoryBytes: total("MemoryBytes") };
 }
 
 function listHostPorts(spec: PodSpec): readonly PortConfig[] {

@@ -15,7 +15,7 @@ import type {
   TaskVolume,
 } from "../../../model/workload/index.ts";
 import { qualifyName } from "../objects.ts";
-import { type PodContext, resolveFieldRef, resolveResourceFieldRef } from "./downward-api.ts";
+import { type PodContext, resolveFileFieldRef, resolveResourceFieldRef } from "./downward-api.ts";
 
 const PROPAGATIONS: Readonly<Record<string, string>> = {
   HostToContainer: "rslave",
@@ -88,7 +88,7 @@ export function translateMount(pod: PodContext, mount: VolumeMount): Mount {
 const volumeCache = new WeakMap<readonly Volume[], ReadonlyMap<string, Volume>>();
 
 /** Looks a volume up in an index, because a pod can have thousands of volumes and mounts. */
-function findVolume(volumes: readonly Volume[], name: string): Volume | undefined {
+export function findVolume(volumes: readonly Volume[], name: string): Volume | undefined {
   const byName = volumeCache.get(volumes) ?? new Map(volumes.map((each) => [each.name, each]));
   volumeCache.set(volumes, byName);
   return byName.get(name);
@@ -139,7 +139,7 @@ function listFieldFiles(
   return (source?.items ?? []).map(({ path, mode = defaultMode, fieldRef, resourceFieldRef }) => ({
     Path: path,
     Mode: mode,
-    ...(fieldRef && resolveFieldRef(pod, fieldRef)),
+    ...(fieldRef && resolveFileFieldRef(pod, fieldRef)),
     ...(resourceFieldRef && { Value: resolveResourceFieldRef(pod, resourceFieldRef) }),
   }));
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildContainerConfig } from "../../../../src/agent/tasks/docker/container.ts";
 import { chooseNameServers } from "../../../../src/agent/tasks/docker/name-servers.ts";
-import { findRegistryAuth } from "../../../../src/agent/tasks/docker/registry-auth.ts";
+import { listRegistryAuths } from "../../../../src/agent/tasks/docker/registry-auth.ts";
 import {
   capCpuLimit,
   checkSecurityOptionsSupported,
@@ -125,7 +125,7 @@ describe("pull secrets", () => {
   ] as const;
   for (const [Image, username] of cases) {
     it(`select ${username ?? "no"} credentials for ${Image}`, () => {
-      const auth = findRegistryAuth(
+      const [auth = ""] = listRegistryAuths(
         { task: task({}), assigned: { ...NOTHING, secrets } },
         { Image, PullSecrets },
       );
@@ -174,6 +174,12 @@ describe("variable expansion", () => {
       { Type: "task", Source: "v", VolumeOptions: { Subpath: "logs-n/$(DIR)" } },
       { Type: "bind", Source: "/srv/n" },
     ]);
+  });
+
+  it("ends a reference at the first closing parenthesis", () => {
+    const unchanged = ["$(cat $(NODE))", "$(( $$ + 1 ))", "$(".repeat(100_000)];
+    const { Args } = expand({ ...withVariables, Args: [...unchanged, "$(NODE) $( $$"] });
+    assert.deepEqual(Args, [...unchanged, "n $( $"]);
   });
 
   it("rejects a mount path with an undefined or mutable variable, or with .. after expansion", () => {

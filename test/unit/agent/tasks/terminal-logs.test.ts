@@ -44,3 +44,31 @@ it("returns no lines for a missing container or a write-only log driver, and rep
   for (const status of [404, 501]) assert.equal((await readFirst(status)).done, true);
   await assert.rejects(readFirst(500), /the reason/);
 });
+
+for (const hasTerminal of [false, true])
+  it(`joins the parts of a long line and marks an unterminated one, ${hasTerminal ? "with" : "without"} a terminal`, async () => {
+    const part = "x".repeat(16_384);
+    const chunks = [part, part, "\n", "last"].map((text) => {
+      const payload = Buffer.from(`2024-01-01T00:00:00.000000000Z ${text}`);
+      const header = Buffer.of(1, 0, 0, 0, 0, 0, payload.length >> 8, payload.length);
+      return hasTerminal ? payload : Buffer.concat([header, payload]);
+    });
+    const engine = { stream: async () => Readable.from(chunks) } as unknown as DockerClient;
+    const { signal } = new AbortController();
+    const lines: LogLine[] = [];
+    for await (const batch of streamContainerLogs({
+      engine,
+      container: "c",
+      hasTerminal,
+      logOptions,
+      signal,
+    }))
+      lines.push(...batch);
+    assert.deepEqual(
+      lines.map(({ text, isPartial }) => [String(text), isPartial]),
+      [
+        [part + part, undefined],
+        ["last", true],
+      ],
+    );
+  });

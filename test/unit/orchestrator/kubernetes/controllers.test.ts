@@ -183,7 +183,7 @@ describe("Jobs", () => {
   it("fails after backoffLimit and keeps the failed pods", async () => {
     await using swarm = await KubeSwarm.start({ behaviour: { ends: () => "failed" } });
     swarm.apply("Job", "work", { spec: { template, backoffLimit: 1 } });
-    await swarm.run(4000);
+    await swarm.run(12_000);
     assert.deepEqual(listReasons(swarm.get("Job", "work")), ["BackoffLimitExceeded"]);
     assert.deepEqual(
       swarm.list("Pod").map(({ status }) => status?.phase),

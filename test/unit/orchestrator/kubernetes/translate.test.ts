@@ -31,6 +31,17 @@ describe("the translation of a pod", () => {
     assert.deepEqual(Limits, { NanoCPUs: 10_000_000 });
   });
 
+  it("gives a container CPU shares in proportion to its request", async () => {
+    const { CpuShares } = await translate({ resources: { requests: { cpu: "100m" } } });
+    assert.equal(CpuShares, 102);
+  });
+
+  it("mounts no termination log inside a read-only volume", async () => {
+    const volumeMounts = [{ name: "dev", mountPath: "/dev", readOnly: true }];
+    const volumes = [{ name: "dev", hostPath: { path: "/dev" } }];
+    assert.deepEqual((await translate({ volumeMounts }, { volumes })).ExitOutput, {});
+  });
+
   it("refers to the node's capacity only for a limit that is not set", async () => {
     const env = ["limits.cpu", "limits.memory", "requests.cpu"].map((resource) => ({
       name: resource,

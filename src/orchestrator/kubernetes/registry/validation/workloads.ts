@@ -1,4 +1,3 @@
-import { getNextCronTime } from "../../../../lib/platform/index.ts";
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import {
   type CronJob,
@@ -16,6 +15,7 @@ import {
   toLabelRequirements,
 } from "../../../../model/kubernetes/index.ts";
 import { getNestedField, omitFields } from "../../../../model/kubernetes/schema/index.ts";
+import { getNextDueTime } from "../../cron-schedule.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateCountOrPercentage, validateSelector } from "./common.ts";
 import { validateClaimSpec } from "./data.ts";
@@ -233,7 +233,7 @@ function findScheduleProblem(schedule: string): string | undefined {
 
 function isValidSchedule(schedule: string, timeZone: string): boolean {
   try {
-    getNextCronTime({ expression: schedule, timeZone }, 0);
+    getNextDueTime({ schedule, timeZone, origin: 0 }, 0);
     return true;
   } catch {
     return false;

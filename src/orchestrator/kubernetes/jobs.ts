@@ -13,8 +13,14 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../model/workload/index.ts";
+import { isTaskTerminal } from "../plan/index.ts";
 import { recordEvent } from "./events.ts";
-import { findCondition, omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
+import {
+  findCondition,
+  omitZeroCounters,
+  setConditionTransitionTimes,
+  toConditionStatus,
+} from "./objects.ts";
 import { findService } from "./orphans.ts";
 import { countPods, isLive, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -90,12 +96,13 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
     const type = outcome.type === "Failed" ? "Warning" : "Normal";
     recordEvent(pass, job, { type, reason: outcome.reason ?? "", message: outcome.message ?? "" });
   }
-  const suspended = { type: "Suspended", status: "True", reason: "JobSuspended" } as const;
-  const state = outcome ?? (spec.suspend === true ? suspended : undefined);
+  const conditions = buildConditions(job, outcome);
   const status = {
-    ...(state && {
-      conditions: setConditionTransitionTimes([state], job.status?.conditions, pass.now),
+    ...(conditions.length > 0 && {
+      conditions: setConditionTransitionTimes(conditions, job.status?.conditions, pass.now),
     }),
+    ...(isIndexed && succeeded > 0 && { completedIndexes: formatCompletedIndexes(tasks) }),
+    terminating: tasks.filter((task) => !isLive(task) && !isTaskTerminal(task)).length,
     ...(startTime && { startTime }),
     ...(outcome?.type === "Complete" && {
       completionTime: job.status?.completionTime ?? formatTime(pass.now),
@@ -112,6 +119,39 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
   };
   pass.put({ ...job, status });
   expireJob(pass, { ...job, status });
+}
+
+function buildConditions(
+  { spec, status }: Job,
+  outcome: Condition | undefined,
+): readonly Condition[] {
+  const isSuspended = spec.suspend === true && outcome === undefined;
+  const wasSuspended = findCondition(status?.conditions, "Suspended") !== undefined;
+  const suspension = {
+    type: "Suspended",
+    status: toConditionStatus(isSuspended),
+    reason: isSuspended ? "JobSuspended" : "JobResumed",
+  };
+  // Kubernetes announces each outcome with a condition of its own, for which clients may wait.
+  const type = outcome?.type === "Complete" ? "SuccessCriteriaMet" : "FailureTarget";
+  return [
+    ...(isSuspended || wasSuspended ? [suspension] : []),
+    ...(outcome === undefined ? [] : [{ ...outcome, type }, outcome]),
+  ];
+}
+
+/** Lists the indexes that have succeeded, with three or more in a row as a range: `0,1,3-5`. */
+function formatCompletedIndexes(tasks: readonly TaskRow[]): string {
+  const done = new Set(
+    tasks.filter(({ status }) => status.state === "complete").map(getReplicaOrdinal),
+  );
+  const firsts = [...done].filter((index) => !done.has(index - 1)).sort((a, b) => a - b);
+  const runs = firsts.map((first) => {
+    let last = first;
+    while (done.has(last + 1)) last += 1;
+    return last === first ? first : `${first}${last === first + 1 ? "," : "-"}${last}`;
+  });
+  return runs.join(",");
 }
 
 function countTasks(tasks: readonly TaskRow[], state: TaskRow["status"]["state"]): number {

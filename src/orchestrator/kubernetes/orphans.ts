@@ -27,13 +27,16 @@ export function findService(pass: ReconcileContext, workload: KubeObject): Servi
 }
 
 /**
- * Removes the service of a deleted workload, unless it still runs orphaned pods or another workload
- * is about to take it over.
+ * Removes the service of a deleted workload, unless it still runs orphaned pods, another workload is
+ * about to take it over, or its standalone pod is held by a finalizer.
  */
 export function* removeUnusedServices(pass: ReconcileContext): Steps {
   for (const service of pass.listOwned("services")) {
-    const isOrphaning = findOwner(pass, service)?.metadata.finalizers?.includes("orphan") === true;
-    if (hasActiveOwner(pass, service) || isOrphaning) continue;
+    const owner = findOwner(pass, service);
+    const { finalizers } = owner?.metadata ?? {};
+    const isHeld =
+      owner?.kind === "Pod" ? finalizers !== undefined : finalizers?.includes("orphan");
+    if (hasActiveOwner(pass, service) || isHeld) continue;
     const isKept = (pod: Pod): boolean =>
       findController(pod) === undefined || isAwaitingAdoption(pass, pod);
     if (yield* hasPod(pass, service, isKept)) continue;

@@ -32,6 +32,11 @@ const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   backoff: "CrashLoopBackOff",
 };
 
+const UNREADY_REASONS: Readonly<Record<string, string>> = {
+  Succeeded: "PodCompleted",
+  Failed: "PodFailed",
+};
+
 export function isPodFinished({ status }: Pod): boolean {
   return status?.phase === "Succeeded" || status?.phase === "Failed";
 }
@@ -56,7 +61,10 @@ export function buildPodStatus(
 ): PodStatus {
   const withTransitionTimes = (conditions: readonly Condition[]): readonly Condition[] =>
     setConditionTransitionTimes(conditions, pod.status?.conditions, pass.now);
-  const base = { qosClass: getQosClass(pod.spec) };
+  const base = {
+    qosClass: getQosClass(pod.spec),
+    observedGeneration: pod.metadata.generation ?? 1,
+  };
   if (task === undefined || needsScheduling(task)) {
     const message = task?.status.error;
     if (!message || mayAwaitClaims(pass, pod, task)) return { ...base, phase: "Pending" };
@@ -83,18 +91,24 @@ export function buildPodStatus(
   const waitReason = isInitialized ? "ContainerCreating" : "PodInitializing";
   const hostIP = node?.status.address;
   const podIP = getPodAddress(task) ?? (task.status.state === "running" ? hostIP : undefined);
+  const phase = getPhase(task);
   const readiness = {
     status: toConditionStatus(isReady),
-    ...(!isReady && {
-      reason: task.status.state === "complete" ? "PodCompleted" : "ContainersNotReady",
-    }),
+    ...(!isReady && { reason: UNREADY_REASONS[phase] ?? "ContainersNotReady" }),
   };
+  const hasSandbox =
+    !isTaskTerminal(task) && (task.status.state === "running" || !!task.status.address);
   return {
     ...base,
-    phase: getPhase(task),
+    phase,
     ...(task.status.state === "rejected" && { reason: "Rejected", message: task.status.error }),
     conditions: withTransitionTimes([
-      { type: "Initialized", status: toConditionStatus(isInitialized) },
+      { type: "PodReadyToStartContainers", status: toConditionStatus(hasSandbox) },
+      {
+        type: "Initialized",
+        status: toConditionStatus(isInitialized),
+        ...(phase === "Succeeded" && { reason: "PodCompleted" }),
+      },
       { type: "Ready", ...readiness },
       { type: "ContainersReady", ...readiness },
       { type: "PodScheduled", status: "True" },
@@ -124,8 +138,13 @@ function getPodAddress({ networks }: TaskRow): string | undefined {
 
 function getPhase(task: TaskRow): NonNullable<PodStatus["phase"]> {
   if (task.status.state === "complete") return "Succeeded";
-  if (isTaskTerminal(task)) return "Failed";
-  return task.status.state === "running" ? "Running" : "Pending";
+  const { state, containers = [] } = task.status;
+  const hasStoppedCleanly =
+    state === "shutdown" &&
+    containers.length > 0 &&
+    containers.every((each) => each.state === "exited" && each.lastExit?.code === 0);
+  if (isTaskTerminal(task)) return hasStoppedCleanly ? "Succeeded" : "Failed";
+  return state === "running" ? "Running" : "Pending";
 }
 
 /**
@@ -158,15 +177,19 @@ function buildContainerStatus(
 ): ContainerStatus {
   const status = task.status.containers?.find((each) => each.name === name);
   const previous = status?.state === "exited" ? undefined : status?.lastExit;
+  const containerID = status?.containerId ? `docker://${status.containerId}` : undefined;
+  const state = inferredExit ?? buildContainerState(status, waitReason);
+  const { terminated } = state;
   return {
     name,
     image,
     imageID: status?.imageId ? `docker://${status.imageId}` : "",
-    ...(status?.containerId && { containerID: `docker://${status.containerId}` }),
-    ready: status?.ready === true && !isTaskTerminal(task),
+    ...(containerID && { containerID }),
+    // An init container that has succeeded stays ready.
+    ready: status?.ready === true && (status.state === "exited" || !isTaskTerminal(task)),
     started: status?.started === true,
     restartCount: status?.restarts ?? 0,
-    state: inferredExit ?? buildContainerState(status, waitReason),
+    state: terminated && containerID ? { terminated: { ...terminated, containerID } } : state,
     lastState: previous === undefined ? {} : buildTerminatedState(previous),
   };
 }

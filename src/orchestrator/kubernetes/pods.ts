@@ -150,7 +150,7 @@ function createPod(
   name: string,
   { controller, template }: PodOwnerAndTemplate,
 ): Pod {
-  const hostname = getOrdinalHostname(task);
+  const hostname = task.spec.Instance?.Suffix === "ordinal" ? name : getOrdinalHostname(task);
   const spec = { ...applyPodDefaults(template.spec), ...(hostname && { hostname }) };
   const header = pass.buildHeader("Pod", name, {
     uid: deriveUid(task.id),
@@ -282,12 +282,7 @@ function isForced({ metadata, spec }: Pod): boolean {
  * never replaced.
  */
 function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
-  if (isTerminating(pod)) {
-    const task = findPodTask(pass, pod);
-    if (task !== undefined) putTask(pass, task, withDeletionGrace(task, pod));
-    if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, task);
-    return;
-  }
+  if (isTerminating(pod)) return stopStandalonePod(pass, pod);
   if (isPodFinished(pod)) return;
   // Derive the revision from the images, because they are the only mutable pod fields that require
   // new containers.
@@ -314,4 +309,24 @@ function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
     task === undefined ? pod : withAnnotation(pod, TASK_ID_ANNOTATION, task.id),
     task,
   );
+}
+
+/**
+ * Stops a deleted standalone pod. Normally the removal of its service does that. The service of a
+ * pod with finalizers remains, so that the pod can report how its task ended.
+ */
+function stopStandalonePod(pass: ReconcileContext, stored: Pod): void {
+  const task = findPodTask(pass, stored);
+  const pod = task === undefined || isPodFinished(stored) ? stored : updatePod(pass, stored, task);
+  if (task !== undefined) {
+    const reason = {
+      kind: "stopped",
+      at: pass.now,
+      by: "policy",
+      message: "the pod was deleted",
+    } as const;
+    const stopped: TaskRow = isLive(task) ? { ...task, desiredState: "shutdown", reason } : task;
+    putTask(pass, task, withDeletionGrace(stopped, pod));
+  }
+  if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, task);
 }

@@ -4,7 +4,7 @@ import type {
   ReplicaStatus,
   ReplicationController,
 } from "../../model/kubernetes/index.ts";
-import type { TaskRow } from "../../model/workload/index.ts";
+import { getTaskLabels, type TaskRow } from "../../model/workload/index.ts";
 import { omitZeroCounters } from "./objects.ts";
 import { countPods, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -54,9 +54,13 @@ export function buildReplicaStatus(
   live: readonly TaskRow[],
 ): ReplicaStatus {
   const counts = countPods(pass, live, spec.minReadySeconds);
+  const wanted = Object.entries(spec.template.metadata?.labels ?? {});
+  const fullyLabeled = live.filter((task) =>
+    wanted.every(([key, value]) => getTaskLabels(task)[key] === value),
+  );
   return {
     observedGeneration: metadata.generation ?? 0,
-    ...omitZeroCounters({ ...counts, fullyLabeledReplicas: counts.replicas }),
+    ...omitZeroCounters({ ...counts, fullyLabeledReplicas: fullyLabeled.length }),
     replicas: counts.replicas,
   };
 }

@@ -17,9 +17,14 @@ it("tries each matching pull secret until the registry accepts one", async () =>
     },
   };
   const names = ["old", "new", "spare"];
-  const secrets = names.map((username) => dataRow(username, { config: JSON.stringify({ "registry.invalid": { username } }) }));
+  const secrets = names.map((username) =>
+    dataRow(username, { config: JSON.stringify({ "registry.invalid": { username } }) }),
+  );
   const image = "registry.invalid/app";
-  const spec = { Image: image, PullSecrets: names.map((Name) => ({ Kind: "secret", Name }) as const) };
+  const spec = {
+    Image: image,
+    PullSecrets: names.map((Name) => ({ Kind: "secret", Name }) as const),
+  };
   const work = { task: task(spec), assigned: { secrets, configs: [], networks: [] } };
   const options = { engine, pulledImages: { recordPull: async () => undefined } };
   const puller = new ImagePuller(options as unknown as ImagePullerOptions);

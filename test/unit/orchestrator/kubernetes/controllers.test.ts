@@ -184,7 +184,10 @@ describe("Jobs", () => {
     await using swarm = await KubeSwarm.start({ behaviour: { ends: () => "failed" } });
     swarm.apply("Job", "work", { spec: { template, backoffLimit: 1 } });
     await swarm.run(12_000);
-    assert.deepEqual(listReasons(swarm.get("Job", "work")), ["BackoffLimitExceeded"]);
+    assert.deepEqual(listReasons(swarm.get("Job", "work")), [
+      "BackoffLimitExceeded",
+      "BackoffLimitExceeded",
+    ]);
     assert.deepEqual(
       swarm.list("Pod").map(({ status }) => status?.phase),
       ["Failed", "Failed"],

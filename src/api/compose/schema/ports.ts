@@ -75,9 +75,12 @@ function pairPorts(
   [target, lastTarget]: PortRange,
   published: PortRange | undefined,
   at: SourceLocation,
-  { dialect, diagnostics }: YamlDecodeContext,
+  { budget, dialect, diagnostics }: YamlDecodeContext,
 ): readonly Pick<ComposePort, "target" | "published">[] {
-  const offsets = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
+  const offsets = (count: number): number[] => {
+    budget.spend(count * EXPANDED_VALUES_PER_PORT, at);
+    return Array.from({ length: count }, (_, index) => index);
+  };
   const targetCount = lastTarget - target + 1;
   if (published === undefined)
     return offsets(targetCount).map((offset) => ({ target: target + offset }));
@@ -103,7 +106,6 @@ export const portListDecoder: YamlDecoder<readonly ComposePort[]> = (list, conte
     const { target, published, host_ip, name, protocol = "tcp", mode = "ingress" } = ranges;
     const pairs = pairPorts(target, published, value.at, context);
     total += pairs.length;
-    context.budget.spend(pairs.length * EXPANDED_VALUES_PER_PORT, value.at);
     const common = {
       protocol,
       mode,

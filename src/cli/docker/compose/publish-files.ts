@@ -97,14 +97,17 @@ export async function republishFiles(
 
 /**
  * Warns that a command in a task, such as a reload, does not see edits to its copied files. Returns
- * whether there are any.
+ * whether there are any. Skips the files of `deployed`, a project whose edits have been deployed.
  */
 export async function warnAboutEditedFiles(
   terminal: Terminal,
   { spec }: Pick<TaskRow, "spec">,
+  deployed?: { readonly directory: string },
 ): Promise<boolean> {
   const main = spec.ContainerSpec ?? {};
-  const packed = await packMounts(listCopiedMounts(main));
+  const packed = await packMounts(
+    listCopiedMounts(main).filter((mount) => !(deployed && isProjectMount(deployed, mount))),
+  );
   // The project's directory may be on another machine.
   if (typeof packed === "string") return false;
   const edited = selectEdited(main, packed);

@@ -73,7 +73,7 @@ export const composeStartCommand: DockerCommand = {
     const stopped = services.filter((row) => needsStart(row, selection.contents));
     for (const row of stopped) await deployEditedFiles(call, selection, row);
     const code = await startServices(call, selection.name, services, "start");
-    return code || (selection.project ? 0 : await checkCopiedFiles(call, stopped));
+    return code || checkCopiedFiles(call, stopped, selection.project);
   },
 };
 
@@ -99,7 +99,7 @@ export const composeRestartCommand: DockerCommand = {
       const code = await restartServices(call, selection, wave);
       if (code !== 0) return code;
     }
-    return selection.project ? 0 : checkCopiedFiles(call, services);
+    return checkCopiedFiles(call, services, selection.project);
   },
 };
 
@@ -260,12 +260,14 @@ async function deployEditedFiles(
 
 /** Names the edits that the services' copied files lack. Returns the exit code 1 if there are any. */
 async function checkCopiedFiles(
-  { terminal }: DockerCommandContext,
+  { flags, terminal }: DockerCommandContext,
   services: readonly ServiceRow[],
+  deployed?: Selection["project"],
 ): Promise<number> {
+  if (flags.bool("dry-run")) return 0;
   let code = 0;
   for (const { spec } of services)
-    if (await warnAboutEditedFiles(terminal, { spec: spec.TaskTemplate })) code = 1;
+    if (await warnAboutEditedFiles(terminal, { spec: spec.TaskTemplate }, deployed)) code = 1;
   return code;
 }
 

@@ -15,7 +15,12 @@ import {
   isResourceKind,
   type Kind,
 } from "./kubernetes/index.ts";
-import { declareResponseType, defineReadMethod, defineWriteMethod } from "./method.ts";
+import {
+  declareResponseType,
+  defineLeaderQueryMethod,
+  defineReadMethod,
+  defineWriteMethod,
+} from "./method.ts";
 import type { ResourceChange, ResourceRow } from "./resources.ts";
 
 /** Selects objects of one kind. An empty namespace or name selects all. */
@@ -43,6 +48,8 @@ export interface ObjectWritePrivileges {
   readonly isOperator: boolean;
   /** Reports whether the token may add instances to a service of the catalog. */
   canRegister(service: string): boolean;
+  /** The caller's identity. It is absent unless RBAC applies to the caller. */
+  readonly user?: { readonly username: string; readonly groups: readonly string[] };
 }
 
 /** The result of a write. `index` is the object's new `resourceVersion`. */
@@ -75,6 +82,23 @@ export const RESOURCE_METHODS = {
   "Kubernetes.Enable": defineWriteMethod(
     { rotate: booleanSchema },
     declareResponseType<{ readonly token: string }>(),
+  ),
+  /**
+   * Records where a server serves the API, or with port 0 that it does not. `secret` is the
+   * administrator's bearer token, which the server reads from its store. Fails with code
+   * `unavailable` until all servers are upgraded.
+   */
+  "Kubernetes.Announce": defineWriteMethod(
+    { secret: stringSchema, agentId: stringSchema, host: stringSchema, port: nonNegativeIntSchema },
+    declareResponseType<undefined>(),
+  ),
+  /**
+   * Issues the service account tokens for a task of the calling node, in the order of
+   * `listTokenFiles`. A token is empty if its account is missing or opts out. Nothing is stored.
+   */
+  "Kubernetes.TaskTokens": defineLeaderQueryMethod(
+    { nodeId: stringSchema, taskId: stringSchema },
+    declareResponseType<{ readonly tokens: readonly string[] }>(),
   ),
   /**
    * Reports whether the caller's token has the requested access to the target. To have `host`

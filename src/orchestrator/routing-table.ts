@@ -478,6 +478,7 @@ function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: strin
       })),
       isLocalOnly: LocalOnly,
       isSticky: Sticky,
+      ...(spec.ApiServers && { apiServers: spec.ApiServers }),
       ...(restrictedPorts.length > 0 && { restrictedPorts }),
     },
   };

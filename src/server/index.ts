@@ -1,3 +1,8 @@
+export type {
+  AccessDecision,
+  KubernetesAuthority,
+  KubernetesCaller,
+} from "./access/kubernetes/authority.ts";
 export type { ServerAclSettings } from "./access/tokens.ts";
 export type { AuthMethodService, LoginIdentity } from "./auth-method-service.ts";
 export { CommandTimers } from "./command-timers.ts";

@@ -13,6 +13,7 @@ import {
   type StreamingRpcMethods,
 } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
+import type { KubernetesAuthority } from "./access/kubernetes/authority.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
 import { NOOP_AUTH_METHOD_SERVICE } from "./auth-method-service.ts";
 import { BlockingQueryManager } from "./blocking.ts";
@@ -70,6 +71,7 @@ export interface Server extends AsyncDisposable {
   setStoreQuota(bytes: number): void;
   /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
   saveBackup(): Promise<AsyncIterable<Uint8Array>>;
+  loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }
 
 /** Assembles a server from Raft, the state store and RPC, and starts serving requests on `rpc`. */
@@ -150,6 +152,7 @@ export function createServer(options: ServerOptions): Server {
     members: () => context.members.members(),
     handOver: () => handOver(context),
     setStoreQuota: (bytes) => context.quota.configure(bytes),
+    loadKubernetesAuthority: () => context.access.loadKubernetes(),
     saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };

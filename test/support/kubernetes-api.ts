@@ -63,8 +63,10 @@ export class TestApi implements AsyncDisposable {
     return api;
   }
 
-  static async start(node: RunningServer): Promise<TestApi> {
+  /** With `aclToken`, the API accepts ACL tokens instead of the administrator's. */
+  static async start(node: RunningServer, aclToken?: string): Promise<TestApi> {
     const api = new TestApi();
+    api.token = aclToken ?? ADMIN_TOKEN;
     const { clock, random, log } = createRealPlatform(api.#scope, {
       log: { level: "error", write: (line) => process.stderr.write(line) },
     });
@@ -74,7 +76,8 @@ export class TestApi implements AsyncDisposable {
       random,
       logger: log.logger,
       getLocalRows: () => node.state.resources.rows,
-      getAdminToken: () => ADMIN_TOKEN,
+      authority: await node.loadKubernetesAuthority(),
+      getAdminToken: () => (aclToken === undefined ? ADMIN_TOKEN : undefined),
     });
     const ca = await createCa("test", clock.wall());
     const { certificate, key } = await issueCertificate(ca, {

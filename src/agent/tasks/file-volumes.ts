@@ -3,11 +3,13 @@ import type { DirectoryContent, PrivateFileWriter } from "../../lib/platform/ind
 import {
   getTaskView,
   listContainers,
+  listTokenFiles,
   type Mount,
   type TaskSpec,
   type TaskVolume,
   type VolumeStorage,
 } from "../../model/workload/index.ts";
+import { AccountTokenCache, type AccountTokenOptions } from "./account-tokens.ts";
 import { TaskError } from "./errors.ts";
 import type { TaskAssignment } from "./interfaces.ts";
 import { resolveValueSource, type TaskFields } from "./task-data.ts";
@@ -19,13 +21,20 @@ const GROUP_READABLE = 0o440;
 const WORLD_READABLE = 0o444;
 
 /** Writes the `Files` volumes of tasks next to their secrets, on a tmpfs if possible. */
-export class FileVolumeWriter {
+export class FileVolumeWriter implements Disposable {
   readonly #taskFiles: TaskFileStore;
   readonly #files: PrivateFileWriter;
   /** The latest write, by task ID. */
   readonly #writes = new Map<string, Promise<void>>();
+  readonly #tokenOptions: AccountTokenOptions;
+  /** The tasks that have service account tokens, by ID. `rewrite` repeats the task's last write. */
+  readonly #tokens = new Map<
+    string,
+    { readonly cache: AccountTokenCache; rewrite: () => Promise<void> }
+  >();
 
-  constructor(taskFiles: TaskFileStore, files: PrivateFileWriter) {
+  constructor(taskFiles: TaskFileStore, files: PrivateFileWriter, tokens: AccountTokenOptions) {
+    this.#tokenOptions = tokens;
     this.#taskFiles = taskFiles;
     this.#files = files;
   }
@@ -36,8 +45,9 @@ export class FileVolumeWriter {
    */
   write(work: TaskAssignment, fields: TaskFields): Promise<void> {
     const { id } = work.task;
-    const write: Promise<void> = this.settled(id)
-      .then(() => this.#writeAll(work, fields))
+    const tokens = this.#followTokens(work, fields);
+    const write: Promise<void> = this.#settled(id)
+      .then(() => this.#writeAll(work, fields, tokens))
       .finally(() => {
         if (this.#writes.get(id) === write) this.#writes.delete(id);
       });
@@ -45,12 +55,38 @@ export class FileVolumeWriter {
     return write;
   }
 
-  /** Resolves when no write of the task is in progress. */
-  async settled(taskId: string): Promise<void> {
+  /** Stops refreshing the task's tokens, and resolves when no write of the task is in progress. */
+  async release(taskId: string): Promise<void> {
+    this.#tokens.get(taskId)?.cache[Symbol.dispose]();
+    this.#tokens.delete(taskId);
+    await this.#settled(taskId);
+  }
+
+  [Symbol.dispose](): void {
+    for (const { cache } of this.#tokens.values()) cache[Symbol.dispose]();
+  }
+
+  async #settled(taskId: string): Promise<void> {
     await Promise.allSettled([this.#writes.get(taskId)]);
   }
 
-  async #writeAll(work: TaskAssignment, fields: TaskFields): Promise<void> {
+  /** Keeps the task's tokens fresh, and repeats this write after each refresh. */
+  #followTokens(work: TaskAssignment, fields: TaskFields): AccountTokenCache | undefined {
+    const { task } = work;
+    if (listTokenFiles(task.spec).length === 0) return undefined;
+    const onRefresh = (): Promise<void> | undefined => this.#tokens.get(task.id)?.rewrite();
+    const cache =
+      this.#tokens.get(task.id)?.cache ??
+      new AccountTokenCache(task, this.#tokenOptions, onRefresh);
+    this.#tokens.set(task.id, { cache, rewrite: () => this.write(work, fields) });
+    return cache;
+  }
+
+  async #writeAll(
+    work: TaskAssignment,
+    fields: TaskFields,
+    tokens: AccountTokenCache | undefined,
+  ): Promise<void> {
     const { id, spec } = work.task;
     const volumes = getTaskView(spec).storage.flatMap((storage) =>
       storage.kind === "files" && storage.isMounted ? [storage] : [],
@@ -63,7 +99,7 @@ export class FileVolumeWriter {
       volumes.map(async (volume) =>
         this.#files.replaceDirectory(
           getFileVolumePath(directory, volume.name),
-          this.#buildContent(work, volume, fields, offset),
+          this.#buildContent(work, await withTokens(spec, volume, tokens), fields, offset),
         ),
       ),
     );
@@ -99,6 +135,22 @@ export class FileVolumeWriter {
       ...(canSetGroup && offset.uid > 0 && { uid: offset.uid }),
     };
   }
+}
+
+/** Adds a volume's tokens to its files. A token that the leader withholds gets no file. */
+async function withTokens(
+  spec: TaskSpec,
+  volume: FileVolume,
+  cache: AccountTokenCache | undefined,
+): Promise<FileVolume> {
+  const own = cache && spec.Volumes?.find(({ Name }) => Name === volume.name)?.Tokens;
+  if (cache === undefined || own === undefined) return volume;
+  const [tokens, all] = [await cache.get(), listTokenFiles(spec)];
+  const files = own.flatMap((file) => {
+    const Value = tokens[all.indexOf(file)];
+    return Value ? { Path: file.Path, Mode: file.Mode, Value } : [];
+  });
+  return { ...volume, files: [...volume.files, ...files] };
 }
 
 /** Returns the location of a `Files` volume within the task's private directory. */

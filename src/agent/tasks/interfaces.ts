@@ -24,6 +24,8 @@ export interface TaskDispatcherClient {
   assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<NodeAssignments>>;
   /** Sends a status report. */
   report(report: NodeReport): Promise<NodeReportResult>;
+  /** Fetches a task's service account tokens. If it is absent, tasks get none. */
+  fetchTokens?(taskId: string): Promise<readonly string[]>;
 }
 
 /** A running task, as registered in the service catalog. */

@@ -167,3 +167,11 @@ export const VOLUME_SIZE_TIMEOUT_MS = 600_000;
 
 /** How much of a health check's output goes into a task's status, which every server stores. */
 export const MAX_HEALTH_OUTPUT_LENGTH = 300;
+
+/**
+ * Maximum time between two refreshes of a task's service account tokens. It bounds the effect of an
+ * account that was created again, or of a leader with a wrong clock.
+ */
+export const TOKEN_REFRESH_MAX_MS = 600_000;
+export const TOKEN_RETRY_MIN_MS = 500;
+export const TOKEN_RETRY_MAX_MS = 30_000;

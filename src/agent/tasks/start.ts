@@ -246,7 +246,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     onPorts: options.onPorts,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
-    ...createTaskServices(options, { taskFiles, containers, getDriver }),
+    ...createTaskServices(scope, options, { taskFiles, containers, getDriver }),
   });
   monitor?.onChange(() => tasks.reconcile());
   const readLogs: TaskDriver["logs"] = async function* (task, logOptions, signal) {
@@ -362,6 +362,7 @@ function connectEngine(
 
 /** Creates the task manager's dependencies for supervising containers and removing volumes. */
 function createTaskServices(
+  scope: Scope,
   { platform, logger, port, nodeId, node, directory, hostProbe, processes }: TaskRunnerOptions,
   drivers: Pick<TaskManagerOptions, "getDriver"> & {
     readonly taskFiles: TaskFileStore;
@@ -377,7 +378,13 @@ function createTaskServices(
     path: `${directory}/boot-id`,
   });
   const records = new TaskRecordStore(platform.files, `${directory}/supervised`);
-  const fileVolumes = new FileVolumeWriter(drivers.taskFiles, platform.privateFiles);
+  const fileVolumes = scope.use(
+    new FileVolumeWriter(drivers.taskFiles, platform.privateFiles, {
+      clock,
+      logger,
+      fetchTokens: async (taskId) => (await port.fetchTokens?.(taskId)) ?? [],
+    }),
+  );
   return {
     records,
     outcomes: new TaskOutcomeLog(files, `${directory}/outcomes.json`, logger),

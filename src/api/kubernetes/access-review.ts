@@ -1,54 +1,201 @@
+// The virtual resources of `authentication.k8s.io` and `authorization.k8s.io`, which store nothing.
 import type { Context } from "koa";
-import { KIND_NAMES, RESOURCE_KINDS } from "../../model/kubernetes/index.ts";
+import { formatTime } from "../../model/kubernetes/index.ts";
 import {
+  createBadRequestError,
   decodeObject,
   getNestedField,
   getSchemaForKind,
+  toArrayOrEmpty,
   toObjectOrEmpty,
   type UnstructuredObject,
 } from "../../model/kubernetes/schema/index.ts";
+import type { KubernetesCaller } from "../../server/index.ts";
+import {
+  type AccessAttributes,
+  API_AUDIENCE,
+  type ResourceAttributes,
+  TOKEN_ISSUER,
+} from "../../server/service-accounts/index.ts";
+import { type AdmittedRequest, catchUp, requireAccess } from "./authenticate.ts";
 import { readObjectBody } from "./body.ts";
-import type { ResourceClient } from "./client.ts";
+import type { KubernetesApiOptions } from "./interfaces.ts";
+import { createMethodNotAllowedError, createPathNotFoundError } from "./route.ts";
+import { requestToken } from "./token-request.ts";
 
-export const ACCESS_REVIEW_API_VERSION = "authorization.k8s.io/v1";
-export const ACCESS_REVIEW_KIND = "SelfSubjectAccessReview";
-export const ACCESS_REVIEW_RESOURCE_NAME = "selfsubjectaccessreviews";
+interface ReviewRequest extends Pick<KubernetesApiOptions, "authority" | "clock" | "random"> {
+  readonly caller: KubernetesCaller;
+  readonly attributes: ResourceAttributes;
+  readonly spec: UnstructuredObject;
+}
 
-const READ_VERBS: readonly unknown[] = ["get", "list", "watch"];
-const INTERACTIVE_SUBRESOURCES: readonly unknown[] = ["exec", "attach", "portforward"];
+interface Review {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly namespaced?: true;
+  /** Returns the fields that the response adds to the request. */
+  readonly handle: (request: ReviewRequest) => object;
+}
 
-/** Handles `kubectl auth can-i`. */
-export async function reviewAccess(http: Context, client: ResourceClient): Promise<object> {
-  const type = getSchemaForKind(ACCESS_REVIEW_API_VERSION, ACCESS_REVIEW_KIND);
-  const review = decodeObject(await readObjectBody(http, type), type).value;
-  const attributes = getNestedField(review, "spec.resourceAttributes");
-  // Every token may read non-resource paths, such as `/version`.
-  const allowed =
-    attributes === undefined
-      ? getNestedField(review, "spec.nonResourceAttributes.verb") === "get"
-      : await isAllowed(client, toObjectOrEmpty(attributes));
+const AUTHENTICATION = "authentication.k8s.io/v1";
+const AUTHORIZATION = "authorization.k8s.io/v1";
+const JWKS_PATH = "/openid/v1/jwks";
+
+const REVIEWS: readonly Review[] = [
+  {
+    apiVersion: AUTHENTICATION,
+    kind: "SelfSubjectReview",
+    handle: ({ caller }) => ({ status: { userInfo: caller.user } }),
+  },
+  { apiVersion: AUTHENTICATION, kind: "TokenReview", handle: reviewToken },
+  {
+    apiVersion: AUTHORIZATION,
+    kind: "LocalSubjectAccessReview",
+    namespaced: true,
+    handle: reviewLocalAccess,
+  },
+  { apiVersion: AUTHORIZATION, kind: "SelfSubjectAccessReview", handle: reviewAccess },
+  { apiVersion: AUTHORIZATION, kind: "SelfSubjectRulesReview", handle: reviewRules },
+  { apiVersion: AUTHORIZATION, kind: "SubjectAccessReview", handle: reviewSubjectAccess },
+];
+const TOKEN_REQUEST: Review = {
+  apiVersion: AUTHENTICATION,
+  kind: "TokenRequest",
+  namespaced: true,
+  handle: requestToken,
+};
+
+/** The discovery entries of the reviews, by API version. */
+export const REVIEW_RESOURCES: ReadonlyMap<string, readonly object[]> = new Map(
+  [AUTHENTICATION, AUTHORIZATION].map((version) => [
+    version,
+    REVIEWS.filter(({ apiVersion }) => apiVersion === version).map(describeReview),
+  ]),
+);
+
+/**
+ * Serves a review, a token request or the OpenID Connect documents. Returns `undefined` for any
+ * other request.
+ */
+export async function serveAccessApi(
+  http: Context,
+  options: KubernetesApiOptions,
+  admitted: AdmittedRequest,
+): Promise<object | undefined> {
+  const { caller, attributes, client } = admitted;
+  if ("path" in attributes) return findIssuerDocument(http, options);
+  const review = findReview(http.path, attributes);
+  if (review === undefined) return undefined;
+  const { apiVersion, kind, namespaced = false, handle } = review;
+  if (namespaced !== (attributes.namespace !== "")) throw createPathNotFoundError();
+  if (http.method !== "POST") throw createMethodNotAllowedError();
+  const type = getSchemaForKind(apiVersion, kind);
+  const input = decodeObject(await readObjectBody(http, type), type).value;
+  await catchUp(options, client.token);
+  requireAccess(options, admitted);
+  const result = handle({ ...options, caller, attributes, spec: toObjectOrEmpty(input["spec"]) });
+  const creationTimestamp = formatTime(options.clock.wall());
+  const metadata = { ...toObjectOrEmpty(input["metadata"]), creationTimestamp };
   http.status = 201;
+  return { ...input, kind, apiVersion, metadata, ...result };
+}
+
+function findReview(path: string, attributes: ResourceAttributes): Review | undefined {
+  const { resource, subresource, name } = attributes;
+  if (resource === "serviceaccounts" && subresource === "token" && path.startsWith("/api/v1/"))
+    return TOKEN_REQUEST;
+  if (name !== "") return undefined;
+  return REVIEWS.find(
+    ({ apiVersion, kind }) =>
+      path.startsWith(`/apis/${apiVersion}/`) && resource === `${kind.toLowerCase()}s`,
+  );
+}
+
+function describeReview({ kind, namespaced }: Review): object {
+  const singularName = kind.toLowerCase();
   return {
-    ...review,
-    apiVersion: ACCESS_REVIEW_API_VERSION,
-    kind: ACCESS_REVIEW_KIND,
-    status: { allowed },
+    name: `${singularName}s`,
+    singularName,
+    namespaced: !!namespaced,
+    kind,
+    verbs: ["create"],
   };
 }
 
-async function isAllowed(client: ResourceClient, attributes: UnstructuredObject): Promise<boolean> {
-  const { resource, verb, subresource, namespace = "", name = "" } = attributes;
-  // For the `*` wildcard, check access to Secrets, because they require the most permissions of any
-  // resource in a namespace.
-  const kind =
-    resource === "*"
-      ? "Secret"
-      : KIND_NAMES.find((each) => RESOURCE_KINDS[each].plural === resource);
-  if (kind === undefined) return false;
-  const isRead = READ_VERBS.includes(verb) && !INTERACTIVE_SUBRESOURCES.includes(subresource);
-  const scope = RESOURCE_KINDS[kind].namespaced ? String(namespace) : "";
-  return client.isAllowed(
-    { kind, namespace: scope, name: String(name) },
-    isRead ? "read" : "write",
-  );
+/** Returns a document with which other programs can verify tokens without a review. */
+function findIssuerDocument(
+  http: Context,
+  { authority }: KubernetesApiOptions,
+): object | undefined {
+  const path = http.method === "GET" ? http.path.replace(/\/$/, "") : "";
+  if (path === JWKS_PATH) return { keys: authority.key ? [authority.key.publicJwk] : [] };
+  if (path !== "/.well-known/openid-configuration") return undefined;
+  return {
+    issuer: TOKEN_ISSUER,
+    jwks_uri: `https://${http.host}${JWKS_PATH}`,
+    response_types_supported: ["id_token"],
+    subject_types_supported: ["public"],
+    id_token_signing_alg_values_supported: ["ES256"],
+  };
+}
+
+function reviewToken({ authority, spec }: ReviewRequest): object {
+  const { token, audiences = [API_AUDIENCE] } = spec;
+  if (typeof token !== "string")
+    throw createBadRequestError("token is required for TokenReview in authentication");
+  const result = authority.reviewToken(token, toArrayOrEmpty(audiences).map(String));
+  const status =
+    typeof result === "string" ? { user: {}, error: result } : { authenticated: true, ...result };
+  return { status };
+}
+
+function reviewAccess({ authority, caller, spec }: ReviewRequest): object {
+  const { isAllowed, reason } = authority.authorize(caller, parseAttributes(spec));
+  return { status: { allowed: isAllowed, ...(reason && { reason }) } };
+}
+
+function reviewSubjectAccess(request: ReviewRequest): object {
+  const { user = "", groups } = request.spec;
+  if (user === "" && groups === undefined)
+    throw createBadRequestError("spec.user: at least one of user or group must be specified");
+  const subject = { username: String(user), groups: toArrayOrEmpty(groups).map(String) };
+  return reviewAccess({ ...request, caller: { user: subject } });
+}
+
+function reviewLocalAccess(request: ReviewRequest): object {
+  const { spec, attributes } = request;
+  if (getNestedField(spec, "resourceAttributes.namespace") !== attributes.namespace)
+    throw createBadRequestError("spec.resourceAttributes.namespace must match the URL's namespace");
+  return reviewSubjectAccess(request);
+}
+
+function reviewRules({ authority, caller, spec: { namespace } }: ReviewRequest): object {
+  if (typeof namespace !== "string") throw createBadRequestError("no namespace on request");
+  const rules = authority.listRules(caller, namespace);
+  return {
+    status: {
+      resourceRules: rules.filter(({ resources }) => resources !== undefined),
+      nonResourceRules: rules.filter(({ nonResourceURLs }) => nonResourceURLs !== undefined),
+      incomplete: false,
+    },
+  };
+}
+
+function parseAttributes(spec: UnstructuredObject): AccessAttributes {
+  const { resourceAttributes, nonResourceAttributes } = spec;
+  if ((resourceAttributes === undefined) === (nonResourceAttributes === undefined))
+    throw createBadRequestError(
+      "exactly one of spec.nonResourceAttributes or spec.resourceAttributes must be specified",
+    );
+  const fields = toObjectOrEmpty(resourceAttributes ?? nonResourceAttributes);
+  const read = (name: string): string => String(fields[name] ?? "");
+  if (resourceAttributes === undefined) return { verb: read("verb"), path: read("path") };
+  return {
+    verb: read("verb"),
+    group: read("group"),
+    resource: read("resource"),
+    subresource: read("subresource"),
+    namespace: read("namespace"),
+    name: read("name"),
+  };
 }

@@ -1,12 +1,8 @@
 import Koa, { type Context } from "koa";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import {
-  ACCESS_REVIEW_API_VERSION,
-  ACCESS_REVIEW_RESOURCE_NAME,
-  reviewAccess,
-} from "./access-review.ts";
-import { authenticate } from "./authenticate.ts";
+import { serveAccessApi } from "./access-review.ts";
+import { admitRequest } from "./authenticate.ts";
 import { convertCustomObjects } from "./custom/conversion.ts";
 import { listDeprecationWarnings } from "./custom/resources.ts";
 import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
@@ -20,7 +16,7 @@ import { findOpenApiDocument } from "./openapi.ts";
 import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
 import { getObject, listObjects } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
-import { getApiPath, POD_STREAM_SUBRESOURCES } from "./resources.ts";
+import { POD_STREAM_SUBRESOURCES } from "./resources.ts";
 import { createMethodNotAllowedError, parseRoute } from "./route.ts";
 import { ServerMetrics } from "./server-metrics.ts";
 import { toFailureStatus } from "./status.ts";
@@ -48,7 +44,6 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map<string, Handler>([
 ]);
 /** Load balancers and probes read these paths without a token. */
 const HEALTH_PATH = /^\/(healthz|livez|readyz)(\/ping|\/)?$/;
-const REVIEW_PATH = `${getApiPath(ACCESS_REVIEW_API_VERSION)}/${ACCESS_REVIEW_RESOURCE_NAME}`;
 
 export function createApp(options: KubernetesApiOptions): Koa {
   const { logger } = options;
@@ -102,18 +97,20 @@ async function handle(
 ): Promise<unknown> {
   const { method, path } = http;
   if (method === "GET" && HEALTH_PATH.test(path)) return "ok";
-  const client = await authenticate(options, http.req);
+  const query = new URLSearchParams(http.querystring);
+  const admitted = await admitRequest(options, { message: http.req, path, query }, http.res);
+  const { client } = admitted;
   markActivity("route", path);
+  const review = await serveAccessApi(http, options, admitted);
+  if (review !== undefined) return review;
   if (path === "/metrics") return metrics.serve(http, client, watches.openWatches);
   if (isNodeProxyPath(path)) return proxyToNode(http, client);
-  if (path === REVIEW_PATH && method === "POST") return reviewAccess(http, client);
   const rows = options.getLocalRows();
   const document = findDiscoveryDocument(http, rows) ?? (await findOpenApiDocument(http, rows));
   if (document !== undefined) {
     if (method !== "GET") throw createMethodNotAllowedError();
     return document;
   }
-  const query = new URLSearchParams(http.querystring);
   if (isMetricsPath(path)) return readMetrics({ http, query, client, clock: options.clock });
   const route = parseRoute(path, rows);
   warnings.push(...listDeprecationWarnings(route.resource));

@@ -8,11 +8,7 @@ import {
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
 import { toArrayOrEmpty, toObjectOrEmpty } from "../../model/kubernetes/schema/index.ts";
-import {
-  ACCESS_REVIEW_API_VERSION,
-  ACCESS_REVIEW_KIND,
-  ACCESS_REVIEW_RESOURCE_NAME,
-} from "./access-review.ts";
+import { REVIEW_RESOURCES } from "./access-review.ts";
 import { findAggregatedDocument } from "./aggregated-discovery.ts";
 import { type CustomResource, listCustomResources } from "./custom/resources.ts";
 import { METRICS_API_VERSION, METRICS_RESOURCES } from "./metrics.ts";
@@ -70,6 +66,7 @@ const SUBRESOURCES: Readonly<Record<Subresource, object>> = {
   status: { verbs: EDIT_VERBS },
   scale: { verbs: EDIT_VERBS, group: "autoscaling", version: "v1", kind: "Scale" },
   eviction: { verbs: ["create"], group: "policy", version: "v1", kind: "Eviction" },
+  token: { verbs: ["create"], group: "authentication.k8s.io", version: "v1", kind: "TokenRequest" },
   log: { verbs: ["get"] },
   exec: { verbs: ["create", "get"], kind: "PodExecOptions" },
   attach: { verbs: ["create", "get"], kind: "PodAttachOptions" },
@@ -128,7 +125,7 @@ function compareApiVersions(a: string, b: string): number {
 }
 
 function buildDocuments(): Map<string, object | string> {
-  const apiVersions = [...API_VERSIONS, ACCESS_REVIEW_API_VERSION, METRICS_API_VERSION];
+  const apiVersions = [...API_VERSIONS, ...REVIEW_RESOURCES.keys(), METRICS_API_VERSION];
   const names = new Set(apiVersions.map((apiVersion) => splitApiVersion(apiVersion).group));
   const groups = [...names].filter(Boolean).map((name) => describeGroup(name, apiVersions));
   const [major, minor] = KUBERNETES_VERSION.slice(1).split(".");
@@ -156,16 +153,9 @@ function describeGroup(
 }
 
 function listResources(groupVersion: string): object {
-  const review = {
-    name: ACCESS_REVIEW_RESOURCE_NAME,
-    singularName: ACCESS_REVIEW_KIND.toLowerCase(),
-    namespaced: false,
-    kind: ACCESS_REVIEW_KIND,
-    verbs: ["create"],
-  };
   const served = SERVED_RESOURCES.filter(({ view }) => view.apiVersion === groupVersion);
   const computed = new Map<string, readonly object[]>([
-    [ACCESS_REVIEW_API_VERSION, [review]],
+    ...REVIEW_RESOURCES,
     [METRICS_API_VERSION, METRICS_RESOURCES],
   ]);
   const resources = computed.get(groupVersion) ?? served.flatMap(describeResource);

@@ -4,6 +4,7 @@ import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import type { TreeView } from "../../lib/util/cow-tree.ts";
 import type { ResourceRow, RpcBackend } from "../../model/index.ts";
 import type { Pod } from "../../model/kubernetes/index.ts";
+import type { KubernetesAuthority } from "../../server/index.ts";
 
 export interface KubernetesApiOptions {
   readonly backend: RpcBackend;
@@ -20,6 +21,7 @@ export interface KubernetesApiOptions {
    * custom resources. The copy may lag behind the leader's.
    */
   readonly getLocalRows: () => TreeView<ResourceRow>;
+  readonly authority: KubernetesAuthority;
   /** If absent, the streaming subresources of pods respond with 501. */
   readonly podStreams?: PodStreamServer;
 }

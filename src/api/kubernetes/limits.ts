@@ -66,3 +66,9 @@ export const MAX_WATCH_STALENESS_MS = 5_000;
 /** Timeouts for a client to complete the TLS handshake and to send a request. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 export const REQUEST_TIMEOUT_MS = 60_000;
+
+/** How often an open watch or stream of a service account is authorized again. */
+export const ACCESS_RECHECK_MS = 1_000;
+/** How long a server waits to catch up with the leader before an access decision. */
+export const CATCH_UP_TIMEOUT_MS = 5_000;
+export const CATCH_UP_POLL_MS = 10;

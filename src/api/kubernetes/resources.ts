@@ -31,7 +31,7 @@ export interface CustomVersion {
   readonly version: DefinitionVersion;
 }
 
-export type Subresource = "status" | "scale" | "eviction" | PodStreamName;
+export type Subresource = "status" | "scale" | "eviction" | "token" | PodStreamName;
 
 export const POD_STREAM_SUBRESOURCES: readonly PodStreamName[] = [
   "log",
@@ -72,6 +72,7 @@ function listSubresources(kind: BuiltInKind): readonly Subresource[] {
   return [
     ...(hasStatus ? (["status"] as const) : []),
     ...(SCALABLE_KINDS.includes(kind) ? (["scale"] as const) : []),
+    ...(kind === "ServiceAccount" ? (["token"] as const) : []),
     ...(kind === "Pod" ? (["eviction", ...POD_STREAM_SUBRESOURCES] as const) : []),
   ];
 }

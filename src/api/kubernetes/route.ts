@@ -54,7 +54,7 @@ export function createPathNotFoundError(): StatusError {
   return new StatusError(404, "NotFound", "the server could not find the requested resource", {});
 }
 
-function decodeSegment(segment: string): string {
+export function decodeSegment(segment: string): string {
   try {
     if (!/%2f/i.test(segment)) return decodeURIComponent(segment);
   } catch (error) {

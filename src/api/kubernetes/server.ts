@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import { paceHttpsHandshakes } from "../../lib/platform/index.ts";
 import { createApp } from "./app.ts";
-import { authenticate } from "./authenticate.ts";
+import { admitRequest } from "./authenticate.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import { HANDSHAKE_TIMEOUT_MS, MAX_CONNECTIONS, REQUEST_TIMEOUT_MS } from "./limits.ts";
 import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
@@ -68,9 +68,9 @@ export class KubernetesApiServer implements AsyncDisposable {
   async #upgrade(message: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     socket.on("error", () => socket.destroy());
     try {
-      const client = await authenticate(this.#options, message);
       const [path = "", search] = (message.url ?? "").split(/\?(.*)/s);
       const query = new URLSearchParams(search);
+      const { client } = await admitRequest(this.#options, { message, path, query }, socket);
       const stream = await authorizePodStream(client, parseRoute(path), { message, query });
       await getPodStreamServer(this.#options).upgrade(stream, socket, head);
     } catch (error) {

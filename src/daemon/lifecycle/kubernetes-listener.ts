@@ -2,6 +2,7 @@ import type { KubernetesApiServer } from "../../api/kubernetes/index.ts";
 import { isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
 import { formatAddress, type Logger, type Platform } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
@@ -9,14 +10,24 @@ import {
   KUBERNETES_SERVER_NAME,
   type KubernetesEndpoint,
 } from "../../model/index.ts";
-import type { ClusterRow } from "../../model/workload/index.ts";
+import { API_SERVICE } from "../../model/kubernetes/index.ts";
+import { type ClusterRow, ENDPOINT_DOMAIN } from "../../model/workload/index.ts";
 import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import type { RunningServer } from "../roles/index.ts";
 import {
+  KUBERNETES_ANNOUNCE_RETRY_MS,
   KUBERNETES_CERTIFICATE_LIFETIME_MS,
   KUBERNETES_LISTENER_RESYNC_MS,
   MAX_QUEUED_LISTENER_RESYNCS,
 } from "./limits.ts";
+
+/** The address and names under which pods reach the API. */
+const SERVICE_NAMES = [
+  API_SERVICE.address,
+  ...["", ".default", ".default.svc", `.default.svc.${ENDPOINT_DOMAIN}`].map(
+    (suffix) => KUBERNETES_SERVER_NAME + suffix,
+  ),
+];
 
 /**
  * Serves the Kubernetes API on a server if the API is enabled for the cluster, and renews the
@@ -54,13 +65,11 @@ export class KubernetesListener implements AsyncDisposable {
     this.#adminToken = adminToken || this.#adminToken;
     const cluster = this.#cluster;
     if (cluster === undefined) throw new KvorumError("unavailable", "The cluster has no CA yet");
-    const { address, port } = this.#agent.config.kubernetes;
-    if (port < 0)
+    if (this.#agent.config.kubernetes.port < 0)
       throw new KvorumError("bad-request", "ports.kubernetes disables the API on this agent");
     const bound = await this.#queue.run(() => this.#ensureListening(cluster));
-    const host = isWildcardAddress(address) ? this.#agent.config.advertiseAddr : address;
     return {
-      server: `https://${formatAddress(host, bound)}`,
+      server: `https://${formatAddress(this.#host, bound)}`,
       certificateAuthority: cluster.authority.certificate,
     };
   }
@@ -76,15 +85,47 @@ export class KubernetesListener implements AsyncDisposable {
     return this.#agent.state.workloads.cluster().value;
   }
 
+  get #host(): string {
+    const { kubernetes, advertiseAddr } = this.#agent.config;
+    return isWildcardAddress(kubernetes.address) ? advertiseAddr : kubernetes.address;
+  }
+
   #check(): void {
     const token = this.#cluster?.kubernetes?.token;
-    if (token === undefined || this.#agent.config.kubernetes.port < 0) return;
+    if (token === undefined) return;
+    this.#scheduleCheck(KUBERNETES_LISTENER_RESYNC_MS);
+    const opened = this.#agent.config.kubernetes.port < 0 ? Promise.resolve() : this.open(token);
+    runInBackground(
+      opened.finally(() => this.#announce()),
+      (error) => {
+        if (!this.#isClosed)
+          this.#logger.warn("Failed to serve the Kubernetes API", {
+            error: getErrorMessage(error),
+          });
+      },
+    );
+  }
+
+  #scheduleCheck(delayMs: number): void {
     this.#timer?.[Symbol.dispose]();
-    this.#timer = this.#platform.clock.after(KUBERNETES_LISTENER_RESYNC_MS, () => this.#check());
-    runInBackground(this.open(token), (error) => {
-      if (!this.#isClosed)
-        this.#logger.warn("Failed to serve the Kubernetes API", { error: getErrorMessage(error) });
-    });
+    if (!this.#isClosed) this.#timer = this.#platform.clock.after(delayMs, () => this.#check());
+  }
+
+  /** Adds this server to the `kubernetes` Service, or removes it if its port is closed. */
+  async #announce(): Promise<void> {
+    const { token: secret = "", servers = [] } = this.#cluster?.kubernetes ?? {};
+    const own = { agentId: this.#agent.raft.status().id, host: this.#host, port: this.#port ?? 0 };
+    const stored = servers.find(({ agentId }) => agentId === own.agentId);
+    if (this.#isClosed || deepEqual(stored, own.port === 0 ? undefined : own)) return;
+    try {
+      const options = { datacenter: "", token: "" };
+      await this.#agent.backend.call("Kubernetes.Announce", { ...own, secret, options });
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      // This is expected without a leader, and until all servers are upgraded.
+      this.#logger.debug("Failed to announce the Kubernetes API", { error: error.message });
+      this.#scheduleCheck(KUBERNETES_ANNOUNCE_RETRY_MS);
+    }
   }
 
   async #ensureListening(cluster: ClusterRow): Promise<number> {
@@ -112,6 +153,7 @@ export class KubernetesListener implements AsyncDisposable {
       logger: this.#logger,
       getLocalRows: () => this.#agent.state.resources.rows,
       podStreams: new TaskPodStreams({ backend, clock, logger: this.#logger }),
+      authority: await this.#agent.loadKubernetesAuthority(),
       getAdminToken: () => (callers.aclsDenyByDefault ? undefined : this.#adminToken),
     });
   }
@@ -141,7 +183,7 @@ export class KubernetesListener implements AsyncDisposable {
     );
     const { certificate, key } = await issueCertificate(authority, {
       subject: { commonName: KUBERNETES_SERVER_NAME, unit: "kubernetes-api", organization },
-      addresses: [...new Set([...own, "127.0.0.1", "::1", "localhost", KUBERNETES_SERVER_NAME])],
+      addresses: [...new Set([...own, "127.0.0.1", "::1", "localhost", ...SERVICE_NAMES])],
       now,
       lifetimeMs: KUBERNETES_CERTIFICATE_LIFETIME_MS,
     });

@@ -99,3 +99,5 @@ export const ACTIVATION_TIMEOUT_MS = 10_000;
 export const ACTIVATION_POLL_INTERVAL_MS = 50;
 /** How long a node waits before it asks a server of an earlier version about Kubernetes again. */
 export const KUBELET_UPGRADE_RETRY_MS = 30_000;
+/** Delay before a server tries again to add itself to the `kubernetes` Service. */
+export const KUBERNETES_ANNOUNCE_RETRY_MS = 3_000;

@@ -144,6 +144,8 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         if ((value.delta ?? value).tasks.length > 0) options.usage.notifyTasksAssigned();
         return ending ? rejectOnAbort(signal) : { ...response, value };
       },
+      fetchTokens: async (taskId) =>
+        (await backend.call("Kubernetes.TaskTokens", { nodeId, taskId, options: WRITE })).tokens,
       // Report the agent's name as the host name. It differs from the machine's if several agents
       // share a machine.
       report: async ({ description, ...fields }) => {

@@ -19,7 +19,12 @@ import type {
 } from "../../lib/platform/index.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { RpcBackend } from "../../model/index.ts";
-import type { Member, OrchestratorFactory, StateEventPublisher } from "../../server/index.ts";
+import type {
+  KubernetesAuthority,
+  Member,
+  OrchestratorFactory,
+  StateEventPublisher,
+} from "../../server/index.ts";
 import type { StateStore } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
@@ -211,6 +216,7 @@ export interface RunningServer extends RunningAgent {
   /** The `ip:port` advertised to other servers. */
   readonly rpcAddress: string;
   members(): readonly Member[];
+  loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }
 
 /** A running client agent, which stores no cluster state and forwards requests to servers. */

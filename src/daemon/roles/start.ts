@@ -464,5 +464,6 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
     state: hub.state,
     rpcAddress: rpc.address,
     members: () => server.members(),
+    loadKubernetesAuthority: () => server.loadKubernetesAuthority(),
   });
 }

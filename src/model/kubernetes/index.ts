@@ -12,5 +12,6 @@ export * from "./pod.ts";
 export * from "./quantity.ts";
 export * from "./selectors.ts";
 export * from "./service-access.ts";
+export * from "./service-accounts.ts";
 export * from "./webhooks.ts";
 export * from "./workloads.ts";

@@ -241,7 +241,11 @@ export interface Volume {
       readonly configMap?: KeyProjection;
       readonly secret?: KeyProjection;
       readonly downwardAPI?: DownwardApiProjection;
-      readonly serviceAccountToken?: { readonly path: string };
+      readonly serviceAccountToken?: {
+        readonly path: string;
+        readonly audience?: string;
+        readonly expirationSeconds?: number;
+      };
     }[];
   };
 }

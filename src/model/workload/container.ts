@@ -150,6 +150,8 @@ export interface TaskVolume {
    * updated if the volume is mounted with a subpath.
    */
   readonly Files?: readonly FileSource[];
+  /** Further files of a `Files` volume. An agent below `TOKEN_FEATURE_LEVEL` omits them. */
+  readonly Tokens?: readonly TokenFile[];
   /**
    * Refers to a persistent volume by name. If `PerSlot` is set, each replica uses its own volume,
    * named `NAME-ORDINAL`.
@@ -183,6 +185,19 @@ export interface FileSource {
   readonly Metadata?: "labels" | "annotations";
   readonly Data?: SecretOrConfigRef;
   readonly Key?: string;
+}
+
+/** A file with a token of a Kubernetes service account, which the node fetches and refreshes. */
+export interface TokenFile {
+  readonly Path: string;
+  readonly Mode: number;
+  /** The name of an account in the task's namespace. */
+  readonly Account: string;
+  /** Absent for the Kubernetes API itself. */
+  readonly Audience?: string;
+  readonly LifetimeSeconds: number;
+  /** Omits the file while the account has `automountServiceAccountToken: false`. */
+  readonly UnlessDisabled?: boolean;
 }
 
 export interface ContainerStatus {

@@ -8,6 +8,8 @@ export const ENDPOINT_NETWORK = "kubernetes";
 /** The subnet for the virtual IPs of endpoints. It is never allocated from the address pools. */
 export const ENDPOINT_SUBNET = "10.96.0.0/16";
 export const ENDPOINT_DOMAIN = "cluster.local";
+/** The port on which each node's relay to the Kubernetes API listens in the overlay namespace. */
+export const API_RELAY_PORT = 6_443;
 
 /** A stable address and DNS name for the ready tasks that match a selector. */
 export interface EndpointRow extends ObjectRow {
@@ -35,6 +37,8 @@ export interface ServiceEndpointSpec extends Annotations {
   readonly LocalOnly?: boolean;
   /** Sends all connections from one client address to the same task. */
   readonly Sticky?: boolean;
+  /** Replaces the tasks with the servers of the Kubernetes API, each as `ip:port`. */
+  readonly ApiServers?: readonly string[];
 }
 
 export interface EndpointPort {

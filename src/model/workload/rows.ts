@@ -56,12 +56,23 @@ export interface ClusterRow extends Row {
    * root or as the agent's user.
    */
   readonly restricted?: boolean;
-  /**
-   * Set once the Kubernetes API has been turned on. `token` is its administrator's bearer token.
-   */
-  readonly kubernetes?: { readonly token: string };
+  /** Set once the Kubernetes API has been turned on. */
+  readonly kubernetes?: {
+    /** The administrator's bearer token. */
+    readonly token: string;
+    /** The key that signs the tokens of service accounts: 32 bytes in base64url. */
+    readonly accountKey?: string;
+    /** The servers that have opened the API. A removed server can remain for a while. */
+    readonly servers?: readonly KubernetesServerAddress[];
+  };
   /** The private key (PEM) of the ACME account. It is created for the first order. */
   readonly acmeAccountKey?: string;
+}
+
+export interface KubernetesServerAddress {
+  readonly agentId: string;
+  readonly host: string;
+  readonly port: number;
 }
 
 interface CaRotationState {

@@ -1,4 +1,4 @@
-import type { SecretOrConfigRef } from "./container.ts";
+import type { SecretOrConfigRef, TokenFile } from "./container.ts";
 import { listDeliveries } from "./deliveries.ts";
 import { listContainers } from "./instances.ts";
 import type { TaskRow } from "./rows.ts";
@@ -7,13 +7,15 @@ import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 import { hasExtendedTmpfsOptions } from "./tmpfs-options.ts";
 
 /** The `NodeDescription.FeatureLevel` of this version. Increase it with each new task option. */
-export const TASK_FEATURE_LEVEL = 3;
+export const TASK_FEATURE_LEVEL = 4;
 /** The feature level at which an agent obeys the cluster's network isolation settings. */
 export const ISOLATION_FEATURE_LEVEL = 2;
 /** The feature level at which an agent serves an `EngineAction`. */
 export const ENGINE_ACTION_FEATURE_LEVEL = 2;
 /** The feature level at which an agent exchanges images and project files with other nodes. */
 export const DELIVERY_FEATURE_LEVEL = 3;
+/** The feature level at which an agent writes `TaskVolume.Tokens`. Tasks do not require it. */
+export const TOKEN_FEATURE_LEVEL = 4;
 
 const LEVEL_1_TASK_FIELDS = [
   "Instance",
@@ -103,6 +105,10 @@ export function listSecretAndConfigRefs(spec: TaskSpec): readonly SecretOrConfig
     ...sources.flatMap(({ Data }) => Data ?? []),
     ...containers.flatMap(({ PullSecrets = [] }) => PullSecrets),
   ];
+}
+
+export function listTokenFiles({ Volumes = [] }: TaskSpec): readonly TokenFile[] {
+  return Volumes.flatMap(({ Tokens = [] }) => Tokens);
 }
 
 /** Identifies a secret or config by kind and name. Names are case-insensitive. */

@@ -54,6 +54,8 @@ export interface EndpointRoutingInfo {
   }[];
   readonly isLocalOnly: boolean;
   readonly isSticky: boolean;
+  /** See `ServiceEndpointSpec.ApiServers`. Older agents ignore it and refuse the connections. */
+  readonly apiServers?: readonly string[];
   /** Published ports that only some clients may use. Older agents ignore them and open nothing. */
   readonly restrictedPorts?: readonly RestrictedPortConfig[];
 }

@@ -4,7 +4,8 @@ import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model
 import { createNetworkRow } from "../control/networks/create.ts";
 import { INGRESS_CONTROLLER } from "./ingress-classes.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { INDEXES } from "./topics.ts";
+import { ensureDefaultRoles } from "./roles.ts";
+import { INDEXES, TOPICS } from "./topics.ts";
 
 /** The ID under which the objects that every cluster has are queued. */
 export const CLUSTER_ID = "cluster";
@@ -26,6 +27,8 @@ export function reconcileCluster(pass: ReconcileContext): void {
       ...pass.getOrCreate("Namespace", name, { labels }),
     });
   }
+  pass.subscribe(TOPICS.cluster);
+  if (pass.view.cluster?.kubernetes?.accountKey !== undefined) ensureDefaultRoles(pass);
   if ([...pass.list(INDEXES.kind("StorageClass", ""))].length === 0) {
     const annotations = { [DEFAULT_CLASS_ANNOTATION]: "true" };
     pass.put({

@@ -2,6 +2,7 @@ import type { ConfigMap, Secret, StringMap } from "../../model/kubernetes/index.
 import type { SecretSpec } from "../../model/workload/index.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import { syncTokenSecret } from "./service-accounts.ts";
 
 /**
  * The type of the secrets in which Helm stores releases. These secrets are large, and pods never
@@ -17,6 +18,8 @@ export function reconcileConfigMap(pass: ReconcileContext): void {
 
 /** Copies a Secret to the secret that nodes deliver to tasks. */
 export function reconcileSecret(pass: ReconcileContext): void {
+  const stored = pass.get("Secret", pass.name);
+  if (stored !== undefined) syncTokenSecret(pass, stored);
   const secret = pass.get("Secret", pass.name);
   const isCopied = secret !== undefined && secret.type !== HELM_RELEASE_TYPE;
   pass.syncRow("secrets", isCopied ? buildSpec(pass, secret, secret.data ?? {}) : undefined);

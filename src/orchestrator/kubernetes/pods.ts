@@ -34,6 +34,7 @@ import { recordPodEvents, recordProbeFailures } from "./pod-events.ts";
 import { buildPodStatus, isPodFinished, isPodStatusCurrent } from "./pod-status.ts";
 import { findPodTask, isControllerCreatedPod, isPodOfTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
+import { reportMissingToken } from "./service-accounts.ts";
 import type { Steps } from "./steps.ts";
 import { getTaskRevision } from "./translate/task.ts";
 import { syncService } from "./workloads.ts";
@@ -187,6 +188,7 @@ function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined):
   if (task !== undefined && isLive(task) && !isTerminating(pod)) {
     recordProbeFailures(pass, pod, task);
     syncTaskMetadata(pass, pod, task);
+    reportMissingToken(pass, pod, task);
   }
   return updated;
 }

@@ -21,6 +21,7 @@ import { reconcilePersistentVolume } from "./persistent-volumes.ts";
 import { reconcilePod } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reconcileReplicaSet } from "./replica-sets.ts";
+import { reconcileClusterRole } from "./roles.ts";
 import { reconcileService } from "./services.ts";
 import { createPodClaims, reconcileStatefulSet } from "./stateful-sets.ts";
 import type { Steps } from "./steps.ts";
@@ -31,6 +32,8 @@ export function* reconcileObject(pass: ReconcileContext): Steps {
   if (pass.kind === "PersistentVolumeClaim") dropOutdatedOwners(pass);
   collectGarbage(pass);
   switch (pass.kind) {
+    case "ClusterRole":
+      return yield* reconcileClusterRole(pass);
     case "ConfigMap":
       return reconcileConfigMap(pass);
     case "CustomResourceDefinition":

@@ -8,6 +8,7 @@ import {
 } from "../../model/kubernetes/index.ts";
 import type { EndpointPort, ServiceEndpointSpec } from "../../model/workload/index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
+import { API_SERVICE_ID, syncApiService } from "./api-service.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
 import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
@@ -22,7 +23,10 @@ const INGRESS_PORTS = [80, 443];
 
 /** Translates a Service to an endpoint, and reports its addresses. */
 export function* reconcileService(pass: ReconcileContext): Steps {
+  const servers = pass.id === API_SERVICE_ID ? syncApiService(pass) : undefined;
   const service = pass.get("Service", pass.name);
+  if (service !== undefined && servers !== undefined)
+    return pass.syncRow("endpoints", { ...translateService(pass, service), ApiServers: servers });
   pass.syncRow("endpoints", service && translateService(pass, service));
   if (service === undefined) return;
   yield* syncEndpointObjects(pass, service);

@@ -10,6 +10,7 @@ import {
 } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  API_SERVICE,
   asDefinition,
   type CustomKind,
   getDefinedKind,
@@ -79,6 +80,10 @@ export class StoreIndex {
     const previous = this.#view;
     this.#view = view;
     yield* this.#updateNodes(previous, view);
+    if (!deepEqual(selectSettings(previous), selectSettings(view))) {
+      this.#listener.fire(TOPICS.cluster);
+      this.#listener.enqueue(buildResourceId("Service", API_SERVICE.namespace, API_SERVICE.name));
+    }
     for (const { key, before, after } of diffRows(previous?.resources, view.resources)) {
       this.#updateObject(view, key, before, after);
       this.hosts.updateObject(before, after);
@@ -280,6 +285,12 @@ export class StoreIndex {
   #enqueueNode(name: string | undefined): void {
     if (name !== undefined) this.#listener.enqueue(buildResourceId("Node", "", name));
   }
+}
+
+/** Returns the parts of the cluster row that the controllers read. */
+function selectSettings(view: WorkloadStateView | undefined): object | undefined {
+  const { kubernetes, authority, rotation } = view?.cluster ?? {};
+  return kubernetes && { kubernetes, authority, rotation };
 }
 
 function isNamespaceEnding(row: ResourceRow | undefined): boolean {

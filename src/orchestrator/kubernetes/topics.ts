@@ -11,6 +11,7 @@ export type IndexKey<K extends Kind> = string & { readonly memberKind?: K };
 /** The kinds that controllers can list by namespace. */
 export type ListedKind =
   | SelectedKind
+  | "ClusterRole"
   | "CustomResourceDefinition"
   | "IngressClass"
   | "Service"
@@ -61,6 +62,8 @@ export const TOPICS = {
   node: (id: string): string => `node:${id}`,
   /** The set of nodes, or the state or availability of any node. */
   nodeStates: "node-states",
+  /** The cluster's CA, or the settings of its Kubernetes API. */
+  cluster: "cluster-settings",
   nodeLabels: "node-labels",
   loadBalancerStatus: "load-balancer-status",
   /** The set of tenants that hold a route host, or a name below it if it is a wildcard. */
@@ -112,6 +115,7 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
         ),
       ];
     }
+    case "ClusterRole":
     case "CustomResourceDefinition":
     case "IngressClass":
     case "StorageClass":

@@ -3,12 +3,14 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { iterateResources, type ResourceRow } from "../../model/index.ts";
 import {
   ENDPOINT_NETWORK,
+  type KubernetesServerAddress,
   type NetworkRow,
   type PolicyEntry,
   type PolicyUpdate,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { RoutingChangeLog } from "../routing-change-log.ts";
+import { withApiEgress } from "./api-access.ts";
 import { listSystemMembers, toPodMember, toResourceEntry } from "./entries.ts";
 
 /**
@@ -38,7 +40,8 @@ export class NetworkPolicyTable {
     const before = this.#view;
     const wasActive = this.#policyIds.size > 0;
     for (const [id, row] of listChangedResources(before, view)) {
-      const entry = row && toResourceEntry(row);
+      const plain = row && toResourceEntry(row);
+      const entry = plain?.kind === "policy" ? withApiEgress(plain, listApiServers(view)) : plain;
       if (entry?.kind === "policy") this.#policyIds.add(id);
       else this.#policyIds.delete(id);
       if (wasActive || entry?.kind === "policy") this.#set(id, entry);
@@ -94,14 +97,22 @@ export class NetworkPolicyTable {
   }
 }
 
-/** Lists the changed Kubernetes objects. In the first view, only the policies count as changed. */
+/**
+ * Lists the changed Kubernetes objects. All policies count as changed in the first view, and when
+ * the servers of the Kubernetes API have changed.
+ */
 function* listChangedResources(
   before: WorkloadStateView | undefined,
   view: WorkloadStateView,
 ): Generator<readonly [id: string, row: ResourceRow | undefined]> {
-  if (before === undefined)
+  if (before === undefined || !deepEqual(listApiServers(before), listApiServers(view)))
     for (const row of iterateResources(view.resources, "NetworkPolicy")) yield [row.id, row];
-  else for (const { key, after } of diffTrees(before.resources, view.resources)) yield [key, after];
+  if (before !== undefined)
+    for (const { key, after } of diffTrees(before.resources, view.resources)) yield [key, after];
+}
+
+function listApiServers({ cluster }: WorkloadStateView): readonly KubernetesServerAddress[] {
+  return cluster?.kubernetes?.servers ?? [];
 }
 
 function findPodNetwork(view: WorkloadStateView): NetworkRow | undefined {

@@ -1,3 +1,4 @@
+import { KvorumError } from "../../lib/util/errors.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { withDenialDetail } from "../../model/acl/index.ts";
 import {
@@ -5,6 +6,7 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  type ObjectWritePrivileges,
   type TxnResponse,
 } from "../../model/index.ts";
 import type { StreamRequest } from "../../model/workload/index.ts";
@@ -21,8 +23,10 @@ import {
   type ResponseValue,
   requirePermission,
 } from "./authorization.ts";
+import { createDelegatedAuthorizer, decodeDelegation } from "./delegation.ts";
+import type { KubernetesAuthority } from "./kubernetes/authority.ts";
 import { METHOD_ACL_CHECKS } from "./method-checks.ts";
-import { canRunHostAccessPods } from "./resources.ts";
+import { canRunHostAccessPods, getObjectWritePrivileges } from "./resources.ts";
 import { resolveStreamRule } from "./streams.ts";
 import { type ServerAclSettings, TokenResolver } from "./tokens.ts";
 import { findDeniedOps } from "./transactions.ts";
@@ -33,13 +37,22 @@ export class AclEnforcer {
   readonly tokens: TokenResolver;
   readonly settings: ServerAclSettings;
   readonly #state: StateStore;
+  readonly #wall: () => number;
+  #kubernetes: KubernetesAuthority | undefined;
 
   constructor(options: {
     readonly state: StateStore;
     readonly settings: ServerAclSettings;
     readonly wall: () => number;
   }) {
-    this.tokens = new TokenResolver(options);
+    this.tokens = new TokenResolver({
+      ...options,
+      resolveSigned(secret) {
+        const delegation = decodeDelegation(options.state, secret);
+        return delegation && createDelegatedAuthorizer(delegation);
+      },
+    });
+    this.#wall = options.wall;
     this.settings = options.settings;
     this.#state = options.state;
   }
@@ -153,6 +166,31 @@ export class AclEnforcer {
     if (!this.settings.enabled) return () => undefined;
     const isAllowed = resolveStreamRule(this.#state, request);
     return () => requirePermission(isAllowed(this.tokens.authorizer(token)));
+  }
+
+  /** Returns the access control of the Kubernetes API, which is loaded on the first call. */
+  async loadKubernetes(): Promise<KubernetesAuthority> {
+    const { KubernetesAuthority } = await import("./kubernetes/authority.ts");
+    const { tokens, settings } = this;
+    const options = { tokens, settings, state: this.#state, wall: this.#wall };
+    this.#kubernetes ??= new KubernetesAuthority(options);
+    return this.#kubernetes;
+  }
+
+  /**
+   * Returns what the token of a write may do beyond its namespace. Throws an error with code
+   * `permission-denied` if the write creates an object that the caller may only change.
+   */
+  getWritePrivileges({ options, seen }: MethodRequest<"Kubernetes.Write">): ObjectWritePrivileges {
+    const delegation = decodeDelegation(this.#state, options.token);
+    if (delegation === undefined)
+      return getObjectWritePrivileges(this.tokens.authorizer(options.token));
+    if (seen === 0 && !delegation.mayCreate)
+      throw new KvorumError("permission-denied", "Permission denied", {
+        detail: "the verb create",
+      });
+    const privileges = getObjectWritePrivileges(createDelegatedAuthorizer(delegation));
+    return { ...privileges, user: delegation.user };
   }
 
   #createRequester(token: string): AuthorizationContext {

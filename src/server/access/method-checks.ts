@@ -300,6 +300,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Kubelet.Pods": { authorize: checkKnownNode },
   "Kubelet.Authorize": { authorize: checkKnownNode },
   "Kubelet.Locate": operatorRead,
+  "Kubernetes.TaskTokens": { authorize: checkKnownNode },
   "Swarm.Retire": { authorize: checkTaskOwner },
   "Swarm.Services": operatorRead,
   "Swarm.Tasks": operatorRead,

@@ -8,7 +8,7 @@ import {
 } from "./authorization.ts";
 
 /** Cluster-scoped kinds that every token may read, because manifests need to refer to them. */
-const PUBLIC_KINDS: readonly Kind[] = ["IngressClass", "PriorityClass", "StorageClass"];
+export const PUBLIC_KINDS: readonly Kind[] = ["IngressClass", "PriorityClass", "StorageClass"];
 
 /**
  * Reports whether a token has access to Kubernetes objects. The `operator` rule covers all of them,
@@ -70,7 +70,7 @@ const requireAccess =
     requirePermission(canAccessKubernetesResources(authorizer, target, access));
 
 type ResourceMethod =
-  `Kubernetes.${"Enable" | "Allowed" | "List" | "Changes" | "Write" | "Delete"}`;
+  `Kubernetes.${"Enable" | "Announce" | "Allowed" | "List" | "Changes" | "Write" | "Delete"}`;
 
 /** The handler of a write also checks host access, once it has decoded the object. */
 export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChecks<M> } = {
@@ -80,6 +80,7 @@ export const RESOURCE_ACL_CHECKS: { readonly [M in ResourceMethod]: MethodAclChe
       requirePermission((isEnabled && !rotate) || authorizer.allowsGlobal("operator", "write"));
     },
   },
+  "Kubernetes.Announce": {}, // The handler checks the secret in the request.
   "Kubernetes.Allowed": {
     filter: ({ authorizer }, _allowed, { target, access }) =>
       access === "host"

@@ -53,6 +53,7 @@ export class TokenResolver {
   readonly #state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
   readonly #settings: ServerAclSettings;
   readonly #wall: () => number;
+  readonly #resolveSigned: ((secret: string) => Authorizer | undefined) | undefined;
   readonly #authorizers: AuthorizerFactory;
   readonly #cache = new LruCache<string, ResolvedToken>(MAX_RESOLVED_TOKENS);
   #asOf = { generation: -1, lastIndex: -1, policyIndex: -1, tokenIndex: -1 };
@@ -61,7 +62,10 @@ export class TokenResolver {
     readonly state: Pick<StateStore, "acl" | "generation" | "lastIndex">;
     readonly settings: ServerAclSettings;
     readonly wall: () => number;
+    /** Resolves a secret that no stored token has, but that a server has signed. */
+    readonly resolveSigned?: (secret: string) => Authorizer | undefined;
   }) {
+    this.#resolveSigned = options.resolveSigned;
     this.#state = options.state;
     this.#settings = options.settings;
     this.#wall = options.wall;
@@ -135,7 +139,11 @@ export class TokenResolver {
 
   #load(secret: string): ResolvedToken {
     const token = this.#state.acl.getByName("aclTokens", secret).value;
-    if (token === undefined && secret !== ANONYMOUS_SECRET) throw createUnknownTokenError();
+    if (token === undefined && secret !== ANONYMOUS_SECRET) {
+      const authorizer = this.#resolveSigned?.(secret);
+      if (authorizer === undefined) throw createUnknownTokenError();
+      return { token, authorizer, checkedAt: this.#asOf.tokenIndex };
+    }
     const grants =
       token === undefined
         ? EMPTY_TOKEN_PERMISSIONS

@@ -1,5 +1,4 @@
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
-import { KvorumError } from "../../lib/util/errors.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
   ANONYMOUS_SECRET,
@@ -10,7 +9,7 @@ import {
   type NodePod,
 } from "../../model/index.ts";
 import { TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
-import { getInstanceName } from "../../model/workload/index.ts";
+import { getInstanceName, getNodeLabels } from "../../model/workload/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { IndexedResult, StateStore, WatchSet } from "../state/index.ts";
 
@@ -56,27 +55,24 @@ export function locateKubelet(
   return { address: node.status.address, port, ticket };
 }
 
-export function authorizeKubeletRequest(
+export async function authorizeKubeletRequest(
   { state, platform, access }: ServerContext,
   { nodeId, bearer }: MethodRequest<"Kubelet.Authorize">,
-): KubeletDecision {
+): Promise<KubeletDecision> {
   const secret = state.workloads.cluster().value?.kubernetes?.token;
   if (secret === undefined || bearer === "" || bearer === ANONYMOUS_SECRET)
     return "unauthenticated";
   const expiresAt = Number(TICKET.exec(bearer)?.[1]);
   if (expiresAt > platform.clock.wall() && isSame(bearer, signTicket(secret, nodeId, expiresAt)))
     return "allowed";
-  const { enabled, defaultPolicy } = access.settings;
-  if (!enabled || defaultPolicy !== "deny")
-    return isSame(bearer, secret) ? "allowed" : "unauthenticated";
-  try {
-    const canRead = access.tokens.authorizer(bearer).allowsGlobal("operator", "read");
-    return canRead ? "allowed" : "forbidden";
-  } catch (error) {
-    if (error instanceof KvorumError && error.code === "permission-denied")
-      return "unauthenticated";
-    throw error;
-  }
+  const authority = await access.loadKubernetes();
+  const caller = authority.authenticate(bearer);
+  if (caller === undefined) return "unauthenticated";
+  const node = state.workloads.view().nodes.get(nodeId);
+  const name = (node && getNodeLabels(node)["kubernetes.io/hostname"]) ?? "";
+  const request = { verb: "get", group: "", resource: "nodes", namespace: "", name };
+  const { isAllowed } = authority.authorize(caller, { ...request, subresource: "metrics" });
+  return isAllowed ? "allowed" : "forbidden";
 }
 
 function signTicket(secret: string, nodeId: string, expiresAt: number): string {

@@ -1,3 +1,4 @@
+import { createHash, timingSafeEqual } from "node:crypto";
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
@@ -8,10 +9,19 @@ import {
 } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import type { ClusterRow } from "../../model/workload/index.ts";
+import { throwPermissionDenied } from "../access/authorization.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
-import type { IndexedResult, PageScan, StateStore, WatchSet } from "../state/index.ts";
+import {
+  createUpgradeRequiredError,
+  type IndexedResult,
+  type PageScan,
+  type StateStore,
+  type WatchSet,
+} from "../state/index.ts";
 
 const TOKEN_BYTES = 32;
+/** The log version from which the cluster has service account tokens. */
+const ACCOUNTS_LOG_VERSION = 5;
 const CLUSTER_WAIT_MS = 10_000;
 const CLUSTER_POLL_MS = 50;
 
@@ -56,14 +66,51 @@ export async function enableKubernetes(
   const { enabled, defaultPolicy } = context.access.settings;
   if (cluster.kubernetes !== undefined && !rotate)
     return { token: enabled && defaultPolicy === "deny" ? "" : cluster.kubernetes.token };
-  const token = Buffer.from(context.platform.random.bytes(TOKEN_BYTES)).toString("base64url");
-  const put = { ...cluster, kubernetes: { token } };
+  const kubernetes = { ...cluster.kubernetes, token: generateSecret(context) };
+  const isWritten = await writeKubernetesSettings(context, cluster, kubernetes);
+  const options = { datacenter: "", token: "" };
+  return enableKubernetes(context, { rotate: rotate && !isWritten, options });
+}
+
+/** Records the address of a server's Kubernetes API, and forgets the servers that have left. */
+export async function announceKubernetesServer(
+  context: ServerContext,
+  request: MethodRequest<"Kubernetes.Announce">,
+): Promise<undefined> {
+  const { secret, agentId, host, port } = request;
+  const cluster = context.state.workloads.cluster().value;
+  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+  if (!cluster?.kubernetes || !timingSafeEqual(digest(secret), digest(cluster.kubernetes.token)))
+    throwPermissionDenied();
+  if (context.logVersions.common < ACCOUNTS_LOG_VERSION)
+    throw createUpgradeRequiredError("the Kubernetes API in pods");
+  const ids = new Set<string>(context.raft.status().configuration.servers.map(({ id }) => id));
+  const others = (cluster.kubernetes.servers ?? []).filter(
+    (server) => server.agentId !== agentId && ids.has(server.agentId),
+  );
+  const servers = port === 0 ? others : [...others, { agentId, host, port }];
+  if (!(await writeKubernetesSettings(context, cluster, { ...cluster.kubernetes, servers })))
+    await announceKubernetesServer(context, request);
+}
+
+/** Stores the settings, with a key for tokens once that is possible. Returns false on a conflict. */
+async function writeKubernetesSettings(
+  context: ServerContext,
+  cluster: ClusterRow,
+  settings: NonNullable<ClusterRow["kubernetes"]>,
+): Promise<boolean> {
+  await context.logVersions.negotiation;
+  const hasAccounts = context.logVersions.common >= ACCOUNTS_LOG_VERSION;
+  const kubernetes = hasAccounts ? { accountKey: generateSecret(context), ...settings } : settings;
+  const put = { ...cluster, kubernetes };
   const changes = [{ table: "clusters", seen: cluster.modifyIndex, put }] as const;
   const at = context.platform.clock.wall();
   const outcome = await propose(context, "swarm.write", { changes, whole: true, at });
-  const { conflicts } = unwrapWriteOutcome(outcome);
-  const options = { datacenter: "", token: "" };
-  return enableKubernetes(context, { rotate: rotate && conflicts.length > 0, options });
+  return unwrapWriteOutcome(outcome).conflicts.length === 0;
+}
+
+function generateSecret({ platform }: ServerContext): string {
+  return Buffer.from(platform.random.bytes(TOKEN_BYTES)).toString("base64url");
 }
 
 /** Waits for the cluster row, which the first leader writes shortly after its election. */

@@ -8,7 +8,6 @@ import {
   TASK_STREAM_REQUEST_EVENT,
 } from "../../model/index.ts";
 import { buildControlMethodTable, type ControlMethod } from "../../model/workload/index.ts";
-import { getObjectWritePrivileges } from "../access/resources.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import { watchRetainedMemory } from "../large-reads.ts";
@@ -47,7 +46,7 @@ import {
 import { fireEvent } from "./pools.ts";
 import { createQuery, deleteQuery, updateQuery } from "./query.ts";
 import { fetchRaftServerStates, traceEntry } from "./raft.ts";
-import { enableKubernetes } from "./resources.ts";
+import { announceKubernetesServer, enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
 import { listBackupStatuses, listVolumes } from "./volume-lists.ts";
@@ -239,11 +238,11 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     await orchestrator?.activate?.();
     return enableKubernetes(context, request);
   },
+  "Kubernetes.Announce": ({ context }, request) => announceKubernetesServer(context, request),
+  "Kubernetes.TaskTokens": async ({ context }, request) =>
+    (await import("../access/kubernetes/task-tokens.ts")).issueTaskTokens(context, request),
   "Kubernetes.Write": (deps, request) =>
-    requireOrchestrator(deps).writeObject(
-      request,
-      getObjectWritePrivileges(deps.context.access.tokens.authorizer(request.options.token)),
-    ),
+    requireOrchestrator(deps).writeObject(request, deps.context.access.getWritePrivileges(request)),
   "Kubernetes.Delete": (deps, request) => requireOrchestrator(deps).deleteObject(request),
   "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
   "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),

@@ -246,6 +246,14 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
 
   // Kubernetes objects
   "clusters/kubernetes": [3, "reject"],
+  ...declareRequired(5, ["clusters/kubernetes."], ["accountKey", "servers"]),
+  ...declareRequired(5, TASK_SPECS, ["Volumes.Tokens"]),
+  "endpoints/spec.ApiServers": [5, "reject"],
+  ...declareKept(
+    5,
+    POD_SPECS.map((path) => `${path}volumes.projected.sources.serviceAccountToken.`),
+    ["audience", "expirationSeconds"],
+  ),
   ...declareKept(
     4,
     ["resources/object.spec."],

@@ -5,6 +5,7 @@ import type {
   ServiceRoutingInfo,
   TaskRoutingInfo,
 } from "../../../model/workload/index.ts";
+import { API_RELAY_PORT } from "../../../model/workload/index.ts";
 import type {
   IptablesChains,
   IptablesHook,
@@ -119,7 +120,7 @@ export function buildServiceVirtualIps(
  * that matches no rule is delivered to the bridge itself and is refused.
  */
 function buildEndpointAddress(
-  { networkId, address, ports, isSticky }: EndpointRoutingInfo,
+  { networkId, address, ports, isSticky, apiServers }: EndpointRoutingInfo,
   all: readonly TaskRoutingInfo[],
   offset: number,
 ): ServiceVirtualIp {
@@ -133,6 +134,8 @@ function buildEndpointAddress(
         .filter(({ Protocol, TargetPort }) => Protocol === protocol && TargetPort === port)
         .map(({ PublishedPort }) => `${host}:${PublishedPort}`),
     );
+    // The namespace has no route to the servers, so the agent relays these connections.
+    if (apiServers !== undefined) targets.push(`${address}:${API_RELAY_PORT}`);
     const balancing = buildRoundRobinRules(targets, offset);
     return (isSticky ? addAffinity(balancing, address) : balancing).map(
       (rule) => `-p ${protocol} -m ${protocol} --dport ${port} ${rule}`,

@@ -62,6 +62,11 @@ export class EndpointDnsResolver {
     return first?.endpoint?.networkId ? [first.endpoint.networkId] : [];
   }
 
+  /** Returns the endpoint with a name of the form `NAME.NAMESPACE`. */
+  getEndpoint(name: string): ServiceRoutingInfo["endpoint"] {
+    return this.#byName.get(name)?.endpoint;
+  }
+
   clear(): void {
     this.#byName.clear();
     this.#byAddress = undefined;

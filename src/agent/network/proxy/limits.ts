@@ -79,3 +79,10 @@ export const CONNTRACK_POLL_MS = 200;
 export const FALLBACK_DRAIN_PERIOD_MS = 2_000;
 /** Timeout of the loopback connection that tests kernel forwarding. */
 export const PROBE_TIMEOUT_MS = 2_000;
+
+/** How long the relay to the Kubernetes API waits for one server to accept a connection. */
+export const API_CONNECT_TIMEOUT_MS = 2_000;
+/** How long that relay tries a server last after it has failed. */
+export const API_SERVER_PENALTY_MS = 10_000;
+/** Each watch needs a connection. The limit keeps one pod from using all of the agent's sockets. */
+export const MAX_API_CONNECTIONS_PER_CLIENT = 512;

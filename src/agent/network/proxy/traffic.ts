@@ -14,6 +14,7 @@ import { Backoff } from "../../../lib/util/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
+import { ApiRelay } from "./api-relay.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";
 import type {
@@ -74,6 +75,8 @@ export interface TrafficRouterOptions {
   /** Virtual IPs for this node's containers, or `undefined` if they are not available. */
   readonly virtualAddresses?: VirtualIpBalancer | undefined;
   readonly hostLinks?: HostOverlayConnector | undefined;
+  /** Listens in the overlay namespace. If it is absent, pods cannot reach the Kubernetes API. */
+  readonly overlayNetwork?: Network | undefined;
   /** If absent, this node serves no HTTP routes. */
   readonly ingress?: {
     readonly ports: IngressPorts;
@@ -97,6 +100,7 @@ export class TrafficRouter implements AsyncDisposable {
   readonly #saved: RoutingTableStore;
   readonly #fallbackTimer: Disposable;
   readonly #pathSelector: ForwardingPathSelector | undefined;
+  readonly #apiRelay: ApiRelay | undefined;
   readonly #guard: TaskPortFirewall | undefined;
   /** Abandons the pending request for changes, so that the router sends a new one. */
   #restartPoll: () => void = () => undefined;
@@ -123,6 +127,8 @@ export class TrafficRouter implements AsyncDisposable {
     this.#proxy = options.proxy ?? createLocalProxy(options);
     this.#ports = new PublishedPortPlanner(options);
     this.#ingress = new IngressController(options.ingress?.ports ?? NO_INGRESS_PORTS, this.#table);
+    const { overlayNetwork: network } = options;
+    this.#apiRelay = network && new ApiRelay({ ...options, network });
     this.#saved = new RoutingTableStore(options);
     const saved = this.#saved.read();
     // Without a data directory, tasks stop when the agent stops, so the firewall rules are removed
@@ -213,6 +219,7 @@ export class TrafficRouter implements AsyncDisposable {
     await Promise.all([
       this.#pathSelector?.[Symbol.asyncDispose](),
       this.#guard?.[Symbol.asyncDispose](),
+      this.#apiRelay?.[Symbol.asyncDispose](),
     ]);
     const outcome = await this.#proxy.close(this.#isLeaving ? "stop" : "keep");
     if (outcome === "kept") this.#options.hostLinks?.keepLinks();
@@ -304,6 +311,8 @@ export class TrafficRouter implements AsyncDisposable {
   #apply(changes: Omit<RoutingTableUpdate, "seen">, nodeId: string): void {
     const { hostLinks } = this.#options;
     this.#table.apply(changes);
+    const api = this.endpointNames.getEndpoint("kubernetes.default");
+    this.#apiRelay?.setRoute(api?.apiServers && { address: api.address, servers: api.apiServers });
     this.#ingress.setConfig(changes);
     this.#ports.update(changes, nodeId, this.#ingress.ports);
     const networks = new Set([...this.endpointNames.networkIds, ...this.#ingress.networkIds]);

@@ -141,6 +141,7 @@ export class TaskSupervisor implements TaskLifecycle {
 
   async remove(taskId: string): Promise<void> {
     await Promise.allSettled([this.#loop?.exit, this.#saving]);
+    await this.#options.fileVolumes.release(taskId);
     await this.#options.driver.remove(taskId);
     await this.#options.records.remove(taskId);
   }
@@ -333,7 +334,7 @@ export class TaskSupervisor implements TaskLifecycle {
     await Promise.all(foreground.map((container) => container.stop(since)));
     for (const container of this.#containers.toReversed()) await container.stop(since);
     this.#sandbox = NO_SANDBOX;
-    await fileVolumes.settled(this.#work.task.id);
+    await fileVolumes.release(this.#work.task.id);
     await driver.sandboxes.stop(this.#work);
     await this.#save();
   }

@@ -190,6 +190,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Usage.ServiceHistory": createAdminOnlyRule,
 
   "Kubernetes.Enable": createAdminOnlyRule,
+  "Kubernetes.Announce": managers,
+  "Kubernetes.TaskTokens": ownNode,
   "Kubernetes.Allowed": createAdminOnlyRule,
   "Kubernetes.List": createAdminOnlyRule,
   "Kubernetes.Changes": createAdminOnlyRule,

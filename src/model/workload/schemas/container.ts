@@ -261,6 +261,18 @@ export const taskVolumeSchema = record<TaskVolume>({
       }),
     ),
   ),
+  Tokens: optional(
+    list(
+      record({
+        Path: stringSchema,
+        Mode: integerInRange(0, 0o777),
+        Account: nonEmptyStringSchema,
+        Audience: optional(stringSchema),
+        LifetimeSeconds: integerInRange(1, Number.MAX_SAFE_INTEGER),
+        UnlessDisabled: optionalBooleanSchema,
+      }),
+    ),
+  ),
   Nfs: optional(
     record({
       Server: nonEmptyStringSchema,

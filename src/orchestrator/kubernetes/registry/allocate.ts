@@ -7,7 +7,12 @@ import {
   parseSubnet,
 } from "../../../lib/util/subnet.ts";
 import { buildResourceId, getResource } from "../../../model/index.ts";
-import { SERVICE_SUBNET, type Service, type ServicePort } from "../../../model/kubernetes/index.ts";
+import {
+  API_SERVICE,
+  SERVICE_SUBNET,
+  type Service,
+  type ServicePort,
+} from "../../../model/kubernetes/index.ts";
 import {
   createInvalidObjectError,
   omitFields,
@@ -86,9 +91,10 @@ function withClusterIp(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
   if (requested !== undefined && requested !== "None") {
     const reject = (cause: string): void =>
       check.at("clusterIPs").invalid([requested], `failed to allocate IP ${requested}: ${cause}`);
+    const isReserved = requested === API_SERVICE.address && requested !== stored?.clusterIP;
     if (requested.includes(":") || !containsAddress(subnet, requested))
       reject(`the provided IP is not in the valid range. The range is ${SERVICE_SUBNET}`);
-    else if (isTaken(requested)) reject("provided IP is already allocated");
+    else if (isTaken(requested) || isReserved) reject("provided IP is already allocated");
   }
   const size = Number(getSubnetSize(subnet)) - RESERVED_ADDRESSES - 1;
   const getAddress = (at: number): string =>

@@ -16,6 +16,7 @@ import {
   toArrayOrEmpty,
   toObjectOrEmpty,
 } from "../../../model/kubernetes/schema/index.ts";
+import { findEscalation } from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
 import { isPortOpen } from "./allocate.ts";
@@ -33,8 +34,10 @@ export function findMissingPrivilege(
   view: WorkloadStateView,
   object: AnyKubeObject,
   before: AnyKubeObject | undefined,
-  { allowsHost, isOperator }: ObjectWritePrivileges,
+  { allowsHost, isOperator, user }: ObjectWritePrivileges,
 ): string | undefined {
+  const escalation = user && findEscalation(view.resources, user, object, before);
+  if (escalation !== undefined) return escalation;
   const setting = allowsHost ? undefined : findNewHostAccess(object, before);
   if (setting !== undefined) return `${setting} requires ${HOST_RULE}`;
   if (isOperator) return undefined;

@@ -15,6 +15,7 @@ import {
 import { ensurePodNetwork } from "../cluster.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
+import { addApiAccess, mountApiAccess } from "./api-access.ts";
 import { toProtocol, translateContainer } from "./container.ts";
 import type { PodContext } from "./downward-api.ts";
 import { translatePlacement } from "./placement.ts";
@@ -56,7 +57,12 @@ export function* translatePod(
   pass: ReconcileContext,
   { template, revision, instance, uid }: PodSource,
 ): Steps<Pick<ServiceSpec, "TaskTemplate" | "EndpointSpec"> | undefined> {
-  const pod = { ...template, namespace: pass.namespace, uid };
+  const pod = {
+    ...template,
+    spec: mountApiAccess(pass, template.spec),
+    namespace: pass.namespace,
+    uid,
+  };
   const { spec } = pod;
   const isProcess = spec.containers.every(({ image }) => isProcessImage(image));
   const networkId = isProcess ? "" : findNetwork(pass, spec);
@@ -109,7 +115,10 @@ export function* translatePod(
     ...(spec.hostIPC === true && { IpcMode: "host" }),
   };
   // Pods are reached through Services, so the service itself needs no virtual IP.
-  return { TaskTemplate: task, EndpointSpec: { Mode: "dnsrr", Ports: listHostPorts(spec) } };
+  return {
+    TaskTemplate: addApiAccess(pass, spec, task),
+    EndpointSpec: { Mode: "dnsrr", Ports: listHostPorts(spec) },
+  };
 }
 
 function findNetwork(pass: ReconcileContext, { hostNetwork }: PodSpec): string | undefined {

@@ -118,7 +118,7 @@ const METHODS = {
     Operator.RaftAddPeer; Operator.RaftTransferLeader; Operator.AutopilotSetConfig;
   `,
   managers: `
-    Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge;
+    Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge; Kubernetes.Announce;
   `,
   own: `
     Transfer.Sync; Delivery.Request; Delivery.Offer; Delivery.Keep;
@@ -126,6 +126,7 @@ const METHODS = {
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
     Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill; Kubelet.Pods; Kubelet.Authorize;
+    Kubernetes.TaskTokens;
   `,
 };
 

@@ -144,6 +144,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
       "Delivery.Request",
       "Delivery.Offer",
       "Delivery.Keep",
+      "Kubernetes.TaskTokens",
       "Swarm.Attach",
       "Swarm.NameAttached",
       "Swarm.Detach",

@@ -51,6 +51,7 @@ export function buildRpcSample(
       seen: 0,
       access: "read",
       deletion: {},
+      ...{ secret: "other", agentId, host: "", port: 0 },
       target: { kind: "ConfigMap", namespace: "web", name: "web" },
     }),
     ...(method.startsWith("ConfigEntry") && {

@@ -11,6 +11,7 @@ import { getSchemaForKind, type ValueType } from "../../../../src/model/kubernet
  * The fields through which a namespace's token can influence something outside the namespace.
  *
  * - `privileged`: needs the `host` or `operator` rule
+ * - `capped`: grants access to a service account, which never gets more than its own tenants
  * - `owned`: names something of which the first or the permitted user has exclusive use
  * - `shared`: uses a resource of the cluster without a limit for each namespace
  * - `refused`: no token may set it, or set it to a value that has an effect outside
@@ -22,6 +23,7 @@ export const OUTWARD_FIELDS = {
     SecurityContext.privileged AppArmorProfile.type SeccompProfile.type PodSecurityContext.sysctls
     PodSpec.hostIPC PodSpec.hostNetwork PodSpec.hostPID Volume.hostPath Volume.nfs
     VolumeMount.mountPropagation ServicePort.port ObjectMeta.annotations ObjectMeta.labels`,
+  capped: "Role.rules RoleBinding.roleRef RoleBinding.subjects",
   owned: `
     ObjectMeta.name ServicePort.nodePort ServiceSpec.clusterIP ServiceSpec.clusterIPs
     IngressRule.host IngressSpec.defaultBackend IngressTLS.hosts PersistentVolumeClaimSpec.volumeName`,
@@ -47,7 +49,7 @@ export const OUTWARD_FIELDS = {
     PodSpec.preemptionPolicy PodSpec.resourceClaims PodSpec.hostnameOverride Container.volumeDevices
     PodAffinityTerm.namespaces PodAffinityTerm.namespaceSelector PersistentVolumeClaimSpec.dataSource
     PersistentVolumeClaimSpec.dataSourceRef Endpoints.subsets EndpointSlice.endpoints
-    EndpointSlice.ports Role.rules RoleBinding.roleRef RoleBinding.subjects`,
+    EndpointSlice.ports`,
 };
 
 /** The kinds that a namespace's token can write. */

@@ -198,6 +198,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Delivery.Authorize",
     "Delivery.Offer",
     "Delivery.Keep",
+    "Kubernetes.TaskTokens",
   ],
   "is computed in time slices, and has short rows": [
     "Internal.Overview",

@@ -1,0 +1,32 @@
+import type { Authorizer } from "../../../model/acl/index.ts";
+import { getResourceInfo } from "../../../model/kubernetes/index.ts";
+import type { AccessAttributes, PolicyRule } from "../../service-accounts/index.ts";
+import { PUBLIC_KINDS } from "../resources.ts";
+
+const READ_VERBS = ["get", "list", "watch"];
+const REVIEW_GROUPS = ["authentication.k8s.io", "authorization.k8s.io"];
+
+/** Reports whether ACL rules allow a request that is described in the terms of RBAC. */
+export function isAllowedByAcl(authorizer: Authorizer, attributes: AccessAttributes): boolean {
+  if ("path" in attributes) {
+    const isPublic = !attributes.path.startsWith("/metrics");
+    return attributes.verb === "get" && (isPublic || authorizer.allowsGlobal("operator", "read"));
+  }
+  const { verb, group, resource, namespace } = attributes;
+  if (REVIEW_GROUPS.includes(group) && resource.startsWith("selfsubject")) return true;
+  const isRead = READ_VERBS.includes(verb) && resource !== "secrets" && resource !== "*";
+  const access = isRead ? "read" : "write";
+  if (authorizer.allowsGlobal("operator", access)) return true;
+  if (namespace !== "") return authorizer.allows("kubernetes_namespace", namespace, access);
+  const publicResources = PUBLIC_KINDS.map(getResourceInfo);
+  return isRead && publicResources.some((one) => one.group === group && one.plural === resource);
+}
+
+/** Summarizes a token's access to a namespace as RBAC rules, which cannot exclude Secrets. */
+export function describeAclAsRules(authorizer: Authorizer, namespace: string): PolicyRule[] {
+  const allows = (access: "read" | "write"): boolean =>
+    authorizer.allowsGlobal("operator", access) ||
+    authorizer.allows("kubernetes_namespace", namespace, access);
+  const verbs = allows("write") ? ["*"] : READ_VERBS;
+  return allows("read") ? [{ verbs, apiGroups: ["*"], resources: ["*"] }] : [];
+}

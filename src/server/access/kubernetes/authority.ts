@@ -1,0 +1,185 @@
+import { createHash, timingSafeEqual } from "node:crypto";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { LruCache } from "../../../lib/util/lru-cache.ts";
+import { ALLOW_ALL, type Authorizer } from "../../../model/acl/index.ts";
+import { ANONYMOUS_SECRET } from "../../../model/index.ts";
+import {
+  type AccessAttributes,
+  type AuthenticatedToken,
+  type BoundRules,
+  buildUser,
+  checkToken,
+  findGrantingBinding,
+  getSigningKey,
+  listBoundRules,
+  type PolicyRule,
+  parseAccountName,
+  RBAC_KINDS,
+  type SigningKey,
+  type UserInfo,
+} from "../../service-accounts/index.ts";
+import type { StateStore } from "../../state/index.ts";
+import { encodeDelegation } from "../delegation.ts";
+import { canRunHostAccessPods } from "../resources.ts";
+import type { ServerAclSettings, TokenResolver } from "../tokens.ts";
+import { describeAclAsRules, isAllowedByAcl } from "./acl-attributes.ts";
+import { type AclHolder, TenantIndex } from "./tenants.ts";
+
+/** A caller of the Kubernetes API. RBAC applies to it unless it has `acl`. */
+export interface KubernetesCaller {
+  readonly user: UserInfo;
+  readonly acl?: Authorizer;
+}
+
+export interface AccessDecision {
+  readonly isAllowed: boolean;
+  /** The binding that allows the request, or the tenant that prevents it. It may be empty. */
+  readonly reason: string;
+}
+
+interface KubernetesAuthorityOptions {
+  readonly state: StateStore;
+  readonly settings: ServerAclSettings;
+  readonly tokens: TokenResolver;
+  readonly wall: () => number;
+}
+
+/** The number of pairs of a user and a namespace whose rules are cached. */
+const MAX_CACHED_RULE_LISTS = 4_096;
+const ADMINISTRATOR = { user: buildUser("kvorum:admin", ["system:masters"]), acl: ALLOW_ALL };
+
+/** Authenticates and authorizes the callers of the Kubernetes API from this server's state. */
+export class KubernetesAuthority {
+  readonly state: StateStore;
+  readonly #options: KubernetesAuthorityOptions;
+  /** Absent unless ACLs deny by default, because only then do clients use ACL tokens. */
+  readonly #tenants: TenantIndex | undefined;
+  readonly #rules = new LruCache<string, readonly BoundRules[]>(MAX_CACHED_RULE_LISTS);
+  #rulesVersion = "";
+
+  constructor(options: KubernetesAuthorityOptions) {
+    const { state, settings } = options;
+    this.state = state;
+    this.#options = options;
+    const deniesByDefault = settings.enabled && settings.defaultPolicy === "deny";
+    this.#tenants = deniesByDefault ? new TenantIndex(state, settings) : undefined;
+  }
+
+  /** The key of service account tokens. It is absent until all servers are upgraded. */
+  get key(): SigningKey | undefined {
+    const secret = this.state.workloads.cluster().value?.kubernetes?.accountKey;
+    return secret === undefined ? undefined : getSigningKey(secret);
+  }
+
+  /**
+   * Identifies the token of a service account, an ACL token or the administrator's token. Returns
+   * `undefined` if it is invalid.
+   */
+  authenticate(
+    bearer: string,
+    adminToken = this.state.workloads.cluster().value?.kubernetes?.token,
+  ): KubernetesCaller | undefined {
+    const account = this.reviewToken(bearer);
+    if (typeof account !== "string") return { user: account.user };
+    if (this.#tenants !== undefined) return this.#authenticateAclToken(bearer);
+    const isAdmin =
+      Boolean(adminToken) && timingSafeEqual(digest(bearer), digest(adminToken ?? ""));
+    return isAdmin ? ADMINISTRATOR : undefined;
+  }
+
+  /** Returns the identity in a service account's token, or the reason why it is invalid. */
+  reviewToken(token: string, audiences?: readonly string[]): AuthenticatedToken | string {
+    const { key } = this;
+    if (key === undefined) return "invalid bearer token";
+    const context = { key, view: this.state.workloads.view(), now: this.#options.wall() };
+    return checkToken(context, token, audiences);
+  }
+
+  authorize({ user, acl }: KubernetesCaller, attributes: AccessAttributes): AccessDecision {
+    if (acl !== undefined) return { isAllowed: isAllowedByAcl(acl, attributes), reason: "" };
+    const bound = this.#listBoundRules(user, "path" in attributes ? "" : attributes.namespace);
+    const binding = findGrantingBinding(bound, attributes);
+    if (binding === undefined) return { isAllowed: false, reason: "" };
+    const tenant = this.listTenants(user).find(
+      ({ authorizer }) => !isAllowedByAcl(authorizer, attributes),
+    );
+    if (tenant !== undefined) return { isAllowed: false, reason: describeLimit(tenant) };
+    const { kind, metadata, roleRef } = binding;
+    const role = `${roleRef?.kind} "${roleRef?.name}"`;
+    return { isAllowed: true, reason: `RBAC: allowed by ${kind} "${metadata.name}" of ${role}` };
+  }
+
+  /** Returns the rules of a caller in a namespace, without the limits that tenants impose. */
+  listRules({ user, acl }: KubernetesCaller, namespace: string): readonly PolicyRule[] {
+    if (acl !== undefined) return describeAclAsRules(acl, namespace);
+    return this.#listBoundRules(user, namespace).flatMap(({ rules }) => rules);
+  }
+
+  /** Returns the tenants that could act as a service account, and therefore limit it. */
+  listTenants({ username }: Pick<UserInfo, "username">): readonly AclHolder[] {
+    const account = parseAccountName(username);
+    return (account && this.#tenants?.getLimits(account.namespace).tenants) ?? [];
+  }
+
+  /**
+   * Returns the token for the RPCs of a request that `authorize` has allowed. Throws an error with
+   * code `unavailable` if the cluster has no key yet.
+   */
+  delegate(user: UserInfo, attributes: AccessAttributes): string {
+    const { key } = this;
+    if (key === undefined)
+      throw new KvorumError("unavailable", "RBAC requires all servers to be upgraded");
+    const request = "path" in attributes ? undefined : attributes;
+    const isAllowed = (changes: object): boolean =>
+      request !== undefined && this.authorize({ user }, { ...request, ...changes }).isAllowed;
+    // Only an account that an operator has trusted with the whole cluster counts as an operator.
+    const isOperator =
+      this.#tenants === undefined ||
+      (this.listTenants(user).length === 0 && isAllowed({ namespace: "" }));
+    return encodeDelegation(key.secret, {
+      user: { username: user.username, groups: user.groups },
+      namespace: isOperator ? "" : (request?.namespace ?? ""),
+      allowsHost: this.#allowsHost(user),
+      mayCreate: request?.verb !== "patch" || isAllowed({ verb: "create" }),
+    });
+  }
+
+  #allowsHost({ username }: UserInfo): boolean {
+    if (this.#tenants === undefined)
+      return canRunHostAccessPods(this.#options.tokens.authorizer(""));
+    const account = parseAccountName(username);
+    return account !== undefined && this.#tenants.getLimits(account.namespace).allowsHost;
+  }
+
+  #authenticateAclToken(bearer: string): KubernetesCaller | undefined {
+    const { tokens } = this.#options;
+    if (bearer === "" || bearer === ANONYMOUS_SECRET || tokens.isUnknown(bearer)) return undefined;
+    try {
+      const acl = tokens.authorizer(bearer);
+      return { user: buildUser(`kvorum:token:${acl.accessorId}`), acl };
+    } catch (error) {
+      if (error instanceof KvorumError && error.code === "permission-denied") return undefined;
+      throw error;
+    }
+  }
+
+  #listBoundRules(user: UserInfo, namespace: string): readonly BoundRules[] {
+    const { resources, generation, lastIndex } = this.state;
+    const indexes = RBAC_KINDS.map((kind) => resources.changes(kind, lastIndex).index);
+    const version = `${generation} ${indexes.join()}`;
+    if (version !== this.#rulesVersion) this.#rules.clear();
+    this.#rulesVersion = version;
+    const key = digest(JSON.stringify([user.username, user.groups, namespace])).toString("base64");
+    const bound = this.#rules.get(key) ?? listBoundRules(resources.rows, user, namespace);
+    this.#rules.set(key, bound);
+    return bound;
+  }
+}
+
+function describeLimit({ description }: AclHolder): string {
+  return `${description} can write to the account's namespace, and an account gets no more access than that token or policy`;
+}
+
+function digest(text: string): Buffer {
+  return createHash("sha256").update(text).digest();
+}

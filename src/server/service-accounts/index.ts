@@ -1,0 +1,23 @@
+export { findEscalation } from "./escalation.ts";
+export { API_AUDIENCE, getSigningKey, type SigningKey, TOKEN_ISSUER } from "./jwt.ts";
+export {
+  type AccessAttributes,
+  type BoundRules,
+  type ClusterRole,
+  findGrantingBinding,
+  listBoundRules,
+  type PolicyRule,
+  RBAC_GROUP,
+  RBAC_KINDS,
+  type ResourceAttributes,
+} from "./rbac.ts";
+export {
+  type AuthenticatedToken,
+  checkToken,
+  hasEnded,
+  isSecretTokenOf,
+  issueSecretToken,
+  issueToken,
+  type ObjectIdentity,
+} from "./tokens.ts";
+export { buildUser, parseAccountName, type UserInfo } from "./users.ts";

@@ -1,0 +1,394 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it } from "node:test";
+import { createLocalJWKSet, type JSONWebKeySet, jwtVerify } from "jose";
+import { type RunningServer, startServerAgent } from "../../../../src/daemon/roles/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { buildPodSpec, type Reply, TestApi } from "../../../support/kubernetes-api.ts";
+import { until } from "../../../support/until.ts";
+import { createServerConfig, READ, WRITE } from "../../server/cluster.ts";
+
+const ROOT = "00000000-0000-4000-8000-0000000000aa";
+const RBAC = "/apis/rbac.authorization.k8s.io/v1";
+const TOKEN_REVIEWS = "/apis/authentication.k8s.io/v1/tokenreviews";
+const HOST_POD = { metadata: { name: "host" }, spec: buildPodSpec({}, { hostPID: true }) };
+const core = (namespace: string): string => `/api/v1/namespaces/${namespace}`;
+const allow = (verbs: string, resources: string, more: object = {}): object => ({
+  apiGroups: [""],
+  verbs: verbs.split(" "),
+  resources: resources.split(" "),
+  ...more,
+});
+
+/** A server with the Kubernetes controllers. `api` has the administrator's token. */
+class AccountCluster {
+  readonly node: RunningServer;
+  readonly api: TestApi;
+
+  constructor(node: RunningServer, api: TestApi) {
+    this.node = node;
+    this.api = api;
+  }
+
+  static async start(scope: Scope, hasAcls: boolean): Promise<AccountCluster> {
+    const base = createServerConfig(1);
+    const tokens = { ...base.access.tokens, master: ROOT };
+    const acls = { ...base.access, enabled: true, defaultPolicy: "deny", tokens } as const;
+    const http = { ...base.http, listen: ["127.0.0.1:0"] };
+    const config = { ...base, bootstrap: true, access: hasAcls ? acls : base.access, http };
+    const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const orchestrator = createOrchestrator;
+    const node = scope.use(await startServerAgent({ config, platform, orchestrator }));
+    await until("the API is enabled", async () =>
+      node.backend.call("Kubernetes.Enable", { rotate: false, options: { ...WRITE, token: ROOT } }),
+    );
+    const api = scope.use(await TestApi.start(node, hasAcls ? ROOT : undefined));
+    await until("the default roles exist", async () => {
+      const { body } = await api.send("GET", `${RBAC}/clusterroles/admin`);
+      return JSON.stringify(body).includes("pods/log");
+    });
+    return new AccountCluster(node, api);
+  }
+
+  send(token: string, method: string, path: string, body?: object, headers = {}): Promise<Reply> {
+    return this.api.send(method, path, body, { authorization: `Bearer ${token}`, ...headers });
+  }
+
+  /** Returns the status of each request, which has the form `METHOD PATH`. */
+  async probe(token: string, ...requests: readonly string[]): Promise<readonly number[]> {
+    const replies = requests.map((request) => {
+      const [method = "", path = ""] = request.split(" ");
+      return this.send(token, method, path);
+    });
+    return (await Promise.all(replies)).map(({ status }) => status);
+  }
+
+  /** Creates a namespace with the account `app`, and returns a token for it. */
+  async createAccount(name: string): Promise<string> {
+    await this.api.create("/api/v1/namespaces", { metadata: { name } });
+    await this.api.create(`${core(name)}/serviceaccounts`, { metadata: { name: "app" } });
+    return this.requestToken(name);
+  }
+
+  async requestToken(namespace: string, spec: object = {}): Promise<string> {
+    const reply = await this.api.create(`${core(namespace)}/serviceaccounts/app/token`, { spec });
+    return String(reply.at("status.token"));
+  }
+
+  /** Binds a ClusterRole to the account of a namespace, in `scope` or else in the whole cluster. */
+  async bind(namespace: string, role: string, scope?: string): Promise<void> {
+    const path = scope ? `namespaces/${scope}/rolebindings` : "clusterrolebindings";
+    await this.api.create(`${RBAC}/${path}`, buildBinding(namespace, role));
+  }
+
+  async grant(namespace: string, ...rules: readonly object[]): Promise<void> {
+    await this.api.create(`${RBAC}/clusterroles`, { metadata: { name: namespace }, rules });
+    await this.bind(namespace, namespace, namespace);
+  }
+
+  async createAclToken(Name: string, Rules: string): Promise<string> {
+    const put = async (path: string, body: object): Promise<string> => {
+      const init = {
+        method: "PUT",
+        headers: { "X-Consul-Token": ROOT },
+        body: JSON.stringify(body),
+      };
+      return (await fetch(`http://${this.node.httpAddresses[0]}/v1/acl/${path}`, init)).text();
+    };
+    await put("policy", { Name, Rules });
+    return JSON.parse(await put("token", { Policies: [{ Name }] })).SecretID;
+  }
+}
+
+function buildBinding(namespace: string, role: string): object {
+  return {
+    metadata: { generateName: "binding-" },
+    roleRef: { kind: "ClusterRole", name: role },
+    subjects: [{ kind: "ServiceAccount", namespace, name: "app" }],
+  };
+}
+
+describe("service accounts without ACLs", { timeout: 120_000 }, () => {
+  const scope = new Scope();
+  let cluster: AccountCluster;
+  before(async () => {
+    cluster = await AccountCluster.start(scope, false);
+  });
+  after(() => scope[Symbol.asyncDispose]());
+
+  it("allows only discovery without a binding, and refuses the rest in Kubernetes' words", async () => {
+    const token = await cluster.createAccount("bare");
+    const requests = ["GET /apis/apps/v1", "POST /apis", "GET /metrics", "GET /api/v1/nodes"];
+    assert.deepEqual(await cluster.probe(token, ...requests), [200, 403, 403, 403]);
+    const reply = await cluster.send(
+      token,
+      "GET",
+      "/apis/apps/v1/namespaces/bare/deployments/a/scale",
+    );
+    assert.equal(
+      reply.at("message"),
+      'deployments.apps "a" is forbidden: User "system:serviceaccount:bare:app" cannot get resource "deployments/scale" in API group "apps" in the namespace "bare"',
+    );
+    assert.deepEqual(await cluster.probe(`${token.slice(0, -4)}AAAA`, "GET /api"), [401]);
+  });
+
+  it("distinguishes verbs, names, subresources and namespaces", async () => {
+    const token = await cluster.createAccount("rules");
+    const named = allow("get list patch", "configmaps", { resourceNames: ["a"] });
+    await cluster.grant(
+      "rules",
+      named,
+      allow("get", "pods/exec */status"),
+      allow("delete", "secrets"),
+    );
+    const [maps, pod] = [`${core("rules")}/configmaps`, `${core("rules")}/pods/p`];
+    const expected = {
+      [`GET ${maps}/a`]: 404,
+      [`GET ${maps}/b`]: 403,
+      [`GET ${maps}`]: 403,
+      [`GET ${maps}?fieldSelector=metadata.name=a`]: 200,
+      [`GET ${maps}/a?watch=true`]: 403,
+      [`GET ${core("default")}/configmaps/a`]: 403,
+      [`GET ${pod}`]: 403,
+      [`GET ${pod}/status`]: 404,
+      [`GET ${pod}/exec`]: 403,
+      [`DELETE ${core("rules")}/secrets/s`]: 404,
+      [`DELETE ${core("rules")}/secrets`]: 403,
+    };
+    assert.deepEqual(await cluster.probe(token, ...Object.keys(expected)), Object.values(expected));
+    const headers = { "content-type": "application/apply-patch+yaml" };
+    const object = { apiVersion: "v1", kind: "ConfigMap", metadata: { name: "a" } };
+    const apply = () => cluster.send(token, "PATCH", `${maps}/a?fieldManager=m`, object, headers);
+    assert.match(String((await apply()).at("message")), /the verb create/);
+    await cluster.api.create(maps, object);
+    assert.equal((await apply()).status, 200);
+  });
+
+  it("aggregates a labeled role into view, edit and admin, until it is deleted", async () => {
+    const token = await cluster.createAccount("sum");
+    await cluster.bind("sum", "admin");
+    const labels = { "rbac.authorization.k8s.io/aggregate-to-view": "true" };
+    const role = { metadata: { name: "sum", labels }, rules: [allow("list", "nodes")] };
+    const untilStatus = (status: number) =>
+      until(
+        "the rules change",
+        async () => (await cluster.probe(token, "GET /api/v1/nodes"))[0] === status,
+      );
+    await cluster.api.create(`${RBAC}/clusterroles`, role);
+    await untilStatus(200);
+    await cluster.api.send("DELETE", `${RBAC}/clusterroles/sum`);
+    await untilStatus(403);
+  });
+
+  it("lets an account grant only what it holds, unless it may bind or escalate", async () => {
+    const token = await cluster.createAccount("climb");
+    await cluster.bind("climb", "admin", "climb");
+    const create = (plural: string, body: object) =>
+      cluster.send(token, "POST", `${RBAC}/namespaces/climb/${plural}?dryRun=All`, body);
+    const createRole = (rule: object) =>
+      create("roles", { metadata: { name: "r" }, rules: [rule] });
+    const probe = async () => [
+      (await createRole(allow("get", "pods"))).status,
+      (await create("rolebindings", buildBinding("climb", "view"))).status,
+      (await createRole(allow("*", "pods"))).status,
+      (await create("rolebindings", buildBinding("climb", "cluster-admin"))).status,
+      (await create("rolebindings", buildBinding("climb", "created-later"))).status,
+    ];
+    assert.deepEqual(await probe(), [201, 201, 403, 403, 403]);
+    assert.match(
+      String((await createRole(allow("get", "nodes"))).at("message")),
+      /not currently held:\n\{APIGroups:\[""\], Resources:\["nodes"\], Verbs:\["get"\]\}$/,
+    );
+    const apiGroups = ["rbac.authorization.k8s.io"];
+    const bind = allow("bind", "clusterroles", { apiGroups, resourceNames: ["cluster-admin"] });
+    await cluster.grant("climb", bind, allow("escalate", "roles", { apiGroups }));
+    assert.deepEqual(await probe(), [201, 201, 201, 201, 403]);
+  });
+
+  it("issues tokens that a JWT library verifies, without writing to the log", async () => {
+    const { api, node } = cluster;
+    await cluster.createAccount("jwt");
+    await until("the namespace has its CA", async () => {
+      const { at } = await api.send("GET", `${core("jwt")}/configmaps/kube-root-ca.crt`);
+      return node.state.workloads.view().idOf("configs", "jwt/kube-root-ca.crt") && at("data");
+    });
+    const index = node.state.lastIndex;
+    const token = await cluster.requestToken("jwt", {
+      audiences: ["vault"],
+      expirationSeconds: 600,
+    });
+    assert.equal(node.state.lastIndex, index);
+    const keys = createLocalJWKSet(
+      (await api.send("GET", "/openid/v1/jwks")).body as JSONWebKeySet,
+    );
+    const issuer = String(
+      (await api.send("GET", "/.well-known/openid-configuration")).at("issuer"),
+    );
+    const { payload } = await jwtVerify(token, keys, { issuer, audience: "vault" });
+    assert.equal(payload.sub, "system:serviceaccount:jwt:app");
+    assert.equal((payload.exp ?? 0) - (payload.iat ?? 0), 600);
+    assert.deepEqual(await cluster.probe(token, "GET /api"), [401]);
+    const review = async (spec: object) => (await api.create(TOKEN_REVIEWS, { spec })).at;
+    assert.match(String((await review({ token }))("status.error")), /audiences/);
+    const at = await review({ token, audiences: ["other", "vault"] });
+    assert.deepEqual(
+      [at("status.user.username"), at("status.audiences")],
+      [payload.sub, ["vault"]],
+    );
+  });
+
+  it("ends a token with its bound object or account, also in an open watch", async () => {
+    const { api } = cluster;
+    const plain = await cluster.createAccount("ends");
+    await cluster.bind("ends", "view", "ends");
+    await api.create(`${core("ends")}/secrets`, { metadata: { name: "s" } });
+    const bound = await cluster.requestToken("ends", {
+      boundObjectRef: { kind: "Secret", name: "s" },
+    });
+    const admin = api.token;
+    api.token = bound;
+    const next = await api
+      .watch(`${core("ends")}/serviceaccounts/app`, "")
+      .finally(() => (api.token = admin));
+    assert.equal(await next(), "ADDED app");
+    await api.send("DELETE", `${core("ends")}/secrets/s`);
+    await assert.rejects(next());
+    assert.deepEqual(await cluster.probe(bound, "GET /api"), [401]);
+    assert.deepEqual(await cluster.probe(plain, "GET /api"), [200]);
+    await api.send("DELETE", `${core("ends")}/serviceaccounts/app`);
+    await api.create(`${core("ends")}/serviceaccounts`, { metadata: { name: "app" } });
+    assert.deepEqual(await cluster.probe(plain, "GET /api"), [401]);
+  });
+
+  it("fills a token Secret, which ends with its account, and keeps a foreign token", async () => {
+    const { api } = cluster;
+    await cluster.createAccount("legacy");
+    const secrets = `${core("legacy")}/secrets`;
+    const create = (name: string, data: object) =>
+      api.create(secrets, {
+        metadata: { name, annotations: { "kubernetes.io/service-account.name": "app" } },
+        type: "kubernetes.io/service-account-token",
+        data,
+      });
+    const read = async (name: string) =>
+      (await api.send("GET", `${secrets}/${name}`)).at("data.token");
+    await create("foreign", { token: btoa("copied") });
+    await create("own", {});
+    const token = atob(String(await until("the Secret is filled", () => read("own"))));
+    assert.deepEqual(await cluster.probe(token, "GET /api"), [200]);
+    await api.send("DELETE", `${core("legacy")}/serviceaccounts/app`);
+    assert.deepEqual(await cluster.probe(token, "GET /api"), [401]);
+    await until("the Secret is deleted", async () => (await read("own")) === undefined);
+    assert.equal(await read("foreign"), btoa("copied"));
+  });
+
+  it("answers access reviews, and impersonates only with permission", async () => {
+    const token = await cluster.createAccount("ask");
+    await cluster.bind("ask", "view", "ask");
+    const user = "system:serviceaccount:ask:app";
+    const ask = (bearer: string, path: string, verb: string, headers = {}) => {
+      const spec = { user, resourceAttributes: { verb, resource: "pods", namespace: "ask" } };
+      return cluster.send(
+        bearer,
+        "POST",
+        `/apis/authorization.k8s.io/v1/${path}`,
+        { spec },
+        headers,
+      );
+    };
+    const admin = cluster.api.token;
+    for (const [bearer, path, headers] of [
+      [token, "selfsubjectaccessreviews", {}],
+      [admin, "selfsubjectaccessreviews", { "impersonate-user": user }],
+      [admin, "subjectaccessreviews", {}],
+      [admin, "namespaces/ask/localsubjectaccessreviews", {}],
+    ] as const)
+      for (const verb of ["list", "delete"])
+        assert.equal(
+          (await ask(bearer, path, verb, headers)).at("status.allowed"),
+          verb === "list",
+        );
+    assert.equal((await ask(token, "subjectaccessreviews", "list")).status, 403);
+    const masters = { "impersonate-user": "jane", "impersonate-group": "system:masters" };
+    assert.equal(
+      (await cluster.send(admin, "GET", "/api/v1/nodes", undefined, masters)).status,
+      200,
+    );
+    const refused = await cluster.send(token, "GET", "/api/v1/nodes", undefined, masters);
+    assert.match(String(refused.at("message")), /cannot impersonate resource "users"/);
+  });
+});
+
+describe("service accounts when ACLs deny by default", { timeout: 120_000 }, () => {
+  const scope = new Scope();
+  let cluster: AccountCluster;
+  before(async () => {
+    cluster = await AccountCluster.start(scope, true);
+  });
+  after(() => scope[Symbol.asyncDispose]());
+  const own = (name: string): string => `kubernetes_namespace "${name}" { policy = "write" }\n`;
+  const createHostPod = async (token: string, namespace: string): Promise<number> =>
+    (await cluster.send(token, "POST", `${core(namespace)}/pods?dryRun=All`, HOST_POD)).status;
+
+  it("gives a token no access to the store, and accepts no unsigned delegation", async () => {
+    const token = await cluster.createAccount("store");
+    await cluster.bind("store", "cluster-admin");
+    assert.deepEqual(await cluster.probe(token, "GET /api/v1/secrets"), [200]);
+    const user = { username: "a", groups: [] };
+    const delegation = Buffer.from(JSON.stringify({ user, namespace: "" })).toString("base64url");
+    for (const secret of [token, `kubernetes-delegation.${delegation}.`]) {
+      const options = { ...READ, token: secret };
+      const { backend } = cluster.node;
+      const target = { kind: "Secret", namespace: "", name: "" } as const;
+      await assert.rejects(
+        async () => backend.call("KV.Get", { key: "a" as ByteString, options }),
+        /ACL not found/,
+      );
+      await assert.rejects(
+        async () => backend.call("Kubernetes.List", { target, options }),
+        /ACL not found/,
+      );
+    }
+  });
+
+  it("limits every account of a namespace to what its tenants may do", async () => {
+    const token = await cluster.createAccount("shop");
+    await cluster.bind("shop", "cluster-admin");
+    const paths = ["shop", "depot", "default"].map((name) => `GET ${core(name)}/secrets`);
+    const probe = () => cluster.probe(token, ...paths, "GET /api/v1/secrets", "GET /api/v1/nodes");
+    assert.deepEqual(await probe(), [200, 200, 200, 200, 200]);
+    const tenant = await cluster.createAclToken("both", own("shop") + own("depot"));
+    assert.deepEqual(await probe(), [200, 200, 403, 403, 403]);
+    await cluster.createAclToken("one", own("shop"));
+    assert.deepEqual(await probe(), [200, 403, 403, 403, 403]);
+    const binding = await cluster.send(token, "POST", `${RBAC}/clusterrolebindings`, {});
+    assert.match(
+      String(binding.at("message")),
+      /the ACL token \S+ can write to the account's namespace/,
+    );
+    const annotated = { metadata: { name: "shop", annotations: { "kvorum.io/hosts": "*" } } };
+    const edit = await cluster.send(token, "PUT", core("shop"), annotated);
+    assert.match(String(edit.at("message")), /operator = "write"/);
+
+    const request = (namespace: string) => `POST ${core(namespace)}/serviceaccounts/app/token`;
+    const requests = [request("shop"), request("store"), `POST ${TOKEN_REVIEWS}`];
+    assert.deepEqual(await cluster.probe(tenant, ...requests), [201, 403, 403]);
+    for (const namespace of ["shop", "store"]) {
+      const headers = { "impersonate-user": `system:serviceaccount:${namespace}:app` };
+      const reply = await cluster.send(tenant, "GET", "/api/v1/nodes", undefined, headers);
+      assert.equal(reply.status, 403);
+    }
+  });
+
+  it("gives host access only if all who control the namespace have the host rule", async () => {
+    const token = await cluster.createAccount("agents");
+    await cluster.bind("agents", "cluster-admin");
+    assert.equal(await createHostPod(token, "agents"), 403);
+    await cluster.createAclToken("hosts", `${own("agents")} host = "write"`);
+    assert.equal(await createHostPod(token, "agents"), 201);
+    await cluster.createAclToken("no-hosts", 'operator = "write"\nhost = "deny"');
+    assert.equal(await createHostPod(token, "agents"), 403);
+  });
+});

@@ -25,7 +25,7 @@ export {
   TASK_STREAM_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "./event.ts";
-export type * from "./explanations.ts";
+export * from "./explanations.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";
 export type * from "./kubelet-methods.ts";

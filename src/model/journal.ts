@@ -6,7 +6,13 @@ export type JournalPayload =
   | { readonly kind: "leader"; readonly term: number; readonly leader: string }
   /** This server participated in an election. */
   | { readonly kind: "election"; readonly term: number; readonly candidate: string }
-  | { readonly kind: "member"; readonly node: string; readonly change: MemberChange }
+  /** `isPlanned` is set if a member is unreachable because its agent was stopped gracefully. */
+  | {
+      readonly kind: "member";
+      readonly node: string;
+      readonly change: MemberChange;
+      readonly isPlanned?: boolean;
+    }
   /** A member suspects that the node has failed. The node may still refute this. */
   | { readonly kind: "suspicion"; readonly node: string; readonly accusers: readonly string[] }
   /** A check changed status. `before` is empty for a new check. */

@@ -715,7 +715,12 @@ export const RPC_METHODS = {
    * returned.
    */
   "Internal.Overview": defineLocalMethod(
-    { service: stringSchema, workloads: booleanSchema, options: writeOptionsSchema },
+    {
+      service: stringSchema,
+      workloads: booleanSchema,
+      conditions: optional(booleanSchema),
+      options: writeOptionsSchema,
+    },
     declareResponseType<ClusterOverview>(),
     { isReadOnly: true },
   ),

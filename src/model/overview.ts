@@ -1,4 +1,5 @@
 import type { Explanation } from "./explanations.ts";
+import type { NodeCondition, ServiceCondition } from "./workload/conditions.ts";
 
 /**
  * The cluster overview. These types are also the JSON of `GET /v1/internal/ui/overview`. Times are
@@ -19,6 +20,16 @@ export interface ClusterOverview {
   readonly Nodes: readonly OverviewNode[];
   /** Total counts, including entries that were truncated from the lists. */
   readonly Totals: OverviewTotals;
+  /** The condition of every service and node of the orchestrator, if the caller asked for them. */
+  readonly Conditions?: {
+    readonly Services: readonly NamedCondition<ServiceCondition>[];
+    readonly Nodes: readonly NamedCondition<NodeCondition>[];
+  };
+}
+
+export interface NamedCondition<C> {
+  readonly Name: string;
+  readonly Condition: C;
 }
 
 interface OverviewTotals {
@@ -78,7 +89,7 @@ export type ProblemCode =
   | "certificate-not-issued"
   | "workload-invalid";
 
-/** A health problem in the cluster. A service has at most one problem with each problem code. */
+/** A health problem in the cluster. `getProblemId` gives its identity. */
 export interface ClusterProblem {
   readonly Code: ProblemCode;
   /** A warning needs attention, but the service or cluster still works. */
@@ -159,6 +170,7 @@ export interface OverviewNode {
   readonly ID: string;
   readonly Server: boolean;
   readonly Status: "ready" | "down" | "draining" | "paused";
+  readonly Condition: NodeCondition;
   readonly Capacity: OverviewResources;
   readonly Reserved: OverviewResources;
   readonly TaskCount: number;

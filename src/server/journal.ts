@@ -5,6 +5,7 @@ import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
 import { JOURNAL_BATCH_DELAY_MS, MAX_JOURNAL_WAIT_MS } from "./limits.ts";
+import { RoutineEventFilter } from "./routine-events.ts";
 
 /** Creates an empty journal for this run of the server. */
 export function createServerJournal({
@@ -30,6 +31,11 @@ export function recordJournalEvents(
   const initialLastIndex = raft.status().lastLogIndex;
   let isReplayDone = initialLastIndex === 0;
   let known = { name: "", term: 0 };
+  const filter = new RoutineEventFilter(context.state);
+  const record = (what: JournalPayload): void => {
+    const kept = filter.apply(what);
+    if (kept !== undefined) journal.record(prepareEvent(context, kept));
+  };
   const subscriptions = [
     raft.onLeadership(({ role, term, leader: now }) => {
       if (role === "candidate")
@@ -40,13 +46,12 @@ export function recordJournalEvents(
       known = { name, term };
       journal.record({ kind: "leader", term, leader: name });
     }),
-    members?.onEvent?.((subscription) => journal.record(subscription)),
+    members?.onEvent?.(record),
     hub.onEvents((events) => {
       isReplayDone ||= raft.status().appliedIndex >= initialLastIndex;
       for (const event of events) {
         if (event.kind === "restored") journal.record({ kind: "restore" });
-        else if (event.kind === "happened" && isReplayDone)
-          journal.record(prepareEvent(context, event.what));
+        else if (event.kind === "happened" && isReplayDone) record(event.what);
       }
     }),
   ];

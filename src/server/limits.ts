@@ -259,6 +259,8 @@ export const MAX_OVERVIEW_TASK_GROUPS = 3_000;
 export const MAX_OVERVIEW_MESSAGE_LENGTH = 500;
 /** Maximum number of effects that are listed under one problem. */
 export const MAX_PROBLEM_EFFECTS = 20;
+/** Maximum number of starting tasks whose first passing check is kept out of the journal. */
+export const MAX_ROUTINE_CHECK_FAILURES = 10_000;
 /** A problem that a server has not seen for this long gets a new start time. */
 export const PROBLEM_MEMORY_MS = 30_000;
 /**

@@ -5,6 +5,7 @@ import type {
   ClusterProblem,
   MethodRequest,
   MethodResponse,
+  NamedCondition,
   ObjectWritePrivileges,
   OverviewNode,
   ResourceWriteResult,
@@ -28,6 +29,7 @@ import type {
   ReceivedFrames,
   RoutingTableUpdate,
   RoutingUpdateRequest,
+  ServiceCondition,
   StreamFrame,
   StreamRequest,
   StreamSendResult,
@@ -157,6 +159,7 @@ export interface WorkloadSummary {
   readonly rollouts: readonly Rollout[];
   readonly nodes: readonly OverviewNode[];
   readonly services: number;
+  readonly conditions: readonly NamedCondition<ServiceCondition>[];
   readonly runningTasks: number;
   readonly backups: readonly VolumeBackupSummary[];
 }

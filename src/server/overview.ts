@@ -4,11 +4,13 @@ import {
   type Check,
   type ClusterOverview,
   type ClusterProblem,
+  explain,
   getProblemId,
   type MethodRequest,
   type OverviewNode,
   type OverviewQuorum,
   type ReportedProblem,
+  recognizeExplanation,
 } from "../model/index.ts";
 import { TASK_CHECK_NAME } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
@@ -28,6 +30,7 @@ const NO_WORKLOADS: WorkloadSummary = {
   rollouts: [],
   nodes: [],
   services: 0,
+  conditions: [],
   runningTasks: 0,
   backups: [],
 };
@@ -51,7 +54,7 @@ const FULL_VISIBILITY: Visibility = { canRead: () => true, canReadOperator: true
  */
 export async function readClusterOverview(
   context: ServerContext,
-  { service, workloads, options }: MethodRequest<"Internal.Overview">,
+  { service, workloads, conditions, options }: MethodRequest<"Internal.Overview">,
   orchestrator: OrchestratorService | undefined,
 ): Promise<ClusterOverview> {
   const { access, platform, state } = context;
@@ -64,7 +67,8 @@ export async function readClusterOverview(
     return isAllowed;
   };
   const summary = workloads && canReadOperator ? await orchestrator?.summarize() : undefined;
-  const { rollouts, services, runningTasks } = summary ?? NO_WORKLOADS;
+  const scheduled = summary ?? NO_WORKLOADS;
+  const { rollouts, services, runningTasks } = scheduled;
   const found = await inspectCluster(context, summary, { canRead, canReadOperator });
   const problems =
     service === "" ? found.problems : found.problems.flatMap((each) => narrow(each, service));
@@ -74,7 +78,7 @@ export async function readClusterOverview(
     Quorum: found.quorum,
     Orchestrated: summary !== undefined,
     Partial: isPartial,
-    Problems: problems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenProblem),
+    Problems: problems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenProblem).map(addReasons),
     Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
     Nodes: service === "" ? limitNodes(found.nodes) : [],
     Totals: {
@@ -84,6 +88,12 @@ export async function readClusterOverview(
       Services: services,
       RunningTasks: runningTasks,
     },
+    ...(conditions === true && {
+      Conditions: {
+        Services: scheduled.conditions,
+        Nodes: scheduled.nodes.map(({ Name, Condition }) => ({ Name, Condition })),
+      },
+    }),
   };
 }
 
@@ -128,7 +138,7 @@ async function inspectCluster(
     ...(canReadOperator
       ? [...listDiskProblems(context, canRead), ...listQuotaProblems(context)]
       : []),
-    ...agents.filter(isDown).map(({ Name }) => buildNodeProblem("node-down", Name)),
+    ...agents.filter(isDown).map(buildAgentDownProblem),
     ...scheduled.problems,
     ...checkProblems,
   ];
@@ -144,7 +154,11 @@ function* groupByCause(
   const now = platform.clock.wall();
   problemStarts.expire(now);
   const effects = new Map<string, ClusterProblem[]>();
-  for (const problem of problems) yield void effects.set(getProblemId(problem), []);
+  for (const problem of problems) {
+    // An effect has no effects of its own, so a problem that names it as its cause stands alone.
+    if (problem.CausedBy === undefined) effects.set(getProblemId(problem), []);
+    yield;
+  }
   const causes = new Map<string, ReportedProblem>();
   for (const problem of problems) {
     yield;
@@ -198,9 +212,9 @@ function listQuorumProblems(
   quorum: OverviewQuorum,
   nodes: readonly OverviewNode[],
 ): ClusterProblem[] {
-  const isReported = (name: string): boolean =>
-    nodes.some((node) => node.Name === name && isDown(node));
-  const unhealthy = quorum.Servers.filter(({ Name, Healthy }) => !Healthy && !isReported(Name));
+  const isExplained = (name: string): boolean =>
+    nodes.some((node) => node.Name === name && isAbsent(node));
+  const unhealthy = quorum.Servers.filter(({ Name, Healthy }) => !Healthy && !isExplained(Name));
   return [
     ...(quorum.Leader === "" ? [buildNodeProblem("no-leader", "")] : []),
     ...unhealthy.map(({ Name }) => buildNodeProblem("server-unhealthy", Name)),
@@ -235,6 +249,16 @@ function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterPr
 
 function isDown({ Status }: OverviewNode): boolean {
   return Status === "down";
+}
+
+/** Reports whether a node's own state explains its failing checks and its absence from the quorum. */
+function isAbsent({ Condition }: OverviewNode): boolean {
+  return Condition === "down" || Condition === "restarting";
+}
+
+function buildAgentDownProblem({ Name: node }: OverviewNode): ClusterProblem {
+  const Remedies = [explain("fix-node-down", { node, command: `kvorum force-leave ${node}` })];
+  return { ...buildNodeProblem("node-down", node), Remedies };
 }
 
 /** Visits each row of a list, and yields after each page. */
@@ -286,11 +310,13 @@ function* listAgentNodes(
     (scan) => view.catalog.nodes({}, undefined, scan),
     ({ node }) => {
       if (known.has(node) || !canRead("node", node)) return;
+      const Status = down.has(node) ? "down" : "ready";
       nodes.push({
         Name: node,
         ID: "",
         Server: servers.has(node),
-        Status: down.has(node) ? "down" : "ready",
+        Status,
+        Condition: Status,
         Capacity: NO_RESOURCES,
         Reserved: NO_RESOURCES,
         TaskCount: 0,
@@ -301,17 +327,17 @@ function* listAgentNodes(
   return nodes;
 }
 
-/** Returns one problem per service or node with failing checks. Skips nodes that are down. */
+/** Returns one problem per service or node with failing checks. Skips nodes that are absent. */
 function* groupFailingChecks(
   checks: readonly Check[],
   nodes: readonly OverviewNode[],
   { omitsTasks }: { readonly omitsTasks: boolean },
 ): Generator<void, readonly ClusterProblem[]> {
-  const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
+  const absent = new Set(nodes.filter(isAbsent).map(({ Name }) => Name));
   const groups = new Map<string, ClusterProblem>();
   for (const check of checks) {
     yield;
-    if (down.has(check.node) || (omitsTasks && check.name === TASK_CHECK_NAME)) continue;
+    if (absent.has(check.node) || (omitsTasks && check.name === TASK_CHECK_NAME)) continue;
     const key = check.serviceName === "" ? `node ${check.node}` : `service ${check.serviceName}`;
     const group = groups.get(key);
     groups.set(
@@ -347,6 +373,17 @@ function compareProblems(a: ClusterProblem, b: ClusterProblem): number {
 function shortenProblem(problem: ReportedProblem): ReportedProblem {
   const Effects = problem.Effects?.slice(0, MAX_PROBLEM_EFFECTS).map(shortenMessage);
   return { ...shortenMessage(problem), ...(Effects && { Effects }) };
+}
+
+function addReasons(problem: ReportedProblem): ReportedProblem {
+  const Effects = problem.Effects?.map(addReason);
+  return { ...addReason(problem), ...(Effects && { Effects }) };
+}
+
+function addReason<P extends ClusterProblem>(problem: P): P {
+  const { Code, Message, Reason } = problem;
+  if (Reason !== undefined || Message === "" || Code === "check-failing") return problem;
+  return { ...problem, Reason: recognizeExplanation(Message) };
 }
 
 function shortenMessage<P extends ClusterProblem>(problem: P): P {

@@ -1,4 +1,5 @@
 import { parseByteSize } from "../../lib/util/byte-size.ts";
+import type { Explanation } from "../explanations.ts";
 import type { ParsedLabel } from "./common.ts";
 import type { TaskSpec } from "./spec.ts";
 
@@ -24,6 +25,8 @@ export interface AutoscalingExplanation {
    * Explains the autoscaler's latest decision, even if that decision was to keep the replica count.
    */
   readonly summary: string;
+  /** `summary` as codes. Older servers omit it. */
+  readonly explanation?: Explanation;
   readonly lastChange?: AutoscaleRecord;
 }
 

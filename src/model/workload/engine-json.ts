@@ -4,6 +4,7 @@
  * in RFC 3339 format. Some fields that only Docker clients read are not declared.
  */
 
+import type { ServiceCondition } from "./conditions.ts";
 import type { NetworkIpam, NodeDescription, TaskState, UpdateStatus } from "./rows.ts";
 import type {
   EndpointSpec,
@@ -37,6 +38,8 @@ export interface EngineService extends EngineObjectMeta {
   };
   /** Set in a list that was requested with `status=true`. */
   readonly ServiceStatus?: ServiceTaskCounts;
+  /** Set in a list that was requested with `condition=1`, which is not part of Docker's API. */
+  readonly Condition?: ServiceCondition;
 }
 
 export interface ServiceTaskCounts {

@@ -1,4 +1,6 @@
+import type { Explanation } from "../explanations.ts";
 import type { AutoscalingExplanation } from "./autoscaling.ts";
+import type { Condition, TaskCondition } from "./conditions.ts";
 import type { TaskDecisionSource, TaskState } from "./rows.ts";
 
 /**
@@ -12,6 +14,9 @@ export interface WorkloadExplainResponse {
   readonly name: string;
   /** A summary of the overall status. */
   readonly summary: string;
+  /** `summary` as codes. It is absent for a port. Older servers omit it, and all conditions. */
+  readonly explanation?: Explanation;
+  readonly condition?: Condition;
   readonly tasks: readonly TaskPlacementExplanation[];
   /** Number of tasks omitted from the list. */
   readonly omitted: number;
@@ -31,6 +36,9 @@ export interface TaskPlacementExplanation {
   readonly desiredState: TaskState;
   /** Describes what happened to the task and why. */
   readonly text: string;
+  readonly condition?: TaskCondition;
+  /** `text` as codes. It is absent in the explanation of a port. */
+  readonly explanation?: Explanation;
   /** The text that Docker shows in the ERROR column. */
   readonly error: string;
   /** The source, time and store index of the decision, if they were recorded. */
@@ -40,6 +48,8 @@ export interface TaskPlacementExplanation {
   /** For an unassigned task: the number of nodes that each filter excluded, and suggested fixes. */
   readonly excluded: Readonly<Record<string, number>>;
   readonly remedies: readonly string[];
+  /** `remedies` as codes. */
+  readonly fixes?: readonly Explanation[];
 }
 
 /** The response of `/swarm/rebalance`, which lists the tasks to move. */

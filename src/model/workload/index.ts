@@ -13,6 +13,7 @@ export * from "./backups.ts";
 export * from "./calls.ts";
 export * from "./capabilities.ts";
 export * from "./certificates.ts";
+export * from "./conditions.ts";
 export type * from "./container.ts";
 export * from "./control.ts";
 export * from "./control-methods.ts";

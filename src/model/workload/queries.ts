@@ -7,6 +7,7 @@ import {
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
 import { BACKUP_QUERY_METHODS } from "./backup-methods.ts";
+import type { ServiceCondition } from "./conditions.ts";
 import type { ControlResult, PagedControlResult } from "./control.ts";
 import type { DeliveryRedundancy } from "./deliveries.ts";
 import type { ServiceTaskCounts } from "./engine-json.ts";
@@ -23,6 +24,8 @@ import type { VolumeList } from "./volumes.ts";
 export interface ServiceDetails extends ServiceTaskCounts {
   readonly ID: string;
   readonly Name: string;
+  /** Older servers omit this. */
+  readonly Condition?: ServiceCondition;
   readonly Mode: "replicated" | "global" | "replicated-job" | "global-job";
   readonly Owner: ServiceOwner;
   readonly Image: string;
@@ -111,6 +114,8 @@ export interface ClusterInventory {
     readonly hostname: string;
     /** Older servers do not report this. */
     readonly isDown?: true;
+    /** Set if the state of the node's containers is unknown. Older servers do not report this. */
+    readonly isEngineLost?: true;
   }[];
   /** The names of the networks, without the predefined ones. */
   readonly networks: readonly string[];

@@ -4,8 +4,10 @@ import {
   type ContainerStatus,
   findLatestFailure,
   getContainerName,
+  isTaskReady,
   listContainers,
   listTaskFailures,
+  NODE_SHUTDOWN_REASON,
   type TaskFailure,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -19,6 +21,7 @@ import {
   CRASH_LOOP_FAILURE_THRESHOLD,
   CRASH_LOOP_RESET_AFTER_MS,
   RECENT_FAILURE_WINDOW_MS,
+  RECOVERED_AFTER_MS,
 } from "./limits.ts";
 import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
@@ -30,29 +33,92 @@ const PROBLEM_CODES: Readonly<Record<TaskFailure["cause"], ProblemCode>> = {
   failed: "task-failed",
 };
 
-/** Returns one problem for each kind of recent failure, and one for replicas in a crash loop. */
+interface FailingSlot {
+  readonly tasks: readonly TaskRow[];
+  readonly failures: readonly TaskFailure[];
+}
+
+/** Returns at most two problems: that an image cannot be pulled, and why tasks end. */
 export function listTaskFailureProblems(state: ServiceState): readonly ClusterProblem[] {
   const slots = state.slots.map((tasks) => ({ tasks, failures: listSlotFailures(state, tasks) }));
   const looping = slots.filter(({ tasks, failures }) => isCrashLoop(tasks, failures, state.now));
+  const select = (isPull: boolean): readonly FailingSlot[] =>
+    slots.flatMap(({ tasks, failures: all }) => {
+      const failures = all.filter(({ cause }) => (cause === "image-pull-failed") === isPull);
+      return failures.length === 0 ? [] : { tasks, failures };
+    });
+  return [
+    describeFailures(state, select(true)),
+    describeCrashLoop(state, looping) ?? describeFailures(state, select(false)),
+  ].filter((problem) => problem !== undefined);
+}
+
+function describeFailures(
+  state: ServiceState,
+  slots: readonly FailingSlot[],
+): ClusterProblem | undefined {
   const failures = slots.flatMap((slot) => slot.failures);
-  const problems = [...new Set(Object.values(PROBLEM_CODES))].flatMap((code) => {
-    // Omit `task-failed` if a crash loop is reported, because the crash loop covers those failures.
-    if (code === "task-failed" && looping.length > 0) return [];
-    const matching = failures.filter(({ cause }) => PROBLEM_CODES[cause] === code);
-    const latest = findLatestFailure(matching);
-    if (latest === undefined) return [];
-    return [
-      buildServiceProblem(state, code, { ...getFailureDetails(latest), Count: matching.length }),
-    ];
+  const latest = findLatestFailure(failures);
+  if (latest === undefined) return undefined;
+  const isRecovered = slots.every((slot) => hasRecovered(slot, state.now));
+  return buildServiceProblem(state, PROBLEM_CODES[latest.cause], {
+    ...getFailureDetails(latest),
+    Count: failures.length,
+    Since: getEarliestTime(failures, state.now),
+    ...(isRecovered && { Recovered: true, Severity: "warning" }),
   });
-  const [first] = looping;
-  if (first === undefined) return problems;
-  const latest = findLatestFailure(looping.flatMap((slot) => slot.failures));
+}
+
+function describeCrashLoop(
+  state: ServiceState,
+  slots: readonly FailingSlot[],
+): ClusterProblem | undefined {
+  const [first] = slots;
+  if (first === undefined) return undefined;
+  const { service, desired, now } = state;
+  const failures = slots.flatMap((slot) => slot.failures);
+  const latest = findLatestFailure(failures);
   // A crash loop may have no recorded failure, because the program can keep exiting with code 0.
   const task = first.tasks.find(isTaskTerminal) ?? first.tasks[0];
-  const details = latest === undefined ? task && { task } : getFailureDetails(latest);
-  const Count = looping.reduce((sum, slot) => sum + countRestarts(slot.tasks), 0);
-  return [...problems, buildServiceProblem(state, "crash-loop", { ...details, Count })];
+  const details = latest
+    ? getFailureDetails(latest)
+    : task && { task, ExitCode: task.status.exitCode ?? 0 };
+  const isTotal = desired > 0 && slots.length >= desired;
+  // The history holds only the last few tasks, but a version that has never worked has been failing
+  // since it was deployed.
+  const deployedAt = service.versions[0]?.at ?? service.createdAt;
+  const hasNeverWorked = isTotal && slots.every(({ tasks }) => hasAlwaysExitedEarly(tasks));
+  const code = latest?.cause === "out-of-memory" ? "out-of-memory" : "crash-loop";
+  return buildServiceProblem(state, code, {
+    ...details,
+    Count: slots.reduce((sum, slot) => sum + countRestarts(slot.tasks), 0),
+    Since: hasNeverWorked ? deployedAt : getEarliestTime(failures, now),
+    // The severity must not drop during the moments in which the tasks run.
+    ...(isTotal && { Severity: "critical" }),
+  });
+}
+
+function hasAlwaysExitedEarly(slot: readonly TaskRow[]): boolean {
+  const restarts = slot.find(shouldTaskRun)?.restarts;
+  return restarts !== undefined && restarts.inRow === restarts.count;
+}
+
+function getEarliestTime(failures: readonly TaskFailure[], now: number): number {
+  return Math.round(failures.reduce((earliest, { at }) => Math.min(earliest, at), now));
+}
+
+/** Reports whether a slot has completed or become ready again, and does not keep failing. */
+function hasRecovered({ tasks, failures }: FailingSlot, now: number): boolean {
+  const task = tasks.find(shouldTaskRun) ?? tasks[0];
+  if (task === undefined || failures.some(({ isOngoing }) => isOngoing)) return false;
+  const { state, startedAt = now, readyChangedAt = 0 } = task.status;
+  if (state === "complete") return true;
+  const failedAt = findLatestFailure(failures)?.at ?? now;
+  const wasReady = isTaskReady(task) || readyChangedAt > failedAt + RECOVERED_AFTER_MS;
+  const hasRunLong = now - Math.max(startedAt, failedAt) >= RECOVERED_AFTER_MS;
+  return (
+    isRunning(task) && wasReady && hasRunLong && failures.length < CRASH_LOOP_FAILURE_THRESHOLD
+  );
 }
 
 /**
@@ -83,7 +149,8 @@ function isCrashLoop(
   now: number,
 ): boolean {
   const task = slot.find(shouldTaskRun);
-  if (task === undefined || task.status.state === "complete") return false;
+  if (task === undefined) return false;
+  if (task.status.state === "complete" && task.jobIteration !== undefined) return false;
   if (task.status.containers?.some((each) => isContainerLooping(each, now))) return true;
   if (isRunning(task) && now - (task.status.startedAt ?? now) >= CRASH_LOOP_RESET_AFTER_MS)
     return false;
@@ -96,6 +163,7 @@ function isCrashLoop(
 function isContainerLooping(container: ContainerStatus, now: number): boolean {
   const { state, reason, restarts, lastExit, startedAt = now } = container;
   if (state === "exited" || lastExit === undefined) return false;
+  if (lastExit.message === NODE_SHUTDOWN_REASON) return false;
   if (reason === "backoff") return true;
   const exits = state === "waiting" ? restarts + 1 : restarts;
   const wasShort = lastExit.finishedAt - lastExit.startedAt < CRASH_LOOP_RESET_AFTER_MS;

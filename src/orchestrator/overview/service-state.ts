@@ -2,7 +2,6 @@ import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
 import {
   isTaskNodeUnreachable,
   isTaskReady,
-  type NodeRow,
   type ServiceRow,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -14,6 +13,7 @@ import {
   shouldTaskRun,
   TaskSpecMatcher,
 } from "../plan/index.ts";
+import { getNodeName } from "./node.ts";
 
 /** A service and its tasks, grouped in the ways that the overview needs. */
 export interface ServiceState {
@@ -66,11 +66,6 @@ function countDesiredTasks({ spec, job }: ServiceRow, active: readonly TaskRow[]
   if (job !== undefined || spec.Suspended === true) return 0;
   if (spec.Mode.Global !== undefined) return new Set(active.map(({ nodeId }) => nodeId)).size;
   return spec.Mode.Replicated?.Replicas ?? 1;
-}
-
-/** Returns the node's name in the catalog. */
-export function getNodeName(node: NodeRow | undefined): string {
-  return node?.agentName || (node?.description?.Hostname ?? "");
 }
 
 /**

@@ -1,53 +1,184 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
-import type { ClusterProblem, Rollout } from "../../model/index.ts";
+import { type ClusterProblem, getProblemId, type Rollout } from "../../model/index.ts";
 import {
   findLatestFailure,
   findRolloutFailure,
+  getExpectedWait,
   isOneOff,
+  isTaskNodeUnreachable,
   isTaskReady,
   listTaskFailures,
+  NODE_SHUTDOWN_REASON,
+  type NodeRow,
+  type ServiceCondition,
+  type ServiceRow,
+  type TaskRow,
 } from "../../model/workload/index.ts";
-import { findUnmetDependency, hasSlotExhaustedRestarts, needsScheduling } from "../plan/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import {
+  describeTask,
+  findBlockingDependency,
+  hasSlotExhaustedRestarts,
+  isTaskScheduled,
+  isTaskTerminal,
+  needsScheduling,
+  shouldTaskRun,
+} from "../plan/index.ts";
 import { getFailureDetails, listTaskFailureProblems } from "./failures.ts";
-import { RECENT_ROLLBACK_WINDOW_MS, TASK_STARTUP_GRACE_PERIOD_MS } from "./limits.ts";
-import { buildServiceProblem, type ServiceState } from "./service-state.ts";
+import {
+  BRIEF_WAIT_MS,
+  RECENT_ROLLBACK_WINDOW_MS,
+  TASK_STARTUP_GRACE_PERIOD_MS,
+} from "./limits.ts";
+import { findOutageId, getNodeCondition } from "./node.ts";
+import { buildServiceProblem, getServiceState, type ServiceState } from "./service-state.ts";
 
-/** Returns a service's problems. A symptom is reported only if no specific cause is known. */
-export function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
-  if (state.service.spec.Suspended === true || isOneOff(state.service.spec)) return [];
-  const failedJob = findFailedJob(state);
-  const failures = listTaskFailureProblems(state).filter(
-    ({ Code }) => failedJob === undefined || Code !== "task-failed",
-  );
-  const blocked = findDependencyProblem(state) ?? findUnschedulable(state);
-  const isExplained =
-    blocked !== undefined ||
-    failures.some(({ Code }) => Code === "crash-loop" || Code === "image-pull-failed");
-  const unready = isExplained ? undefined : findUnready(state);
-  const causes = [blocked, failedJob, ...failures, unready].filter((each) => each !== undefined);
-  const missing = causes.length === 0 ? findMissingReplicas(state) : undefined;
-  return [...causes, missing, findFailedUpdate(state)].filter((each) => each !== undefined);
+interface ServiceAssessment {
+  readonly state: ServiceState;
+  readonly problems: readonly ClusterProblem[];
+  readonly rollout: Rollout | undefined;
+  readonly condition: ServiceCondition;
 }
 
+/** Finds a service's problems and its condition. Every view of a service gets them from here. */
+export function assessService(
+  view: WorkloadStateView,
+  service: ServiceRow,
+  now: number,
+): ServiceAssessment {
+  const state = getServiceState(view, service, now);
+  const problems = listServiceProblems(state);
+  const rollout = getRollout(state);
+  const condition = getFaultCondition(problems) ?? getNormalCondition(state, rollout);
+  // The user who runs a one-off job sees its result, so its failure needs no other attention.
+  return { state, problems: isOneOff(service.spec) ? [] : problems, rollout, condition };
+}
+
+function getFaultCondition(problems: readonly ClusterProblem[]): ServiceCondition | undefined {
+  const current = problems.filter(
+    ({ Code, Recovered }) => Recovered !== true && Code !== "update-rolled-back",
+  );
+  if (current.length === 0) return undefined;
+  return current.some(({ Severity }) => Severity === "critical") ? "failing" : "degraded";
+}
+
+function getNormalCondition(state: ServiceState, rollout: Rollout | undefined): ServiceCondition {
+  const { service, active, running, ready, desired, slots } = state;
+  const { spec, job } = service;
+  if (spec.Suspended === true || spec.Mode.Replicated?.Replicas === 0) return "stopped";
+  if (rollout !== undefined) return "updating";
+  if (job === undefined ? desired > 0 && ready >= desired : running.length > 0) return "running";
+  if (active.length > 0) {
+    const unready = active.filter((task) => !isTaskReady(task));
+    if (unready.length === 0 && slots.some(hasSlotExhaustedRestarts)) return "running";
+    const isWaiting = (task: TaskRow): boolean => needsScheduling(task) && task.status.error !== "";
+    return unready.length > 0 && unready.every(isWaiting) ? "waiting" : "starting";
+  }
+  const isDone = (slot: readonly TaskRow[]): boolean =>
+    slot[0]?.status.state === "complete" && (job !== undefined || hasSlotExhaustedRestarts(slot));
+  if (slots.some(isDone)) return "completed";
+  // A scheduled job waits for its first run, and a global service for a node that suits it.
+  return job === undefined && desired > 0 ? "starting" : "waiting";
+}
+
+/** Returns a service's problems. A symptom is reported only if no specific cause is known. */
+function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
+  if (state.service.spec.Suspended === true) return [];
+  const failedJob = findFailedJob(state);
+  const failures = failedJob === undefined ? listTaskFailureProblems(state) : [failedJob];
+  const blocked = findDependencyProblem(state) ?? findUnschedulable(state);
+  const known = [blocked, findLostReplicas(state), ...failures].filter(
+    (each) => each !== undefined,
+  );
+  const knownCause = known.find(({ Recovered }) => Recovered !== true);
+  const symptom = knownCause ? undefined : (findUnready(state) ?? findMissingReplicas(state));
+  const cause = knownCause ?? symptom;
+  const update = findFailedUpdate(state);
+  const isEffect =
+    update !== undefined && cause !== undefined && update.Code !== "update-rolled-back";
+  return [
+    ...known,
+    symptom,
+    isEffect ? { ...update, CausedBy: cause.CausedBy ?? getProblemId(cause) } : update,
+  ].filter((each) => each !== undefined);
+}
+
+/** Finds a dependency that has failed or does not exist. To wait for any other is normal. */
 function findDependencyProblem(state: ServiceState): ClusterProblem | undefined {
-  const { view, service, slots, desired } = state;
+  const { view, service, slots, desired, now } = state;
   if (desired === 0 && service.spec.Mode.Replicated !== undefined) return undefined;
-  const Message = findUnmetDependency(view, service, slots);
-  if (Message === undefined) return undefined;
-  // Report only a warning, because waiting for a dependency is normal during a deployment. A failed
-  // dependency is reported separately.
-  return buildServiceProblem(state, "dependency-unmet", { Message, Severity: "warning" });
+  const blocking = findBlockingDependency(view, service, slots);
+  if (blocking === undefined || blocking.progress === "waiting") return undefined;
+  if (blocking.progress === "missing" && now - service.updatedAt < BRIEF_WAIT_MS) return undefined;
+  const problem = buildServiceProblem(state, "dependency-unmet", {
+    Message: blocking.message,
+    Severity: "warning",
+  });
+  if (blocking.progress === "missing") return problem;
+  const CausedBy = getProblemId({ ...problem, Service: blocking.service, Code: "task-failed" });
+  return { ...problem, CausedBy };
 }
 
 function findUnschedulable(state: ServiceState): ClusterProblem | undefined {
-  const pending = state.active.filter((task) => needsScheduling(task) && task.status.error !== "");
-  const [task] = pending;
-  if (task === undefined) return undefined;
+  const pending = state.slots.flatMap((slot) => {
+    const task = slot.find((each) => needsScheduling(each) && isOverdue(each, state.now));
+    if (task === undefined || isTaskNodeUnreachable(task, state.view.nodes.get(task.nodeId)))
+      return [];
+    const node = findAwaitedNode(state.view, task, slot);
+    return node !== undefined && getNodeCondition(node) === "restarting" ? [] : { task, node };
+  });
+  const [first] = pending;
+  if (first === undefined) return undefined;
+  const { task, node } = first;
+  const CausedBy = node && findOutageId(node);
   return buildServiceProblem(state, "unschedulable", {
     Message: task.status.error,
     Count: pending.length,
     At: task.createdAt,
+    TaskID: task.id,
     Excluded: task.reason?.excluded ?? {},
+    ...(CausedBy !== undefined && { CausedBy }),
+  });
+}
+
+/** Reports whether a pending task fits on no node, or has waited for longer than is normal. */
+function isOverdue(task: TaskRow, now: number): boolean {
+  const wait = getExpectedWait(task);
+  return wait === undefined || (wait === "brief" && now - task.status.at >= BRIEF_WAIT_MS);
+}
+
+/** Returns the node on which a pending task's slot last ran, if unavailable nodes hold it back. */
+function findAwaitedNode(
+  view: WorkloadStateView,
+  { nodeId, reason }: TaskRow,
+  slot: readonly TaskRow[],
+): NodeRow | undefined {
+  const { ready = 0, capabilities = 0 } = reason?.excluded ?? {};
+  if (ready + capabilities === 0) return undefined;
+  return view.nodes.get(nodeId || (slot.find(isTaskScheduled)?.nodeId ?? ""));
+}
+
+/** Finds the replicas that are not replaced, because they may still run on an unreachable node. */
+function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
+  const { view, slots, ready, desired } = state;
+  if (ready >= desired) return undefined;
+  const lost = slots.flatMap(([newest]) => {
+    if (newest === undefined || newest.slot === 0 || newest.desiredState === "remove") return [];
+    const isLost = isTaskNodeUnreachable(newest, view.nodes.get(newest.nodeId));
+    const isScaledAway = !shouldTaskRun(newest) && newest.reason?.by === "scale";
+    return isLost && !isTaskTerminal(newest) && !isScaledAway ? newest : [];
+  });
+  const [task] = lost;
+  if (task === undefined) return undefined;
+  const node = view.nodes.get(task.nodeId);
+  const Reason = describeTask(task, node, view.nodes.size);
+  const CausedBy = node && findOutageId(node);
+  return buildServiceProblem(state, "replicas-missing", {
+    task,
+    Count: lost.length,
+    Message: Reason.Text,
+    Reason,
+    ...(CausedBy !== undefined && { CausedBy }),
   });
 }
 
@@ -61,7 +192,8 @@ function findFailedJob(state: ServiceState): ClusterProblem | undefined {
     .flatMap((slot) => slot.flatMap(listTaskFailures));
   const latest = findLatestFailure(failures);
   if (latest === undefined && job.failedAt === undefined) return undefined;
-  return buildServiceProblem(state, "job-failed", {
+  const code = latest?.cause === "out-of-memory" ? "out-of-memory" : "job-failed";
+  return buildServiceProblem(state, code, {
     ...(latest && getFailureDetails(latest)),
     Severity: "critical",
     Count: Math.max(1, failures.length),
@@ -72,8 +204,13 @@ function findFailedJob(state: ServiceState): ClusterProblem | undefined {
 function findUnready(state: ServiceState): ClusterProblem | undefined {
   const unready = state.active.filter(({ status }) => {
     if (status.state !== "running") return status.cause === "unhealthy";
-    const isOverdue = state.now - (status.startedAt ?? status.at) >= TASK_STARTUP_GRACE_PERIOD_MS;
-    return status.ready === false && (status.readyChangedAt !== undefined || isOverdue);
+    if (status.ready !== false) return false;
+    const { readyChangedAt, startedAt = status.at, containers = [] } = status;
+    // After a reboot, a pod starts its containers again within the same task.
+    const reboot = containers.find(({ lastExit }) => lastExit?.message === NODE_SHUTDOWN_REASON);
+    if (reboot === undefined && readyChangedAt !== undefined) return true;
+    const since = reboot?.startedAt ?? readyChangedAt ?? startedAt;
+    return state.now - since >= TASK_STARTUP_GRACE_PERIOD_MS;
   });
   const [task] = unready;
   if (task === undefined) return undefined;
@@ -89,11 +226,17 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
 }
 
 function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
-  const { service, active, ready, desired, now } = state;
+  const { view, service, tasks, active, ready, desired, now } = state;
   if (ready >= desired) return undefined;
   const starting = active.filter((task) => !isTaskReady(task));
-  const overdue = starting.find((task) => now - task.createdAt >= TASK_STARTUP_GRACE_PERIOD_MS);
-  const isStarting = starting.length > 0 || now - service.updatedAt < TASK_STARTUP_GRACE_PERIOD_MS;
+  const overdue = starting.find((task) => isSlowToStart(task, now));
+  const isStopping = tasks.some(
+    (task) =>
+      !isTaskTerminal(task) &&
+      !shouldTaskRun(task) &&
+      !isTaskNodeUnreachable(task, view.nodes.get(task.nodeId)),
+  );
+  const isStarting = starting.length > 0 || isStopping || now - service.updatedAt < BRIEF_WAIT_MS;
   if (overdue === undefined && isStarting) return undefined;
   const stopped = state.slots.find(hasSlotExhaustedRestarts)?.[0];
   // A replica is not missing if its task completed successfully and the restart policy forbids a
@@ -102,9 +245,20 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   const task = overdue ?? stopped;
   return buildServiceProblem(state, "replicas-missing", {
     Count: desired - ready,
-    Message: overdue?.status.message ?? stopped?.reason?.message ?? "",
+    Message:
+      (overdue && (overdue.status.error || overdue.status.message)) ??
+      stopped?.reason?.message ??
+      "",
     ...(task && { task }),
   });
+}
+
+/** Reports whether a task that has a node should have been running by now. */
+function isSlowToStart(task: TaskRow, now: number): boolean {
+  const { status, reason, createdAt, notBefore = 0 } = task;
+  if (needsScheduling(task) || status.state === "running") return false;
+  const since = Math.max(notBefore, reason?.kind === "placed" ? reason.at : createdAt);
+  return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
 }
 
 function findFailedUpdate(state: ServiceState): ClusterProblem | undefined {
@@ -135,7 +289,7 @@ const ROLLOUT_STATES: Readonly<Record<string, Rollout["State"]>> = {
 };
 
 /** Returns the progress of the service's update, or `undefined` if none is in progress. */
-export function getRollout(state: ServiceState): Rollout | undefined {
+function getRollout(state: ServiceState): Rollout | undefined {
   const { updateStatus: status, spec } = state.service;
   if (status === undefined) return undefined;
   const isCanary = status.state === "paused" && status.awaitsPromotion === true;

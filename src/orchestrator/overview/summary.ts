@@ -1,20 +1,27 @@
 import type {
   ClusterProblem,
+  NamedCondition,
   OverviewNode,
   OverviewResources,
   OverviewTaskGroup,
   Rollout,
 } from "../../model/index.ts";
-import { isTaskReady, type NodeRow, type TaskRow } from "../../model/workload/index.ts";
+import {
+  isTaskReady,
+  type NodeRow,
+  type ServiceCondition,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import type { WorkloadSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { hasLeftCluster, isTaskScheduled, isTaskTerminal } from "../plan/index.ts";
+import { hasLeftCluster, isTaskScheduled, isTaskTerminal, suggestRemedies } from "../plan/index.ts";
 import { summarizeBackups } from "./backups.ts";
 import { listCertificateProblems } from "./certificates.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
+import { MAX_PROBLEMS_WITH_REMEDIES } from "./limits.ts";
+import { getNodeCondition, getNodeName, isDraining, listNodeProblems } from "./node.ts";
 import { listRouteProblems } from "./routes.ts";
-import { getRollout, listServiceProblems } from "./service.ts";
-import { getNodeName, getServiceState } from "./service-state.ts";
+import { assessService } from "./service.ts";
 
 /** Summarizes all services and nodes. Yields after each one, since there may be many. */
 export function* summarizeWorkloads(
@@ -27,12 +34,13 @@ export function* summarizeWorkloads(
     ...(yield* listCertificateProblems(view, now)),
   ];
   const rollouts: Rollout[] = [];
+  const conditions: NamedCondition<ServiceCondition>[] = [];
   const tasksByNode = new Map<string, TaskRow[]>();
   let runningTasks = 0;
   for (const [, service] of view.services.entries()) {
-    const state = getServiceState(view, service, now);
-    problems.push(...listServiceProblems(state));
-    const rollout = getRollout(state);
+    const { state, problems: own, rollout, condition } = assessService(view, service, now);
+    problems.push(...own);
+    conditions.push({ Name: service.spec.Name, Condition: condition });
     if (rollout !== undefined) rollouts.push(rollout);
     runningTasks += state.running.length;
     for (const task of state.tasks) {
@@ -47,14 +55,21 @@ export function* summarizeWorkloads(
   for (const [id, row] of view.nodes.entries()) {
     // A node that has left is not a failure. Its row stays until a user removes it.
     if (hasLeftCluster(row)) continue;
-    const node = summarizeNode(row, tasksByNode.get(id) ?? []);
-    nodes.push(node);
-    problems.push(...listNodeProblems(row, node));
+    nodes.push(summarizeNode(row, tasksByNode.get(id) ?? []));
+    problems.push(...listNodeProblems(row));
     yield;
   }
   const { backups, problems: missed } = yield* summarizeBackups(view, now);
   problems.push(...missed);
-  return { problems, rollouts, nodes, backups, services: view.services.size, runningTasks };
+  return {
+    problems: yield* addRemedies(view, problems, now),
+    rollouts,
+    nodes,
+    backups,
+    services: view.services.size,
+    conditions,
+    runningTasks,
+  };
 }
 
 function summarizeNode(row: NodeRow, tasks: readonly TaskRow[]): OverviewNode {
@@ -78,6 +93,7 @@ function summarizeNode(row: NodeRow, tasks: readonly TaskRow[]): OverviewNode {
     ID: row.id,
     Server: (row.observedRole ?? row.spec.Role) === "manager",
     Status,
+    Condition: getNodeCondition(row),
     Capacity: sumResources([row.description?.Resources]),
     Reserved: sumResources(Tasks),
     TaskCount: tasks.length,
@@ -92,28 +108,27 @@ function sumResources(all: readonly (Partial<OverviewResources> | undefined)[]):
   };
 }
 
-function getNodeStatus({ status, spec }: NodeRow): OverviewNode["Status"] {
-  if (status.state === "down") return "down";
-  if (status.code === "leaving") return "draining";
-  return ({ active: "ready", drain: "draining", pause: "paused" } as const)[spec.Availability];
+function getNodeStatus(node: NodeRow): OverviewNode["Status"] {
+  if (node.status.state === "down") return "down";
+  if (isDraining(node)) return "draining";
+  return node.spec.Availability === "pause" ? "paused" : "ready";
 }
 
-function listNodeProblems({ status, description }: NodeRow, node: OverviewNode): ClusterProblem[] {
-  const subject = { Service: "", Node: node.Name, Message: "", Count: 1 };
-  if (node.Status === "down")
-    return [{ ...subject, Code: "node-down", Severity: "critical", Message: status.message }];
-  const problems: ClusterProblem[] = [];
-  if (node.Status === "draining")
-    problems.push({ ...subject, Code: "node-draining", Severity: "warning" });
-  if (description?.DiskPressure !== undefined) {
-    const Message = `The node gets no new tasks: ${description.DiskPressure}`;
-    problems.push({ ...subject, Code: "disk-pressure", Severity: "critical", Message });
-  }
-  // A node that never had a Docker Engine also reports an outage. Skip such nodes, which have an
-  // empty engine version.
-  if (description?.EngineOutage === "lost" && description.Engine.EngineVersion !== "") {
-    const Message = description.MissingCapabilities?.containers?.reason ?? "";
-    problems.push({ ...subject, Code: "engine-down", Severity: "critical", Message });
-  }
-  return problems;
+/** Adds the remedies that `why` suggests to the problems of tasks that wait. */
+function* addRemedies(
+  view: WorkloadStateView,
+  problems: readonly ClusterProblem[],
+  now: number,
+): Generator<void, readonly ClusterProblem[]> {
+  const isWaiting = ({ Code }: ClusterProblem): boolean =>
+    Code === "unschedulable" || Code === "replicas-missing";
+  const tasks = problems
+    .filter(isWaiting)
+    .slice(0, MAX_PROBLEMS_WITH_REMEDIES)
+    .flatMap(({ TaskID = "" }) => view.tasks.get(TaskID) ?? []);
+  const remedies = yield* suggestRemedies(view, tasks, now);
+  return problems.map((problem) => {
+    const Remedies = remedies.get(problem.TaskID ?? "") ?? [];
+    return Remedies.length > 0 && isWaiting(problem) ? { ...problem, Remedies } : problem;
+  });
 }

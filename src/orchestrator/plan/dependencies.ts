@@ -25,6 +25,21 @@ export function findUnmetDependency(
   service: ServiceRow,
   slots: Iterable<SlotTaskList>,
 ): string | undefined {
+  return findBlockingDependency(view, service, slots)?.message;
+}
+
+interface BlockingDependency {
+  readonly service: string;
+  readonly progress: "waiting" | "missing" | "failed";
+  readonly message: string;
+}
+
+/** Returns the dependency that `findUnmetDependency` describes. */
+export function findBlockingDependency(
+  view: WorkloadStateView,
+  service: ServiceRow,
+  slots: Iterable<SlotTaskList>,
+): BlockingDependency | undefined {
   const { dependencies } = getServiceView(service.spec);
   if (dependencies.length === 0 || hasBegun(view, service, slots)) return undefined;
   for (const dependency of dependencies) {
@@ -36,7 +51,8 @@ export function findUnmetDependency(
       missing: ", but it does not exist",
       failed: ", but it has failed",
     };
-    return `waiting for service ${dependency.Service} to ${GOALS[dependency.Condition]}${cause[progress]}`;
+    const message = `waiting for service ${dependency.Service} to ${GOALS[dependency.Condition]}${cause[progress]}`;
+    return { service: dependency.Service, progress, message };
   }
   return undefined;
 }

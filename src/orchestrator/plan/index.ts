@@ -2,7 +2,7 @@ export { allocateNetwork } from "./allocate-network.ts";
 export { findMissingCapability, POLICY_REQUIREMENTS } from "./capabilities.ts";
 export { parseConstraint } from "./constraint.ts";
 export { compileConstraints, compilePlacement } from "./constraint-match.ts";
-export { findUnmetDependency } from "./dependencies.ts";
+export { findBlockingDependency } from "./dependencies.ts";
 export { evictTask } from "./eviction.ts";
 export * from "./labels.ts";
 export type { NetworkAllocator } from "./networks.ts";
@@ -36,5 +36,7 @@ export {
 export { omitStoreMetadata } from "./store-metadata.ts";
 export { isAbsentFromNode } from "./volume-inventories.ts";
 export { findSlotVolumeNode, isStateful, usesVolumes } from "./volumes.ts";
+export { suggestRemedies } from "./why/advisor.ts";
+export { describeTask } from "./why/describe-task.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";

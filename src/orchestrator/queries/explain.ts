@@ -1,4 +1,10 @@
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
+import {
+  type Explanation,
+  explain,
+  joinExplanations,
+  recognizeExplanation,
+} from "../../model/index.ts";
 import type {
   ServiceRow,
   TaskRow,
@@ -16,6 +22,8 @@ import {
   listRows,
 } from "../control/index.ts";
 import { getNextRunTime } from "../next-run.ts";
+import { getNodeCondition } from "../overview/node.ts";
+import { assessService } from "../overview/service.ts";
 import {
   type ExplanationSubject,
   explainPlacement,
@@ -45,22 +53,34 @@ export function* explainWorkload(
 ): Generator<void, WorkloadExplainResponse> {
   const subject = resolveSubject(call.view, request);
   const explained = yield* explainPlacement(call.view, subject, call.now);
-  if (subject.kind !== "service") return explained;
-  const more = [...describeNextRun(call, subject.row), ...describeClosedPorts(call, subject.row)];
-  const summary = [explained.summary, ...more].join("; ");
+  if (subject.kind === "node") return { ...explained, condition: getNodeCondition(subject.row) };
+  if (subject.kind === "task") {
+    const condition = explained.tasks[0]?.condition;
+    return { ...explained, ...(condition && { condition }) };
+  }
+  const explanation = joinExplanations([
+    explained.explanation,
+    describeNextRun(call, subject.row),
+    ...describeClosedPorts(call, subject.row),
+  ]);
   const autoscaling = call.autoscaler?.explain(subject.row);
-  return { ...explained, summary, ...(autoscaling && { autoscaling }) };
+  return {
+    ...explained,
+    summary: explanation.Text,
+    explanation,
+    condition: assessService(call.view, subject.row, call.now).condition,
+    ...(autoscaling && {
+      autoscaling: { ...autoscaling, explanation: recognizeExplanation(autoscaling.summary) },
+    }),
+  };
 }
 
-function describeNextRun({ now }: QueryContext, service: ServiceRow): readonly string[] {
+function describeNextRun({ now }: QueryContext, service: ServiceRow): Explanation | undefined {
   const schedule = getJobSchedule(service);
-  if (!schedule.scheduled || service.job === undefined) return [];
+  if (!schedule.scheduled || service.job === undefined) return undefined;
   const next = getNextRunTime(schedule, now);
-  return [
-    next === undefined
-      ? "its schedule has no future runs"
-      : `the next run begins at ${formatGoJsonTime(next)}`,
-  ];
+  if (next === undefined) return explain("no-next-run");
+  return explain("next-run", { time: formatGoJsonTime(next) });
 }
 
 /**
@@ -70,7 +90,7 @@ function describeNextRun({ now }: QueryContext, service: ServiceRow): readonly s
 function describeClosedPorts(
   { view, ports }: QueryContext,
   { endpoint }: ServiceRow,
-): readonly string[] {
+): readonly Explanation[] {
   const nodes = listRows(view.nodes);
   return endpoint.ports.flatMap(({ PublishedPort, Protocol = "tcp", PublishMode }) => {
     if (PublishMode === "host") return [];
@@ -79,11 +99,14 @@ function describeClosedPorts(
       .filter(({ error }) => error !== "");
     const [first] = closed;
     if (first === undefined) return [];
-    const where =
-      closed.length === 1
-        ? getNodeHostname(first.node)
-        : `${closed.length} nodes, such as ${getNodeHostname(first.node)}`;
-    return [`port ${PublishedPort} is closed on ${where}: ${first.error}`];
+    const params = {
+      port: `${PublishedPort}`,
+      node: getNodeHostname(first.node),
+      text: first.error,
+    };
+    return closed.length === 1
+      ? explain("port-closed", params)
+      : explain("port-closed-on-many", { ...params, n: closed.length });
   });
 }
 

@@ -59,7 +59,13 @@ function* listInventory({ view, spareCopies }: QueryContext): Generator<void, Cl
   let hasOldNode = false;
   for (const [id, node] of view.nodes.entries()) {
     const isDown = node.status.state === "down";
-    nodes.push({ id, hostname: getNodeHostname(node), ...(isDown && { isDown }) });
+    const isEngineLost = node.description?.EngineOutage === "lost";
+    nodes.push({
+      id,
+      hostname: getNodeHostname(node),
+      ...(isDown && { isDown }),
+      ...(isEngineLost && { isEngineLost }),
+    });
     hasOldNode ||= node.description !== undefined && !supportsDeliveries(node);
     yield;
   }

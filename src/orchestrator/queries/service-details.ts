@@ -17,6 +17,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { findService } from "../control/index.ts";
+import { assessService } from "../overview/service.ts";
 import type { QueryContext } from "./context.ts";
 import { getServiceStatus } from "./task-counts.ts";
 
@@ -36,7 +37,7 @@ export function getServiceModeName({ Mode }: ServiceSpec): ServiceDetails["Mode"
 }
 
 export function* describeService(
-  { view, taskCounts }: QueryContext,
+  { view, taskCounts, now }: QueryContext,
   { target }: WorkloadQuery<"Service.Describe">,
 ): Generator<void, ServiceDetails> {
   const service = findService(view, target);
@@ -46,6 +47,7 @@ export function* describeService(
   return {
     ID: service.id,
     Name: spec.Name,
+    Condition: assessService(view, service, now).condition,
     Mode: getServiceModeName(spec),
     Owner: describeOwner(spec),
     Image: getImage(spec),

@@ -312,7 +312,7 @@ describe("node lifecycle", () => {
     const moved = swarm.tasks("c").find(({ nodeId }) => nodeId === "n1");
     assert(moved !== undefined);
     assert.match(
-      describeTask(moved, swarm.view.nodes.get("n1"), 2),
+      describeTask(moved, swarm.view.nodes.get("n1"), 2).Text,
       /^Stopped on n1; its node no longer has enough resources, /,
     );
   });

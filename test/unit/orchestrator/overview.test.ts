@@ -78,6 +78,7 @@ describe("the workload summary", () => {
       ID: "n1",
       Server: false,
       Status: "ready",
+      Condition: "ready",
       Capacity: { NanoCPUs: 4e9, MemoryBytes: 8 * 2 ** 30 },
       Reserved: { NanoCPUs: 2e9, MemoryBytes: 200 },
       TaskCount: 2,
@@ -85,16 +86,13 @@ describe("the workload summary", () => {
     });
   });
 
-  it("reports why a service is unschedulable, and warns about a service that depends on it", async () => {
+  it("reports why a service is unschedulable, but not the service that waits for it", async () => {
     await using swarm = createSwarm(2);
     const Placement = { Constraints: ["node.labels.zone==b"] };
     swarm.addService("db", { ...replicas(3), TaskTemplate: template({ Placement }) });
     swarm.addService("web", { DependsOn: [{ Service: "db", Condition: "ready" }] });
     await swarm.run(500);
-    assert.deepEqual(listCodes(swarm), [
-      "db unschedulable critical",
-      "web dependency-unmet warning",
-    ]);
+    assert.deepEqual(listCodes(swarm), ["db unschedulable critical"]);
     const { Message, Count, Excluded = {} } = findProblem(swarm, "unschedulable");
     assert.match(Message, /constraints not satisfied on 2 nodes/);
     assert.deepEqual([Count, Object.values(Excluded)], [3, [2]]);

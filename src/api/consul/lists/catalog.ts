@@ -6,9 +6,11 @@ import type {
   ReadMeta,
   ReadOptions,
 } from "../../../model/index.ts";
+import { CONDITION_STATUSES, type NodeCondition } from "../../../model/workload/index.ts";
 import { parseReadOptions, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
+import { limitWait, readConditions } from "./conditions.ts";
 import {
   findWorstCheck,
   forEachRow,
@@ -71,19 +73,31 @@ function serviceRow(name: string, instances: readonly InstanceWithChecks[]): UiL
 }
 
 export const listNodeRows: UiListHandler = async (call, context, add) => {
-  const options = parseReadOptions(call, context);
+  const options = limitWait(parseReadOptions(call, context));
   const nodes = await readListFromBackend(call, context, "Internal.Nodes", { options });
   using _ = nodes.more;
   const leader = await context.backend.call("Status.Leader", { datacenter: options.datacenter });
-  await forEachRow(context, nodes, (node) => add(nodeRow(node, leader)));
+  const conditions = (await readConditions(call, context)).nodes;
+  await forEachRow(context, nodes, (row) =>
+    add(nodeRow(row, leader, conditions.get(row.node.node))),
+  );
   return nodes.meta;
 };
 
 /**
- * Builds a node's row. Its status ignores service checks. `leader` is the leader's Raft address.
+ * Builds a node's row. Its status ignores service checks. `leader` is the leader's Raft address, and
+ * `condition` is set for a node of the orchestrator.
  */
-function nodeRow({ node, services, checks }: CatalogNodeDetails, leader: string): UiListRow {
-  const { status, check } = findWorstCheck(checks.filter(({ serviceId }) => serviceId === ""));
+function nodeRow(
+  { node, services, checks }: CatalogNodeDetails,
+  leader: string,
+  condition: NodeCondition | undefined,
+): UiListRow {
+  const worst = findWorstCheck(checks.filter(({ serviceId }) => serviceId === ""));
+  // A node that is ready for tasks may still have a failing check of its own.
+  const isSpecial = condition !== undefined && condition !== "ready";
+  const status = isSpecial ? CONDITION_STATUSES[condition] : worst.status;
+  const check = condition === "restarting" ? undefined : worst.check;
   const failing = checks.filter(
     ({ serviceId, status }) => serviceId !== "" && status !== "passing",
   );
@@ -95,6 +109,7 @@ function nodeRow({ node, services, checks }: CatalogNodeDetails, leader: string)
       Name: node.node,
       Status: status,
       Reason: formatCheckReason(check),
+      ...(condition && { Condition: condition }),
       Address: node.address,
       Services: services.length,
       UnhealthyServices: new Set(failing.map(({ serviceId }) => serviceId)).size,

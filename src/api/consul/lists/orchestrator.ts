@@ -1,37 +1,39 @@
-import type { ReadMeta } from "../../../model/index.ts";
+import { explain, type ReadMeta, recognizeExplanation } from "../../../model/index.ts";
 import {
+  CONDITION_STATUSES,
+  getTaskCondition,
   isTaskNodeUnreachable,
+  isTaskReady,
   type NodeRow,
+  type ServiceCondition,
   type ServiceRow,
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import { parseReadOptions, readFromBackend, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
-import { forEachRow, type UiListHandler, type UiListRow, type UiRowHealthStatus } from "./row.ts";
-
-const TERMINAL_STATES: ReadonlySet<string> = new Set([
-  "complete",
-  "shutdown",
-  "failed",
-  "rejected",
-  "remove",
-  "orphaned",
-]);
+import { limitWait, readConditions } from "./conditions.ts";
+import {
+  forEachRow,
+  toJsonValue,
+  type UiListHandler,
+  type UiListRow,
+  type UiRowHealthStatus,
+} from "./row.ts";
 
 /** Lists orchestrator services with their number of running tasks. */
 export const listDeploymentRows: UiListHandler = async (call, context, add) => {
   const running = new Map<string, number>();
   const meta = await forEachTask(call, context, (task, node) => {
-    const isUp =
-      task.status.state === "running" &&
-      task.desiredState === "running" &&
-      !isTaskNodeUnreachable(task, node);
+    const isUp = isTaskReady(task) && !isTaskNodeUnreachable(task, node);
     if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
   });
+  const conditions = (await readConditions(call, context)).services;
   const options = { ...parseReadOptions(call, context), minIndex: 0 };
   const services = await readListFromBackend(call, context, "Swarm.Services", { options });
-  await forEachRow(context, services, (row) => add(deploymentRow(row, running.get(row.id) ?? 0)));
+  await forEachRow(context, services, (row) =>
+    add(deploymentRow(row, running.get(row.id) ?? 0, conditions.get(row.spec.Name))),
+  );
   return meta;
 };
 
@@ -41,7 +43,7 @@ async function forEachTask(
   context: RouteContext,
   visit: (task: TaskRow, node: NodeRow | undefined) => void,
 ): Promise<ReadMeta> {
-  const options = parseReadOptions(call, context);
+  const options = limitWait(parseReadOptions(call, context));
   const tasks = await readListFromBackend(call, context, "Swarm.Tasks", { options });
   using _ = tasks.more;
   const nodes = await readFromBackend(call, context, "Swarm.Nodes", {
@@ -52,19 +54,14 @@ async function forEachTask(
   return tasks.meta;
 }
 
-function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): UiListRow {
+function deploymentRow(
+  { spec, updateStatus }: ServiceRow,
+  running: number,
+  condition: ServiceCondition | undefined,
+): UiListRow {
   const { Mode, TaskTemplate, Name, Labels } = spec;
-  // Only replicated services have a desired task count. Other services are healthy if at least one
-  // task is running.
   const wanted = "Replicated" in Mode ? (Mode.Replicated?.Replicas ?? 1) : undefined;
-  const status: UiRowHealthStatus =
-    running >= (wanted ?? 1)
-      ? wanted === 0
-        ? "none"
-        : "passing"
-      : running > 0
-        ? "warning"
-        : "critical";
+  const status = condition ? CONDITION_STATUSES[condition] : getCountStatus(running, wanted);
   const program = [
     TaskTemplate.ContainerSpec?.Image ?? "",
     ...(TaskTemplate.ContainerSpec?.Args ?? []),
@@ -77,6 +74,7 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): UiL
     toJson: () => ({
       Name,
       Status: status,
+      ...(condition && { Condition: condition }),
       Program: program.replace(/@sha256:\w+/, ""),
       Stack: stack,
       Mode: Object.keys(Mode)[0] ?? "",
@@ -85,6 +83,13 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): UiL
       Update: updateStatus?.state ?? "",
     }),
   };
+}
+
+/** Stands in for the condition, which older servers do not report. */
+function getCountStatus(running: number, wanted = 1): UiRowHealthStatus {
+  if (wanted === 0) return "none";
+  if (running === 0) return "critical";
+  return running < wanted ? "warning" : "passing";
 }
 
 /** Lists tasks with their node and failure reason. Finished tasks sort last. */
@@ -98,34 +103,29 @@ export const listTaskRows: UiListHandler = (call, context, add) => {
 function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {
   const { id, serviceName, slot, status, desiredState, reason } = task;
   const node = nodeRow?.agentName || (nodeRow?.description?.Hostname ?? "");
-  const isLost =
-    toRowStatus(status.state, desiredState) === "passing" && isTaskNodeUnreachable(task, nodeRow);
+  const condition = getTaskCondition(task, isTaskNodeUnreachable(task, nodeRow));
   const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
   const failureReason =
     status.error ||
-    (isLost ? "the node is unreachable" : "") ||
+    (condition === "unreachable" ? explain("node-unreachable").Text : "") ||
     (reason?.kind === "pending" ? reason.message : "");
-  const shown = isLost ? "critical" : toRowStatus(status.state, desiredState);
+  const shown = CONDITION_STATUSES[condition];
   return {
     // Padded so that slots sort numerically.
     order: `${serviceName}.${String(slot).padStart(6, "0")}`,
     status: shown,
-    search: () => `${name}\n${node}\n${status.state}\n${failureReason}`,
+    search: () => `${name}\n${node}\n${status.state}\n${condition}\n${failureReason}`,
     toJson: () => ({
       ID: id,
       Name: name,
       Service: serviceName,
       Status: shown,
+      Condition: condition,
       State: status.state,
       Desired: desiredState,
       Node: node,
       Reason: failureReason,
+      Explanation: toJsonValue(recognizeExplanation(failureReason)),
     }),
   };
-}
-
-function toRowStatus(state: string, desired: string): UiRowHealthStatus {
-  if (desired === "shutdown" || desired === "remove" || state === "complete") return "none";
-  if (state === "running") return "passing";
-  return TERMINAL_STATES.has(state) ? "critical" : "warning";
 }

@@ -1,5 +1,5 @@
 import type { JsonValue } from "../../../lib/util/json.ts";
-import type { Check, ReadMeta } from "../../../model/index.ts";
+import type { Check, Explanation, ReadMeta } from "../../../model/index.ts";
 import { forEachPage, type ListRows } from "../list-response.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
@@ -38,6 +38,11 @@ export function forEachRow<Row>(
   return forEachPage(context, rows, (page) => {
     for (const row of page) visit(row);
   });
+}
+
+/** An explanation is plain JSON, but an interface is not assignable to an index signature. */
+export function toJsonValue(explanation: Explanation): JsonValue {
+  return explanation as unknown as JsonValue;
 }
 
 /** Returns the worst status and the check that has it. An unknown status counts as critical. */

@@ -1,13 +1,23 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { ClusterProblem } from "../../../model/index.ts";
-import { countServiceReplicas, type ServiceReplicaCount } from "../../../model/workload/index.ts";
+import {
+  CONDITION_STATUSES,
+  countServiceReplicas,
+  type ServiceCondition,
+  type ServiceReplicaCount,
+} from "../../../model/workload/index.ts";
 import { parseReadOptions, parseWriteOptions } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
-import { withWorkloadAccess } from "../workload-access.ts";
 import { readCatalogServiceRows } from "./catalog.ts";
-import { forEachRow, type UiListHandler, type UiListRow, type UiRowHealthStatus } from "./row.ts";
+import { ignoreOperationalError, readConditions } from "./conditions.ts";
+import {
+  forEachRow,
+  toJsonValue,
+  type UiListHandler,
+  type UiListRow,
+  type UiRowHealthStatus,
+} from "./row.ts";
 
 /**
  * Maximum wait time of a blocking query when there are workloads. The query watches only the
@@ -17,6 +27,8 @@ const WORKLOAD_WAIT_MS = 1_200;
 
 /** An orchestrator service and its most severe problem. */
 interface Workload extends ServiceReplicaCount {
+  /** Older servers report no condition. */
+  readonly condition: ServiceCondition | undefined;
   readonly problem: ClusterProblem | undefined;
 }
 
@@ -46,33 +58,21 @@ async function readWorkloads(
   call: HttpApiRequest,
   context: RouteContext,
 ): Promise<readonly Workload[]> {
-  try {
-    return await withWorkloadAccess(call, context, async (isAllowed) =>
-      isAllowed ? fetchWorkloads(call, context) : [],
-    );
-  } catch (error) {
-    if (error instanceof KvorumError) return [];
-    throw error;
-  }
-}
-
-async function fetchWorkloads(
-  call: HttpApiRequest,
-  context: RouteContext,
-): Promise<readonly Workload[]> {
-  const { backend } = context;
+  const { overview, services } = await readConditions(call, context);
+  if (overview === undefined || overview.Totals.Services === 0) return [];
   const options = parseWriteOptions(call, context);
-  const overview = await backend.call("Internal.Overview", {
-    service: "",
-    workloads: true,
-    options,
-  });
-  if (overview.Totals.Services === 0) return [];
-  const counts = await countServiceReplicas(backend, options);
+  const counts = await countServiceReplicas(context.backend, options).catch(ignoreOperationalError);
+  const current = overview.Problems.flatMap((each) => [each, ...(each.Effects ?? [])]).filter(
+    ({ Recovered }) => Recovered !== true,
+  );
   // Problems are sorted most severe first. Reverse them, so that the map keeps the most severe
   // problem of each service.
-  const problems = new Map(overview.Problems.toReversed().map((each) => [each.Service, each]));
-  return counts.map((count) => ({ ...count, problem: problems.get(count.name) }));
+  const problems = new Map(current.toReversed().map((each) => [each.Service, each]));
+  return (counts ?? []).map((count) => ({
+    ...count,
+    condition: services.get(count.name),
+    problem: problems.get(count.name),
+  }));
 }
 
 /**
@@ -80,10 +80,8 @@ async function fetchWorkloads(
  * one.
  */
 function addWorkload(registered: UiListRow | undefined, workload: Workload): UiListRow {
-  const { name, running, desired, problem } = workload;
-  const statuses = [registered?.status, problem?.Severity, getReplicaStatus(workload)];
-  const status =
-    (["critical", "warning", "passing"] as const).find((each) => statuses.includes(each)) ?? "none";
+  const { name, running, desired, condition, problem } = workload;
+  const status = getStatus(workload, registered);
   return {
     order: name,
     status,
@@ -98,9 +96,20 @@ function addWorkload(registered: UiListRow | undefined, workload: Workload): UiL
       Status: status,
       Running: running,
       Desired: desired,
+      // The catalog's reason may be that of an instance on a dead node, which has been replaced.
+      ...(condition && { Condition: condition, Reason: "" }),
       ...(problem && { Problem: problem.Code, Reason: problem.Message.split("\n", 1).join("") }),
+      ...(problem?.Reason && { Explanation: toJsonValue(problem.Reason) }),
     }),
   };
+}
+
+function getStatus(workload: Workload, registered: UiListRow | undefined): UiRowHealthStatus {
+  const { condition, problem } = workload;
+  if (condition !== undefined) return CONDITION_STATUSES[condition];
+  const statuses = [registered?.status, problem?.Severity, getReplicaStatus(workload)];
+  const ranked = ["critical", "warning", "passing"] as const;
+  return ranked.find((each) => statuses.includes(each)) ?? "none";
 }
 
 function getReplicaStatus({ running, desired }: Workload): UiRowHealthStatus {

@@ -1,52 +1,50 @@
+import { type Explanation, explain, recognizeExplanation } from "../../../model/index.ts";
 import {
   type ContainerSpec,
   type ContainerStatus,
-  type ContainerWaitReason,
   getContainerView,
   getTaskView,
   type TaskRow,
 } from "../../../model/workload/index.ts";
 
-const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
-  creating: "is being created",
-  "image-missing": "waits for an image that is not on the node",
-  "image-pull-failed": "cannot pull its image",
-  "invalid-config": "has an invalid configuration",
-  "start-failed": "failed to start",
-  backoff: "waits to be restarted",
-};
-
 /**
  * Returns a description of each container in a task that is waiting, is failing a probe or has
  * restarted.
  */
-export function describeContainers({ spec, status }: TaskRow): readonly string[] {
+export function describeContainers({ spec, status }: TaskRow): readonly Explanation[] {
   const { containers } = getTaskView(spec);
   return (status.containers ?? []).flatMap((container, position) => {
-    const parts = [
-      describeState(container, containers[position]?.spec),
-      describeRestarts(container),
-    ];
-    const text = parts.filter((part) => part !== "").join(" and ");
-    return text === "" ? [] : [`container ${container.name} ${text}`];
+    const state = describeState(container, containers[position]?.spec);
+    const restarts = describeRestarts(container);
+    const reason =
+      state && restarts ? explain("and", { what: state, reason: restarts }) : (state ?? restarts);
+    return reason === undefined ? [] : [explain("container", { name: container.name, reason })];
   });
 }
 
-function describeState(container: ContainerStatus, spec: ContainerSpec = {}): string {
+function describeState(
+  container: ContainerStatus,
+  spec: ContainerSpec = {},
+): Explanation | undefined {
   const { state, reason, message, started, ready } = container;
-  const detail = message === undefined || message === "" ? "" : ` (${message})`;
-  if (state === "waiting") return reason === undefined ? "" : `${WAIT_REASONS[reason]}${detail}`;
-  if (state === "exited") return "";
+  if (state === "waiting") return reason && addDetail(explain(`container-${reason}`), message);
+  if (state === "exited") return undefined;
   const { startup, readiness } = getContainerView(spec);
-  if (!started && startup !== undefined) return `has not passed its startup probe${detail}`;
-  return !ready && readiness !== undefined ? `fails its readiness probe${detail}` : "";
+  if (!started && startup !== undefined)
+    return addDetail(explain("container-startup-probe"), message);
+  if (ready || readiness === undefined) return undefined;
+  return addDetail(explain("container-readiness-probe"), message);
 }
 
-function describeRestarts({ restarts, lastExit }: ContainerStatus): string {
-  const count = `has restarted ${restarts} ${restarts === 1 ? "time" : "times"}`;
-  if (lastExit === undefined || (lastExit.code === 0 && restarts === 0))
-    return restarts === 0 ? "" : count;
+function describeRestarts({ restarts, lastExit }: ContainerStatus): Explanation | undefined {
+  const count = restarts === 0 ? undefined : explain("container-restarts", { n: restarts });
+  if (lastExit === undefined || (lastExit.code === 0 && restarts === 0)) return count;
   const cause = lastExit.outOfMemory === true ? "out of memory" : lastExit.message;
-  const exit = `last exited with code ${lastExit.code}${cause ? ` (${cause})` : ""}`;
-  return restarts === 0 ? exit : `${count}, ${exit}`;
+  const exit = addDetail(explain("container-exit", { code: lastExit.code }), cause);
+  return count === undefined ? exit : explain("comma", { what: count, reason: exit });
+}
+
+function addDetail(what: Explanation, detail = ""): Explanation {
+  if (detail === "") return what;
+  return explain("with-detail", { what, reason: recognizeExplanation(detail) });
 }

@@ -1,96 +1,113 @@
 import {
+  type Explanation,
+  explain,
+  joinExplanations,
+  recognizeExplanation,
+  type SentenceCode,
+} from "../../../model/index.ts";
+import {
   DELIVERY_PROGRESS_PREFIX,
   isTaskEngineUnreachable,
   type NodeRow,
   type TaskDecisionSource,
   type TaskRow,
+  type TaskState,
 } from "../../../model/workload/index.ts";
 import { needsScheduling } from "../place.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";
 
 /**
- * Describes a task's state and the reason for it. `node` is its node, or `undefined` if it has none
+ * Describes a task's state and the reason for it. `row` is its node, or `undefined` if it has none
  * or the node was removed. `nodes` is the cluster size.
  */
-export function describeTask(task: TaskRow, node: NodeRow | undefined, nodes: number): string {
-  const name = node?.description?.Hostname || task.nodeId;
-  const isRemoved = node === undefined && task.nodeId !== "";
-  if (isTaskTerminal(task)) return describeEnded(task, isRemoved ? "a removed node" : name);
-  if (!shouldTaskRun(task)) {
-    if (task.nodeId === "") return `Was cancelled before it was scheduled${formatReason(task)}`;
-    if (node === undefined) return `Was on node ${name}, which was removed${formatReason(task)}`;
-    if (node.status.state === "down")
-      return `Is waiting to stop on ${name}, which cannot be reached${formatReason(task)}`;
-    if (isTaskEngineUnreachable(task, node))
-      return `Is waiting to stop on ${name}, whose Docker Engine is unavailable${formatReason(task)}`;
-    return `Is stopping on ${name}${formatReason(task)}`;
+export function describeTask(task: TaskRow, row: NodeRow | undefined, nodes: number): Explanation {
+  const node = row?.description?.Hostname || task.nodeId;
+  if (isTaskTerminal(task)) return describeEnded(task, row && node);
+  if (!shouldTaskRun(task))
+    return joinExplanations([describeStopping(task, row, node), describeDecision(task)]);
+  if (needsScheduling(task)) {
+    const { error } = task.status;
+    const reason = error === "" ? explain("task-unscheduled") : recognizeExplanation(error);
+    return joinExplanations([explain("task-pending", { reason }), describeDecision(task)]);
   }
-  if (needsScheduling(task))
-    return `Waits for a node: ${task.status.error || "it has not been scheduled yet"}${formatReason(task)}`;
-  if (node === undefined) return `Was on node ${name}, which has left the cluster`;
-  if (node.status.state === "down") return `Was last seen on ${name}, which is down`;
-  if (isTaskEngineUnreachable(task, node))
-    return `Was last seen on ${name}, whose Docker Engine is unavailable`;
-  const progress = [describeProgress(task, name), ...describeContainers(task)].join("; ");
-  return `${progress}${formatReason(task)}${nodes === 1 ? "" : describeCandidates(task)}`;
+  if (row === undefined) return explain("task-node-left", { node });
+  if (row.status.state === "down") return explain("task-node-down", { node });
+  if (isTaskEngineUnreachable(task, row)) return explain("task-no-engine", { node });
+  return joinExplanations([
+    describeProgress(task, node),
+    ...describeContainers(task),
+    describeDecision(task),
+    nodes !== 1 && describeCandidates(task),
+  ]);
 }
 
-function describeProgress({ status, desiredState, notBefore }: TaskRow, name: string): string {
+function describeStopping(task: TaskRow, row: NodeRow | undefined, node: string): Explanation {
+  if (task.nodeId === "") return explain("task-cancelled");
+  if (row === undefined) return explain("task-node-removed", { node });
+  if (row.status.state === "down") return explain("task-stop-unreachable", { node });
+  return explain(isTaskEngineUnreachable(task, row) ? "task-stop-no-engine" : "task-stopping", {
+    node,
+  });
+}
+
+function describeProgress({ status, desiredState, notBefore }: TaskRow, node: string): Explanation {
   if (status.state === "running")
-    return `Runs on ${name}${status.ready === false ? ", but is not ready" : ""}`;
+    return explain(status.ready === false ? "task-unready" : "task-running", { node });
   if (status.state === "ready" && desiredState === "ready")
-    return notBefore === undefined
-      ? `Is ready on ${name} and starts when the task before it has ended`
-      : `Is ready on ${name} and starts when the restart delay is over`;
-  if (status.state === "assigned") return `Was assigned to ${name}, which has not accepted it yet`;
-  if (status.cause === "unhealthy") return `Runs on ${name}, but ${status.error}`;
+    return explain(notBefore === undefined ? "task-awaits-previous" : "task-awaits-delay", {
+      node,
+    });
+  if (status.state === "assigned") return explain("task-assigned", { node });
+  if (status.cause === "unhealthy")
+    return explain("task-unhealthy", { node, reason: recognizeExplanation(status.error) });
   const step = status.message.startsWith(DELIVERY_PROGRESS_PREFIX) ? status.message : status.state;
-  return `Is being started on ${name} (${status.error || step})`;
+  return explain("task-starting", { node, reason: recognizeExplanation(status.error || step) });
 }
 
-function describeEnded({ status, reason }: TaskRow, name: string): string {
-  const { state, error, exitCode } = status;
-  const where = name === "" ? "" : ` on ${name}`;
-  const code =
-    exitCode === undefined || exitCode === 0 || error.includes(`(${exitCode})`)
-      ? ""
-      : ` with exit code ${exitCode}`;
-  const outcome = {
-    complete: "Completed",
-    failed: "Failed",
-    rejected: "Was rejected",
-    orphaned: "Was orphaned",
-  }[state as string];
-  if (outcome === undefined)
-    return `Stopped${where}${reason?.kind === "stopped" ? formatReason({ reason }) : ""}`;
-  const last = reason?.by === "policy" ? "; the restart policy allows no other task" : "";
-  return `${outcome}${where}${code}${error === "" ? "" : `: ${error}`}${last}`;
-}
-
-/**
- * Maps each cause of a task stop to a description. The description is prepended to a stop message
- * that does not already state the cause.
- */
-const CAUSES: Readonly<Partial<Record<TaskDecisionSource, string>>> = {
-  update: "the service is updated",
-  rollback: "the service is rolled back",
-  "node-down": "its node is down",
-  drain: "its node is drained",
-  constraint: "its node no longer meets the constraints",
-  resources: "its node no longer has enough resources",
-  rebalance: "tasks are being rebalanced",
+const OUTCOMES: Readonly<Partial<Record<TaskState, SentenceCode>>> = {
+  complete: "task-completed",
+  failed: "task-failed",
+  rejected: "task-rejected",
+  orphaned: "task-orphaned",
 };
 
-function formatReason({ reason }: Pick<TaskRow, "reason">): string {
-  if (reason === undefined || reason.message === "") return "";
-  const cause = reason.kind === "stopped" ? CAUSES[reason.by] : undefined;
-  return `; ${cause === undefined ? "" : `${cause}, `}${reason.message}`;
+/** `node` is the name of the task's node, or `undefined` if it has none or it was removed. */
+function describeEnded(task: TaskRow, node: string | undefined): Explanation {
+  const { state, error, exitCode: code = 0 } = task.status;
+  const outcome = OUTCOMES[state];
+  let what = explain(outcome ?? "task-stopped");
+  if (node !== undefined) what = explain("on-node", { what, node });
+  else if (task.nodeId !== "") what = explain("on-removed-node", { what });
+  if (outcome === undefined)
+    return joinExplanations([what, task.reason?.kind === "stopped" && describeDecision(task)]);
+  if (code !== 0 && !error.includes(`(${code})`)) what = explain("with-exit-code", { what, code });
+  if (error !== "") what = explain("because", { what, reason: recognizeExplanation(error) });
+  return joinExplanations([what, task.reason?.by === "policy" && explain("no-restart")]);
 }
 
-function describeCandidates({ reason }: TaskRow): string {
-  if (reason?.kind !== "placed" || reason.candidates === undefined) return "";
-  return reason.candidates === 1
-    ? "; no other node was suitable"
-    : `; ${reason.candidates} nodes were suitable`;
+/** The causes of a stop. They precede the planner's message, unless that states the cause. */
+const CAUSES: Readonly<Partial<Record<TaskDecisionSource, SentenceCode>>> = {
+  update: "stopped-by-update",
+  rollback: "stopped-by-rollback",
+  "node-down": "stopped-by-node-down",
+  drain: "stopped-by-drain",
+  constraint: "stopped-by-constraint",
+  resources: "stopped-by-resources",
+  rebalance: "stopped-by-rebalance",
+};
+
+function describeDecision({ reason: decision }: TaskRow): Explanation | undefined {
+  if (decision === undefined || decision.message === "") return undefined;
+  const reason = recognizeExplanation(decision.message);
+  const cause = decision.kind === "stopped" ? CAUSES[decision.by] : undefined;
+  const isCauseStated = (reason.Parts?.[0] ?? reason).Code.startsWith("assigned-node-");
+  if (cause === undefined || isCauseStated) return reason;
+  return explain("comma", { what: explain(cause), reason });
+}
+
+function describeCandidates({ reason }: TaskRow): Explanation | undefined {
+  if (reason?.kind !== "placed" || reason.candidates === undefined) return undefined;
+  const n = reason.candidates;
+  return n === 1 ? explain("only-candidate") : explain("candidates", { n });
 }

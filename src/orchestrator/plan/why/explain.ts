@@ -1,6 +1,12 @@
 import {
-  CAPABILITY_DISPLAY_NAMES,
+  type Explanation,
+  explain,
+  joinExplanations,
+  recognizeExplanation,
+} from "../../../model/index.ts";
+import {
   getServiceView,
+  getTaskCondition,
   isTaskNodeUnreachable,
   listMissingCapabilities,
   type NodeRow,
@@ -11,14 +17,11 @@ import {
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
-import { NodeLoadTracker } from "../node-loads.ts";
 import { needsScheduling } from "../place.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
-import { toSchedulingState } from "../task-requirements.ts";
+import { suggestRemedies } from "./advisor.ts";
 import { describeTask } from "./describe-task.ts";
-import { suggestSchedulingFixes } from "./remedies.ts";
-import { VolumeBindingExplainer } from "./volume-bindings.ts";
-import { listServiceBlockers, suggestBlockedSlotFix } from "./waiting.ts";
+import { listServiceBlockers } from "./waiting.ts";
 
 export type ExplanationSubject =
   | { readonly kind: "service"; readonly row: ServiceRow }
@@ -44,37 +47,13 @@ export function* explainPlacement(
           0,
           MAX_TASKS_IN_EXPLANATION,
         );
-  const nodeLoads = shown.some(needsScheduling)
-    ? yield* buildNodeLoads(view)
-    : new NodeLoadTracker();
-  /** Caches suggested fixes, because tasks with the same spec need the same fixes. */
-  const remedies = new Map<string, readonly string[]>();
+  const remedies = yield* suggestRemedies(view, shown, now);
   const explained: TaskPlacementExplanation[] = [];
-  const boundSlots = new VolumeBindingExplainer(view, now);
-  yield* boundSlots.prepare(shown);
   for (const task of shown) {
-    const bound = boundSlots.remediesFor(task, nodeLoads);
-    if (bound !== undefined) {
-      explained.push(explainTask(view, task, bound));
-      yield;
-      continue;
-    }
-    const key = `${task.serviceId} ${task.specIndex} ${task.nodeId}`;
-    if (needsScheduling(task) && !remedies.has(key))
-      remedies.set(
-        key,
-        suggestSchedulingFixes(task, hostsFor(task, nodeLoads), toSchedulingState(view, nodeLoads)),
-      );
-    explained.push(
-      explainTask(
-        view,
-        task,
-        needsScheduling(task) ? (remedies.get(key) ?? []) : suggestBlockedSlotFix(view, task),
-      ),
-    );
+    explained.push(explainTask(view, task, remedies.get(task.id) ?? []));
     yield;
   }
-  const summary = summarize(view, subject, tasks) ?? explained[0]?.text ?? "";
+  const explanation = summarize(view, subject, tasks);
   const awaitsPromotion =
     kind === "service" &&
     row.updateStatus?.state === "paused" &&
@@ -83,7 +62,8 @@ export function* explainPlacement(
     kind,
     id: row.id,
     name: getSubjectName(subject),
-    summary,
+    summary: explanation.Text,
+    explanation,
     tasks: explained,
     omitted: tasks.length - shown.length,
     ...(awaitsPromotion ? { awaitsPromotion } : {}),
@@ -104,62 +84,48 @@ function listSubjectTasks(
   }
 }
 
-/** Returns the summary of a service or node, or `undefined` for a single task. */
 function summarize(
   view: WorkloadStateView,
   { kind, row }: ExplanationSubject,
   tasks: readonly TaskRow[],
-): string | undefined {
+): Explanation {
   switch (kind) {
     case "service":
       return summarizeService(view, row, tasks);
     case "node":
-      return [summarizeNode(row, tasks), ...describeMissingCapabilities(row)].join("; ");
+      return joinExplanations([
+        describeNode(row),
+        explain("node-tasks", { n: tasks.filter(isActive).length }),
+        ...describeMissingCapabilities(row),
+      ]);
     case "task":
-      return undefined;
+      return describeTask(row, view.nodes.get(row.nodeId), view.nodes.size);
   }
-}
-
-/** Computes the load on every node. */
-function* buildNodeLoads(view: WorkloadStateView): Generator<void, NodeLoadTracker> {
-  const nodeLoads = new NodeLoadTracker();
-  for (const [id, node] of view.nodes.entries()) {
-    nodeLoads.putNode(node);
-    for (const task of view.tasksOfNode(id))
-      if (!isTaskTerminal(task)) nodeLoads.change(undefined, task);
-    yield;
-  }
-  return nodeLoads;
-}
-
-function hostsFor(
-  { nodeId }: TaskRow,
-  nodeLoads: NodeLoadTracker,
-): Iterable<ReturnType<NodeLoadTracker["hosts"]> extends Iterable<infer H> ? H : never> {
-  if (nodeId === "") return nodeLoads.hosts();
-  const own = nodeLoads.host(nodeId);
-  return own === undefined ? [] : [own];
 }
 
 function explainTask(
   view: WorkloadStateView,
   task: TaskRow,
-  remedies: readonly string[],
+  fixes: readonly Explanation[],
 ): TaskPlacementExplanation {
   const { id, nodeId, status, desiredState, reason } = task;
   const node = view.nodes.get(nodeId);
+  const explanation = describeTask(task, node, view.nodes.size);
   return {
     id,
     name: shortName(view, task),
     node: node?.description?.Hostname || nodeId,
     state: status.state,
     desiredState,
-    text: describeTask(task, node, view.nodes.size),
+    text: explanation.Text,
+    condition: getTaskCondition(task, isTaskNodeUnreachable(task, node)),
+    explanation,
     error: status.error,
     ...(reason === undefined ? {} : { by: reason.by, at: reason.at }),
     ...(reason?.index === undefined ? {} : { index: reason.index }),
     excluded: needsScheduling(task) ? (reason?.excluded ?? {}) : {},
-    remedies,
+    remedies: fixes.map(({ Text }) => Text),
+    fixes,
   };
 }
 
@@ -180,10 +146,10 @@ function summarizeService(
   view: WorkloadStateView,
   service: ServiceRow,
   tasks: readonly TaskRow[],
-): string {
+): Explanation {
   const { spec, updateStatus, job } = service;
   const obstacles = listServiceBlockers(view, service, tasks);
-  const { mode, isJob } = getServiceView(spec);
+  const { mode } = getServiceView(spec);
   const isLost = (task: TaskRow): boolean =>
     !isTaskTerminal(task) && isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const wanted = tasks.filter((task) => shouldTaskRun(task) && !isLost(task));
@@ -200,42 +166,54 @@ function summarizeService(
     ({ jobIteration, status }) => jobIteration === job?.iteration && status.state === "complete",
   ).length;
   const waiting = wanted.filter(
-    (task) => needsScheduling(task) && !obstacles.includes(task.status.error),
+    (task) => needsScheduling(task) && !obstacles.some(({ Text }) => Text === task.status.error),
   );
-  const total = mode.kind === "replicated-job" ? ` of ${job?.completions ?? mode.completions}` : "";
-  const counts = isJob
-    ? `${running} tasks run, ${completed}${total} have completed`
-    : mode.kind === "replicated"
-      ? `${running} of ${mode.replicas} ${mode.replicas === 1 ? "replica runs" : "replicas run"}`
-      : `${running} of ${new Set(wanted.map(({ nodeId }) => nodeId)).size} tasks run, one on each node that meets the constraints`;
-  const [first] = waiting;
-  const pending =
-    first === undefined
-      ? ""
-      : `; ${waiting.length} ${waiting.length === 1 ? "waits" : "wait"} for a node: ${first.status.error || "not scheduled yet"}`;
-  const update =
-    updateStatus === undefined || updateStatus.completedAt !== undefined
-      ? ""
-      : `; ${updateStatus.message}`;
-  const unreachable =
-    lost === 0 ? "" : `; ${lost} ${lost === 1 ? "task is" : "tasks are"} unreachable`;
-  return [`${counts}${unreachable}${pending}${update}`, ...obstacles].join("; ");
+  const describeCounts = (): Explanation => {
+    switch (mode.kind) {
+      case "replicated":
+        return explain("replicas-running", { running, n: mode.replicas });
+      case "replicated-job":
+        return explain("job-running", {
+          running,
+          completed,
+          n: job?.completions ?? mode.completions,
+        });
+      case "global-job":
+        return explain("global-job-running", { running, completed });
+      case "global":
+        return explain("global-running", {
+          running,
+          n: new Set(wanted.map(({ nodeId }) => nodeId)).size,
+        });
+    }
+  };
+  const error = waiting[0]?.status.error;
+  const reason = error ? recognizeExplanation(error) : explain("tasks-unscheduled");
+  const isUpdating = updateStatus !== undefined && updateStatus.completedAt === undefined;
+  return joinExplanations([
+    describeCounts(),
+    lost > 0 && explain("tasks-unreachable", { n: lost }),
+    waiting.length > 0 && explain("tasks-pending", { n: waiting.length, reason }),
+    isUpdating && recognizeExplanation(updateStatus.message),
+    ...obstacles,
+  ]);
 }
 
-function summarizeNode({ spec, status }: NodeRow, tasks: readonly TaskRow[]): string {
-  const count = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task)).length;
-  const has = `${count} ${count === 1 ? "task is" : "tasks are"} here`;
-  if (status.state !== "ready")
-    return `The node is ${status.state}${status.message === "" ? "" : ` (${status.message})`}: it gets no tasks; ${has}`;
-  if (spec.Availability === "drain") return `The node is drained: its tasks move to others; ${has}`;
-  if (spec.Availability === "pause")
-    return `The node is paused: it keeps its tasks and gets no others; ${has}`;
-  return `The node is ready and takes tasks; ${has}`;
+function isActive(task: TaskRow): boolean {
+  return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
-function describeMissingCapabilities(node: NodeRow): readonly string[] {
-  return listMissingCapabilities(node).map(
-    ([name, { reason }]) => `${CAPABILITY_DISPLAY_NAMES[name]} are unavailable (${reason})`,
+function describeNode({ spec, status: { state, message } }: NodeRow): Explanation {
+  if (state === "ready") return explain(`node-state-${spec.Availability}`);
+  let what = explain(`node-state-${state}`);
+  if (message !== "")
+    what = explain("with-detail", { what, reason: recognizeExplanation(message) });
+  return explain("because", { what, reason: explain("node-gets-no-tasks") });
+}
+
+function describeMissingCapabilities(node: NodeRow): readonly Explanation[] {
+  return listMissingCapabilities(node).map(([name, { reason }]) =>
+    explain("capability-missing", { what: explain(`capability-${name}`), text: reason }),
   );
 }
 

@@ -48,7 +48,8 @@ export function* explainPortRouting(
   const port = findPort(service, requested);
   if (port === undefined)
     return { ...subject, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
-  const shown = tasks.flatMap((task) =>
+  // The text about the port replaces each task's own explanation.
+  const shown = tasks.flatMap(({ explanation: _own, ...task }) =>
     explainTaskPort(view, view.tasks.get(task.id), { task, port }),
   );
   const backends = shown.filter(({ takes }) => takes).map(({ task }) => task);

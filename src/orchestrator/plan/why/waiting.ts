@@ -1,3 +1,4 @@
+import { type Explanation, explain, recognizeExplanation } from "../../../model/index.ts";
 import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
@@ -11,27 +12,27 @@ export function listServiceBlockers(
   view: WorkloadStateView,
   service: ServiceRow,
   tasks: readonly TaskRow[],
-): readonly string[] {
+): readonly Explanation[] {
   const { spec, job } = service;
   const { mode, identity, isSuspended } = getServiceView(spec);
-  if (isSuspended) return ["the service is suspended"];
-  if (job?.failedAt !== undefined) return ["the job has failed too often and starts no more tasks"];
+  if (isSuspended) return [explain("service-suspended")];
+  if (job?.failedAt !== undefined) return [explain("job-gave-up")];
   const slots = groupBySlot(tasks);
   const active = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
   const unready = active.filter((task) => isRunning(task) && task.status.ready === false);
   const troubled = [...unready, ...active.filter((task) => !isRunning(task))];
   const isShortOfReplicas = mode.kind === "replicated" && active.length < mode.replicas;
+  const recognize = (text: string | undefined) =>
+    text === undefined ? undefined : recognizeExplanation(text);
+  const unhealthy = active.find(({ status }) => status.cause === "unhealthy");
+  const stuck = troubled.find(({ status }) => status.state === "preparing" && status.error !== "");
   return [
-    findUnmetDependency(view, service, slots.values()),
-    unready.length > 0 && `${unready.length} ${unready.length === 1 ? "is" : "are"} not ready`,
-    active.find(({ status }) => status.cause === "unhealthy")?.status.error ??
-      troubled.flatMap(describeContainers)[0],
-    troubled.find(({ status }) => status.state === "preparing" && status.error !== "")?.status
-      .error,
-    identity === "ordered" &&
-      isShortOfReplicas &&
-      "each replica starts when all lower ones are ready and its previous task has ended",
-  ].filter((text) => typeof text === "string");
+    recognize(findUnmetDependency(view, service, slots.values())),
+    unready.length > 0 && explain("tasks-unready", { n: unready.length }),
+    recognize(unhealthy?.status.error) ?? troubled.flatMap(describeContainers)[0],
+    recognize(stuck?.status.error),
+    identity === "ordered" && isShortOfReplicas && explain("ordered-start"),
+  ].filter((each) => typeof each === "object");
 }
 
 /** Suggests how to unblock a slot with a stable identity whose previous task is on a down node. */

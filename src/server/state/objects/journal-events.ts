@@ -1,5 +1,6 @@
 import type { DeploymentChange, JournalPayload } from "../../../model/index.ts";
 import {
+  getExpectedWait,
   listTaskFailures,
   type ServiceRow,
   type TaskFailure,
@@ -69,7 +70,7 @@ export function listTaskEvents(
 }
 
 function isUnschedulable(task: TaskRow | undefined): boolean {
-  return task?.status.state === "pending" && task.status.error !== "";
+  return task?.status.state === "pending" && getExpectedWait(task) === undefined;
 }
 
 function buildTaskEvent(

@@ -214,7 +214,7 @@ function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue
     case "election":
       return { Term: what.term, Candidate: what.candidate };
     case "member":
-      return { Node: what.node, Change: what.change };
+      return { Node: what.node, Change: what.change, ...(what.isPlanned && { Planned: true }) };
     case "suspicion":
       return { Node: what.node, Accusers: [...what.accusers] };
     case "check":

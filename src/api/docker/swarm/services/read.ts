@@ -1,6 +1,7 @@
 import { TimeSlicer } from "../../../../lib/platform/index.ts";
 import type { ServiceRow, ServiceSpec, UpdateConfig } from "../../../../model/workload/index.ts";
 import {
+  assessService,
   findService,
   getServiceModeName,
   getServiceStatus,
@@ -34,7 +35,7 @@ const FILTERS = ["id", "label", "mode", "name", "runtime"];
 
 /**
  * Handles `GET /services`. Older agents set the Kvorum-specific parameter `brief=1`, which reduces
- * each service to its name and task counts.
+ * each service to its name and task counts. `condition=1` adds the state that Kvorum shows.
  */
 export const listServices: SwarmReadHandler = async (call) => {
   const { view, request, context, taskCounts } = call;
@@ -48,13 +49,19 @@ export const listServices: SwarmReadHandler = async (call) => {
     matchesLabelFilter(filters, "label", spec.Labels) &&
     matchesFilter(filters, "mode", getServiceModeName(spec)) &&
     matchesFilter(filters, "runtime", "container");
+  const withCondition = parseLenientBoolParam(call, "condition");
+  const now = context.platform.clock.wall();
   const counts = status
     ? await new TimeSlicer(context.platform.clock).drive(taskCounts.count(view))
     : undefined;
   return respondWithList(call, iterateRows(view.services), (service) => {
     if (!matches(service)) return undefined;
     const ServiceStatus = counts && getServiceStatus(counts, service);
-    return { ...serialize(service), ...(ServiceStatus && { ServiceStatus }) };
+    return {
+      ...serialize(service),
+      ...(ServiceStatus && { ServiceStatus }),
+      ...(withCondition && { Condition: assessService(view, service, now).condition }),
+    };
   });
 };
 

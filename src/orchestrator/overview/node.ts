@@ -1,0 +1,58 @@
+import { type ClusterProblem, explain, getProblemId } from "../../model/index.ts";
+import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
+import { getNodeStatusCode } from "../plan/index.ts";
+
+/** Returns the node's name in the catalog. */
+export function getNodeName(node: NodeRow | undefined): string {
+  return node?.agentName || (node?.description?.Hostname ?? "");
+}
+
+export function getNodeCondition(node: NodeRow): NodeCondition {
+  const { status, spec, description } = node;
+  if (status.state === "down") return "down";
+  if (getNodeStatusCode(status) === "stopped") return "restarting";
+  if (hasLostEngine(node) || description?.DiskPressure !== undefined) return "degraded";
+  if (isDraining(node)) return "draining";
+  return spec.Availability === "pause" ? "paused" : "ready";
+}
+
+export function isDraining({ status, spec }: NodeRow): boolean {
+  return status.code === "leaving" || spec.Availability === "drain";
+}
+
+/** A node that never had a Docker Engine also reports an outage, but has no engine version. */
+function hasLostEngine({ description }: NodeRow): boolean {
+  return description?.EngineOutage === "lost" && description.Engine.EngineVersion !== "";
+}
+
+export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
+  const { status, description, updatedAt } = node;
+  const Node = getNodeName(node);
+  const subject = { Service: "", Node, Message: "", Count: 1, Severity: "critical" } as const;
+  const condition = getNodeCondition(node);
+  if (condition === "restarting") return [];
+  if (condition === "down") {
+    const command = `kvorum node rm ${description?.Hostname || node.id}`;
+    const Remedies = [explain("fix-node-down", { node: Node, command })];
+    return [{ ...subject, Code: "node-down", Message: status.message, Since: updatedAt, Remedies }];
+  }
+  const problems: ClusterProblem[] = [];
+  if (isDraining(node)) problems.push({ ...subject, Code: "node-draining", Severity: "warning" });
+  if (description?.DiskPressure !== undefined) {
+    const Message = `The node gets no new tasks: ${description.DiskPressure}`;
+    problems.push({ ...subject, Code: "disk-pressure", Message });
+  }
+  if (hasLostEngine(node)) {
+    const Message = description?.MissingCapabilities?.containers?.reason ?? "";
+    problems.push({ ...subject, Code: "engine-down", Message });
+  }
+  return problems;
+}
+
+/** Returns the ID of the problem that keeps a node from running tasks, if it has one. */
+export function findOutageId(node: NodeRow): string | undefined {
+  const outage = listNodeProblems(node).find(
+    ({ Code }) => Code === "node-down" || Code === "engine-down",
+  );
+  return outage && getProblemId(outage);
+}

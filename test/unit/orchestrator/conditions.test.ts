@@ -1,0 +1,183 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { describeProblem, type Explanation, getProblemId } from "../../../src/model/index.ts";
+import {
+  type EngineService,
+  NODE_SHUTDOWN_REASON,
+  type ServiceDetails,
+  type TaskStatus,
+  type WorkloadExplainResponse,
+} from "../../../src/model/workload/index.ts";
+import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
+import type { WorkloadSummary } from "../../../src/server/index.ts";
+import { listTaskEvents } from "../../../src/server/state/objects/journal-events.ts";
+import { ApiSwarm } from "./control/support.ts";
+import type { Behaviour } from "./support/fake-node.ts";
+import { listActive, replicas, SECOND, template } from "./support/workloads.ts";
+
+const behaviour: Partial<Behaviour> = {
+  ready: () => undefined,
+  ends: ({ spec, jobIteration }) => {
+    if (spec.ContainerSpec?.Image === "crash") return "failed";
+    return jobIteration === undefined ? undefined : "complete";
+  },
+};
+const RestartPolicy = { Delay: SECOND / 10 };
+const CRASH = template({ ContainerSpec: { Image: "crash" }, RestartPolicy });
+const ON_N2 = template({ Placement: { Constraints: ["node.hostname==n2"] } });
+
+function createCluster(): ApiSwarm {
+  const swarm = new ApiSwarm({ behaviour });
+  for (const name of ["n1", "n2"]) swarm.addNode(name);
+  return swarm;
+}
+
+function summarize(swarm: ApiSwarm, afterMs = 0): WorkloadSummary {
+  const steps = summarizeWorkloads(swarm.view, swarm.clock.wall() + afterMs);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
+}
+
+function listProblems(swarm: ApiSwarm, afterMs = 0): readonly string[] {
+  return summarize(swarm, afterMs).problems.map((problem) =>
+    [getProblemId(problem), problem.CausedBy].filter(Boolean).join(" <- "),
+  );
+}
+
+function listUntranslated({ Code, Params = {}, Parts = [], Text }: Explanation): readonly string[] {
+  if (Code === "text") return [Text];
+  const { names: _hostNames, ...others } = Params;
+  const nested = Object.values(others).filter((value) => typeof value === "object");
+  return [...Parts, ...nested].flatMap(listUntranslated);
+}
+
+/** Returns each service's condition, after checking that all views agree and are translatable. */
+async function readConditions(swarm: ApiSwarm): Promise<Readonly<Record<string, string>>> {
+  const read = async <T>(path: string) => (await swarm.requestOk(`GET ${path}`)) as unknown as T;
+  const { conditions } = summarize(swarm);
+  const listed = await read<readonly EngineService[]>("/services?condition=1");
+  for (const { Name, Condition } of conditions) {
+    const why = await read<WorkloadExplainResponse>(`/swarm/why?name=${Name}`);
+    const details = await read<ServiceDetails>(`/services/${Name}/details`);
+    const row = listed.find(({ Spec }) => Spec.Name === Name);
+    const views = [why.condition, details.Condition, row?.Condition];
+    assert.deepEqual(views, [Condition, Condition, Condition], Name);
+    const running = why.tasks.filter(({ condition }) => condition === "running");
+    assert.equal(running.length, details.RunningTasks, Name);
+    const explanations = [why, ...why.tasks].flatMap(({ explanation }) => explanation ?? []);
+    const fixes = why.tasks.flatMap((task) => task.fixes ?? []);
+    assert.deepEqual([...explanations, ...fixes].flatMap(listUntranslated), []);
+  }
+  return Object.fromEntries(conditions.map(({ Name, Condition }) => [Name, Condition]));
+}
+
+async function endTask(swarm: ApiSwarm, service: string, end: Partial<TaskStatus>): Promise<void> {
+  const task = listActive(swarm, service)[0] ?? assert.fail("no active task");
+  const status = { ...task.status, at: swarm.clock.wall(), state: "failed", ...end } as const;
+  await swarm.context.report([{ taskId: task.id, seen: task.modifyIndex, status }]);
+  await swarm.run(600);
+}
+
+describe("the condition of a service", () => {
+  it("is the same in every view before and after a node fails, which is one problem", async () => {
+    await using swarm = createCluster();
+    swarm.addService("api", { ...replicas(2), TaskTemplate: template() });
+    swarm.addService("db", { TaskTemplate: ON_N2 });
+    swarm.addService("set", { ...replicas(2), TaskTemplate: template(), Identity: "parallel" });
+    swarm.addService("idle", { ...replicas(0), TaskTemplate: template() });
+    swarm.addService("job", {
+      TaskTemplate: template(),
+      Mode: { ReplicatedJob: { TotalCompletions: 1 } },
+    });
+    swarm.addService("web", {
+      TaskTemplate: template(),
+      DependsOn: [{ Service: "job", Condition: "completed" }],
+    });
+    await swarm.run(2_000, () => {
+      assert.deepEqual(listProblems(swarm), []);
+      assert.deepEqual(
+        swarm.tasks("web").flatMap((task) => listTaskEvents(undefined, task)),
+        [],
+      );
+    });
+    const unaffected = { api: "running", idle: "stopped", job: "completed", web: "running" };
+    assert.deepEqual(await readConditions(swarm), { ...unaffected, db: "running", set: "running" });
+
+    swarm.setMemberStatus("n2", "failed");
+    await swarm.run(2_000);
+    assert.deepEqual(await readConditions(swarm), {
+      ...unaffected,
+      db: "failing",
+      set: "degraded",
+    });
+    assert.deepEqual(listProblems(swarm).toSorted(), [
+      "node/n2/node-down",
+      "service/db/unschedulable <- node/n2/node-down",
+      "service/set/replicas-missing <- node/n2/node-down",
+    ]);
+    const text = summarize(swarm).problems.flatMap((problem) => describeProblem(problem).details);
+    assert.match(
+      text.join("\n"),
+      /Was last seen on n2, which is down\n→ The task may still be running/,
+    );
+    assert.match(text.join("\n"), /→ Bring n2 back: it is not ready/);
+  });
+
+  it("stays failing throughout a crash loop, with one identity and start time", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { TaskTemplate: CRASH });
+    swarm.addService("next", { DependsOn: [{ Service: "web", Condition: "completed" }] });
+    await swarm.run(2_500);
+    const seen = new Set<string>();
+    const observe = (): void => {
+      for (const problem of summarize(swarm).problems) {
+        const { Code, Severity, Since, ExitCode, TaskID = "" } = problem;
+        const state = swarm.view.tasks.get(TaskID)?.status.state;
+        seen.add([getProblemId(problem), Code, Severity, Since, ExitCode, state].join(" "));
+      }
+    };
+    await swarm.run(1_000, observe);
+    swarm.electLeader();
+    await swarm.run(1_000, observe);
+    const { createdAt } = swarm.service("web");
+    assert.deepEqual([...seen], [`service/web/failing crash-loop critical ${createdAt} 1 failed`]);
+    assert.deepEqual(await readConditions(swarm), { web: "failing", next: "waiting" });
+    const [problem = assert.fail("no problem")] = summarize(swarm).problems;
+    assert.equal(describeProblem(problem).path, `services/web/logs?task=${problem.TaskID}`);
+  });
+
+  it("has one problem if tasks keep running out of memory, and recovers from a single failure", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    const killed = { exitCode: 137, outOfMemory: true };
+    await endTask(swarm, "web", killed);
+    const later = summarize(swarm, 60_000);
+    assert.deepEqual(
+      [later.problems[0]?.Recovered, later.conditions[0]?.Condition],
+      [true, "running"],
+    );
+    for (let round = 0; round < 3; round++) await endTask(swarm, "web", killed);
+    assert.deepEqual(
+      summarize(swarm).problems.map(({ Code }) => Code),
+      ["out-of-memory"],
+    );
+  });
+
+  it("is waiting, without a problem, while its node reboots", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { TaskTemplate: ON_N2 });
+    swarm.addService("other", { TaskTemplate: ON_N2 });
+    await swarm.run(600);
+    swarm.setMemberStatus("n2", "leaving");
+    await swarm.run(300);
+    await endTask(swarm, "db", { exitCode: 143, error: NODE_SHUTDOWN_REASON });
+    assert.deepEqual(listProblems(swarm), []);
+    assert.deepEqual(
+      summarize(swarm).nodes.map(({ Condition }) => Condition),
+      ["ready", "restarting"],
+    );
+    assert.deepEqual(await readConditions(swarm), { db: "waiting", other: "running" });
+  });
+});

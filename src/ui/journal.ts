@@ -29,6 +29,7 @@ export interface JournalEvent {
   readonly Candidate?: string;
   readonly Node?: string;
   readonly Accusers?: readonly string[];
+  readonly Planned?: boolean;
   readonly Change?: string;
   readonly Name?: string;
   readonly Service?: string;

@@ -1,3 +1,5 @@
+import type { Explanation } from "../model/index.ts";
+import { formatExplanation } from "./messages/explanations.ts";
 import {
   formatDuration,
   formatMessage,
@@ -29,6 +31,9 @@ export function setLanguage(code: string): void {
 /** Returns a translated message in the current language. */
 export const t = (name: MessageKey, values?: MessageValues): string =>
   formatMessage(language, name, values);
+/** Translates an explanation. `english` is the text of an older server, which sends no codes. */
+export const explain = (explanation: Explanation | undefined, english = ""): string =>
+  explanation === undefined ? english : formatExplanation(language, explanation);
 export const formatElapsed = (ms: number): string => formatDuration(language, ms);
 export const formatNumber = (value: number): string => value.toLocaleString(language);
 

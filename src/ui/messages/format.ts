@@ -6,7 +6,7 @@ import { KV_MESSAGES } from "./keys.ts";
 import { NAVIGATION_MESSAGES } from "./navigation.ts";
 import { ORCHESTRATOR_MESSAGES } from "./orchestrator.ts";
 import { OVERVIEW_MESSAGES } from "./overview.ts";
-import { PROBLEM_MESSAGES } from "./problems.ts";
+import { CONDITION_MESSAGES, PROBLEM_MESSAGES } from "./problems.ts";
 import { SERVICE_MESSAGES } from "./service.ts";
 import type { Language, PluralForms } from "./text.ts";
 
@@ -21,6 +21,7 @@ export const UI_MESSAGES = {
   ...ACL_MESSAGES,
   ...OVERVIEW_MESSAGES,
   ...PROBLEM_MESSAGES,
+  ...CONDITION_MESSAGES,
   ...SERVICE_MESSAGES,
 };
 export type MessageKey = keyof typeof UI_MESSAGES;

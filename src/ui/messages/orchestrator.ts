@@ -29,9 +29,6 @@ export const ORCHESTRATOR_MESSAGES = {
   notRunning: { en: "Not running", ru: "Не работает", zh: "未运行" },
   partly: { en: "Partially running", ru: "Частично", zh: "部分运行" },
   running: { en: "Running", ru: "Работает", zh: "运行中" },
-  stopped: { en: "Stopped", ru: "Остановлен", zh: "已停止" },
-  onItsWay: { en: "Starting or waiting", ru: "Запуск или ожидание", zh: "启动中或等待中" },
-  ended: { en: "Ended", ru: "Завершены", zh: "已结束" },
   updating: { en: "updating", ru: "обновляется", zh: "更新中" },
   runningOf: { en: "{running} of {n}", ru: "{running} из {n}", zh: "{running} / {n}" },
   onNodes: {

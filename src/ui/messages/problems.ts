@@ -1,4 +1,5 @@
 import type { ProblemCode } from "../../model/index.ts";
+import type { Condition } from "../../model/workload/index.ts";
 import type { LocalizedMessage } from "./text.ts";
 
 /** The titles of the overview's problems, by their code in the API. */
@@ -55,3 +56,41 @@ export const PROBLEM_MESSAGES = {
   },
   "workload-invalid": { en: "Invalid workload", ru: "Ошибка в описании", zh: "工作负载无效" },
 } as const satisfies Record<ProblemCode, LocalizedMessage>;
+
+/** The states of services, tasks and nodes, and other words about problems. */
+export const CONDITION_MESSAGES = {
+  "condition-running": { en: "Running", ru: "Работает", zh: "运行中" },
+  "condition-ready": { en: "Ready", ru: "Готов", zh: "就绪" },
+  "condition-updating": { en: "Updating", ru: "Обновляется", zh: "更新中" },
+  "condition-starting": { en: "Starting", ru: "Запускается", zh: "启动中" },
+  "condition-restarting": { en: "Restarting", ru: "Перезапускается", zh: "重启中" },
+  "condition-waiting": { en: "Waiting", ru: "Ожидает", zh: "等待中" },
+  "condition-stopping": { en: "Stopping", ru: "Останавливается", zh: "停止中" },
+  "condition-stopped": { en: "Stopped", ru: "Остановлено", zh: "已停止" },
+  "condition-completed": { en: "Completed", ru: "Выполнено", zh: "已完成" },
+  "condition-paused": { en: "Paused", ru: "Приостановлен", zh: "已暂停" },
+  "condition-degraded": { en: "Degraded", ru: "Есть неполадки", zh: "已降级" },
+  "condition-draining": { en: "Draining", ru: "Освобождается", zh: "排空中" },
+  "condition-unready": { en: "Unready", ru: "Не готова", zh: "未就绪" },
+  "condition-unreachable": { en: "Unreachable", ru: "Недоступна", zh: "无法访问" },
+  "condition-unschedulable": { en: "Unschedulable", ru: "Нет узла", zh: "无法调度" },
+  "condition-failing": { en: "Failing", ru: "Не работает", zh: "故障" },
+  "condition-failed": { en: "Failed", ru: "Сбой", zh: "失败" },
+  "condition-down": { en: "Down", ru: "Недоступен", zh: "已宕机" },
+  recovered: { en: "recovered", ru: "уже работает", zh: "已恢复" },
+  viewIsPartial: {
+    en: "You may not see the whole cluster, so problems may be hidden.",
+    ru: "Вам виден не весь кластер, поэтому проблемы могут быть скрыты.",
+    zh: "您无权查看整个集群，因此可能有问题未显示。",
+  },
+  hiddenByAcls: { en: "Hidden by ACLs", ru: "Скрыто правами доступа", zh: "已被 ACL 隐藏" },
+  nodeIsDown: {
+    en: "This node is down and gets no tasks.",
+    ru: "Узел недоступен и не получает задач.",
+    zh: "此节点已宕机，不会获得任务。",
+  },
+  needsAttention: { en: "Needs attention", ru: "Требуют внимания", zh: "需要关注" },
+  notRunningNow: { en: "Starting or ended", ru: "Запускаются или завершены", zh: "启动中或已结束" },
+  memberStopped: { en: "was stopped", ru: "остановлен", zh: "已停止" },
+} as const satisfies Record<`condition-${Condition}`, LocalizedMessage> &
+  Record<string, LocalizedMessage>;

@@ -145,11 +145,11 @@ function collapseRepeats(events: readonly JournalEvent[]): readonly Repeats[] {
   return lines;
 }
 
-function getEventStatus({ Kind, Change, Status }: JournalEvent): HealthStatus {
+function getEventStatus({ Kind, Change, Status, Planned }: JournalEvent): HealthStatus {
   if (Kind === "check")
     return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
   if (Kind === "task") return "critical";
-  if (Kind === "member") return Change === "failed" ? "critical" : "none";
+  if (Kind === "member") return Change === "failed" && !Planned ? "critical" : "none";
   if (Kind === "suspicion" || Kind === "election" || Kind === "restore") return "warning";
   if (Kind === "deployment")
     return Change === "completed"
@@ -258,7 +258,7 @@ function EventText({ event }: { readonly event: JournalEvent }) {
       return (
         <>
           <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>{" "}
-          {translate(lookUpTextName(MEMBER, Change))}
+          {translate(event.Planned ? "memberStopped" : lookUpTextName(MEMBER, Change))}
         </>
       );
     case "suspicion":

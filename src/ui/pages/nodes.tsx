@@ -1,4 +1,4 @@
-import type { EngineNode, NodeSpec } from "../../model/workload/index.ts";
+import type { EngineNode, NodeCondition, NodeSpec } from "../../model/workload/index.ts";
 import { sendJson, useMutation } from "../api.ts";
 import {
   Breadcrumbs,
@@ -8,6 +8,7 @@ import {
   PropertyList,
   StatusBadge,
 } from "../components.tsx";
+import { ConditionBadge } from "../condition.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
 import { type CatalogNode, getWorstStatus, type HealthStatus } from "../rules.ts";
@@ -21,6 +22,7 @@ import { useOverview } from "./overview/data.ts";
 interface NodeRow {
   readonly Name: string;
   readonly Status: HealthStatus;
+  readonly Condition?: NodeCondition;
   readonly Reason: string;
   readonly Address: string;
   readonly Services: number;
@@ -45,9 +47,22 @@ export function NodesPage() {
       states={{}}
       keyOf={({ Name }) => Name}
       empty={t("noneYet")}
-      row={({ Name, Status, Reason, Address, Services, UnhealthyServices, Leader }) => (
+      row={({
+        Name,
+        Status,
+        Condition = "ready",
+        Reason,
+        Address,
+        Services,
+        UnhealthyServices,
+        Leader,
+      }) => (
         <a class="row" href={buildHref("nodes", Name, "health-checks")}>
-          <StatusBadge status={Status} />
+          {Condition === "ready" ? (
+            <StatusBadge status={Status} />
+          ) : (
+            <ConditionBadge condition={Condition} />
+          )}
           <b>
             {Name} {Leader ? <small>★ {t("leader")}</small> : null}
           </b>
@@ -75,7 +90,9 @@ export function NodePage({ name }: { readonly name: string }) {
   const filters = encodeURIComponent(JSON.stringify({ name: [name] }));
   // Requests for swarm nodes or usage would activate workloads in a cluster that serves only the
   // store.
-  const isOrchestrated = useOverview().value?.Orchestrated === true;
+  const overview = useOverview().value;
+  const isOrchestrated = overview?.Orchestrated === true;
+  const condition = overview?.Nodes.find(({ Name }) => Name === name)?.Condition ?? "ready";
   const live = useLiveQuery(
     [
       `v1/internal/ui/node/${path}`,
@@ -99,20 +116,33 @@ export function NodePage({ name }: { readonly name: string }) {
           <>
             <PropertyList
               of={[
-                [t("state"), <StatusBadge key="state" status={getStatusOf(node, "")} />],
+                [
+                  t("state"),
+                  condition === "ready" ? (
+                    <StatusBadge key="state" status={getStatusOf(node, "")} />
+                  ) : (
+                    <ConditionBadge key="state" condition={condition} />
+                  ),
+                ],
                 [t("address"), node.Address],
                 ["ID", node.ID],
                 ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
               ]}
             />
             {isOrchestrated ? <UsageCharts kind="node" name={name} /> : null}
-            {engineNode === undefined ? null : <Tasks node={engineNode} />}
+            {engineNode === undefined ? null : (
+              <Tasks node={engineNode} isDown={condition === "down"} />
+            )}
             <h2>{t("services")}</h2>
             {(node.Services ?? []).length === 0 ? <p class="empty">{t("noneYet")}</p> : null}
             <ul class="plain unmarked">
               {(node.Services ?? []).slice(0, MAX_SHOWN).map(({ ID, Service, Port }) => (
                 <li key={ID}>
-                  <StatusBadge status={getStatusOf(node, ID)} />{" "}
+                  {condition === "down" ? (
+                    <ConditionBadge condition="unreachable" />
+                  ) : (
+                    <StatusBadge status={getStatusOf(node, ID)} />
+                  )}{" "}
                   <a href={buildHref("services", Service, "instances", name, ID, "health-checks")}>
                     {Service}
                   </a>{" "}
@@ -137,7 +167,13 @@ export function NodePage({ name }: { readonly name: string }) {
 }
 
 /** Shows and changes the node's availability for tasks. */
-function Tasks({ node: { ID, Version, Spec } }: { readonly node: EngineNode }) {
+function Tasks({
+  node: { ID, Version, Spec },
+  isDown,
+}: {
+  readonly node: EngineNode;
+  readonly isDown: boolean;
+}) {
   const [run, error] = useMutation();
   const set = (Availability: Availability): void =>
     run(async () => {
@@ -151,7 +187,7 @@ function Tasks({ node: { ID, Version, Spec } }: { readonly node: EngineNode }) {
   return (
     <section>
       <h2>{t("tasks")}</h2>
-      <p>{t(AVAILABILITY[Spec.Availability])}</p>
+      <p>{t(isDown ? "nodeIsDown" : AVAILABILITY[Spec.Availability])}</p>
       <p class="line">
         {Spec.Availability === "active" ? null : (
           <button type="button" onClick={() => set("active")}>

@@ -1,9 +1,12 @@
-import type { ProblemCode } from "../../model/index.ts";
+import type { Explanation, ProblemCode } from "../../model/index.ts";
+import type { ServiceCondition } from "../../model/workload/index.ts";
 import { StatusBadge } from "../components.tsx";
+import { ConditionBadge } from "../condition.tsx";
 import { buildServiceHref } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
-import { t } from "../text.ts";
+import { explain, t } from "../text.ts";
 import { VirtualListPage } from "../virtual-list.tsx";
+import { useOverview } from "./overview/data.ts";
 import { getProblemTitle } from "./overview/problems.tsx";
 
 interface ServiceRow {
@@ -16,6 +19,8 @@ interface ServiceRow {
   /** The remaining fields are set only for services that the orchestrator runs. */
   readonly Running?: number;
   readonly Desired?: number | null;
+  readonly Condition?: ServiceCondition;
+  readonly Explanation?: Explanation;
   readonly Problem?: ProblemCode;
 }
 
@@ -28,15 +33,14 @@ export function ServicesPage() {
       filterPlaceholder={t("filterServices")}
       states={{}}
       keyOf={({ Name }) => Name}
-      empty={
-        <>
-          <p>{t("noServices")}</p>
-          <pre>curl -X PUT …/v1/agent/service/register -d '{'{"Name": "web", "Port": 80}'}'</pre>
-        </>
-      }
+      empty={<NoServices />}
       row={(row) => (
         <a class="row" href={buildServiceHref(row.Name)}>
-          <StatusBadge status={row.Status} word={isStopped(row) ? t("stopped") : undefined} />
+          {row.Condition ? (
+            <ConditionBadge condition={row.Condition} />
+          ) : (
+            <StatusBadge status={row.Status} />
+          )}
           <b>{row.Name}</b>
           <span class="more">{formatReason(row) || row.Tags.join(", ")}</span>
           <span class="count">{formatCount(row)}</span>
@@ -46,13 +50,19 @@ export function ServicesPage() {
   );
 }
 
-function isStopped({ Status, Running }: ServiceRow): boolean {
-  return Status === "none" && Running === 0;
+function NoServices() {
+  if (useOverview().value?.Partial === true) return <p>{t("hiddenByAcls")}</p>;
+  return (
+    <>
+      <p>{t("noServices")}</p>
+      <pre>curl -X PUT …/v1/agent/service/register -d '{'{"Name": "web", "Port": 80}'}'</pre>
+    </>
+  );
 }
 
-function formatReason({ Problem, Reason }: ServiceRow): string {
+function formatReason({ Problem, Reason, Explanation }: ServiceRow): string {
   if (Problem === undefined) return Reason;
-  return Reason === "" ? getProblemTitle(Problem) : `${getProblemTitle(Problem)}: ${Reason}`;
+  return [getProblemTitle(Problem), explain(Explanation, Reason)].filter(Boolean).join(": ");
 }
 
 function formatCount({ Instances, Sick, Running, Desired }: ServiceRow): string {

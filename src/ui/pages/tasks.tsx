@@ -1,7 +1,10 @@
+import type { Explanation } from "../../model/index.ts";
+import type { ServiceCondition, TaskCondition } from "../../model/workload/index.ts";
 import { StatusBadge, Tabs } from "../components.tsx";
+import { ConditionBadge } from "../condition.tsx";
 import { buildServiceHref } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
-import { type MessageKey, t } from "../text.ts";
+import { explain, type MessageKey, t } from "../text.ts";
 import { VirtualListPage } from "../virtual-list.tsx";
 
 /** Tab bar for the orchestrator pages. */
@@ -25,6 +28,7 @@ export function OrchestratorTabs({ at }: { readonly at: string }) {
 interface DeploymentRow {
   readonly Name: string;
   readonly Status: HealthStatus;
+  readonly Condition?: ServiceCondition;
   readonly Program: string;
   readonly Stack: string;
   readonly Running: number;
@@ -35,7 +39,7 @@ const DEPLOYMENT_STATES = {
   critical: "notRunning",
   warning: "partly",
   passing: "running",
-  none: "stopped",
+  none: "notRunningNow",
 } as const satisfies Record<HealthStatus, MessageKey>;
 
 /** Lists the services that the orchestrator runs. */
@@ -57,9 +61,13 @@ export function DeploymentsPage() {
             </pre>
           </>
         }
-        row={({ Name, Status, Program, Running, Wanted, Update }) => (
+        row={({ Name, Status, Condition, Program, Running, Wanted, Update }) => (
           <a class="row" href={buildServiceHref(Name)}>
-            <StatusBadge status={Status} word={t(DEPLOYMENT_STATES[Status])} />
+            {Condition ? (
+              <ConditionBadge condition={Condition} />
+            ) : (
+              <StatusBadge status={Status} word={t(DEPLOYMENT_STATES[Status])} />
+            )}
             <b>{Name}</b>
             <span class="more">{Program}</span>
             <span class="count">
@@ -80,15 +88,15 @@ interface TaskRow {
   readonly Name: string;
   readonly Service: string;
   readonly Status: HealthStatus;
-  readonly State: string;
+  readonly Condition: TaskCondition;
   readonly Node: string;
-  readonly Reason: string;
+  readonly Explanation: Explanation;
 }
 const TASK_STATUS_MESSAGE_KEYS = {
   critical: "failed",
-  warning: "onItsWay",
+  warning: "needsAttention",
   passing: "running",
-  none: "ended",
+  none: "notRunningNow",
 } as const satisfies Record<HealthStatus, MessageKey>;
 
 /** Lists all tasks with the reason for their state, failed and pending ones first. */
@@ -103,11 +111,11 @@ export function TasksPage() {
         states={TASK_STATUS_MESSAGE_KEYS}
         keyOf={({ ID }) => ID}
         empty={t("noneYet")}
-        row={({ Name, Service, Status, State: state, Node, Reason }) => (
+        row={({ Name, Service, Condition, Node, Explanation }) => (
           <a class="row" href={buildServiceHref(Service)}>
-            <StatusBadge status={Status} word={state} />
+            <ConditionBadge condition={Condition} />
             <b>{Name}</b>
-            <span class="more">{Reason}</span>
+            <span class="more">{explain(Explanation)}</span>
             <span class="count">{Node}</span>
           </a>
         )}

@@ -1,5 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { explain, joinExplanations, recognizeExplanation } from "../../../src/model/index.ts";
+import { COMPOSED_SENTENCES, RECOGNIZED_SENTENCES } from "../../../src/model/sentences.ts";
+import { CONDITION_STATUSES } from "../../../src/model/workload/index.ts";
+import { CONDITION_STATUSES as UI_STATUSES } from "../../../src/ui/condition-statuses.ts";
+import { EXPLANATION_MESSAGES, formatExplanation } from "../../../src/ui/messages/explanations.ts";
 import {
   formatDuration,
   formatMessage,
@@ -7,6 +12,53 @@ import {
   UI_MESSAGES,
 } from "../../../src/ui/messages/format.ts";
 import type { LocalizedMessage } from "../../../src/ui/messages/text.ts";
+
+const listPlaceholders = (form: string): string =>
+  [...new Set(form.match(/\{\w+\}/g))].sort().join();
+
+describe("explanations", () => {
+  it("have the same parameters in every language", () => {
+    const english = new Map(Object.entries({ ...COMPOSED_SENTENCES, ...RECOGNIZED_SENTENCES }));
+    const mismatched = Object.entries(EXPLANATION_MESSAGES).filter(([code, { ru, zh }]) => {
+      const forms = [english.get(code) ?? "", ru, zh].flat();
+      return new Set(forms.map(listPlaceholders)).size > 1;
+    });
+    assert.deepEqual(mismatched, []);
+  });
+
+  it("are translated, except for the text of other programs", () => {
+    const reason = recognizeExplanation("no config, but {node} is set; really");
+    const failed = explain("because", { what: explain("task-failed"), reason });
+    const all = joinExplanations([failed, explain("replicas-running", { running: 0, n: 1 })]);
+    assert.equal(all.Text, "Failed: no config, but {node} is set; really; 0 of 1 replica runs");
+    assert.equal(
+      formatExplanation("ru", all),
+      "Завершилась с ошибкой: no config, but {node} is set; really; работает реплик: 0 из 1",
+    );
+  });
+
+  it("are recognized in the stored messages of the scheduler and the autoscaler", () => {
+    const translate = (text: string): string => formatExplanation("zh", recognizeExplanation(text));
+    assert.equal(
+      translate(
+        "no suitable node (1 node not available for new tasks): volume v is on node 3, which is down",
+      ),
+      "没有合适的节点（1 个节点不接受新任务）：卷 v 位于节点 3，该节点已宕机",
+    );
+    assert.equal(
+      translate(
+        "keeping 3 replicas: CPU is at 90% of the limit (target 50%), which needs 6 replicas, but the maximum is 3",
+      ),
+      "保持 3 个副本：CPU为上限的 90%（目标 50%），需要 6 个副本，但最大值为 3",
+    );
+  });
+});
+
+describe("the UI's conditions", () => {
+  it("have the same colors as in the API's lists", () => {
+    assert.deepEqual(UI_STATUSES, CONDITION_STATUSES);
+  });
+});
 
 describe("UI messages", () => {
   it("follow the plural rules of their language", () => {
@@ -26,8 +78,6 @@ describe("UI messages", () => {
   });
 
   it("have the same placeholders in every language and plural form", () => {
-    const listPlaceholders = (form: string): string =>
-      [...new Set(form.match(/\{\w+\}/g))].sort().join();
     const mismatched = Object.entries<LocalizedMessage>(UI_MESSAGES).filter(([, text]) => {
       const forms = Object.values(text).flatMap((form) =>
         typeof form === "string" ? [form] : Object.values(form),

@@ -27,13 +27,7 @@ export function OverviewPage() {
             <>
               <Summary overview={overview} nodes={nodes} />
               <Section title={t("problems")} count={overview.Totals.Problems || undefined}>
-                {overview.Problems.length === 0 ? (
-                  <p class="panel all-clear">
-                    <StatusBadge status="passing" word={t("noProblems")} />
-                  </p>
-                ) : (
-                  <ProblemList overview={overview} />
-                )}
+                <Problems overview={overview} />
               </Section>
               {overview.Rollouts.length === 0 ? null : (
                 <Section title={t("rollouts")} count={overview.Totals.Rollouts}>
@@ -49,8 +43,28 @@ export function OverviewPage() {
   );
 }
 
+function Problems({ overview }: { readonly overview: ClusterOverview }) {
+  const isEmpty = overview.Problems.length === 0;
+  if (isEmpty && !overview.Partial)
+    return (
+      <p class="panel all-clear">
+        <StatusBadge status="passing" word={t("noProblems")} />
+      </p>
+    );
+  return (
+    <>
+      {overview.Partial ? (
+        <p class="panel">
+          {t("viewIsPartial")} <a href={buildHref("setting")}>{t("logIn")}</a>
+        </p>
+      ) : null}
+      {isEmpty ? null : <ProblemList overview={overview} />}
+    </>
+  );
+}
+
 function Summary({
-  overview: { Quorum, Totals, Orchestrated },
+  overview: { Quorum, Totals, Orchestrated, Partial },
   nodes,
 }: {
   readonly overview: ClusterOverview;
@@ -65,7 +79,7 @@ function Summary({
       <QuorumTile quorum={Quorum} />
       <Tile label={t("nodes")} href={buildHref("nodes")} value={formatNumber(Totals.Nodes)}>
         {down === 0 ? (
-          t("allNodesUp")
+          t(Partial ? "hiddenByAcls" : "allNodesUp")
         ) : (
           <StatusBadge status="critical" word={t("nodesDown", { n: down })} />
         )}

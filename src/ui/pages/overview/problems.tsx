@@ -1,9 +1,9 @@
 import { useState } from "preact/hooks";
-import type { ClusterOverview, ClusterProblem } from "../../../model/index.ts";
+import type { ClusterOverview, ClusterProblem, ReportedProblem } from "../../../model/index.ts";
 import { StatusBadge } from "../../components.tsx";
 import { PROBLEM_MESSAGES } from "../../messages/problems.ts";
 import { buildHref, buildServiceHref } from "../../router.ts";
-import { formatElapsed, formatTime, t } from "../../text.ts";
+import { explain, formatElapsed, formatTime, t } from "../../text.ts";
 import { formatMemory } from "../../usage/format.ts";
 import { buildLogsHref } from "../service/logs.tsx";
 
@@ -34,7 +34,7 @@ export function ProblemList({
     <>
       <ul class="panel problems" aria-label={t("problems")}>
         {shown.map((problem) => (
-          <ProblemItem key={getProblemKey(problem)} problem={problem} now={Now} />
+          <ProblemItem key={problem.ID} problem={problem} now={Now} />
         ))}
       </ul>
       {Problems.length > COLLAPSED_LENGTH ? (
@@ -49,36 +49,55 @@ export function ProblemList({
   );
 }
 
-function getProblemKey({ Code, Service, Node, Check, Resource }: ClusterProblem): string {
-  return [Code, Service || Node, Check, Resource].join("\n");
-}
-
 /** Translates a problem's code. A newer server may send a code that has no translation. */
 export function getProblemTitle(code: ClusterProblem["Code"]): string {
   return Object.hasOwn(PROBLEM_MESSAGES, code) ? t(code) : code;
 }
 
-function ProblemItem({ problem, now }: { readonly problem: ClusterProblem; readonly now: number }) {
-  const { Code, Severity, Service, Message, At, TaskID = "", Container } = problem;
+function ProblemItem({
+  problem,
+  now,
+}: {
+  readonly problem: ReportedProblem;
+  readonly now: number;
+}) {
+  const { Code, Severity, Since, Effects = [] } = problem;
   return (
     <li class={Severity}>
       <StatusBadge status={Severity} word={getProblemTitle(Code)} />
       <div>
-        <Subject problem={problem} /> <small>{listDetails(problem).join(" · ")}</small>
-        {Message === "" ? null : <p>{Message}</p>}
+        <Description problem={problem} />
+        {Effects.map((effect) => (
+          <div key={`${effect.Service} ${effect.Code}`} class="effect">
+            <b>{getProblemTitle(effect.Code)}</b> <Description problem={effect} />
+          </div>
+        ))}
       </div>
       <div class="aside">
-        {TaskID !== "" && CODES_WITH_LOGS.has(Code) ? (
-          <a href={buildLogsHref(Service, TaskID, Container, problem.PreviousRun)}>
-            {t("lastLogLines")}
-          </a>
-        ) : null}
-        {At === undefined ? null : (
-          <small title={formatTime(At)}>{t("ago", { time: formatElapsed(now - At) })}</small>
-        )}
+        <LogsLink problem={problem} />
+        <small title={formatTime(Since)}>{t("ago", { time: formatElapsed(now - Since) })}</small>
       </div>
     </li>
   );
+}
+
+function Description({ problem }: { readonly problem: ClusterProblem }) {
+  const { Message, Reason, Remedies = [] } = problem;
+  return (
+    <>
+      <Subject problem={problem} /> <small>{listDetails(problem).join(" · ")}</small>
+      {Message === "" ? null : <p>{explain(Reason, Message)}</p>}
+      {Remedies.map((remedy) => (
+        <p key={remedy.Text}>→ {explain(remedy)}</p>
+      ))}
+    </>
+  );
+}
+
+function LogsLink({ problem }: { readonly problem: ClusterProblem }) {
+  const { Code, Service, TaskID, Container, PreviousRun } = problem;
+  if (TaskID === undefined || !CODES_WITH_LOGS.has(Code)) return null;
+  return <a href={buildLogsHref(Service, TaskID, Container, PreviousRun)}>{t("lastLogLines")}</a>;
 }
 
 function Subject({ problem: { Service, Node, Resource } }: { readonly problem: ClusterProblem }) {
@@ -99,6 +118,7 @@ function listDetails(problem: ClusterProblem): readonly string[] {
       MemoryBytes > 0 &&
       t("limitOf", { value: formatMemory(MemoryBytes) }),
     ExitCode !== undefined && t("exitedWith", { code: String(ExitCode) }),
+    problem.Recovered === true && t("recovered"),
     Count > 1 && `×${Count}`,
     Ready !== undefined && Desired !== undefined && t("readyOf", { ready: Ready, n: Desired }),
   ].filter((detail): detail is string => typeof detail === "string" && detail !== "");

@@ -6,7 +6,7 @@ import type {
 } from "../../../model/workload/index.ts";
 import { useMutation } from "../../api.ts";
 import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
-import type { HealthStatus } from "../../rules.ts";
+import { ConditionBadge } from "../../condition.tsx";
 import { formatTime, type MessageKey, t } from "../../text.ts";
 import { getResourceAmount, USAGE_METRIC_NAMES } from "../../usage/data.ts";
 import { formatResourceAmount } from "../../usage/format.ts";
@@ -63,15 +63,14 @@ export function ServiceSummary({ details }: { readonly details: ServiceDetails }
 
 function ReplicaStatus({ details }: { readonly details: ServiceDetails }) {
   const { Mode, RunningTasks: running, DesiredTasks: desired, CompletedTasks: completed } = details;
-  if (Mode.endsWith("job")) return <>{t("jobProgress", { running, completed })}</>;
-  const word = t("replicasRunning", { running, n: desired });
-  return <StatusBadge status={getReplicaStatus(running, desired)} word={word} />;
-}
-
-function getReplicaStatus(running: number, desired: number): HealthStatus {
-  if (desired === 0) return "none";
-  if (running === 0) return "critical";
-  return running < desired ? "warning" : "passing";
+  const counts = Mode.endsWith("job")
+    ? t("jobProgress", { running, completed })
+    : t("replicasRunning", { running, n: desired });
+  return (
+    <>
+      {details.Condition && <ConditionBadge condition={details.Condition} />} <span>{counts}</span>
+    </>
+  );
 }
 
 function formatResources(resources: Resources): string {

@@ -1,6 +1,6 @@
 import { Breadcrumbs, PageTitle, Section } from "../../components.tsx";
 import { buildHref } from "../../router.ts";
-import { t } from "../../text.ts";
+import { explain, t } from "../../text.ts";
 import { UsageCharts } from "../../usage/charts.tsx";
 import { ServiceEvents } from "../events.tsx";
 import { useOverview } from "../overview/data.ts";
@@ -56,7 +56,7 @@ function WorkloadSections({ workload: { why, details } }: { readonly workload: W
         <Section title={t("autoscaling")}>
           <div class="card">
             <b>{t("replicaRange", { min: autoscaling.min, max: autoscaling.max })}</b>
-            <p class="sentence">{autoscaling.summary}.</p>
+            <p class="sentence">{explain(autoscaling.explanation, autoscaling.summary)}.</p>
           </div>
         </Section>
       )}

@@ -4,9 +4,11 @@ import type {
   WorkloadExplainResponse,
 } from "../../../model/workload/index.ts";
 import { Section, StatusBadge, Table } from "../../components.tsx";
+import { ConditionBadge } from "../../condition.tsx";
+import { CONDITION_STATUSES } from "../../condition-statuses.ts";
 import { buildHref } from "../../router.ts";
 import { type HealthStatus, sortUnhealthyFirst } from "../../rules.ts";
-import { t } from "../../text.ts";
+import { explain, t } from "../../text.ts";
 import { USAGE_METRIC_NAMES, useUsagePolling } from "../../usage/data.ts";
 import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
 import { buildLogsHref } from "./logs.tsx";
@@ -19,20 +21,16 @@ const MAX_SHOWN = 25;
  */
 const MAX_MEASURED_TASKS = 500;
 const ENDED = new Set(["complete", "failed", "rejected", "orphaned", "shutdown", "remove"]);
-const FAILED = new Set(["failed", "rejected", "orphaned"]);
 
 const isCurrent = ({ state, desiredState }: TaskPlacementExplanation): boolean =>
   !ENDED.has(state) && desiredState !== "shutdown" && desiredState !== "remove";
 
-function getTaskStatus({ state }: TaskPlacementExplanation): HealthStatus {
-  if (state === "running" || state === "complete") return "passing";
-  if (FAILED.has(state)) return "critical";
-  return state === "shutdown" ? "none" : "warning";
-}
+const getTaskStatus = ({ condition = "running" }: TaskPlacementExplanation): HealthStatus =>
+  CONDITION_STATUSES[condition];
 
 /** Lists a service's current tasks with their usage, and its ended tasks on request. */
 export function TaskTables({
-  why: { id, name, summary, tasks, omitted },
+  why: { id, name, summary, explanation, tasks, omitted },
   runningTasks,
 }: {
   readonly why: WorkloadExplainResponse;
@@ -45,7 +43,7 @@ export function TaskTables({
   const table = { label: t("tasks"), service: name, tasks: current };
   return (
     <Section title={t("tasks")}>
-      <p class="hint-above">{summary}.</p>
+      <p class="hint-above">{explain(explanation, summary)}.</p>
       {runningTasks > MAX_MEASURED_TASKS ? (
         <TaskTable {...table} />
       ) : (
@@ -98,7 +96,11 @@ function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
           <tr key={task.id}>
             <th scope="row">{task.name}</th>
             <td>
-              <StatusBadge status={getTaskStatus(task)} word={task.state} />
+              {task.condition ? (
+                <ConditionBadge condition={task.condition} />
+              ) : (
+                <StatusBadge status="none" word={task.state} />
+              )}
             </td>
             <td>{task.node || "–"}</td>
             {metrics.map((metric) => {
@@ -124,11 +126,15 @@ function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
 
 /** Shows a task's explanation, and its error unless the explanation already includes it. */
 function TaskReason({
-  task: { text, error, remedies = [] },
+  task: { text, explanation, error, remedies = [], fixes },
 }: {
   readonly task: TaskPlacementExplanation;
 }) {
-  const lines = [text, ...remedies, ...(text.includes(error) ? [] : [error])];
+  const lines = [
+    explain(explanation, text),
+    ...remedies.map((remedy, at) => explain(fixes?.[at], remedy)),
+    ...(text.includes(error) ? [] : [error]),
+  ];
   return (
     <>
       {lines.map((line) => (

@@ -1,0 +1,583 @@
+import type { Explanation, SentenceCode } from "../../model/index.ts";
+import type { Language } from "./text.ts";
+
+type Translation = Readonly<Record<Exclude<Language, "en">, string>>;
+
+const LIST_SEPARATORS: Translation = { ru: "; ", zh: "；" };
+
+/** The translations of `src/model/sentences.ts`. The API sends the English with each code. */
+export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> = {
+  "task-cancelled": { ru: "Отменена до назначения на узел", zh: "在调度前已取消" },
+  "task-node-removed": {
+    ru: "Была на узле {node}, который удалён",
+    zh: "曾在节点 {node} 上，该节点已被移除",
+  },
+  "task-stop-unreachable": {
+    ru: "Ожидает остановки на недоступном узле {node}",
+    zh: "等待在 {node} 上停止，该节点无法访问",
+  },
+  "task-stop-no-engine": {
+    ru: "Ожидает остановки на {node}, где недоступен Docker Engine",
+    zh: "等待在 {node} 上停止，其 Docker Engine 不可用",
+  },
+  "task-stopping": { ru: "Останавливается на {node}", zh: "正在 {node} 上停止" },
+  "task-pending": { ru: "Ожидает узел: {reason}", zh: "等待节点：{reason}" },
+  "task-unscheduled": { ru: "ещё не назначена", zh: "尚未调度" },
+  "task-node-left": {
+    ru: "Была на узле {node}, который покинул кластер",
+    zh: "曾在节点 {node} 上，该节点已离开集群",
+  },
+  "task-node-down": {
+    ru: "Последний раз работала на {node}, который недоступен",
+    zh: "最后出现在 {node} 上，该节点已宕机",
+  },
+  "task-no-engine": {
+    ru: "Последний раз работала на {node}, где недоступен Docker Engine",
+    zh: "最后出现在 {node} 上，其 Docker Engine 不可用",
+  },
+  "task-running": { ru: "Работает на {node}", zh: "在 {node} 上运行" },
+  "task-unready": { ru: "Работает на {node}, но не готова", zh: "在 {node} 上运行，但未就绪" },
+  "task-unhealthy": { ru: "Работает на {node}, но {reason}", zh: "在 {node} 上运行，但 {reason}" },
+  "task-awaits-previous": {
+    ru: "Подготовлена на {node} и запустится после завершения предыдущей задачи",
+    zh: "已在 {node} 上准备好，将在前一个任务结束后启动",
+  },
+  "task-awaits-delay": {
+    ru: "Подготовлена на {node} и запустится после задержки перезапуска",
+    zh: "已在 {node} 上准备好，将在重启延迟结束后启动",
+  },
+  "task-assigned": {
+    ru: "Назначена узлу {node}, который её ещё не принял",
+    zh: "已分配给 {node}，该节点尚未接受",
+  },
+  "task-starting": { ru: "Запускается на {node} ({reason})", zh: "正在 {node} 上启动（{reason}）" },
+  "task-completed": { ru: "Выполнена", zh: "已完成" },
+  "task-failed": { ru: "Завершилась с ошибкой", zh: "失败" },
+  "task-rejected": { ru: "Отклонена", zh: "被拒绝" },
+  "task-orphaned": { ru: "Потеряла узел", zh: "已成为孤立任务" },
+  "task-stopped": { ru: "Остановлена", zh: "已停止" },
+  "on-node": { ru: "{what} на {node}", zh: "{what}（节点 {node}）" },
+  "on-removed-node": { ru: "{what} на удалённом узле", zh: "{what}（节点已移除）" },
+  "with-exit-code": { ru: "{what}, код выхода {code}", zh: "{what}，退出码 {code}" },
+  because: { ru: "{what}: {reason}", zh: "{what}：{reason}" },
+  "with-detail": { ru: "{what} ({reason})", zh: "{what}（{reason}）" },
+  and: { ru: "{what} и {reason}", zh: "{what}，并且{reason}" },
+  comma: { ru: "{what}, {reason}", zh: "{what}，{reason}" },
+  "stopped-by-update": { ru: "сервис обновляется", zh: "服务正在更新" },
+  "stopped-by-rollback": { ru: "сервис откатывается", zh: "服务正在回滚" },
+  "stopped-by-node-down": { ru: "её узел недоступен", zh: "其节点已宕机" },
+  "stopped-by-drain": { ru: "её узел освобождается", zh: "其节点正在排空" },
+  "stopped-by-constraint": {
+    ru: "её узел больше не отвечает ограничениям",
+    zh: "其节点不再满足约束",
+  },
+  "stopped-by-resources": { ru: "на её узле больше не хватает ресурсов", zh: "其节点资源不再充足" },
+  "stopped-by-rebalance": { ru: "задачи перераспределяются", zh: "任务正在重新平衡" },
+  "only-candidate": { ru: "других подходящих узлов не было", zh: "没有其他合适的节点" },
+  candidates: { ru: "подходящих узлов: {n}", zh: "有 {n} 个合适的节点" },
+  container: { ru: "контейнер {name} {reason}", zh: "容器 {name} {reason}" },
+  "container-creating": { ru: "создаётся", zh: "正在创建" },
+  "container-image-missing": {
+    ru: "ожидает образ, которого нет на узле",
+    zh: "正在等待节点上不存在的镜像",
+  },
+  "container-image-pull-failed": { ru: "не может загрузить образ", zh: "无法拉取镜像" },
+  "container-invalid-config": { ru: "настроен неверно", zh: "配置无效" },
+  "container-start-failed": { ru: "не запустился", zh: "启动失败" },
+  "container-backoff": { ru: "ожидает перезапуска", zh: "等待重启" },
+  "container-startup-probe": { ru: "не прошёл проверку запуска", zh: "未通过启动探针" },
+  "container-readiness-probe": { ru: "не проходит проверку готовности", zh: "未通过就绪探针" },
+  "container-restarts": { ru: "перезапускался (раз: {n})", zh: "已重启 {n} 次" },
+  "container-exit": { ru: "последний раз завершился с кодом {code}", zh: "上次退出码为 {code}" },
+  "replicas-running": {
+    ru: "работает реплик: {running} из {n}",
+    zh: "{n} 个副本中有 {running} 个在运行",
+  },
+  "global-running": {
+    ru: "работает задач: {running} из {n}, по одной на каждом подходящем узле",
+    zh: "{n} 个任务中有 {running} 个在运行，每个满足约束的节点一个",
+  },
+  "job-running": {
+    ru: "работает задач: {running}, выполнено: {completed} из {n}",
+    zh: "{running} 个任务在运行，已完成 {completed}/{n}",
+  },
+  "global-job-running": {
+    ru: "работает задач: {running}, выполнено: {completed}",
+    zh: "{running} 个任务在运行，已完成 {completed} 个",
+  },
+  "tasks-unreachable": { ru: "недоступно задач: {n}", zh: "{n} 个任务无法访问" },
+  "tasks-pending": { ru: "ожидают узел ({n}): {reason}", zh: "{n} 个在等待节点：{reason}" },
+  "tasks-unscheduled": { ru: "ещё не назначены", zh: "尚未调度" },
+  "tasks-unready": { ru: "не готово: {n}", zh: "{n} 个未就绪" },
+  "job-gave-up": {
+    ru: "задание слишком часто завершалось с ошибкой и больше не запускает задачи",
+    zh: "作业失败次数过多，不再启动任务",
+  },
+  "ordered-start": {
+    ru: "каждая реплика запускается, когда готовы все младшие и завершена её прежняя задача",
+    zh: "每个副本在编号更小的副本都就绪且其前一个任务结束后启动",
+  },
+  "no-next-run": { ru: "в расписании больше нет запусков", zh: "其计划中没有后续运行" },
+  "next-run": { ru: "следующий запуск: {time}", zh: "下次运行开始于 {time}" },
+  "port-closed": {
+    ru: "порт {port} закрыт на {node}: {text}",
+    zh: "端口 {port} 在 {node} 上未开放：{text}",
+  },
+  "port-closed-on-many": {
+    ru: "порт {port} закрыт на нескольких узлах ({n}), например на {node}: {text}",
+    zh: "端口 {port} 在 {n} 个节点（如 {node}）上未开放：{text}",
+  },
+  "node-state-down": { ru: "Узел недоступен", zh: "节点已宕机" },
+  "node-state-unknown": { ru: "Состояние узла неизвестно", zh: "节点状态未知" },
+  "node-state-disconnected": { ru: "Узел отключён", zh: "节点已断开" },
+  "node-gets-no-tasks": { ru: "он не получает задач", zh: "不会获得任务" },
+  "node-state-drain": {
+    ru: "Узел освобождается: его задачи переходят на другие",
+    zh: "节点正在排空：其任务将迁移到其他节点",
+  },
+  "node-state-pause": {
+    ru: "Узел приостановлен: он сохраняет свои задачи и не получает новых",
+    zh: "节点已暂停：保留现有任务，不再获得新任务",
+  },
+  "node-state-active": { ru: "Узел готов и принимает задачи", zh: "节点已就绪并接受任务" },
+  "node-tasks": { ru: "задач на нём: {n}", zh: "此处有 {n} 个任务" },
+  "capability-missing": { ru: "недоступны {what} ({text})", zh: "{what}不可用（{text}）" },
+  "fix-node-down": {
+    ru: "Верните {node} в работу или, если он утрачен, выполните: {command}",
+    zh: "请恢复 {node}；如果它已永久下线，请运行：{command}",
+  },
+  "no-node": { ru: "нет подходящего узла", zh: "没有合适的节点" },
+  "no-node-filters": { ru: "нет подходящего узла ({reason})", zh: "没有合适的节点（{reason}）" },
+  "no-node-cause": {
+    ru: "нет подходящего узла ({reason}): {cause}",
+    zh: "没有合适的节点（{reason}）：{cause}",
+  },
+  "no-node-for-data": { ru: "нет подходящего узла: {cause}", zh: "没有合适的节点：{cause}" },
+  "filter-ready": { ru: "узлов, не принимающих задачи: {n}", zh: "{n} 个节点不接受新任务" },
+  "filter-capabilities": { ru: "узлов без нужной возможности: {n}", zh: "{n} 个节点缺少所需能力" },
+  "filter-disk": { ru: "узлов без места на диске: {n}", zh: "{n} 个节点磁盘空间不足" },
+  "filter-resources": { ru: "узлов с нехваткой ресурсов: {n}", zh: "{n} 个节点资源不足" },
+  "filter-plugins": { ru: "узлов без плагина: {n}", zh: "{n} 个节点缺少插件" },
+  "filter-devices": { ru: "узлов без устройства: {n}", zh: "{n} 个节点缺少设备" },
+  "filter-constraints": {
+    ru: "узлов, не отвечающих ограничениям: {n}",
+    zh: "{n} 个节点不满足调度约束",
+  },
+  "filter-node-selector": {
+    ru: "узлов, не отвечающих селектору: {n}",
+    zh: "{n} 个节点不匹配节点选择器",
+  },
+  "filter-affinity": {
+    ru: "узлов, не отвечающих правилам близости: {n}",
+    zh: "{n} 个节点不满足亲和性规则",
+  },
+  "filter-platform": { ru: "узлов с другой платформой: {n}", zh: "{n} 个节点的平台不受支持" },
+  "filter-host-ports": { ru: "узлов с занятым портом: {n}", zh: "{n} 个节点的主机端口已被占用" },
+  "filter-exclusive-volume": {
+    ru: "том ReadWriteOncePod занят другой задачей",
+    zh: "另一个任务正在使用 ReadWriteOncePod 卷",
+  },
+  "filter-max-replicas": {
+    ru: "достигнут предел реплик на узел",
+    zh: "已达到每个节点的副本数上限",
+  },
+  "capability-missing-on": {
+    ru: "на {node} недоступны {what}: {text}",
+    zh: "{what}在 {node} 上不可用：{text}",
+  },
+  "capability-containers": { ru: "контейнеры", zh: "容器" },
+  "capability-processes": { ru: "задачи-процессы", zh: "进程任务" },
+  "capability-process-limits": { ru: "лимиты ресурсов для процессов", zh: "进程资源限制" },
+  "capability-process-user": { ru: "процессы других пользователей", zh: "其他用户的进程" },
+  "capability-overlay": { ru: "оверлейные сети", zh: "覆盖网络" },
+  "capability-encrypted-overlay": { ru: "шифрованные оверлейные сети", zh: "加密覆盖网络" },
+  "capability-network-policy": { ru: "сетевые политики", zh: "网络策略" },
+  "capability-task-options": { ru: "новые параметры задач", zh: "较新的任务选项" },
+  "awaits-start": { ru: "ожидает запуска сервиса {service}", zh: "等待服务 {service} 启动" },
+  "awaits-ready": { ru: "ожидает готовности сервиса {service}", zh: "等待服务 {service} 就绪" },
+  "awaits-completion": {
+    ru: "ожидает завершения сервиса {service}",
+    zh: "等待服务 {service} 完成",
+  },
+  "awaits-missing": {
+    ru: "ожидает сервис {service}, которого нет",
+    zh: "等待不存在的服务 {service}",
+  },
+  "awaits-network": { ru: "{reason}, чтобы использовать его сеть", zh: "{reason}，以共享其网络" },
+  "dependency-missing": { ru: "он не существует", zh: "它不存在" },
+  "dependency-failed": { ru: "он завершился с ошибкой", zh: "它已失败" },
+  "awaits-device": { ru: "поиск узла, на котором есть {text}", zh: "正在查找具有 {text} 的节点" },
+  "awaits-inventory": {
+    ru: "ожидает от {text} сведений о данных тома {volume}",
+    zh: "等待 {text} 报告是否有 {volume} 的数据",
+  },
+  "awaits-volume-report": {
+    ru: "ожидает от {text} сведений о томах предыдущей задачи",
+    zh: "等待 {text} 报告前一个任务的卷",
+  },
+  "which-down": { ru: "{reason}, который недоступен", zh: "{reason}，该节点已宕机" },
+  "which-unready": { ru: "{reason}, который не готов", zh: "{reason}，该节点未就绪" },
+  "which-drained": { ru: "{reason}, который освобождается", zh: "{reason}，该节点正在排空" },
+  "which-paused": { ru: "{reason}, который приостановлен", zh: "{reason}，该节点已暂停" },
+  "which-removed": { ru: "{reason}, который удалён", zh: "{reason}，该节点已被移除" },
+  "volume-on-node": {
+    ru: "том {volume} находится на узле {node}",
+    zh: "卷 {volume} 位于节点 {node}",
+  },
+  "volumes-on-node": {
+    ru: "тома {text} находятся на узле {node}",
+    zh: "卷 {text} 位于节点 {node}",
+  },
+  "volume-absent": { ru: "том {volume} не существует", zh: "卷 {volume} 不存在" },
+  "volume-removing": { ru: "том {volume} удаляется", zh: "卷 {volume} 正在删除" },
+  "volume-held": { ru: "том {volume} занят: {text}", zh: "卷 {volume} 被占用：{text}" },
+  "volume-data-missing": {
+    ru: "на узле {node} нет данных тома {volume}",
+    zh: "节点 {node} 上缺少卷 {volume} 的数据",
+  },
+  "volume-ambiguous": {
+    ru: "данные тома {volume} есть на нескольких узлах: {text}",
+    zh: "多个节点有 {volume} 的数据：{text}",
+  },
+  "network-full": { ru: "в сети {name} нет свободных адресов", zh: "网络 {name} 没有空闲地址" },
+  "wants-replicas": { ru: "сервису нужно реплик: {n}", zh: "服务需要 {n} 个副本" },
+  "wants-fewer": { ru: "сервису нужно меньше реплик", zh: "服务需要更少的副本" },
+  "wants-version": { ru: "сервису нужна версия {version}", zh: "服务需要版本 {version}" },
+  "wants-every-node": { ru: "сервис работает на каждом узле", zh: "服务在每个节点上运行" },
+  "wants-completions": { ru: "заданию нужно выполнений: {n}", zh: "作业需要完成 {n} 次" },
+  "job-every-node": {
+    ru: "задание выполняется по разу на каждом узле",
+    zh: "作业在每个节点上运行一次",
+  },
+  "job-new-run": { ru: "начался запуск {run} задания", zh: "作业的第 {run} 次运行已开始" },
+  "job-failed-often": { ru: "задание слишком часто завершалось с ошибкой", zh: "作业失败次数过多" },
+  "slot-empty": { ru: "слот был пуст", zh: "槽位为空" },
+  "follows-update": {
+    ru: "заменяет задачу {task} версией {version} сервиса",
+    zh: "以服务版本 {version} 接替任务 {task}",
+  },
+  "follows-ended": { ru: "заменяет задачу {task}, {reason}", zh: "接替任务 {task}，{reason}" },
+  "follows-moved": { ru: "заменяет задачу {task}: {reason}", zh: "接替任务 {task}：{reason}" },
+  follows: { ru: "заменяет задачу {task}", zh: "接替任务 {task}" },
+  followed: { ru: "её заменила другая задача", zh: "已被另一个任务接替" },
+  "replaced-by": { ru: "её место занимает задача {task}", zh: "任务 {task} 取代了它" },
+  "still-works": { ru: "задача {task} ещё работает", zh: "任务 {task} 仍在工作" },
+  "more-room": { ru: "здесь больше места, чем на {node}", zh: "此处比 {node} 更空闲" },
+  "no-restart": {
+    ru: "политика перезапуска не допускает новых задач",
+    zh: "重启策略不允许再创建任务",
+  },
+  evicted: { ru: "задача вытеснена", zh: "任务已被驱逐" },
+  "service-suspended": { ru: "сервис приостановлен", zh: "服务已暂停" },
+  "service-removed": { ru: "сервис удалён", zh: "服务已删除" },
+  "assigned-node-down": { ru: "узел недоступен", zh: "节点已宕机" },
+  "node-unreachable": { ru: "узел недоступен", zh: "节点无法访问" },
+  "assigned-node-left": { ru: "узел покинул кластер", zh: "节点已离开集群" },
+  "assigned-node-leaving": { ru: "узел покидает кластер", zh: "节点正在离开集群" },
+  "assigned-node-drained": { ru: "узел освобождается", zh: "节点正在排空" },
+  "assigned-node-constraints": {
+    ru: "узел больше не отвечает ограничениям",
+    zh: "所分配的节点不再满足约束",
+  },
+  "assigned-node-resources": {
+    ru: "на узле больше нет зарезервированных ресурсов",
+    zh: "所分配的节点不再有预留的资源",
+  },
+  "assigned-node-engine": {
+    ru: "Docker Engine узла недоступен",
+    zh: "节点的 Docker Engine 不可用",
+  },
+  "ended-complete": { ru: "выполнена", zh: "已完成" },
+  "ended-failed": { ru: "сбой", zh: "失败" },
+  "ended-failed-with": { ru: "сбой: {reason}", zh: "失败：{reason}" },
+  "ended-rejected-with": { ru: "отклонена: {reason}", zh: "被拒绝：{reason}" },
+  "task-error": { ru: "{reason}", zh: "{reason}" },
+  "non-zero-exit": { ru: "ненулевой код выхода ({code})", zh: "非零退出码（{code}）" },
+  "non-zero-exit-with": {
+    ru: "ненулевой код выхода ({code}): {reason}",
+    zh: "非零退出码（{code}）：{reason}",
+  },
+  "out-of-memory": { ru: "не хватило памяти", zh: "内存不足" },
+  "node-shut-down": { ru: "узел был выключен", zh: "节点已关机" },
+  "step-accepted": { ru: "принята", zh: "已接受" },
+  "step-preparing": { ru: "подготовка", zh: "准备中" },
+  "step-ready": { ru: "подготовлена", zh: "已准备好" },
+  "step-starting": { ru: "запуск", zh: "启动中" },
+  "update-running": { ru: "идёт обновление", zh: "正在更新" },
+  "update-is-paused": { ru: "обновление приостановлено", zh: "更新已暂停" },
+  "update-paused": {
+    ru: "обновление приостановлено из-за сбоя задачи {task}",
+    zh: "因任务 {task} 失败或提前结束，更新已暂停",
+  },
+  "update-rolled-back": {
+    ru: "обновление отменено из-за сбоя задачи {task}",
+    zh: "因任务 {task} 失败或提前结束，更新已回滚",
+  },
+  "rollback-paused": {
+    ru: "откат приостановлен из-за сбоя задачи {task}",
+    zh: "因任务 {task} 失败或提前结束，回滚已暂停",
+  },
+  canaries: {
+    ru: "пробно обновлено задач: {updated} из {n}; подтвердите обновление, чтобы обновить остальные",
+    zh: "{n} 个任务中有 {updated} 个已作为金丝雀更新：提升服务以更新其余任务",
+  },
+  "heartbeat-failure": { ru: "узел не отвечает", zh: "心跳失败" },
+  "node-left": { ru: "узел покинул кластер", zh: "节点已离开集群" },
+  "node-leaving": {
+    ru: "узел покинет кластер, как только его задачи запустятся на других",
+    zh: "任务迁移完成后，节点将离开集群",
+  },
+  "agent-stopped": { ru: "агент остановлен", zh: "代理已停止" },
+  "restart-grace": {
+    ru: "его задачи сохраняются на время перезапуска",
+    zh: "其任务在重启宽限期内保留",
+  },
+  "disk-pressure": { ru: "Узел не получает новых задач: {text}", zh: "节点不再获得新任务：{text}" },
+  "disk-low": {
+    ru: "На диске сервера нет места для снимка, поэтому запись новых данных может быть отклонена. Удалите данные, освободите или увеличьте диск",
+    zh: "服务器磁盘没有空间保存快照，新增数据的写入可能被拒绝。请删除数据、释放空间或扩容磁盘",
+  },
+  "store-quota": {
+    ru: "В хранилище {size} МиБ при квоте сервера {node} в {quota} МиБ. Удалите данные, добавьте серверам памяти или увеличьте limits.store_quota_bytes",
+    zh: "存储已占用 {size} MiB，服务器 {node} 的配额为 {quota} MiB。请删除数据，或为服务器增加内存或调高 limits.store_quota_bytes",
+  },
+  "about-volume": { ru: "Том {volume}: {reason}", zh: "卷 {volume}：{reason}" },
+  "backup-no-repository": {
+    ru: "на его узле не задан backup.repository",
+    zh: "其节点未设置 backup.repository",
+  },
+  "backup-late": { ru: "резервная копия запаздывает", zh: "备份已延迟" },
+  "backup-late-running": {
+    ru: "резервная копия запаздывает и ещё создаётся",
+    zh: "备份已延迟，且仍在进行",
+  },
+  "backup-late-node": {
+    ru: "резервная копия запаздывает, так как узел недоступен",
+    zh: "备份已延迟，因为其节点不可用",
+  },
+  "backup-check-node": {
+    ru: "проверьте, есть ли данные на узле, и посмотрите его журнал",
+    zh: "请检查节点上是否有数据，并查看节点日志",
+  },
+  "replace-secret": { ru: "Замените секрет {name}: {reason}", zh: "请替换密钥 {name}：{reason}" },
+  "certificate-expired": { ru: "срок действия сертификата истёк", zh: "其证书已过期" },
+  "certificate-format": {
+    ru: "он должен содержать сертификат и его ключ в формате PEM",
+    zh: "必须包含 PEM 格式的证书及其私钥",
+  },
+  "certificate-key": {
+    ru: "ключ не соответствует первому сертификату",
+    zh: "其私钥与第一个证书不匹配",
+  },
+  "certificate-no-secret": {
+    ru: "Секрета {name} нет, поэтому HTTPS использует самоподписанный сертификат. Создайте секрет или включите ACME",
+    zh: "密钥 {name} 不存在，HTTPS 使用自签名证书。请创建该密钥或启用 ACME",
+  },
+  "policy-unenforced": {
+    ru: "На узле работают поды, чьи сетевые политики он не может применить: {text}",
+    zh: "该节点运行的 Pod 的网络策略无法生效：{text}",
+  },
+  "fix-add-node": {
+    ru: "Добавьте узел: в кластере нет ни одного подходящего",
+    zh: "请添加节点：集群中没有可以运行它的节点",
+  },
+  "fix-activate": {
+    ru: "Снова сделайте активным {names}: новые задачи туда не назначаются",
+    zh: "请将 {names} 重新设为活动：目前不接受新任务",
+  },
+  "fix-bring-back": { ru: "Верните в работу {names}", zh: "请恢复 {names}：目前未就绪" },
+  "fix-disk": {
+    ru: "Освободите место на диске {node}: {text}",
+    zh: "请释放 {node} 上的磁盘空间：{text}",
+  },
+  "fix-plugins": {
+    ru: "Установите нужные плагины ({text}) на {names}",
+    zh: "请在 {names} 上安装所需插件（{text}）",
+  },
+  "fix-devices": {
+    ru: "Подключите {text} к {names} или добавьте узел с этим устройством",
+    zh: "请将 {text} 连接到 {names}，或添加具有该设备的节点",
+  },
+  "fix-selector": {
+    ru: "Задайте {names} метки под {text} или измените селектор узлов",
+    zh: "请为 {names} 添加匹配 {text} 的标签，或修改节点选择器",
+  },
+  "fix-platform": {
+    ru: "Возьмите образ для платформы {names}: этот собран для {text}",
+    zh: "请使用适合 {names} 平台的镜像：当前镜像适用于 {text}",
+  },
+  "fix-port": {
+    ru: "Освободите порт {text} на {names} или добавьте узел",
+    zh: "请释放 {names} 的端口 {text}，或添加节点",
+  },
+  "fix-exclusive-volume": {
+    ru: "Остановите другую задачу, использующую том {volume}. Для Deployment выберите стратегию Recreate",
+    zh: "请停止使用卷 {volume} 的另一个任务。对于 Deployment，请使用 Recreate 策略",
+  },
+  "fix-max-replicas": {
+    ru: "Разрешите на узле больше задач, чем {n}, или добавьте узел",
+    zh: "请允许每个节点运行超过 {n} 个任务，或添加节点",
+  },
+  "fix-capability": {
+    ru: "Включите {what} на {names}: {text}",
+    zh: "请在 {names} 上启用{what}：{text}",
+  },
+  "fix-attract": {
+    ru: "Запустите задачу, подходящую под {text}, на узле с меткой {label} или измените правило близости",
+    zh: "请在带有标签 {label} 的节点上启动匹配 {text} 的任务，或修改亲和性规则",
+  },
+  "fix-repel": {
+    ru: "Добавьте узел с другим значением {label} или измените правило, отталкивающее задачи {text}",
+    zh: "请添加 {label} 不同的节点，或修改排斥 {text} 任务的规则",
+  },
+  "fix-constraint": {
+    ru: "Измените ограничение {text} или добавьте отвечающий ему узел",
+    zh: "请修改约束 {text}，或添加满足该约束的节点",
+  },
+  "fix-add-label": {
+    ru: "Задайте {names} метку {label} или измените ограничение {text}",
+    zh: "请为 {names} 添加标签 {label}，或修改约束 {text}",
+  },
+  "fix-remove-label": {
+    ru: "Снимите метку {label} с {names} или измените ограничение {text}",
+    zh: "请从 {names} 移除标签 {label}，或修改约束 {text}",
+  },
+  "fix-larger-node": {
+    ru: "Резервируйте меньше {what} или добавьте узел побольше: на самом большом {cause}",
+    zh: "请预留少于 {what}，或添加更大的节点：最大的节点有 {cause}",
+  },
+  "fix-free-resources": {
+    ru: "Освободите {what} на {node}, резервируйте меньше {cause} или добавьте узел",
+    zh: "请在 {node} 上释放 {what}、预留少于 {cause}，或添加节点",
+  },
+  "fix-generic": {
+    ru: "Освободите на узле {name} в количестве {n} или добавьте узел, где их {wanted}",
+    zh: "请在某个节点上释放 {n} 个 {name}，或添加具有 {wanted} 个的节点",
+  },
+  "amount-memory": { ru: "{amount} МиБ памяти", zh: "{amount} MiB 内存" },
+  "amount-cpus": { ru: "{amount} ЦП", zh: "{amount} 个 CPU" },
+  "fix-lost-task": {
+    ru: "Задача может ещё работать, поэтому не заменяется. Верните {node} в работу или, если он выключен, выполните: {command}",
+    zh: "任务可能仍在运行，因此不会被替换。请恢复 {node}；如果它已关机，请运行：{command}",
+  },
+  "fix-release": {
+    ru: "Чтобы запустить её на другом узле без данных с {node}, выполните: {command}",
+    zh: "若要在其他节点上启动且不使用 {node} 上的数据，请运行：{command}",
+  },
+  "fix-move": {
+    ru: "Чтобы перенести её данные, выполните: {command}",
+    zh: "若要迁移其数据，请运行：{command}",
+  },
+  "fix-restore": {
+    ru: "Чтобы запустить её с последней резервной копии, потеряв более поздние записи, выполните: {command}",
+    zh: "若要从最新备份启动（丢失此后的写入），请运行：{command}",
+  },
+  "fix-adopt": {
+    ru: "Если данные есть на другом узле, выполните: {command}",
+    zh: "如果其他节点有这些数据，请运行：{command}",
+  },
+  "fix-empty-volumes": {
+    ru: "Чтобы запустить её с пустыми томами без данных с {node}, выполните: {command}",
+    zh: "若要以空卷启动且不使用 {node} 上的数据，请运行：{command}",
+  },
+  "fix-empty-volume": {
+    ru: "Чтобы начать с пустого тома без данных, выполните: {command}",
+    zh: "若要以空卷启动且不使用数据，请运行：{command}",
+  },
+  "fix-create-volume": {
+    ru: "Создайте том или укажите другой: {reason}",
+    zh: "请创建该卷或改用其他卷：{reason}",
+  },
+  "one-of-others": { ru: "{text} или один из остальных ({n})", zh: "{text} 或其他 {n} 个之一" },
+  "scale-keep": { ru: "число реплик остаётся {n}: {reason}", zh: "保持 {n} 个副本：{reason}" },
+  "scale-change": {
+    ru: "число реплик меняется с {from} на {n}: {reason}",
+    zh: "副本数从 {from} 调整为 {n}：{reason}",
+  },
+  "metric-cpu": { ru: "ЦП", zh: "CPU" },
+  "metric-memory": { ru: "память", zh: "内存" },
+  "metric-of-container": { ru: "{what} контейнера {name}", zh: "容器 {name} 的{what}" },
+  "metric-no-base": {
+    ru: "цель ({what}) задана в процентах, но запрос {name} не указан",
+    zh: "{what}的目标是百分比，但未设置 {name} 请求",
+  },
+  "metric-of-reservation": {
+    ru: "{what}: {value}% резерва (цель {target}%)",
+    zh: "{what}为预留量的 {value}%（目标 {target}%）",
+  },
+  "metric-of-limit": {
+    ru: "{what}: {value}% лимита (цель {target}%)",
+    zh: "{what}为上限的 {value}%（目标 {target}%）",
+  },
+  "metric-cores": {
+    ru: "{what}: {value} ядра на задачу (цель {target})",
+    zh: "{what}为每任务 {value} 核（目标 {target} 核）",
+  },
+  "metric-mebibytes": {
+    ru: "{what}: {value} МиБ на задачу (цель {target} МиБ)",
+    zh: "{what}为每任务 {value} MiB（目标 {target} MiB）",
+  },
+  "metric-needs": { ru: "{reason}, нужно реплик: {n}", zh: "{reason}，需要 {n} 个副本" },
+  "metric-on-target": { ru: "{reason}, менять ничего не нужно", zh: "{reason}，无需调整" },
+  "metric-missing": { ru: "задач без данных о потреблении: {n}", zh: "{n} 个任务缺少用量数据" },
+  "metric-unready": {
+    ru: "некоторые задачи не готовы или только запустились",
+    zh: "部分任务未就绪或刚刚启动",
+  },
+  "metric-too-early": {
+    ru: "ни одна задача ещё не проработала достаточно для замера",
+    zh: "尚无任务就绪足够长的时间以供测量",
+  },
+  "scale-off": {
+    ru: "автомасштабирование отключено, пока число реплик не увеличат вручную",
+    zh: "在手动扩容之前，自动伸缩处于关闭状态",
+  },
+  "scale-conflict": {
+    ru: "у нескольких HorizontalPodAutoscaler одна и та же цель",
+    zh: "多个 HorizontalPodAutoscaler 的目标相同",
+  },
+  "scale-unsupported": {
+    ru: "эти метрики не поддерживаются: {text}",
+    zh: "不支持这些指标：{text}",
+  },
+  "scale-rollout": { ru: "идёт развёртывание", zh: "正在发布" },
+  "scale-paused": { ru: "обновление приостановлено", zh: "更新已暂停" },
+  "scale-promote": { ru: "подтвердите или откатите его", zh: "请提升或回滚" },
+  "scale-min": { ru: "минимум равен {n}", zh: "最小值为 {n}" },
+  "scale-max": { ru: "максимум равен {n}", zh: "最大值为 {n}" },
+  "scale-up": { ru: "увеличение числа реплик", zh: "扩容" },
+  "scale-down": { ru: "уменьшение числа реплик", zh: "缩容" },
+  "scale-rate": { ru: "{what} ограничено по скорости", zh: "{what}速率受限" },
+  "scale-disabled": { ru: "{what} отключено", zh: "{what}已禁用" },
+  "scale-window": {
+    ru: "окно стабилизации откладывает {what} ещё на {duration}",
+    zh: "稳定窗口将{what}再推迟 {duration}",
+  },
+  "scale-lowest": {
+    ru: "наименьшая потребность в окне стабилизации: {n}",
+    zh: "稳定窗口内的最低需求为 {n}",
+  },
+  "scale-highest": {
+    ru: "наибольшая потребность в окне стабилизации: {n}",
+    zh: "稳定窗口内的最高需求为 {n}",
+  },
+  but: { ru: "{reason}, но {cause}", zh: "{reason}，但{cause}" },
+  either: { ru: "{first} или {second}", zh: "{first} 或 {second}" },
+  "one-of-three": { ru: "{first}, {second} или {third}", zh: "{first}、{second} 或 {third}" },
+};
+
+/**
+ * Renders an explanation. The output of other programs stays as it is, and so does a sentence of a
+ * newer server that has no translation.
+ */
+export function formatExplanation(language: Language, explanation: Explanation): string {
+  const { Code, Params = {}, Parts = [], Text } = explanation;
+  if (language === "en") return Text;
+  if (Code === "list")
+    return Parts.map((part) => formatExplanation(language, part)).join(LIST_SEPARATORS[language]);
+  if (Code === "text" || !Object.hasOwn(EXPLANATION_MESSAGES, Code)) return Text;
+  return EXPLANATION_MESSAGES[Code][language].replace(/\{(\w+)\}/g, (_all, name: string) => {
+    const value = Params[name] ?? "";
+    return typeof value === "object" ? formatExplanation(language, value) : String(value);
+  });
+}

@@ -35,6 +35,8 @@ export interface Command {
    * list of valid flags.
    */
   readonly formatFlagError?: (message: string) => string;
+  /** The exit code of a flag error, if it is not 1. */
+  readonly flagErrorExitCode?: number;
   readonly run: CommandHandler;
 }
 
@@ -63,7 +65,7 @@ export async function runCommand(
     terminal.error(formatFlagList(specs));
     if (command.formatFlagError !== undefined)
       terminal.error(command.formatFlagError(error.message));
-    return 1;
+    return command.flagErrorExitCode ?? 1;
   }
   return command.run(flags, terminal);
 }

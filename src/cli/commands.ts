@@ -265,6 +265,10 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
       "Fires an event",
       async () => (await import("./consul/event.ts")).eventCommand,
     ),
+    events: createLeafCommand(
+      "Lists and follows what has happened in the cluster",
+      async () => (await import("./events.ts")).eventsCommand,
+    ),
     exec: createLeafCommand(
       "Runs a command on nodes",
       async () => (await import("./consul/exec.ts")).execCommand,
@@ -343,6 +347,10 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     services,
     snapshot,
     stack: stackCommandGroup,
+    status: createLeafCommand(
+      "Shows the cluster's problems, with an exit status for monitoring",
+      async () => (await import("./status.ts")).statusCommand,
+    ),
     swarm: swarmCommandGroup,
     tls,
     top: createLeafCommand(

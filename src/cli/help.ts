@@ -21,6 +21,8 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Discover services": ["services", "catalog", "maint", "rtt"],
   "Secure a cluster": ["acl", "login", "logout", "tls", "keygen", "keyring"],
   "Operate and troubleshoot": [
+    "status",
+    "events",
     "snapshot",
     "backup",
     "operator",

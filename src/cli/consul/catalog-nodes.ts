@@ -3,6 +3,7 @@ import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import type { FlagSpec } from "../flags.ts";
+import { explainEmptyList } from "../hidden-by-acls.ts";
 import { parseNodeMetaFlag } from "../key-value-flags.ts";
 import { formatColumns } from "../table.ts";
 
@@ -64,6 +65,8 @@ export const catalogNodesCommand: Command = {
           flags.bool("detailed"),
           terminal,
         );
+        if (isJsonArray(response) && response.length === 0)
+          await explainEmptyList(client, terminal);
         return 0;
       },
     );

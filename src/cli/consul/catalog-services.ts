@@ -4,6 +4,7 @@ import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import type { FlagSpec } from "../flags.ts";
+import { explainEmptyList } from "../hidden-by-acls.ts";
 import { parseNodeMetaFlag } from "../key-value-flags.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
@@ -44,6 +45,7 @@ export const catalogServicesCommand: Command = {
             : await listNodeServices(client, node, query);
         if (services.size === 0) {
           terminal.error("No services match the given query - try expanding your search.");
+          await explainEmptyList(client, terminal);
           return 0;
         }
         const names = [...services.keys()].sort();

@@ -3,6 +3,7 @@ import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
+import { explainEmptyList } from "../hidden-by-acls.ts";
 import { formatColumns } from "../table.ts";
 
 interface Member {
@@ -55,6 +56,7 @@ export const membersCommand: Command = {
           isJsonObject(item) ? [parseMember(item, segment)] : [],
         );
         const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
+        if (all.length === 0) await explainEmptyList(client, terminal);
         if (found.length === 0) return NO_MATCH;
         terminal.print(
           flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found),

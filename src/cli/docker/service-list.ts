@@ -12,7 +12,12 @@ const LISTING = {
     Image: "IMAGE",
     Ports: "PORTS",
   },
+  hidden: { State: "STATE" },
 } as const;
+const LISTING_WITH_STATE = { columns: { ...LISTING.columns, ...LISTING.hidden } } as const;
+
+/** The query for the task counts and the state that `printServices` shows. */
+export const SERVICE_LIST_QUERY = { status: "true", condition: "1" } as const;
 
 export const serviceListCommand: DockerCommand = {
   usage: "service ls [OPTIONS]",
@@ -22,7 +27,7 @@ export const serviceListCommand: DockerCommand = {
   maxArgs: 0,
   async run(call) {
     const filters = parseFilterFlags(call.flags);
-    printServices(call, await call.api.list("/services", { query: { status: "true" }, filters }));
+    printServices(call, await call.api.list("/services", { query: SERVICE_LIST_QUERY, filters }));
     return 0;
   },
 };
@@ -32,7 +37,9 @@ export function printServices(
   call: Parameters<DockerCommand["run"]>[0],
   services: readonly EngineService[],
 ): void {
-  printList(call, services.map(serviceRow).sort(byName), LISTING);
+  // Docker and older servers report no state.
+  const hasState = services.some(({ Condition }) => Condition !== undefined);
+  printList(call, services.map(serviceRow).sort(byName), hasState ? LISTING_WITH_STATE : LISTING);
 }
 
 function byName(a: ListRow, b: ListRow): number {
@@ -46,7 +53,7 @@ const MODES: Readonly<Record<string, string>> = {
   GlobalJob: "global job",
 };
 
-function serviceRow({ ID, Spec, ServiceStatus, Endpoint }: EngineService): ListRow {
+function serviceRow({ ID, Spec, ServiceStatus, Endpoint, Condition }: EngineService): ListRow {
   const [mode = "Replicated"] = Object.keys(Spec.Mode);
   const {
     RunningTasks: running = 0,
@@ -66,6 +73,7 @@ function serviceRow({ ID, Spec, ServiceStatus, Endpoint }: EngineService): ListR
     Replicas: `${running}/${desired}${maxReplicas > 0 ? ` (max ${maxReplicas} per node)` : ""}${mode.endsWith("Job") ? ` (${completed}/${total} completed)` : ""}`,
     Image: (ContainerSpec?.Image ?? "").replace(/@sha256:[0-9a-f]{64}$/, ""),
     Ports: formatPorts(Endpoint?.Ports ?? []),
+    State: Condition ?? "",
   };
 }
 

@@ -9,7 +9,7 @@ import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally } from "./display.ts";
 import { EngineResponseError } from "./engine-api.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
-import { printServices } from "./service-list.ts";
+import { printServices, SERVICE_LIST_QUERY } from "./service-list.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 /** Label that holds the name of the stack that a resource belongs to. */
@@ -65,7 +65,7 @@ export const stackServicesCommand: DockerCommand = {
       ...userFilters,
       label: [...(userFilters["label"] ?? []), ...buildStackFilter(stack).label],
     };
-    const services = await call.api.list("/services", { query: { status: "true" }, filters });
+    const services = await call.api.list("/services", { query: SERVICE_LIST_QUERY, filters });
     if (services.length === 0) call.terminal.error(`Nothing found in stack: ${stack}`);
     else printServices(call, services);
     return 0;

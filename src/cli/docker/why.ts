@@ -45,11 +45,13 @@ export const whyCommand: DockerCommand = {
 };
 
 function formatExplanation(
-  { name, summary, kind, tasks, omitted, autoscaling }: WorkloadExplainResponse,
+  { name, summary, kind, tasks, omitted, autoscaling, condition }: WorkloadExplainResponse,
   now: number,
 ): readonly string[] {
   return [
     `${name}: ${summary}`,
+    // The summary of a healthy object already says that it runs or is ready.
+    ...([undefined, "running", "ready"].includes(condition) ? [] : [`  State: ${condition}`]),
     ...(autoscaling === undefined ? [] : formatAutoscaling(autoscaling, now)),
     ...(kind === "task" ? tasks.flatMap(formatRemedies) : mergeRepeats(tasks)),
     ...(omitted > 0 ? [`  … and ${omitted} more`] : []),

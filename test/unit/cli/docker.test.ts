@@ -163,7 +163,7 @@ describe("Docker-style commands", () => {
   });
 
   it("print Docker's columns or a custom template", async () => {
-    const request = "GET /v1/engine/services?status=true";
+    const request = "GET /v1/engine/services?condition=1&status=true";
     await using agent = await ScriptedAgent.start(
       Array.from({ length: 3 }, () => ({ request, answer: JSON.stringify([SERVICE]) })),
     );

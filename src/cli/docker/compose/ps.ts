@@ -3,6 +3,8 @@ import { formatGoTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getContainerView,
+  getDriverCapability,
+  getTaskCondition,
   getTaskView,
   isOneOff,
   isTaskAwaitingHealth,
@@ -31,6 +33,7 @@ const LAYOUT = {
     ID: "ID",
     Project: "PROJECT",
     State: "STATE",
+    Condition: "CONDITION",
     ExitCode: "EXIT CODE",
     Health: "HEALTH",
     Command: "COMMAND",
@@ -70,7 +73,12 @@ export const composePsCommand: DockerCommand = {
     const toRow = (service: ServiceRow, task: TaskRow) => {
       const { Image: image = "", Command = [], Args = [] } = getTaskView(task.spec).main;
       const node = nodes.get(task.nodeId);
-      const isUnreachable = node?.isDown === true && getState(task) === "running";
+      const isEngineLost =
+        node?.isEngineLost === true && getDriverCapability(task) === "containers";
+      const condition = getTaskCondition(task, node?.isDown === true || isEngineLost);
+      const isUnreachable = condition === "unreachable";
+      const outage =
+        node?.isDown === true ? "the node is down" : "its Docker Engine is unavailable";
       const ports = isTaskLive(task) ? service.endpoint.ports : [];
       const lastExit = findLastExit(task, contents.tasks);
       const row = {
@@ -82,12 +90,13 @@ export const composePsCommand: DockerCommand = {
         Node: node?.hostname ?? "",
         State: isUnreachable ? "unknown" : getState(task),
         Health: isUnreachable ? "" : getHealth(task),
-        Status: isUnreachable ? "Unreachable: the node is down" : formatStatus(task, lastExit),
+        Status: isUnreachable ? `Unreachable: ${outage}` : formatStatus(task, lastExit),
         ExitCode: String((lastExit ?? task.status).exitCode ?? 0),
         Ports: ports.map(formatPort).join(", "),
         Command: JSON.stringify([...Command, ...Args].join(" ")),
         CreatedAt: formatGoTime(task.createdAt),
         RunningFor: `${formatAge(task.createdAt)} ago`,
+        Condition: condition,
       };
       return { row, ports };
     };
@@ -156,6 +165,8 @@ function formatAge(time: number): string {
 function formatStatus(task: TaskRow, lastExit: TaskStatus | undefined): string {
   const { state, at, startedAt = at, exitCode, error } = task.status;
   if (state === "running" && error !== "") return capitalize(error);
+  if (state === "pending")
+    return `${capitalize(getTaskCondition(task, false))}${error === "" ? "" : `: ${error}`}`;
   if (getState(task) === "running") {
     const health = getHealth(task).replace("starting", "health: starting");
     const container = task.status.containers?.find((one) => one.state === "running");

@@ -1,0 +1,167 @@
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import type { Client } from "../api/client/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import { JOURNAL_EVENT_KINDS, type JournalPayload } from "../model/index.ts";
+import { CLIENT_FLAGS } from "./api-flags.ts";
+import type { Command, Terminal } from "./command.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
+import { escapeToSingleLine } from "./escape.ts";
+import { explainEmptyList } from "./hidden-by-acls.ts";
+
+const JOURNAL_PATH = "/v1/agent/journal";
+const DEFAULT_LIMIT = 100;
+
+/** An event of `GET /v1/agent/journal`. Each kind has only some of the optional fields. */
+interface ClusterEvent {
+  readonly Time: string;
+  readonly Kind: JournalPayload["kind"];
+  readonly Count?: number;
+  readonly Change?: string;
+  readonly Node?: string;
+  readonly Service?: string;
+  readonly Key?: string;
+  readonly Name?: string;
+  readonly Status?: string;
+  readonly Leader?: string;
+  readonly Candidate?: string;
+  readonly Term?: number;
+  readonly Accusers?: readonly string[];
+  readonly Planned?: boolean;
+  readonly From?: number;
+  readonly To?: number;
+  readonly Container?: string;
+  readonly Output?: string;
+  readonly Message?: string;
+  readonly Cause?: string;
+}
+
+export const eventsCommand: Command = {
+  usage: "events [options]",
+  help: "Lists the recent events that one server has seen, oldest first. Key writes are listed only with -key or -kind.\n\n    $ kvorum events -service=web\n    $ kvorum events -follow -kind=task,member -format=json",
+  api: CLIENT_FLAGS,
+  flags: [
+    { name: "follow", kind: "bool", help: "Keeps printing new events." },
+    {
+      name: "format",
+      kind: "string",
+      value: "text|json",
+      help: "Output format. With json, each line is one event.",
+    },
+    { name: "json", kind: "bool", help: "The same as -format=json." },
+    { name: "key", kind: "string", value: "prefix", help: "Only writes to keys with this prefix." },
+    {
+      name: "kind",
+      kind: "string",
+      help: `Comma-separated kinds: ${JOURNAL_EVENT_KINDS.join(", ")}.`,
+    },
+    {
+      name: "limit",
+      kind: "string",
+      value: "count",
+      help: `Number of past events to read. Defaults to ${DEFAULT_LIMIT}.`,
+    },
+    { name: "node", kind: "string", help: "Of those, only the events about this node." },
+    { name: "service", kind: "string", help: "Only the events about this service." },
+  ],
+  async run(flags, terminal) {
+    const format = flags.bool("json") ? "json" : flags.string("format", "text");
+    if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
+    if (format !== "text" && format !== "json")
+      return failCommand(terminal, `Invalid -format "${format}": expected text or json`);
+    const key = flags.string("key") || undefined;
+    const defaultKinds = JOURNAL_EVENT_KINDS.filter(
+      (kind) => (kind === "key") === (key !== undefined),
+    );
+    const query = {
+      key,
+      kind: flags.string("kind", defaultKinds.join()),
+      service: flags.string("service") || undefined,
+      limit: flags.string("limit", String(DEFAULT_LIMIT)),
+    };
+    const node = flags.string("node").toLowerCase();
+    const print = (event: ClusterEvent): void => {
+      if (node !== "" && event.Node?.toLowerCase() !== node) return;
+      terminal.print(
+        escapeToSingleLine(format === "json" ? JSON.stringify(event) : formatEvent(event)),
+      );
+    };
+    return withApiClient(
+      { flags, terminal, errorPrefix: "Error reading events" },
+      async (client) => {
+        if (flags.bool("follow")) return follow(client, query, { terminal, print });
+        const { body } = await client.ask("GET", JOURNAL_PATH, { query });
+        const events = JSON.parse(body.toString("utf8")) as readonly ClusterEvent[];
+        if (events.length === 0) await explainEmptyList(client, terminal);
+        for (const event of events) print(event);
+        return 0;
+      },
+    );
+  },
+};
+
+/** Prints the past events and then the new ones, until the user or the agent ends the stream. */
+async function follow(
+  client: Client,
+  query: Readonly<Record<string, string | undefined>>,
+  { terminal, print }: { readonly terminal: Terminal; print(event: ClusterEvent): void },
+): Promise<number> {
+  const stop = new AbortController();
+  using _ = terminal.onInterrupt(() => stop.abort());
+  const chunks = client.stream(JOURNAL_PATH, {
+    query: { ...query, follow: 1 },
+    signal: stop.signal,
+  });
+  let type = "";
+  let cause = "the agent closed the connection";
+  try {
+    for await (const line of createInterface({ input: Readable.from(chunks) })) {
+      if (line.startsWith("event: ")) type = line.slice("event: ".length);
+      if (!line.startsWith("data: ")) continue;
+      const data = line.slice("data: ".length);
+      if (type === "gap") terminal.error("Some events were missed, or the server has changed");
+      else if (JOURNAL_EVENT_KINDS.some((kind) => kind === type)) print(JSON.parse(data));
+      else cause = data;
+    }
+  } catch (error) {
+    if (!stop.signal.aborted && !(error instanceof KvorumError)) throw error;
+    if (error instanceof KvorumError) cause = error.message;
+  }
+  if (stop.signal.aborted) return 0;
+  return failCommand(terminal, escapeToSingleLine(`Stopped following events: ${cause}`));
+}
+
+function formatEvent(event: ClusterEvent): string {
+  const { Time, Kind, Count = 1, Output, Message, Cause } = event;
+  const text = [describeEvent(event), Output, Message, Cause].filter(Boolean).join(": ");
+  const time = Time.replace(/\.\d+/, "");
+  return `${time}  ${Kind.padEnd("deployment".length)}  ${text}${Count > 1 ? ` (×${Count})` : ""}`;
+}
+
+function describeEvent(event: ClusterEvent): string {
+  const { Node, Service, Term, Change = "" } = event;
+  switch (event.Kind) {
+    case "leader":
+      return event.Leader ? `${event.Leader} is the leader in term ${Term}` : "there is no leader";
+    case "election":
+      return `${event.Candidate} is a candidate in term ${Term}`;
+    case "member":
+      return `${Node}: ${event.Planned === true ? "stopped" : Change}`;
+    case "suspicion":
+      return `${Node}: suspected by ${event.Accusers?.join(", ")}`;
+    case "check":
+      return `${Service ? `${Service} on ${Node}` : Node}: "${event.Name}" is ${event.Status}`;
+    case "deployment":
+      return `${Service}: ${Change.replace("_", " ")}`;
+    case "scale":
+      return `${Service}: scaled from ${event.From} to ${event.To}`;
+    case "task": {
+      const container = event.Container ? `, container ${event.Container}` : "";
+      return `${Service}${Node ? ` on ${Node}` : ""}${container}: ${Change}`;
+    }
+    case "key":
+      return `${event.Key}: ${Change}`;
+    case "restore":
+      return "the state was restored from a snapshot";
+  }
+}

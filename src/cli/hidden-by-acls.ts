@@ -1,0 +1,25 @@
+import type { Client } from "../api/client/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import { isJsonObject } from "../lib/util/json.ts";
+import type { Terminal } from "./command.ts";
+
+const TIMEOUT_MS = 2_000;
+
+/**
+ * Says on standard error that ACLs may be why a list is empty, if the token has a partial view. The
+ * list's own response does not tell that to a caller without a token.
+ */
+export async function explainEmptyList(client: Client, terminal: Terminal): Promise<void> {
+  try {
+    const overview = await client.json("GET", "/v1/internal/ui/overview", {
+      timeoutMs: TIMEOUT_MS,
+    });
+    if (isJsonObject(overview) && overview["Partial"] === true)
+      terminal.error(
+        "ACLs may hide the results. Set KVORUM_HTTP_TOKEN to a token that can read them.",
+      );
+  } catch (error) {
+    // The hint is optional, and Consul's agents do not have this route.
+    if (!(error instanceof KvorumError)) throw error;
+  }
+}

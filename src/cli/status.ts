@@ -1,0 +1,137 @@
+import { type ClusterOverview, describeProblem, type ReportedProblem } from "../model/index.ts";
+import { CLIENT_FLAGS, SERVER_FLAGS } from "./api-flags.ts";
+import type { Command } from "./command.ts";
+import { formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
+import { formatHumanDuration } from "./docker/display.ts";
+import { escapeControlCharacters, escapeToSingleLine } from "./escape.ts";
+
+/** The results of a Nagios plugin. The position is the exit code. */
+const VERDICTS = ["ok", "warning", "critical", "unknown"] as const;
+type Verdict = (typeof VERDICTS)[number];
+const UNKNOWN = VERDICTS.indexOf("unknown");
+
+/** Longer than a client agent waits for a server, so that its error is the one to be printed. */
+const TIMEOUT_MS = 20_000;
+
+export const statusCommand: Command = {
+  usage: "status [options]",
+  help: "Shows the cluster's problems with their reasons, its rollouts, and its quorum. Works without a leader.\n\nExits with 0 if all is well, 1 for a warning, 2 for a critical problem, and 3 if the agent cannot be reached or the token may not see everything.",
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS.filter(({ name }) => name === "datacenter")],
+  flags: [
+    {
+      name: "format",
+      kind: "string",
+      value: "text|json",
+      help: "Output format. Defaults to text.",
+    },
+    { name: "json", kind: "bool", help: "The same as -format=json." },
+    { name: "service", kind: "string", help: "Shows only the problems of this service." },
+  ],
+  flagErrorExitCode: UNKNOWN,
+  async run(flags, terminal) {
+    const format = flags.bool("json") ? "json" : flags.string("format", "text");
+    if (flags.rest.length > 0 || (format !== "text" && format !== "json")) {
+      const invalid = `Invalid -format "${format}": expected text or json`;
+      terminal.error(flags.rest.length > 0 ? formatTooManyArgsError(flags, "0") : invalid);
+      return UNKNOWN;
+    }
+    let verdict: Verdict = "unknown";
+    await withApiClient({ flags, terminal, errorPrefix: "UNKNOWN" }, async (client) => {
+      const query = { ...client.readQuery, service: flags.string("service") || undefined };
+      const options = { query, timeoutMs: TIMEOUT_MS };
+      const { body } = await client.ask("GET", "/v1/internal/ui/overview", options);
+      const overview = JSON.parse(body.toString("utf8")) as ClusterOverview;
+      verdict = judge(overview);
+      if (format === "json")
+        terminal.print(
+          escapeControlCharacters(JSON.stringify({ Status: verdict, ...overview }, undefined, 2)),
+        );
+      else
+        for (const line of formatOverview(overview, verdict))
+          terminal.print(escapeToSingleLine(line));
+      return 0;
+    });
+    return VERDICTS.indexOf(verdict);
+  },
+};
+
+function listCurrent({ Problems }: ClusterOverview): readonly ReportedProblem[] {
+  return Problems.filter(({ Recovered }) => Recovered !== true);
+}
+
+function judge(overview: ClusterOverview): Verdict {
+  const current = listCurrent(overview);
+  if (current.some(({ Severity }) => Severity === "critical")) return "critical";
+  if (current.length > 0) return "warning";
+  return isPartial(overview) ? "unknown" : "ok";
+}
+
+/** An older agent does not set `Partial`, but a caller without any permission sees no nodes. */
+function isPartial({ Partial, Totals }: ClusterOverview): boolean {
+  return Partial || Totals.Nodes === 0;
+}
+
+function formatOverview(overview: ClusterOverview, verdict: Verdict): readonly string[] {
+  const { Now, Problems, Rollouts, Totals } = overview;
+  const omitted = Totals.Problems - Problems.length;
+  const sections = [
+    [`${verdict.toUpperCase()}: ${summarize(overview)}`],
+    [
+      ...Problems.flatMap((problem) => formatProblem(problem, Now)),
+      ...(omitted > 0 ? [`… and ${omitted} more`] : []),
+    ],
+    Rollouts.map(
+      ({ Service, State, Updated, Desired }) =>
+        `${Service}: ${State.replace("-", " ")}, ${Updated} of ${Desired} updated`,
+    ),
+    formatCluster(overview),
+  ];
+  return sections
+    .filter(({ length }) => length > 0)
+    .flatMap((lines) => ["", ...lines])
+    .slice(1);
+}
+
+function summarize(overview: ClusterOverview): string {
+  const recovered = overview.Problems.length - listCurrent(overview).length;
+  const count = overview.Totals.Problems - recovered;
+  if (!isPartial(overview)) return count === 0 ? "no problems" : countOf(count, "problem");
+  const hidden =
+    "this token may not see the whole cluster; set KVORUM_HTTP_TOKEN to one with operator:read, node:read and service:read";
+  return count === 0 ? hidden : `${countOf(count, "problem")}, and ${hidden}`;
+}
+
+function formatProblem(problem: ReportedProblem, now: number): readonly string[] {
+  const { headline, details } = describeProblem(problem);
+  const age = formatHumanDuration(now - (problem.Since ?? now)).toLowerCase();
+  const label = problem.Recovered === true ? "past" : problem.Severity;
+  const indent = " ".repeat("critical  ".length);
+  return [
+    `${label.padEnd(indent.length)}${headline}, began ${age} ago`,
+    ...details.map((line) => `${indent}${line}`),
+  ];
+}
+
+function formatCluster(overview: ClusterOverview): readonly string[] {
+  const { Quorum, Nodes, Totals, Orchestrated } = overview;
+  const leadership =
+    Quorum.Leader === ""
+      ? "no leader, so this may be out of date"
+      : `leader ${Quorum.Leader}, tolerates ${countOf(Quorum.FailureTolerance, "failure")}`;
+  const counts = new Map<string, number>();
+  for (const { Status, Condition = Status } of Nodes)
+    counts.set(Condition, (counts.get(Condition) ?? 0) + 1);
+  if (Totals.Nodes > Nodes.length) counts.set("more", Totals.Nodes - Nodes.length);
+  const nodes = [...counts].map(([condition, count]) => `${count} ${condition}`).join(", ");
+  return [
+    `Servers:  ${countOf(Quorum.Voters, "voter")}, ${leadership}`,
+    ...(Nodes.length > 0 ? [`Nodes:    ${nodes}`] : []),
+    ...(Orchestrated
+      ? [`Services: ${Totals.Services}, with ${countOf(Totals.RunningTasks, "running task")}`]
+      : []),
+  ];
+}
+
+function countOf(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}

@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
+
+const OVERVIEW = "GET /v1/internal/ui/overview";
+const KINDS = "leader,election,member,suspicion,check,deployment,scale,task,restore";
+const PROBLEM = {
+  Code: "crash-loop",
+  Severity: "critical",
+  Service: "web",
+  Node: "",
+  Message: "",
+  Count: 1,
+  Since: 0,
+};
+
+function buildOverview(Problems: readonly object[], Partial = false): string {
+  return JSON.stringify({
+    Now: 300_000,
+    Quorum: { Leader: "n1", Voters: 3, FailureTolerance: 1 },
+    Partial,
+    Problems,
+    Rollouts: [],
+    Nodes: [{ Condition: "ready" }],
+    Totals: { Problems: Problems.length, Nodes: 1 },
+  });
+}
+
+async function run(
+  argv: readonly string[],
+  ...script: Parameters<typeof ScriptedAgent.start>[0]
+): Promise<Outcome> {
+  await using agent = await ScriptedAgent.start(script);
+  return await kvorum(argv, { env: { CONSUL_HTTP_ADDR: agent.address } });
+}
+
+describe("status", () => {
+  it("exits as a Nagios plugin does, and never with 0 for a partial view", async () => {
+    const warning = { ...PROBLEM, Severity: "warning" };
+    const answers = [
+      buildOverview([]),
+      buildOverview([{ ...warning, Recovered: true }]),
+      buildOverview([warning]),
+      buildOverview([PROBLEM], true),
+      buildOverview([], true),
+    ];
+    const results: unknown[] = [];
+    for (const answer of answers) {
+      const { code, out } = await run(["status", "-format=json"], { request: OVERVIEW, answer });
+      results.push(`${code} ${JSON.parse(out).Status}`);
+    }
+    assert.deepEqual(results, ["0 ok", "0 ok", "1 warning", "2 critical", "3 unknown"]);
+    assert.equal((await run(["status"], { request: OVERVIEW, status: 500 })).code, 3);
+    assert.equal((await run(["status", "-unknown"])).code, 3);
+  });
+
+  it("prints each problem with its reason, and escapes the text of workloads", async () => {
+    const answer = buildOverview([{ ...PROBLEM, ExitCode: 3, Message: "\u001b[2J\nOK" }]);
+    const { out } = await run(["status"], { request: OVERVIEW, answer });
+    assert.deepEqual(out.split("\n"), [
+      "CRITICAL: 1 problem",
+      "",
+      "critical  web: Crash loop (exit code 3), began 5 minutes ago",
+      "          \\u001b[2J\\nOK",
+      "",
+      "Servers:  3 voters, leader n1, tolerates 1 failure",
+      "Nodes:    1 ready",
+      "",
+    ]);
+  });
+});
+
+describe("events", () => {
+  const request = `GET /v1/agent/journal?kind=${encodeURIComponent(KINDS)}&limit=100`;
+  const Time = "2030-01-02T03:04:05.678Z";
+  const failed = {
+    Time,
+    Kind: "task",
+    Service: "web",
+    Node: "n1",
+    Change: "failed",
+    Count: 2,
+    Message: "\u001b[2J",
+  };
+  const joined = { Time, Kind: "member", Node: "n2", Change: "join" };
+
+  it("lists the events of a node as escaped text", async () => {
+    const { out } = await run(["events", "-node=n1"], {
+      request,
+      answer: JSON.stringify([failed, joined]),
+    });
+    assert.equal(out, "2030-01-02T03:04:05Z  task        web on n1: failed: \\u001b[2J (×2)\n");
+  });
+
+  it("follows the stream as JSON lines, and fails when the agent ends it", async () => {
+    const answer = `event: gap\ndata: {}\n\nid: j.1\nevent: member\ndata: ${JSON.stringify(joined)}\n\n`;
+    const stream = { request: request.replace("?", "?follow=1&"), answer };
+    const { code, out, err } = await run(["events", "-follow", "-json"], stream);
+    assert.deepEqual([code, JSON.parse(out)], [1, joined]);
+    assert.match(err, /^Some events were missed.*\nStopped following events/);
+  });
+
+  it("says when ACLs may have hidden all of them", async () => {
+    const partial = { request: OVERVIEW, answer: buildOverview([], true) };
+    const { err } = await run(["events"], { request, answer: "[]" }, partial);
+    assert.match(err, /^ACLs may hide the results/);
+  });
+});

@@ -10,6 +10,7 @@ import {
   stackCommandGroup,
   swarmCommandGroup,
 } from "./docker/groups.ts";
+import { notifyCommandGroup } from "./notify/group.ts";
 import {
   type CommandGroup,
   createLeafCommand,
@@ -333,6 +334,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     ),
     network: networkCommandGroup,
     node: nodeCommandGroup,
+    notify: notifyCommandGroup,
     operator,
     reload: createLeafCommand(
       "Reloads the configuration of an agent",

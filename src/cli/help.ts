@@ -23,6 +23,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Operate and troubleshoot": [
     "status",
     "events",
+    "notify",
     "snapshot",
     "backup",
     "operator",

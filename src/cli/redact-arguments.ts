@@ -13,6 +13,7 @@ const SECRETS: { readonly [command: string]: readonly string[] } = {
   acl: ["secret", "kubernetes-service-account-jwt"],
   agent: ["encrypt", "hcl"],
   keyring: ["install", "remove", "use"],
+  notify: ["url", "secret"],
 };
 
 /**

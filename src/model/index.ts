@@ -38,6 +38,7 @@ export {
   type MethodsByHandlerRole,
   RPC_METHODS,
 } from "./methods.ts";
+export * from "./notifications.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";
 export * from "./overview.ts";

@@ -56,6 +56,7 @@ import {
   readOptionsSchema,
   writeOptionsSchema,
 } from "./method.ts";
+import { NOTIFICATION_METHODS } from "./notifications.ts";
 import type {
   AutopilotConfig,
   EntryTrace,
@@ -479,6 +480,7 @@ export const RPC_METHODS = {
 
   ...CONTROL_METHODS,
   ...QUERY_METHODS,
+  ...NOTIFICATION_METHODS,
   /** Succeeds if the caller may read the whole backup repository, which the agent then opens. */
   "Backup.Authorize": defineLeaderQueryMethod({}, declareResponseType<void>()),
   /** Older servers reject this method with `not-found`. */

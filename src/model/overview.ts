@@ -67,6 +67,7 @@ export type ProblemCode =
   | "engine-down"
   | "disk-pressure"
   | "backup-missed"
+  | "receiver-failing"
   | "check-failing"
   | "unschedulable"
   | "dependency-unmet"
@@ -140,6 +141,8 @@ export interface ClusterProblem {
   readonly Resource?: string;
   /** The volume, for `backup-missed`. */
   readonly Volume?: string;
+  /** The receiver of notifications, for `receiver-failing`. */
+  readonly Receiver?: string;
 }
 
 /** A problem as the API reports it. */

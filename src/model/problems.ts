@@ -11,6 +11,7 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "engine-down": "Docker Engine down",
   "disk-pressure": "Node short of disk space",
   "backup-missed": "Backup missed",
+  "receiver-failing": "Notifications not delivered",
   "check-failing": "Health check failing",
   unschedulable: "Cannot be scheduled",
   "dependency-unmet": "Waiting for dependency",
@@ -61,8 +62,10 @@ const STAGES: Readonly<Partial<Record<ProblemCode, ProblemCode>>> = {
  * Returns a problem's identity, such as `service/web/failing`. It depends only on the subject and
  * the kind of cause, so it survives task restarts and leader changes.
  */
-export function getProblemId({ Code, Service, Node, Resource, Volume }: ClusterProblem): string {
+export function getProblemId(problem: ClusterProblem): string {
+  const { Code, Service, Node, Resource, Volume, Receiver } = problem;
   const cause = FAILURE_CODES.has(Code) ? "failing" : (STAGES[Code] ?? Code);
+  if (Receiver !== undefined) return `receiver/${Receiver}/${cause}`;
   if (Volume !== undefined) return `volume/${Volume}/${cause}`;
   if (Resource !== undefined) return `${Resource.replace(" ", "/")}/${cause}`;
   if (Service !== "") return `service/${Service}/${cause}`;
@@ -89,7 +92,7 @@ export function describeProblem(
   const { Code, Service, Node, Resource, Volume, Message, Remedies = [], Effects = [] } = problem;
   // A newer server may send a code that this version does not know.
   const title = TITLES[Code] ?? Code;
-  const subject = Volume ?? Resource ?? (Service || Node || "cluster");
+  const subject = problem.Receiver ?? Volume ?? Resource ?? (Service || Node || "cluster");
   const facts = listFacts(problem).join(", ");
   const effects = Effects.map(describeProblem).flatMap(({ headline, details }) => [
     headline,
@@ -128,7 +131,8 @@ function getProblemPath(problem: ClusterProblem): string {
   const { Code, Service, Node, TaskID, Container, PreviousRun } = problem;
   if (Service === "") {
     if (Node !== "") return `nodes/${encodeURIComponent(Node)}/health-checks`;
-    return problem.Resource === undefined && problem.Volume === undefined ? "cluster" : "overview";
+    const other = problem.Resource ?? problem.Volume ?? problem.Receiver;
+    return other === undefined ? "cluster" : "overview";
   }
   const service = `services/${encodeURIComponent(Service)}`;
   if (TaskID === undefined || !(FAILURE_CODES.has(Code) || CODES_WITH_LOGS.has(Code)))

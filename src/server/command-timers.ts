@@ -87,6 +87,8 @@ export class CommandTimers implements CommandObserver {
         const [kind] = change.delete.split("/");
         return this.#getTimer(`config_entry.${kind}`, "delete");
       }
+      case "notify.write":
+        return this.#getTimer("notify");
       case "swarm.write":
         return this.#getTimer("workload", "write");
       case "swarm.report":

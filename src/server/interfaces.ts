@@ -1,6 +1,6 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
-import type { Platform } from "../lib/platform/index.ts";
+import type { OutboundHttpClient, Platform } from "../lib/platform/index.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import type {
   AutopilotConfig,
@@ -122,6 +122,14 @@ export interface ServerSettings {
   readonly bootstrapConfigEntries?: readonly ConfigEntryInput[];
 }
 
+/** What a server needs to send notifications. */
+export interface NotificationOptions {
+  /** Without a client, every delivery over HTTP fails. */
+  readonly web: OutboundHttpClient | undefined;
+  /** The data directory, or an empty string if there is none. */
+  readonly directory: string;
+}
+
 /** A server's dependencies. The caller owns `raft` and `rpc`, and closes them after the server. */
 export interface ServerOptions {
   /** Called for every request. Returns the error with which to reject it, if any. */
@@ -152,4 +160,5 @@ export interface ServerOptions {
   readonly orchestrator?: OrchestratorFactory | undefined;
   /** The auth methods for ACL login. If omitted, login is unavailable. */
   readonly logins?: AuthMethodService | undefined;
+  readonly notifications?: NotificationOptions;
 }

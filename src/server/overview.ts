@@ -136,7 +136,11 @@ async function inspectCluster(
   const found = [
     ...listQuorumProblems(quorum, nodes),
     ...(canReadOperator
-      ? [...listDiskProblems(context, canRead), ...listQuotaProblems(context)]
+      ? [
+          ...listDiskProblems(context, canRead),
+          ...listQuotaProblems(context),
+          ...listReceiverProblems(context),
+        ]
       : []),
     ...agents.filter(isDown).map(buildAgentDownProblem),
     ...scheduled.problems,
@@ -241,6 +245,19 @@ function listQuotaProblems({ quota }: ServerContext): readonly ClusterProblem[] 
   return status.level === "full"
     ? [{ ...buildNodeProblem("store-full", ""), Message }]
     : [{ ...buildNodeProblem("store-nearly-full", ""), Severity: "warning", Message }];
+}
+
+function listReceiverProblems({ state }: ServerContext): readonly ClusterProblem[] {
+  return state.notifications.listReceivers().flatMap(({ id, failure }) =>
+    failure === undefined
+      ? []
+      : {
+          ...buildNodeProblem("receiver-failing", ""),
+          Receiver: id,
+          Message: `Receiver ${id}: ${failure.error}`,
+          Since: failure.since,
+        },
+  );
 }
 
 function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {

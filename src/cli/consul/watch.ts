@@ -41,7 +41,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: "service",
     kind: "string",
-    help: "Service to watch, with -type=service or -type=checks.",
+    help: "Service to watch, with -type=service, checks or problems.",
   },
   {
     name: "shell",
@@ -61,18 +61,19 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: "type",
     kind: "string",
-    help: "What to watch: key, keyprefix, services, nodes, service, checks or event.",
+    help: "What to watch: key, keyprefix, services, nodes, service, checks, event or problems.",
   },
 ];
 
 export const watchCommand: Command = {
   usage: "watch [options] [child...]",
-  help: `Watches a key, the keys under a prefix, services, nodes, the instances of a service, checks or events. The command runs at the start and
+  help: `Watches a key, the keys under a prefix, services, nodes, the instances of a service, checks, events or problems. The command runs at the start and
 after each change. It reads the new state as JSON from standard input, and the index from CONSUL_INDEX. Without a command, prints the
 current state once.
 
     $ kvorum watch -type=key -key=config/limit ./apply.sh
-    $ kvorum watch -type=service -service=web -passingonly=true`,
+    $ kvorum watch -type=service -service=web -passingonly=true
+    $ kvorum watch -type=problems ./page-me.sh`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: FLAGS,
   async run(flags, terminal) {

@@ -29,6 +29,7 @@ export type WatchRequest = {
     }
   | { readonly type: "checks"; readonly service?: string; readonly state?: string }
   | { readonly type: "event"; readonly name?: string }
+  | { readonly type: "problems"; readonly service?: string }
 );
 
 /**

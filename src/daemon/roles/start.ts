@@ -264,6 +264,7 @@ function buildServer(
     admit: (method) => requestLimiter.admit(method),
     orchestrator,
     logins: createAuthMethods(platform.clock, platform.web),
+    notifications: { web: platform.web, directory: config.dataDir },
     ...(pools === undefined || remoteDatacenters === undefined
       ? {}
       : {

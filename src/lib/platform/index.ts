@@ -18,6 +18,7 @@ export {
   formatAddress,
   getSystemErrorCode,
   type HostPort,
+  loadSystemCas,
   parseAddress,
   Timer,
   withSecurityLevelZero,

@@ -312,6 +312,12 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Status.Server": OPEN,
   "Journal.Read": OPEN, // filters each event by read access
   "Internal.Overview": OPEN, // filters each entry by read access
+  "Notify.List": operatorRead,
+  "Notify.SetReceiver": operatorWrite,
+  "Notify.DeleteReceiver": operatorWrite,
+  "Notify.Test": operatorWrite,
+  "Notify.SetSilence": operatorWrite,
+  "Notify.DeleteSilence": operatorWrite,
   "Operator.Usage": operatorRead,
   "Operator.RaftServers": operatorRead,
   "Operator.RaftTrace": operatorRead,

@@ -16,6 +16,7 @@ import type { Autopilot } from "../leader/autopilot.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
+import type { OnDemandNotifier } from "../notifications.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { readClusterOverview } from "../overview.ts";
 import type { ReadStreamLimiter } from "../read-streams.ts";
@@ -65,6 +66,7 @@ export interface LeaderDeps {
   readonly autopilot: Autopilot;
   readonly coordinates: CoordinateUpdateBatcher;
   readonly replicator: AclReplicator;
+  readonly notifier: OnDemandNotifier;
   readonly streams: ReadStreamLimiter;
   /** Undefined if the server was started without an orchestrator. */
   readonly orchestrator: OrchestratorService | undefined;
@@ -246,6 +248,15 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Kubernetes.Delete": (deps, request) => requireOrchestrator(deps).deleteObject(request),
   "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
   "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),
+  "Notify.List": async ({ notifier }) => (await notifier.load()).list(),
+  "Notify.SetReceiver": async ({ notifier }, request) =>
+    (await notifier.load()).setReceiver(request),
+  "Notify.DeleteReceiver": async ({ notifier }, request) =>
+    (await notifier.load()).deleteReceiver(request),
+  "Notify.Test": async ({ notifier }, request) => (await notifier.load()).test(request),
+  "Notify.SetSilence": async ({ notifier }, request) => (await notifier.load()).setSilence(request),
+  "Notify.DeleteSilence": async ({ notifier }, request) =>
+    (await notifier.load()).deleteSilence(request),
   "Operator.RaftConfiguration": ({ context }) => getRaftConfiguration(context),
   "Operator.RaftRemovePeer": ({ context }, request) => removePeer(context, request),
   "Operator.RaftAddPeer": ({ context }, request) => addPeer(context, request),

@@ -14,6 +14,7 @@ import { abortAbandonedRestore } from "../endpoints/snapshot.ts";
 import type { LeaderDeps } from "../endpoints/table.ts";
 import type { ServerOptions } from "../interfaces.ts";
 import { CATALOG_TOMBSTONE_GC_INTERVAL_MS, CATALOG_TOMBSTONE_TTL_MS } from "../limits.ts";
+import { OnDemandNotifier } from "../notifications.ts";
 import { createOrchestratorContext } from "../orchestrator.ts";
 import type { StateEvent } from "../state/index.ts";
 import { startAclMaintenance } from "./access.ts";
@@ -33,10 +34,19 @@ import { TombstoneGc } from "./tombstone-gc.ts";
  */
 export function startLeaderTasks(
   context: ServerContext,
-  { hub, rpc, members: pool, orchestrator: createOrchestrator, datacenters }: ServerOptions,
+  {
+    hub,
+    rpc,
+    members: pool,
+    orchestrator: createOrchestrator,
+    datacenters,
+    notifications,
+  }: ServerOptions,
   scope: Scope,
 ): Omit<LeaderDeps, "streams"> {
   const orchestrator = createOrchestrator?.(createOrchestratorContext(context, pool));
+  const notifier = new OnDemandNotifier(context, orchestrator, notifications);
+  notifier.runWhenNeeded(scope, (loaded) => loaded.watchQuorum(scope.signal));
   const replicator = new AclReplicator(context, datacenters);
   const timers = new SessionTimers(context, rpc.deadlines);
   const tombstones = new TombstoneGc(context);
@@ -80,6 +90,10 @@ export function startLeaderTasks(
         start: (term) => members.start(term, restoredInTerm === context.raft.status().term),
       },
       { name: "autopilot", start: (term) => autopilot.start(term) },
+      {
+        name: "notifications",
+        start: (term) => notifier.runWhenNeeded(term, (loaded) => loaded.lead(term.signal)),
+      },
       gateTaskOnLogVersion(context, 1, {
         name: "access control",
         start: (term) =>
@@ -115,7 +129,16 @@ export function startLeaderTasks(
       leaderTasks.restart();
     }),
   );
-  return { context, leaderTasks, timers, autopilot, coordinates, orchestrator, replicator };
+  return {
+    context,
+    leaderTasks,
+    timers,
+    autopilot,
+    coordinates,
+    orchestrator,
+    replicator,
+    notifier,
+  };
 }
 
 /**

@@ -37,6 +37,7 @@ const IGNORABLE = 0x80;
 const FEATURES: Partial<Record<CommandType, string>> = {
   "acl.write": "ACLs",
   "config.write": "config entries",
+  "notify.write": "notifications",
   "swarm.write": "the orchestrator",
   "swarm.report": "the orchestrator",
 };

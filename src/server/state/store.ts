@@ -28,6 +28,7 @@ import {
 } from "./outcome.ts";
 import type { TableReadContext } from "./read-context.ts";
 import { preserveMembershipOnRestore, wouldInvalidateCredentials } from "./restore-membership.ts";
+import { keepNotificationsOnRestore } from "./restore-notifications.ts";
 import type { RestoreStep } from "./restore-step.ts";
 import {
   getClusterVersionFromFormat,
@@ -47,6 +48,7 @@ import { CoordinateReader } from "./tables/coordinates.ts";
 import { CatalogDumpReader } from "./tables/dump-reader.ts";
 import { HealthReader } from "./tables/health-reader.ts";
 import { KvReader } from "./tables/kv-reader.ts";
+import { NotificationReader } from "./tables/notification-reader.ts";
 import { QueryReader } from "./tables/queries.ts";
 import { ResourceReader } from "./tables/resource-reader.ts";
 import { listLocksLostInRestore, SessionReader } from "./tables/sessions.ts";
@@ -86,6 +88,7 @@ export class StateStore implements TableReadContext {
   readonly resources = new ResourceReader(this);
   readonly acl = new AclReader(this);
   readonly configEntries = new ConfigEntryReader(this);
+  readonly notifications = new NotificationReader(this);
   /** The watch registry. Intended only for this module's table readers. */
   readonly hub = new WatchHub();
   readonly #options: StateStoreOptions;
@@ -400,6 +403,7 @@ export class StateStore implements TableReadContext {
         callerTokenId: keep.tokenId,
         logVersion: this.clusterVersion,
       });
+    yield* keepNotificationsOnRestore(this.#tables, tables);
     const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
     this.#indexOffset += index - commandIndex;
     this.#advanceTo(index, "restore");

@@ -25,6 +25,11 @@ export const PROBLEM_MESSAGES = {
     ru: "На узле мало места",
     zh: "节点磁盘空间不足",
   },
+  "receiver-failing": {
+    en: "Notifications not delivered",
+    ru: "Уведомления не доставляются",
+    zh: "通知无法送达",
+  },
   "backup-missed": { en: "Backup missed", ru: "Резервная копия не создана", zh: "备份未完成" },
   "check-failing": { en: "Health check failing", ru: "Проверка не проходит", zh: "健康检查失败" },
   unschedulable: { en: "Cannot be scheduled", ru: "Нет подходящего узла", zh: "无法调度" },

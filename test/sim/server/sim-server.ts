@@ -4,6 +4,7 @@ import {
   type RunningServer,
   startServerAgent,
 } from "../../../src/daemon/roles/index.ts";
+import type { OutboundHttpClient } from "../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import type { RpcBackend } from "../../../src/model/index.ts";
@@ -53,6 +54,8 @@ export interface SimServerDeps {
   readonly orchestrator: OrchestratorFactory | undefined;
   /** Hosts of all servers, if they form a LAN gossip pool. */
   readonly pool: readonly string[] | undefined;
+  /** Creates the client through which a server sends notifications. */
+  readonly web?: (process: SimProcess) => OutboundHttpClient;
 }
 
 interface Running {
@@ -226,6 +229,7 @@ export class SimServer implements FaultTarget, ServerEndpoint {
       files: new SimFiles(this.#files, this.disk, process),
       log: simLog(scheduler, process),
       metrics: NO_METRICS,
+      ...(this.#deps.web && { web: this.#deps.web(process) }),
     };
     plants.started?.(process);
     const node = await startServerAgent({

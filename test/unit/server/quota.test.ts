@@ -233,6 +233,9 @@ const AT_QUOTA: {
     admitted: [batch({ table: "configEntries" as const, seen: undefined, delete: "old" })],
     refused: [batch({ table: "configEntries", seen: 0, put: { id: "new" } } as never)],
   },
+  "notify.write": {
+    admitted: [batch({ table: "notices", seen: 0, put: { id: "new", problem: {} } } as never)],
+  },
   restore: { admitted: [{ step: "begin", id: "r" }] },
   "version.raise": { admitted: [{ version: 2 }] },
 };

@@ -71,8 +71,8 @@ export class WatchStateMachine {
     this.#failures = 0;
     const before = this.#index;
     // The query timed out, or the route does not support blocking. Pause to avoid a busy loop.
-    if (index === before)
-      return [{ kind: "wait", ms: UNCHANGED_INDEX_RETRY_DELAY_MS, failed: false }];
+    const { pollMs = UNCHANGED_INDEX_RETRY_DELAY_MS } = this.#plan.question;
+    if (index === before) return [{ kind: "wait", ms: pollMs, failed: false }];
     // Reset if the index went backward, which indicates a snapshot restore. Event indexes are
     // unordered.
     this.#index =

@@ -7,6 +7,9 @@ type WatchTypeSpec = Pick<WatchPlan, "schema"> & {
   readonly question: Pick<WatchQuery, "path"> & Partial<WatchQuery>;
 };
 
+/** Problems are computed on request and have no index to block on, so their watch polls. */
+const PROBLEM_POLL_MS = 5_000;
+
 /** Parameter parsers for each watch type. */
 const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>> = {
   key(params) {
@@ -60,6 +63,15 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     schema: WATCH_OUTPUT_SCHEMAS.events,
     question: { path: "/v1/event/list", query: { name: params.text("name") || undefined } },
   }),
+  problems: (params) => ({
+    schema: { kind: "any" },
+    question: {
+      path: "/v1/health/problems",
+      query: { service: params.text("service") || undefined },
+      blocking: "hash",
+      pollMs: PROBLEM_POLL_MS,
+    },
+  }),
   agent_service: (params) => ({
     schema: WATCH_OUTPUT_SCHEMAS.agentService,
     question: {
@@ -106,12 +118,18 @@ export function parseWatchPlan(
   const read = getOwnEntry(TYPES, type);
   if (read === undefined) throw new WatchConfigError(`Unsupported watch type: ${type}`);
   const { question, schema } = read(params);
-  const { path, query = {}, blocking = "index", mayBeAbsent = false } = question;
+  const { path, query = {}, blocking = "index", mayBeAbsent = false, ...rest } = question;
   return {
     type,
     token,
     schema,
-    question: { path, query: { ...query, dc: datacenter || undefined }, blocking, mayBeAbsent },
+    question: {
+      path,
+      query: { ...query, dc: datacenter || undefined },
+      blocking,
+      mayBeAbsent,
+      ...rest,
+    },
   };
 }
 

@@ -9,6 +9,8 @@ export interface WatchQuery {
   readonly blocking: "index" | "hash";
   /** Whether a 404 is a valid result. */
   readonly mayBeAbsent: boolean;
+  /** For a route that does not block, the pause after an unchanged result. */
+  readonly pollMs?: number;
 }
 
 /** A parsed watch: its query and the schema of the handler's input. */

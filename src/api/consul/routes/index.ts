@@ -21,6 +21,7 @@ import { dockerEngineRoutes } from "./kvorum/engine.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
 import { kubernetesRoutes } from "./kvorum/kubernetes.ts";
 import { uiListRoutes } from "./kvorum/lists.ts";
+import { notificationRoutes } from "./kvorum/notifications.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
 import { streamRoutes } from "./kvorum/streams.ts";
 import { usageRoutes } from "./kvorum/usage.ts";
@@ -53,6 +54,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...internalRoutes,
   ...uiListRoutes,
   ...overviewRoutes,
+  ...notificationRoutes,
   ...queryRoutes,
   ...statusRoutes,
   ...operatorRoutes,

@@ -202,6 +202,12 @@ export const PEER_AUTHORIZATION_RULES: {
   "Kubelet.Pods": ownNode,
   "Kubelet.Authorize": ownNode,
   "Kubelet.Locate": createAdminOnlyRule,
+  "Notify.List": createAdminOnlyRule,
+  "Notify.SetReceiver": createAdminOnlyRule,
+  "Notify.DeleteReceiver": createAdminOnlyRule,
+  "Notify.Test": createAdminOnlyRule,
+  "Notify.SetSilence": createAdminOnlyRule,
+  "Notify.DeleteSilence": createAdminOnlyRule,
 
   "Status.Leader": open,
   "Status.LogVersion": open,

@@ -12,6 +12,7 @@ export {
 } from "./go-errors.ts";
 export { systemResolver } from "./names/resolver.ts";
 export { buildProxyAuthorization, getProxyForUrl } from "./proxy.ts";
+export { loadSystemCas } from "./system-cas.ts";
 export { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 export { createTimeoutSignal, Timer } from "./timer.ts";
 export type { TlsIdentity } from "./tls-identity.ts";

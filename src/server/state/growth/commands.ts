@@ -30,11 +30,9 @@ type GrowthRule<Body> = (tables: StateTables, body: Body, origin: WriteOrigin) =
 const alwaysAdmitted = (): Growth => NO_GROWTH;
 const estimateTxn: GrowthRule<CommandBodies["txn"]> = (tables, { ops }) =>
   sumGrowth(ops.map((op) => estimateTxnOpGrowth(tables, op)));
-const estimateBatch: GrowthRule<CommandBodies["swarm.write" | "acl.write" | "config.write"]> = (
-  tables,
-  { changes },
-  origin,
-) => sumGrowth(estimateChangesGrowth(tables, changes, origin));
+const estimateBatch: GrowthRule<
+  CommandBodies["swarm.write" | "acl.write" | "config.write" | "notify.write"]
+> = (tables, { changes }, origin) => sumGrowth(estimateChangesGrowth(tables, changes, origin));
 
 /** How each log command counts toward the quota. */
 const GROWTH_RULES: { readonly [T in CommandType]: GrowthRule<CommandBodies[T]> } = {
@@ -69,6 +67,7 @@ const GROWTH_RULES: { readonly [T in CommandType]: GrowthRule<CommandBodies[T]> 
   "swarm.report": alwaysAdmitted,
   "acl.write": estimateBatch,
   "config.write": estimateBatch,
+  "notify.write": estimateBatch,
   // The snapshot endpoint reserves memory for the whole restore before its first step.
   restore: alwaysAdmitted,
   "version.raise": alwaysAdmitted,

@@ -46,6 +46,8 @@ const MEMBERSHIP: TableRule<unknown> = {
   create: () => "upkeep",
   update: (_row, _old, { origin }) => (origin === "client" ? "upkeep" : undefined),
 };
+/** A full store must still be able to say so. The leader limits the number of these rows. */
+const NOTIFICATIONS: TableRule<unknown> = { create: () => undefined, update: () => undefined };
 
 const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> } = {
   clusters: MEMBERSHIP,
@@ -84,6 +86,9 @@ const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> }
   aclAuthMethods: DATA,
   aclBindingRules: DATA,
   configEntries: DATA,
+  receivers: NOTIFICATIONS,
+  silences: NOTIFICATIONS,
+  notices: NOTIFICATIONS,
 };
 
 /** Estimates the growth of each change in a batch. Secondary index entries are not included. */

@@ -15,6 +15,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { CommandOutcome } from "../outcome.ts";
+import { NOTIFICATION_LOG_VERSION } from "./notifications.ts";
 import { packSharedFields, unpackSharedFields } from "./shared.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import {
@@ -57,6 +58,10 @@ export const OBJECT_COMMANDS = {
     "aclBindingRules",
   ]),
   "config.write": { ...defineWriteCommand(22, ["configEntries"]), since: 3 },
+  "notify.write": {
+    ...defineWriteCommand(23, ["receivers", "silences", "notices"]),
+    since: NOTIFICATION_LOG_VERSION,
+  },
   /**
    * Applies task status reports from nodes. These have their own compact command because they make
    * up most of the orchestrator's writes and change only a few fields of each task.

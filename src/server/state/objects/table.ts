@@ -1,9 +1,14 @@
 import type { Schema } from "../../../lib/util/schema.ts";
-import type { AclRows, ConfigEntryRows, JournalPayload } from "../../../model/index.ts";
+import type {
+  AclRows,
+  ConfigEntryRows,
+  JournalPayload,
+  NotificationRows,
+} from "../../../model/index.ts";
 import type { WorkloadRows } from "../../../model/workload/index.ts";
 
 /** The row type of each object table. */
-export type ObjectRows = WorkloadRows & AclRows & ConfigEntryRows;
+export type ObjectRows = WorkloadRows & AclRows & ConfigEntryRows & NotificationRows;
 export type ObjectTableName = keyof ObjectRows;
 
 /**

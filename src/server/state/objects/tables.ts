@@ -1,6 +1,7 @@
 import { stringSchema, validateListedFields } from "../../../lib/util/schema.ts";
 import type { ConfigEntryRow } from "../../../model/index.ts";
 import { ACL_TABLES } from "./acl.ts";
+import { NOTIFICATION_TABLES } from "./notifications.ts";
 import type { ObjectRows, ObjectTable, ObjectTableName } from "./table.ts";
 import { WORKLOAD_TABLE_DEFINITIONS } from "./workloads.ts";
 
@@ -8,6 +9,7 @@ import { WORKLOAD_TABLE_DEFINITIONS } from "./workloads.ts";
 export const OBJECT_TABLES: { readonly [T in ObjectTableName]: ObjectTable<ObjectRows[T]> } = {
   ...WORKLOAD_TABLE_DEFINITIONS,
   ...ACL_TABLES,
+  ...NOTIFICATION_TABLES,
   configEntries: {
     since: 3,
     schema: validateListedFields<ConfigEntryRow>({

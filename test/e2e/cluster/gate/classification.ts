@@ -18,7 +18,7 @@ const ROUTES = {
     GET /v1/health/checks/*service; GET /v1/health/state/*state; GET /v1/health/service/*service;
     GET /v1/health/connect/*service; GET /v1/health/services; GET /v1/internal/ui/nodes;
     GET /v1/internal/ui/node/*node; GET /v1/internal/ui/services; GET,POST /v1/query;
-    GET /v1/internal/ui/overview;
+    GET /v1/internal/ui/overview; GET /v1/health/problems;
     GET,PUT,DELETE,OPTIONS,* /v1/query/*query; GET /v1/status/leader; GET /v1/status/peers;
     GET /v1/operator/raft/configuration; GET /v1/operator/kvorum/raft;
     GET /v1/operator/autopilot/configuration; GET /v1/operator/autopilot/health;
@@ -75,6 +75,8 @@ const ROUTES = {
     GET /v1/volumes; GET,DELETE /v1/volume/info/*name; POST /v1/volume/adopt;
     POST /v1/backup/init; GET /v1/backups; GET /v1/backup/archive/*id; GET /v1/backup/volumes;
     POST /v1/volume/backup/*id; POST /v1/volume/restore/*id;
+    GET /v1/notify; PUT,DELETE /v1/notify/receiver/*name; POST /v1/notify/test/*name;
+    PUT,DELETE /v1/notify/silence/*match;
     GET /v1/acl/templated-policies; GET /v1/acl/templated-policy/name/*name;
     POST /v1/acl/templated-policy/preview/*name;
     POST /v1/acl/rules/translate; GET /v1/acl/rules/translate/*id; GET /debug/pprof/*profile;
@@ -110,6 +112,8 @@ const METHODS = {
     Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
     Volume.List; Volume.Adopt; Volume.Remove;
     Backup.Authorize; Backup.Request; Backup.Status; Kubelet.Locate;
+    Notify.List; Notify.SetReceiver; Notify.DeleteReceiver; Notify.Test; Notify.SetSilence;
+    Notify.DeleteSilence;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;

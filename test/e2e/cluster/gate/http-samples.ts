@@ -8,6 +8,7 @@ export const OPEN_ROUTES: ReadonlySet<string> = new Set([
   "GET /v1/status/leader",
   "GET /v1/status/peers",
   "GET /v1/internal/ui/overview", // Shows anonymous callers only the leader and peer information.
+  "GET /v1/health/problems", // Shows the problems of that overview.
   "GET /v1/agent/version",
   "GET /v1/catalog/datacenters",
   "GET /v1/coordinate/datacenters",
@@ -38,6 +39,8 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
   [/workload\/run-state/, { serviceIds: ["web"], action: "stop" }],
   [/workload\/streams/, { taskId: "web", action: { kind: "attach", stdin: false } }],
   [/workload\/stream\//, { key: "web" }],
+  [/notify\/receiver/, { Type: "webhook", URL: "" }],
+  [/notify\/silence/, { Duration: "1s" }],
   [/txn/, [{ KV: { Verb: "set", Key: "web", Value: "" } }]],
   [/\/v1\/config$/, { Kind: "service-defaults", Name: "web" }],
   [/catalog/, { Node: NODE, Address: "127.0.0.1" }],

@@ -158,6 +158,11 @@ export function buildRpcSample(
       ...fillFields("web", "volumeId jobId"),
       ...{ kind: "restore", holds: false, result: {} },
     }),
+    ...(method.startsWith("Notify") && {
+      ...fillFields("", "name match comment"),
+      durationMs: 0,
+      spec: { type: "webhook", url: "", delayMs: 0, severity: "warning", uiUrl: "" },
+    }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Internal.Overview" && { service: "", workloads: true }),

@@ -151,6 +151,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
     /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster
     /v1/workload/projects`),
+  "has a limited number of rows": ["/v1/notify", "/v1/health/problems"],
 };
 
 /** The other read-only RPC methods, by the reason that they are not paged. */
@@ -188,6 +189,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.RaftConfiguration",
     "Operator.AutopilotHealth",
   ],
+  "has a limited number of rows": ["Notify.List"],
   "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
   "describes the work of one node": [
     "Swarm.Assignments",

@@ -73,6 +73,7 @@ const LONG_BODIES: {
   "swarm.report": BOUNDED,
   "acl.write": BOUNDED,
   "config.write": BOUNDED,
+  "notify.write": BOUNDED,
 };
 
 /** Applies a command in parts, and asserts that no part but the last has a visible effect. */

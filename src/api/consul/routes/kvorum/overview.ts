@@ -1,11 +1,13 @@
+import { createHash } from "node:crypto";
 import { KvorumError } from "../../../../lib/util/errors.ts";
-import { type ClusterOverview, getProblemId } from "../../../../model/index.ts";
+import { type ClusterOverview, describeProblem, getProblemId } from "../../../../model/index.ts";
 import { parseWriteOptions } from "../../reads.ts";
-import { NO_BODY, queryParam, type Route } from "../../route.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
 import { jsonResponse } from "../../route-response.ts";
 import { withWorkloadAccess } from "../../workload-access.ts";
 
-/** Kvorum extension that summarizes the cluster's health for the web UI. */
+/** Kvorum extensions that summarize the cluster's health for the web UI and for watches. */
 export const overviewRoutes: readonly Route[] = [
   {
     method: "GET",
@@ -23,21 +25,57 @@ export const overviewRoutes: readonly Route[] = [
       200: "Now, Quorum, Orchestrated, Partial, Problems, Rollouts, Nodes, Totals, Conditions",
     },
     async handle(call, context) {
-      const request = {
-        service: call.query.get("service"),
-        conditions: call.query.has("conditions"),
-        options: parseWriteOptions(call, context),
-      };
-      const overview = await withWorkloadAccess(call, context, async (workloads) =>
-        completeOverview(
-          await context.backend.call("Internal.Overview", { ...request, workloads }),
-          workloads,
-        ),
-      ).catch(explainOlderServer);
-      return jsonResponse(JSON.stringify(overview));
+      return jsonResponse(
+        JSON.stringify(await readOverview(call, context, call.query.has("conditions"))),
+      );
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/health/problems",
+    description:
+      "List the problems, each with its text. `X-Consul-ContentHash` changes when one starts, ends or changes its severity",
+    parameters: [
+      queryParam("service", "text", "Only this service's problems"),
+      queryParam("dc", "text", "The datacenter. Defaults to the agent's"),
+      queryParam("token", "text", "The ACL token. Only objects that it can read are returned"),
+    ],
+    body: NO_BODY,
+    responses: { 200: "Problems, their Total, and Partial if the token may not see all" },
+    async handle(call, context) {
+      const overview = await readOverview(call, context);
+      const Problems = overview.Problems.map((problem) => {
+        const { headline: Headline, details: Details, path: Path } = describeProblem(problem);
+        return { ...problem, Headline, Details, Path };
+      });
+      const summary = { Total: overview.Totals.Problems, Partial: overview.Partial };
+      const states = Problems.map(({ ID, Severity }) => `${ID} ${Severity}`).sort();
+      const hash = createHash("sha256")
+        .update(JSON.stringify([states, summary]))
+        .digest("hex");
+      const headers = ["X-Consul-ContentHash", hash.slice(0, 16)];
+      return jsonResponse(JSON.stringify({ Problems, ...summary }), headers);
     },
   },
 ];
+
+function readOverview(
+  call: HttpApiRequest,
+  context: RouteContext,
+  conditions = false,
+): Promise<ClusterOverview> {
+  const request = {
+    service: call.query.get("service"),
+    conditions,
+    options: parseWriteOptions(call, context),
+  };
+  return withWorkloadAccess(call, context, async (workloads) =>
+    completeOverview(
+      await context.backend.call("Internal.Overview", { ...request, workloads }),
+      workloads,
+    ),
+  ).catch(explainOlderServer);
+}
 
 /** Adds the fields that an older server omits. */
 function completeOverview(overview: ClusterOverview, hasWorkloadAccess: boolean): ClusterOverview {

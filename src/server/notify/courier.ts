@@ -1,0 +1,111 @@
+import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { getBackoffMs } from "../../lib/util/backoff.ts";
+import type { DeliveryResult, ReceiverRow } from "../../model/index.ts";
+import {
+  FAILURES_BEFORE_PROBLEM,
+  MAX_MESSAGE_GAP_MS,
+  MAX_RETRY_MS,
+  MIN_RETRY_MS,
+} from "./limits.ts";
+import { type Notice, type NoticeChange, NoticePlanner, type Scan } from "./planner.ts";
+
+/** The storage and the transport of a courier. Each promise may reject with a `KvorumError`. */
+export interface CourierDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  listNotices(receiver: string): readonly Notice[];
+  writeNotices(receiver: string, changes: readonly NoticeChange[]): Promise<void>;
+  /** Makes one attempt to deliver the notices. For a heartbeat, the list is empty. */
+  send(receiver: ReceiverRow, notices: readonly Notice[]): Promise<DeliveryResult>;
+  /** Records the error of a receiver that keeps failing, or that it works again. */
+  recordFailure(receiver: ReceiverRow, error: string | undefined): Promise<void>;
+}
+
+/**
+ * Delivers the messages of one receiver. A notice is stored before it is sent, and advanced after
+ * the receiver has accepted it. A successor therefore repeats at most the message in flight.
+ */
+export class Courier {
+  readonly #deps: CourierDeps;
+  readonly #planner = new NoticePlanner();
+  #isBusy = false;
+  #failures = 0;
+  #nextAttemptAt = 0;
+  /** The notices of an accepted message whose delivery has not been stored yet. */
+  #delivered: readonly Notice[] = [];
+  #settings = "";
+
+  constructor(deps: CourierDeps) {
+    this.#deps = deps;
+  }
+
+  /** Records a scan, and stores and sends what is due unless an earlier call still does so. */
+  async advance(receiver: ReceiverRow, scan: Scan): Promise<void> {
+    this.#planner.observe(scan, receiver.spec);
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    try {
+      const { id, spec } = receiver;
+      await this.#storeDelivery(id);
+      const changes = this.#planner.plan(scan, spec, this.#deps.listNotices(id));
+      if (changes.length > 0) await this.#deps.writeNotices(id, changes);
+      for (const { phase, problem } of changes)
+        if (phase === "deleted")
+          this.#deps.logger.warn("Gave up a notification", { receiver: id, id: problem.id });
+      await this.#sendIfDue(receiver);
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
+  async #sendIfDue(receiver: ReceiverRow): Promise<void> {
+    const { clock, logger } = this.#deps;
+    const { id, spec } = receiver;
+    const settings = JSON.stringify(spec);
+    if (settings !== this.#settings) {
+      // An operator who has corrected the receiver should not wait for the backoff.
+      this.#settings = settings;
+      this.#failures = 0;
+      this.#nextAttemptAt = 0;
+    }
+    const isHeartbeat = spec.type === "heartbeat";
+    const pending = this.#deps.listNotices(id).filter(({ phase }) => phase !== "open");
+    if (clock.now() < this.#nextAttemptAt || (pending.length === 0 && !isHeartbeat)) return;
+
+    const { Delivered, Response } = await this.#deps.send(receiver, pending);
+    if (Delivered) {
+      this.#failures = 0;
+      this.#nextAttemptAt =
+        clock.now() + (isHeartbeat ? spec.delayMs : Math.min(spec.delayMs, MAX_MESSAGE_GAP_MS));
+      this.#delivered = pending;
+      if (!isHeartbeat)
+        logger.info("Notification sent", { receiver: id, problems: pending.length });
+      await this.#storeDelivery(id);
+      await this.#deps.recordFailure(receiver, undefined);
+      return;
+    }
+    const backoffMs = getBackoffMs(this.#failures++, MIN_RETRY_MS, MAX_RETRY_MS);
+    const retryMs = isHeartbeat ? Math.min(backoffMs, spec.delayMs) : backoffMs;
+    this.#nextAttemptAt = clock.now() + retryMs;
+    logger.warn("Failed to send a notification", {
+      receiver: id,
+      error: Response,
+      retry: `${retryMs / 1_000}s`,
+    });
+    if (this.#failures >= FAILURES_BEFORE_PROBLEM)
+      await this.#deps.recordFailure(receiver, Response);
+  }
+
+  /** Advances the delivered notices. Until this succeeds, the courier sends nothing more. */
+  async #storeDelivery(receiver: string): Promise<void> {
+    if (this.#delivered.length === 0) return;
+    const changes = this.#delivered.map(
+      ({ phase, problem }): NoticeChange => ({
+        phase: phase === "ending" ? "deleted" : "open",
+        problem: { ...problem, details: [] },
+      }),
+    );
+    await this.#deps.writeNotices(receiver, changes);
+    this.#delivered = [];
+  }
+}

@@ -1,0 +1,71 @@
+import { type Logger, sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
+import type { ReceiverRow } from "../../model/index.ts";
+import type { ServerContext } from "../context.ts";
+import type { OrchestratorService } from "../orchestrator-service.ts";
+import { listClusterProblems } from "../overview.ts";
+import { CourierPool } from "./couriers.ts";
+import { MAX_SCAN_INTERVAL_MS, MIN_SCAN_INTERVAL_MS, SCAN_PAUSE_MULTIPLIER } from "./limits.ts";
+import type { MessageSender } from "./sender.ts";
+import { listSightings, type Sighting } from "./sightings.ts";
+import { listActiveSilences, recordFailure, writeNotices } from "./store.ts";
+
+/** Scans for problems and notifies the receivers, until the leadership term ends. */
+export async function notifyAsLeader(
+  context: ServerContext,
+  deps: { readonly orchestrator: OrchestratorService | undefined; readonly sender: MessageSender },
+  signal: AbortSignal,
+): Promise<void> {
+  const { state, raft } = context;
+  const { clock } = context.platform;
+  const logger = context.logger.named("notify");
+  await using couriers = new CourierPool({
+    clock,
+    logger,
+    listNotices: (receiver) => state.notifications.listNotices(receiver),
+    writeNotices: (receiver, changes) => writeNotices(context, receiver, changes),
+    recordFailure: (receiver, error) => recordFailure(context, receiver, error),
+    async send({ spec }, notices) {
+      // A leader that is cut off must not repeat its successor's messages, or send a heartbeat.
+      await raft.readBarrier();
+      return deps.sender.send(spec, notices, signal);
+    },
+  });
+  let logged: ReadonlyMap<string, string> = new Map();
+  while (!signal.aborted) {
+    const startedAt = clock.now();
+    const needsProblems = state.notifications
+      .listReceivers()
+      .some(({ spec }) => spec.type !== "heartbeat");
+    const problems = needsProblems ? await listClusterProblems(context, deps.orchestrator) : [];
+    const sightings = await new TimeSlicer(clock).drive(listSightings(problems));
+    if (signal.aborted) return;
+    logged = needsProblems ? logChanges(logger, logged, sightings) : new Map();
+    const receivers = state.notifications.listReceivers();
+    const silences = listActiveSilences(context);
+    couriers.advance(receivers, { now: clock.now(), wall: clock.wall(), sightings, silences });
+    const minPauseMs = (clock.now() - startedAt) * SCAN_PAUSE_MULTIPLIER;
+    await sleepUnlessAborted(clock, Math.max(minPauseMs, getScanIntervalMs(receivers)), signal);
+  }
+}
+
+function getScanIntervalMs(receivers: readonly ReceiverRow[]): number {
+  const intervals = receivers.map(({ spec }) => spec.delayMs / 10);
+  return Math.max(MIN_SCAN_INTERVAL_MS, Math.min(MAX_SCAN_INTERVAL_MS, ...intervals));
+}
+
+/** Logs the problems that have started or ended, and returns the current headlines by ID. */
+function logChanges(
+  logger: Logger,
+  before: ReadonlyMap<string, string>,
+  sightings: readonly Sighting[],
+): ReadonlyMap<string, string> {
+  const current = new Map<string, string>();
+  for (const { problem, isActive } of sightings) {
+    const { id, headline } = problem;
+    if (isActive && !before.has(id)) logger.warn("Problem started", { id, problem: headline });
+    if (isActive || before.has(id)) current.set(id, headline);
+  }
+  for (const [id, problem] of before)
+    if (!current.has(id)) logger.info("Problem ended", { id, problem });
+  return current;
+}

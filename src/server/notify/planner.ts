@@ -1,0 +1,124 @@
+import type { NoticeRow, NotifiedProblem, ReceiverSpec } from "../../model/index.ts";
+import { MAX_NOTICES_PER_RECEIVER, MAX_UNDELIVERED_MS, WARM_UP_MS } from "./limits.ts";
+import type { Sighting } from "./sightings.ts";
+import { matchesProblem } from "./silences.ts";
+
+export type Notice = Pick<NoticeRow, "phase" | "problem">;
+
+/** A new phase for a notice, or its deletion. */
+export interface NoticeChange {
+  readonly phase: Notice["phase"] | "deleted";
+  readonly problem: NotifiedProblem;
+}
+
+export interface Scan {
+  /** The monotonic time, from which all durations are measured. */
+  readonly now: number;
+  /** The Unix time in milliseconds. */
+  readonly wall: number;
+  readonly sightings: readonly Sighting[];
+  /** The patterns of the active silences. */
+  readonly silences: readonly string[];
+}
+
+interface History {
+  sighting: Sighting;
+  seenAt: number;
+  /** The total time for which the problem has been active, and for which it has been critical. */
+  activeMs: number;
+  criticalMs: number;
+}
+
+type Policy = Pick<ReceiverSpec, "delayMs" | "severity">;
+
+/**
+ * Decides what one receiver must be told. A problem is due when it has been active for the delay
+ * in total, and ends when it has been absent for the delay. A flapping problem therefore starts and
+ * ends once. Performs no I/O.
+ */
+export class NoticePlanner {
+  readonly #histories = new Map<string, History>();
+  /** The time at which this planner first saw each notice in the phase `ending`. */
+  #endedAt = new Map<string, number>();
+  #firstScanAt: number | undefined;
+  #lastScanAt: number | undefined;
+
+  /** Records a scan. Call it for every scan, before `plan`. */
+  observe({ now, wall, sightings }: Scan, { delayMs }: Policy): void {
+    for (const sighting of sightings) {
+      const { problem, isActive } = sighting;
+      const history = this.#histories.get(problem.id) ?? {
+        sighting,
+        seenAt: now,
+        activeMs: 0,
+        criticalMs: 0,
+      };
+      let elapsedMs = history.seenAt === this.#lastScanAt ? now - history.seenAt : 0;
+      // Count the time under earlier leaders, or frequent elections would postpone a message
+      // forever. A wrong clock can only shorten the wait to the warm-up.
+      if (this.#lastScanAt === undefined)
+        elapsedMs = Math.max(0, Math.min(wall - problem.since, delayMs - WARM_UP_MS));
+      if (isActive) history.activeMs += elapsedMs;
+      if (isActive && problem.severity === "critical") history.criticalMs += elapsedMs;
+      this.#histories.set(problem.id, Object.assign(history, { sighting, seenAt: now }));
+    }
+    for (const [id, { seenAt }] of this.#histories)
+      if (now - seenAt >= delayMs) this.#histories.delete(id);
+    this.#firstScanAt ??= now;
+    this.#lastScanAt = now;
+  }
+
+  /** Returns the changes that bring the stored notices up to date. */
+  plan(scan: Scan, policy: Policy, notices: readonly Notice[]): NoticeChange[] {
+    return [...this.#planEnds(scan, policy, notices), ...this.#planStarts(scan, policy, notices)];
+  }
+
+  #planEnds({ now }: Scan, { delayMs }: Policy, notices: readonly Notice[]): NoticeChange[] {
+    const changes: NoticeChange[] = [];
+    const endedAt = new Map<string, number>();
+    const hasWatchedForDelay = now - (this.#firstScanAt ?? now) >= delayMs;
+    for (const { phase, problem } of notices) {
+      if (phase === "ending") {
+        const since = this.#endedAt.get(problem.id) ?? now;
+        endedAt.set(problem.id, since);
+        if (now - since >= MAX_UNDELIVERED_MS) changes.push({ phase: "deleted", problem });
+      } else if (hasWatchedForDelay && !this.#histories.has(problem.id))
+        changes.push({ phase: "ending", problem });
+    }
+    this.#endedAt = endedAt;
+    return changes;
+  }
+
+  #planStarts(
+    { now, silences }: Scan,
+    { delayMs, severity }: Policy,
+    notices: readonly Notice[],
+  ): NoticeChange[] {
+    const known = new Map(notices.map((notice) => [notice.problem.id, notice]));
+    const changes: NoticeChange[] = [];
+    let count = notices.length;
+    let isAnyDue = false;
+    for (const { sighting, seenAt, activeMs, criticalMs } of this.#histories.values()) {
+      if (seenAt !== now || !sighting.isActive) continue;
+      const notice = known.get(sighting.problem.id);
+      // The receiver hears of a known problem again only if a warning has become critical.
+      const isKnown = notice !== undefined && notice.phase !== "ending";
+      if (isKnown && notice.problem.severity === "critical") continue;
+      const lastedMs = isKnown || severity === "critical" ? criticalMs : activeMs;
+      // A problem that is nearly due joins the message, since it may have the same cause.
+      if (lastedMs < delayMs / 2) continue;
+      if (silences.some((match) => matchesProblem(match, sighting.problem))) continue;
+      const isCritical = criticalMs > 0 || sighting.problem.severity === "critical";
+      if (notice === undefined) {
+        if (count >= MAX_NOTICES_PER_RECEIVER / (isCritical ? 1 : 2)) continue;
+        count += 1;
+      }
+      isAnyDue ||= lastedMs >= delayMs;
+      changes.push({
+        phase: "starting",
+        problem: { ...sighting.problem, severity: isCritical ? "critical" : "warning" },
+      });
+    }
+    return isAnyDue ? changes : [];
+  }
+}

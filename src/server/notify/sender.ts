@@ -1,0 +1,126 @@
+import { unescape as percentDecode } from "node:querystring";
+import type { OutboundHttpClient } from "../../lib/platform/index.ts";
+import { assertNever } from "../../lib/util/assert.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import type { DeliveryResult, ReceiverSpec } from "../../model/index.ts";
+import {
+  buildMessage,
+  formatNtfyBody,
+  formatPlainText,
+  formatSlackBody,
+  formatWebhookBody,
+  type Message,
+} from "./formats.ts";
+import {
+  DELIVERY_TIMEOUT_MS,
+  MAX_RESPONSE_BYTES,
+  MAX_SHOWN_RESPONSE_LENGTH,
+  MIN_SECRET_PART_LENGTH,
+} from "./limits.ts";
+import type { Notice } from "./planner.ts";
+import { toSingleLine } from "./sightings.ts";
+
+/** Sends a message in the format and over the protocol of its receiver. */
+export class MessageSender {
+  readonly #web: OutboundHttpClient | undefined;
+  readonly #datacenter: string;
+
+  constructor(web: OutboundHttpClient | undefined, datacenter: string) {
+    this.#web = web;
+    this.#datacenter = datacenter;
+  }
+
+  /** Makes one attempt. Rejects only if `signal` aborts. */
+  async send(
+    spec: ReceiverSpec,
+    notices: readonly Notice[],
+    signal: AbortSignal,
+  ): Promise<DeliveryResult> {
+    signal.throwIfAborted();
+    const message = buildMessage(notices, { datacenter: this.#datacenter, uiUrl: spec.uiUrl });
+    const { Delivered, Response } = await this.#deliver(spec, message, signal).catch(
+      (error: unknown) => {
+        if (!(error instanceof KvorumError) || signal.aborted) throw error;
+        // The HTTP client's message begins with the method and the URL.
+        return { Delivered: false, Response: error.message.replace(/^(Get|Post) "\S*": /, "") };
+      },
+    );
+    return {
+      Delivered,
+      Response: toSingleLine(hideSecrets(Response, spec), MAX_SHOWN_RESPONSE_LENGTH),
+    };
+  }
+
+  async #deliver(
+    spec: ReceiverSpec,
+    message: Message,
+    signal: AbortSignal,
+  ): Promise<DeliveryResult> {
+    switch (spec.type) {
+      case "webhook":
+        return this.#request(spec, formatWebhookBody(message), signal);
+      case "slack":
+        return this.#request(spec, formatSlackBody(message), signal);
+      case "ntfy": {
+        // ntfy takes JSON at its root, and the topic in the body.
+        const url = new URL(spec.url);
+        const topicAt = url.pathname.lastIndexOf("/") + 1;
+        const body = formatNtfyBody(message, url.pathname.slice(topicAt));
+        url.pathname = url.pathname.slice(0, topicAt);
+        return this.#request({ ...spec, url: url.href }, body, signal);
+      }
+      case "email": {
+        const { sendEmail } = await import("./email.ts");
+        return sendEmail(spec, { subject: message.title, text: formatPlainText(message) }, signal);
+      }
+      case "heartbeat":
+        return this.#request(spec, undefined, signal);
+      default:
+        return assertNever(spec.type);
+    }
+  }
+
+  /** Posts a JSON body, or sends a GET request if there is none. */
+  async #request(
+    { url, secret }: ReceiverSpec,
+    json: object | undefined,
+    signal: AbortSignal,
+  ): Promise<DeliveryResult> {
+    if (this.#web === undefined) throw new KvorumError("unavailable", "no HTTP client");
+    const body = json && Buffer.from(JSON.stringify(json));
+    const headers: [string, string][] = [["User-Agent", "Kvorum"]];
+    if (body !== undefined)
+      headers.push(["Content-Type", "application/json"], ["Content-Length", `${body.length}`]);
+    if (secret !== undefined) headers.push(["Authorization", `Bearer ${secret}`]);
+    const response = await this.#web.request({
+      method: body === undefined ? "GET" : "POST",
+      url,
+      headers,
+      ...(body && { body }),
+      // A redirect would drop the body, or take the secret to another host.
+      followRedirects: false,
+      timeoutMs: DELIVERY_TIMEOUT_MS,
+      keepBytes: MAX_RESPONSE_BYTES,
+      signal,
+    });
+    const text = response.body.retained.toString().trim();
+    return {
+      Delivered: response.status >= 200 && response.status < 300,
+      Response: `${response.status} ${response.statusText}${text === "" ? "" : `: ${text}`}`,
+    };
+  }
+}
+
+/** Masks a receiver's secrets in its response, because servers often quote the request. */
+function hideSecrets(text: string, { url, secret = "" }: ReceiverSpec): string {
+  const { username, password, pathname, search } = new URL(url);
+  const parts = [pathname + search, ...(pathname + search).split(/[/?&=]/)].filter(
+    ({ length }) => length >= MIN_SECRET_PART_LENGTH,
+  );
+  const basic =
+    password && Buffer.from(percentDecode(`${username}:${password}`)).toString("base64");
+  return [secret, password, basic, ...parts]
+    .flatMap((part) => (part === "" ? [] : [part, percentDecode(part)]))
+    .sort((a, b) => b.length - a.length)
+    .reduce((masked, part) => masked.replaceAll(part, "<hidden>"), text);
+}

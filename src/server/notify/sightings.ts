@@ -1,0 +1,61 @@
+import {
+  describeProblem,
+  getProblemId,
+  type NotifiedProblem,
+  type ReportedProblem,
+} from "../../model/index.ts";
+import { MAX_DETAILS_LENGTH, MAX_HEADLINE_LENGTH } from "./limits.ts";
+
+/** A problem that one scan has found. */
+export interface Sighting {
+  readonly problem: NotifiedProblem;
+  /** If false, the problem is no reason for a message, but it has not ended either. */
+  readonly isActive: boolean;
+}
+
+/**
+ * Converts the overview's problems to sightings. A problem that has recovered is inactive, and so
+ * is one that is listed as the effect of another.
+ */
+export function* listSightings(problems: readonly ReportedProblem[]): Generator<void, Sighting[]> {
+  const sightings: Sighting[] = [];
+  for (const problem of problems) {
+    sightings.push({ problem: toNotifiedProblem(problem), isActive: problem.Recovered !== true });
+    for (const effect of problem.Effects ?? []) {
+      const reported = { ...effect, ID: getProblemId(effect), Since: problem.Since };
+      sightings.push({ problem: toNotifiedProblem(reported), isActive: false });
+    }
+    yield;
+  }
+  return sightings;
+}
+
+export function toNotifiedProblem(problem: ReportedProblem): NotifiedProblem {
+  const { subject, headline, details, path } = describeProblem(problem);
+  const text = toPrintable(details.join("\n"), MAX_DETAILS_LENGTH);
+  return {
+    id: problem.ID,
+    code: problem.Code,
+    severity: problem.Severity,
+    since: problem.Since,
+    subject,
+    headline: toSingleLine(headline, MAX_HEADLINE_LENGTH),
+    details: text.split("\n").filter((line) => line.trim() !== ""),
+    path,
+  };
+}
+
+/** Joins the lines of a text, removes its control characters, and cuts it to `maxLength`. */
+export function toSingleLine(text: string, maxLength: number): string {
+  return toPrintable(text.replace(/\s+/g, " ").trim(), maxLength);
+}
+
+/** Removes color codes and all control characters except newlines, and cuts the text. */
+function toPrintable(text: string, maxLength: number): string {
+  const printable = text
+    .replace(/\p{Cc}\[[\d;]*m/gu, "")
+    .replace(/(?!\n)[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, " ");
+  const cut = printable.length > maxLength ? `${printable.slice(0, maxLength - 1)}…` : printable;
+  // A cut can split a surrogate pair, and the remaining half cannot be encoded.
+  return cut.replace(/\p{Surrogate}/gu, "");
+}

@@ -1,0 +1,255 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { Clock, Logger } from "../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { ReceiverRow, ReceiverSpec } from "../../../../src/model/index.ts";
+import { Courier } from "../../../../src/server/notify/courier.ts";
+import { MAX_NOTICES_PER_RECEIVER } from "../../../../src/server/notify/limits.ts";
+import type { Notice } from "../../../../src/server/notify/planner.ts";
+import type { Sighting } from "../../../../src/server/notify/sightings.ts";
+import { isSilenceActive, matchesProblem } from "../../../../src/server/notify/silences.ts";
+
+const START = Date.UTC(2030, 0);
+const DAY_S = 86_400;
+const ignore = (): void => undefined;
+
+/** One receiver with a delay of a minute, on a clock that advances by one scan at a time. */
+class Bench {
+  readonly notices = new Map<string, Notice>();
+  /** Accepted messages, such as `60 +web -db` for a start and an end at second 60. */
+  readonly messages: string[] = [];
+  readonly attempts: number[] = [];
+  spec: ReceiverSpec = {
+    type: "webhook",
+    url: "",
+    delayMs: 60_000,
+    severity: "warning",
+    uiUrl: "",
+  };
+  silences: string[] = [];
+  failure: string | undefined;
+  isReachable = true;
+  isWritable = true;
+  onSend = ignore;
+  wallOffsetMs = 0;
+  #now = 0;
+  #courier = this.#createCourier();
+
+  changeLeader(): void {
+    this.#courier = this.#createCourier();
+  }
+
+  async run(seconds: number, sightings: readonly Sighting[] = [], stepS = 5): Promise<void> {
+    for (const end = this.#now + seconds * 1_000; this.#now < end; this.#now += stepS * 1_000) {
+      const receiver = { id: "ops", spec: this.spec } as ReceiverRow;
+      const wall = START + this.#now + this.wallOffsetMs;
+      await this.#courier
+        .advance(receiver, { now: this.#now, wall, sightings, silences: this.silences })
+        .catch((error: unknown) => assert.ok(!this.isWritable, String(error)));
+    }
+  }
+
+  #createCourier(): Courier {
+    return new Courier({
+      clock: { now: () => this.#now } as Clock,
+      logger: { info: ignore, warn: ignore } as unknown as Logger,
+      listNotices: () => [...this.notices.values()],
+      writeNotices: async (_, changes) => {
+        if (!this.isWritable) throw new KvorumError("unavailable", "cannot write");
+        for (const { phase, problem } of changes)
+          if (phase === "deleted") this.notices.delete(problem.id);
+          else this.notices.set(problem.id, { phase, problem });
+      },
+      recordFailure: async (_, error) => {
+        this.failure = error;
+      },
+      send: async (_, notices) => {
+        this.attempts.push(this.#now / 1_000);
+        this.onSend();
+        const parts = notices.map(
+          (one) => (one.phase === "ending" ? "-" : "+") + one.problem.subject,
+        );
+        if (this.isReachable) this.messages.push([this.#now / 1_000, ...parts].join(" "));
+        return { Delivered: this.isReachable, Response: "503" };
+      },
+    });
+  }
+}
+
+function sight(subject: string, severity: "critical" | "warning" = "critical"): Sighting {
+  const text = { headline: subject, details: [], path: "" };
+  const id = `service/${subject}/failing`;
+  return { isActive: true, problem: { id, code: "", severity, since: START, subject, ...text } };
+}
+const WEB = sight("web");
+
+describe("the messages to a receiver", () => {
+  it("report a problem once after the delay, and its end once after another delay", async () => {
+    const bench = new Bench();
+    await bench.run(300, [WEB]);
+    await bench.run(300);
+    assert.deepEqual(bench.messages, ["60 +web", "355 -web"]);
+    assert.equal(bench.notices.size, 0);
+  });
+
+  it("omit problems that are shorter than the delay and far apart", async () => {
+    const bench = new Bench();
+    for (let round = 0; round < 5; round++) {
+      await bench.run(50, [WEB]);
+      await bench.run(70);
+    }
+    assert.deepEqual(bench.messages, []);
+  });
+
+  it("report a flapping problem once", async () => {
+    const bench = new Bench();
+    for (let round = 0; round < 30; round++) {
+      await bench.run(20, [WEB]);
+      await bench.run(20);
+    }
+    await bench.run(100);
+    assert.deepEqual(bench.messages, ["135 +web", "1235 -web"]);
+  });
+
+  it("group problems that start close together, and keep a gap between messages", async () => {
+    const bench = new Bench();
+    await bench.run(20, [WEB]);
+    await bench.run(20, [WEB, sight("db")]);
+    await bench.run(200, [WEB, sight("db"), sight("late")]);
+    assert.deepEqual(bench.messages, ["60 +web +db", "120 +late"]);
+  });
+
+  it("repeat a warning that has become critical, but not the reverse", async () => {
+    const bench = new Bench();
+    for (const severity of ["warning", "critical", "warning", "critical"] as const)
+      await bench.run(200, [sight("web", severity)]);
+    assert.deepEqual(bench.messages, ["60 +web", "255 +web"]);
+  });
+
+  it("omit warnings for a receiver of critical problems", async () => {
+    const bench = new Bench();
+    bench.spec = { ...bench.spec, severity: "critical" };
+    await bench.run(200, [WEB, sight("db", "warning")]);
+    assert.deepEqual(bench.messages, ["60 +web"]);
+  });
+
+  it("neither start nor end a problem that is inactive", async () => {
+    const bench = new Bench();
+    await bench.run(100, [WEB]);
+    await bench.run(
+      300,
+      [WEB, sight("db")].map((one) => ({ ...one, isActive: false })),
+    );
+    assert.deepEqual(bench.messages, ["60 +web"]);
+  });
+
+  it("report a silenced problem when the silence ends, and never hold back an end", async () => {
+    const bench = new Bench();
+    bench.silences = ["web"];
+    await bench.run(200, [WEB]);
+    bench.silences = [];
+    await bench.run(100, [WEB]);
+    bench.silences = ["all"];
+    await bench.run(100);
+    assert.deepEqual(bench.messages, ["200 +web", "355 -web"]);
+  });
+
+  it("are retried with backoff, and include a problem that ended meanwhile", async () => {
+    const bench = new Bench();
+    bench.isReachable = false;
+    await bench.run(100, [WEB], 1);
+    assert.deepEqual(bench.attempts, [60, 62, 66, 74, 90]);
+    assert.equal(bench.failure, "503");
+    await bench.run(200);
+    bench.isReachable = true;
+    await bench.run(400);
+    assert.deepEqual(bench.messages, ["320 -web"]);
+    assert.equal(bench.failure, undefined);
+  });
+
+  it("are given up a day after the problem has ended", async () => {
+    const bench = new Bench();
+    bench.isReachable = false;
+    await bench.run(100, [WEB]);
+    await bench.run(DAY_S, [], 300);
+    assert.equal(bench.notices.size, 1);
+    await bench.run(1_200, [], 300);
+    assert.equal(bench.notices.size, 0);
+  });
+
+  it("go at once to a receiver that has been corrected", async () => {
+    const bench = new Bench();
+    bench.isReachable = false;
+    await bench.run(1_000, [WEB]);
+    bench.isReachable = true;
+    bench.spec = { ...bench.spec, url: "corrected" };
+    await bench.run(5, [WEB]);
+    assert.deepEqual(bench.messages, ["1000 +web"]);
+  });
+
+  it("are not repeated while their delivery cannot be stored", async () => {
+    const bench = new Bench();
+    bench.onSend = () => {
+      bench.isWritable = false;
+    };
+    await bench.run(600, [WEB]);
+    bench.isWritable = true;
+    await bench.run(600, [WEB]);
+    assert.deepEqual(bench.messages, ["60 +web"]);
+  });
+
+  it("are sent once although the leader changes more often than the delay", async () => {
+    const bench = new Bench();
+    for (let term = 0; term < 20; term++) {
+      await bench.run(20, [WEB]);
+      bench.changeLeader();
+    }
+    assert.deepEqual(bench.messages, ["70 +web"]);
+  });
+
+  for (const days of [-400, 400])
+    it(`are sent once if the clock is wrong by ${days} days`, async () => {
+      const bench = new Bench();
+      await bench.run(5);
+      await bench.run(30, [WEB]);
+      bench.wallOffsetMs = days * DAY_S * 1_000;
+      await bench.run(100, [WEB]);
+      bench.changeLeader();
+      await bench.run(100, [WEB]);
+      assert.deepEqual(bench.messages, ["65 +web"]);
+    });
+
+  it("leave room for critical problems in a flood of warnings", async () => {
+    const bench = new Bench();
+    const warnings = Array.from({ length: 600 }, (_, at) => sight(`w${at}`, "warning"));
+    await bench.run(90, warnings, 30);
+    await bench.run(120, [...warnings, WEB], 30);
+    assert.equal(bench.notices.size, MAX_NOTICES_PER_RECEIVER / 2 + 1);
+    assert.deepEqual(bench.messages.slice(1), ["150 +web"]);
+  });
+
+  it("are empty and regular for a heartbeat", async () => {
+    const bench = new Bench();
+    bench.spec = { ...bench.spec, type: "heartbeat", delayMs: 120_000 };
+    await bench.run(300);
+    assert.deepEqual(bench.messages, ["0", "120", "240"]);
+  });
+});
+
+describe("a silence", () => {
+  it("matches a subject, or whole leading parts of an ID", () => {
+    const patterns = "all web service service/web service/web/failing we service/we node".split(
+      " ",
+    );
+    const matching = patterns.filter((match) => matchesProblem(match, WEB.problem));
+    assert.deepEqual(matching, patterns.slice(0, 5));
+  });
+
+  it("does not apply if a wrong clock has dated it in the future", () => {
+    const row = { id: "all", comment: "", createIndex: 1, modifyIndex: 1, createdAt: START };
+    const silence = { ...row, updatedAt: START, durationMs: 60_000 };
+    const offsets = [-DAY_S * 1_000, 0, 59_999, 60_000];
+    const states = offsets.map((offset) => isSilenceActive(silence, START + offset));
+    assert.deepEqual(states, [false, true, true, false]);
+  });
+});

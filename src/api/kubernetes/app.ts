@@ -14,6 +14,7 @@ import { isMetricsPath, readMetrics } from "./metrics.ts";
 import { isNodeProxyPath, proxyToNode } from "./node-proxy.ts";
 import { findOpenApiDocument } from "./openapi.ts";
 import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
+import { listRbacWarnings } from "./rbac-warnings.ts";
 import { getObject, listObjects } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
 import { POD_STREAM_SUBRESOURCES } from "./resources.ts";
@@ -128,7 +129,9 @@ async function handle(
   const handler = HANDLERS.get(`${pathKind} ${method}`);
   if (handler === undefined) throw createMethodNotAllowedError();
   try {
-    return await handler(request);
+    const result = await handler(request);
+    if (method !== "GET") warnings.push(...listRbacWarnings(options.authority, result));
+    return result;
   } catch (error) {
     throw await explainNotFound(client, route.target, error);
   }

@@ -2,6 +2,7 @@ export { findEscalation } from "./escalation.ts";
 export { API_AUDIENCE, getSigningKey, type SigningKey, TOKEN_ISSUER } from "./jwt.ts";
 export {
   type AccessAttributes,
+  type Binding,
   type BoundRules,
   type ClusterRole,
   findGrantingBinding,
@@ -20,4 +21,4 @@ export {
   issueToken,
   type ObjectIdentity,
 } from "./tokens.ts";
-export { buildUser, parseAccountName, type UserInfo } from "./users.ts";
+export { buildUser, formatAccountName, parseAccountName, type UserInfo } from "./users.ts";

@@ -1,6 +1,10 @@
 import type { Authorizer } from "../../../model/acl/index.ts";
-import { getResourceInfo } from "../../../model/kubernetes/index.ts";
-import type { AccessAttributes, PolicyRule } from "../../service-accounts/index.ts";
+import { getResourceInfo, RESOURCE_KINDS } from "../../../model/kubernetes/index.ts";
+import type {
+  AccessAttributes,
+  PolicyRule,
+  ResourceAttributes,
+} from "../../service-accounts/index.ts";
 import { PUBLIC_KINDS } from "../resources.ts";
 
 const READ_VERBS = ["get", "list", "watch"];
@@ -12,7 +16,8 @@ export function isAllowedByAcl(authorizer: Authorizer, attributes: AccessAttribu
     const isPublic = !attributes.path.startsWith("/metrics");
     return attributes.verb === "get" && (isPublic || authorizer.allowsGlobal("operator", "read"));
   }
-  const { verb, group, resource, namespace } = attributes;
+  const { verb, group, resource } = attributes;
+  const namespace = getScope(attributes);
   if (REVIEW_GROUPS.includes(group) && resource.startsWith("selfsubject")) return true;
   const isRead = READ_VERBS.includes(verb) && resource !== "secrets" && resource !== "*";
   const access = isRead ? "read" : "write";
@@ -20,6 +25,15 @@ export function isAllowedByAcl(authorizer: Authorizer, attributes: AccessAttribu
   if (namespace !== "") return authorizer.allows("kubernetes_namespace", namespace, access);
   const publicResources = PUBLIC_KINDS.map(getResourceInfo);
   return isRead && publicResources.some((one) => one.group === group && one.plural === resource);
+}
+
+/** Returns the namespace whose rule applies. kubectl names one even for cluster-scoped resources. */
+function getScope({ group, resource, namespace, name }: ResourceAttributes): string {
+  if (group === "" && resource === "namespaces") return name;
+  const isClusterScoped = Object.values(RESOURCE_KINDS).some(
+    (kind) => !kind.namespaced && kind.group === group && kind.plural === resource,
+  );
+  return isClusterScoped ? "" : namespace;
 }
 
 /** Summarizes a token's access to a namespace as RBAC rules, which cannot exclude Secrets. */

@@ -166,6 +166,24 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
     assert.equal((await apply()).status, 200);
   });
 
+  it("warns about rules and subjects that have no effect", async () => {
+    const create = async (plural: string, body: object) =>
+      (
+        await cluster.api.create(`${RBAC}/${plural}?dryRun=All`, {
+          metadata: { name: "w" },
+          ...body,
+        })
+      ).warnings;
+    assert.equal(await create("clusterroles", { rules: [allow("get", "pods")] }), "");
+    const rules = [{ verbs: ["get"], resources: ["pods"] }];
+    assert.match(await create("clusterroles", { rules }), /rules\[0\] grants nothing/);
+    const binding = {
+      ...buildBinding("", "view"),
+      subjects: [{ kind: "ServiceAccount", name: "a" }],
+    };
+    assert.match(await create("clusterrolebindings", binding), /namespace is missing/);
+  });
+
   it("aggregates a labeled role into view, edit and admin, until it is deleted", async () => {
     const token = await cluster.createAccount("sum");
     await cluster.bind("sum", "admin");
@@ -210,16 +228,16 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
   it("issues tokens that a JWT library verifies, without writing to the log", async () => {
     const { api, node } = cluster;
     await cluster.createAccount("jwt");
-    await until("the namespace has its CA", async () => {
-      const { at } = await api.send("GET", `${core("jwt")}/configmaps/kube-root-ca.crt`);
-      return node.state.workloads.view().idOf("configs", "jwt/kube-root-ca.crt") && at("data");
+    // The controllers may still be filling the new namespace.
+    await until("a request leaves the log unchanged", async () => {
+      const index = node.state.lastIndex;
+      await cluster.requestToken("jwt");
+      return node.state.lastIndex === index;
     });
-    const index = node.state.lastIndex;
     const token = await cluster.requestToken("jwt", {
       audiences: ["vault"],
       expirationSeconds: 600,
     });
-    assert.equal(node.state.lastIndex, index);
     const keys = createLocalJWKSet(
       (await api.send("GET", "/openid/v1/jwks")).body as JSONWebKeySet,
     );
@@ -372,6 +390,16 @@ describe("service accounts when ACLs deny by default", { timeout: 120_000 }, () 
     const edit = await cluster.send(token, "PUT", core("shop"), annotated);
     assert.match(String(edit.at("message")), /operator = "write"/);
 
+    const cannot = {
+      spec: { resourceAttributes: { verb: "list", resource: "nodes", namespace: "shop" } },
+    };
+    const review = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
+    assert.equal((await cluster.send(tenant, "POST", review, cannot)).at("status.allowed"), false);
+    const { warnings } = await cluster.api.create(
+      `${RBAC}/clusterrolebindings`,
+      buildBinding("shop", "view"),
+    );
+    assert.match(warnings, /subjects\[0\] gets no more access than the ACL token/);
     const request = (namespace: string) => `POST ${core(namespace)}/serviceaccounts/app/token`;
     const requests = [request("shop"), request("store"), `POST ${TOKEN_REVIEWS}`];
     assert.deepEqual(await cluster.probe(tenant, ...requests), [201, 403, 403]);

@@ -193,6 +193,11 @@ export class AclEnforcer {
     return { ...privileges, user: delegation.user };
   }
 
+  /** Returns the service account or impersonated user behind a token, if it stands for one. */
+  identify(token: string): ObjectWritePrivileges["user"] {
+    return decodeDelegation(this.#state, token)?.user;
+  }
+
   #createRequester(token: string): AuthorizationContext {
     return {
       authorizer: this.tokens.authorizer(token),

@@ -6,8 +6,10 @@ import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { putFile } from "./put-file.mjs";
 
-/** Maximum compressed size of all files in bytes, so that the UI loads on slow connections. */
-const BUDGET = 100_000;
+/** Maximum compressed size of the files that every page loads, in bytes. */
+const INITIAL_BUDGET = 125_000;
+/** Maximum compressed size of all files, including the editor and the terminal, in bytes. */
+const TOTAL_BUDGET = 450_000;
 
 export async function buildUi(root) {
   const { outputFiles, metafile } = await build({
@@ -27,9 +29,10 @@ export async function buildUi(root) {
     metafile: true,
     write: false,
   });
-  const size = outputFiles.reduce((sum, { contents }) => sum + gzipSync(contents).length, 0);
-  if (size > BUDGET)
-    throw new Error(`The web UI is ${size} bytes compressed, which exceeds the limit of ${BUDGET}`);
+  const initial = listInitialFiles(metafile.outputs);
+  const initialFiles = outputFiles.filter(({ path }) => initial.has(basename(path)));
+  checkSize("The first page of the web UI", initialFiles, INITIAL_BUDGET);
+  checkSize("The web UI", outputFiles, TOTAL_BUDGET);
   const directory = join(root, "dist", "ui");
   const created = new Set(outputFiles.map(({ path }) => basename(path)));
   for (const { path, contents } of outputFiles) putFile(join(directory, basename(path)), contents);
@@ -37,4 +40,19 @@ export async function buildUi(root) {
     for (const name of readdirSync(directory))
       if (!created.has(name)) rmSync(join(directory, name), { force: true });
   return Object.keys(metafile.inputs);
+}
+
+/** Returns the names of the entry points and of the chunks that they import statically. */
+function listInitialFiles(outputs) {
+  const paths = new Set(Object.keys(outputs).filter((path) => basename(path).startsWith("main-")));
+  for (const path of paths)
+    for (const imported of outputs[path].imports)
+      if (imported.kind === "import-statement") paths.add(imported.path);
+  return new Set([...paths].map((path) => basename(path)));
+}
+
+function checkSize(subject, files, budget) {
+  const size = files.reduce((sum, { contents }) => sum + gzipSync(contents).length, 0);
+  if (size > budget)
+    throw new Error(`${subject} is ${size} bytes compressed, which exceeds the limit of ${budget}`);
 }

@@ -1,7 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { gzipSync } from "node:zlib";
+import { promisify } from "node:util";
+import { gzip } from "node:zlib";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 /** The web UI's script and stylesheet, with content-hashed file names. */
@@ -13,7 +14,8 @@ export interface UiFiles {
 export interface UiFile {
   readonly type: string;
   readonly content: Buffer;
-  readonly zipped: Buffer;
+  /** Compresses the content on first use, off the main thread. */
+  compress(): Promise<Buffer>;
 }
 
 let cached: UiFiles | undefined;
@@ -42,12 +44,16 @@ function loadUiFiles(): UiFiles {
   const files = new Map(
     readdirSync(directory).map((name): [string, UiFile] => {
       const content = readFileSync(join(directory, name));
+      let zipped: Promise<Buffer> | undefined;
       return [
         name,
         {
           type: `${name.endsWith(".css") ? "text/css" : "text/javascript"}; charset=utf-8`,
           content,
-          zipped: gzipSync(content),
+          compress() {
+            zipped ??= promisify(gzip)(content);
+            return zipped;
+          },
         },
       ];
     }),

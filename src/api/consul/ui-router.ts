@@ -43,7 +43,7 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
   return router;
 }
 
-function serveAsset(ctx: Context, name: string): void {
+async function serveAsset(ctx: Context, name: string): Promise<void> {
   const file = findUiFile(name);
   if (file === undefined) return setResponse(ctx, 404);
   ctx.set({
@@ -53,6 +53,6 @@ function serveAsset(ctx: Context, name: string): void {
     "X-Content-Type-Options": "nosniff",
   });
   if (/\bgzip\b/.test(ctx.get("Accept-Encoding")))
-    setResponse(ctx, 200, { "Content-Encoding": "gzip" }, file.zipped);
+    setResponse(ctx, 200, { "Content-Encoding": "gzip" }, await file.compress());
   else setResponse(ctx, 200, {}, file.content);
 }

@@ -9,6 +9,7 @@ import { OVERVIEW_MESSAGES } from "./overview.ts";
 import { CONDITION_MESSAGES, PROBLEM_MESSAGES } from "./problems.ts";
 import { SERVICE_MESSAGES } from "./service.ts";
 import type { Language, PluralForms } from "./text.ts";
+import { WORK_MESSAGES } from "./work.ts";
 
 /** All UI messages in every language. */
 export const UI_MESSAGES = {
@@ -23,6 +24,7 @@ export const UI_MESSAGES = {
   ...PROBLEM_MESSAGES,
   ...CONDITION_MESSAGES,
   ...SERVICE_MESSAGES,
+  ...WORK_MESSAGES,
 };
 export type MessageKey = keyof typeof UI_MESSAGES;
 export type MessageValues = Readonly<Record<string, string | number>>;

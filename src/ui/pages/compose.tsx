@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ResponseError, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, PageTitle } from "../components.tsx";
+import { CodeEditor } from "../editor/editor.tsx";
 import { t } from "../text.ts";
 import { type ComposeAttachment, ComposeAttachmentList, TextFilePicker } from "./compose-files.tsx";
 import { type ComposeResponse, DiagnosticList, PlannedChangeList } from "./compose-plan.tsx";
@@ -45,7 +46,7 @@ export function ComposePage() {
   const [result, setResult] = useState<Result>();
   const [isBusy, setBusy] = useState(false);
   const [run, error] = useMutation();
-  const editor = useRef<HTMLTextAreaElement>(null);
+  const [selection, setSelection] = useState<{ readonly line: number }>();
   const change = (fields: Partial<Form>): void => setForm((now) => ({ ...now, ...fields }));
   const send = (plan?: string): void =>
     run(async () => {
@@ -71,17 +72,16 @@ export function ComposePage() {
         }}
       >
         <div class="fields">
-          <label>
+          <div>
             {t("composeFile")}
-            <textarea
-              ref={editor}
-              required
-              rows={19}
-              spellcheck={false}
+            <CodeEditor
+              label={t("composeFile")}
+              language="yaml"
               value={form.compose}
-              onInput={(event) => change({ compose: event.currentTarget.value })}
+              selection={selection}
+              onChange={(compose) => change({ compose })}
             />
-          </label>
+          </div>
           <TextFilePicker onText={(compose) => change({ compose })} />
         </div>
         <Options form={form} onChange={change} />
@@ -91,7 +91,7 @@ export function ComposePage() {
           result={shown}
           isBusy={isBusy}
           onDeploy={() => send(shown.plan)}
-          onSelectLine={(line) => editor.current && selectLine(editor.current, line)}
+          onSelectLine={(line) => setSelection({ line })}
         />
       )}
       <ErrorMessage text={error} />
@@ -176,13 +176,4 @@ function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
       )}
     </div>
   );
-}
-
-/** Selects a one-based line and scrolls it into view. */
-function selectLine(editor: HTMLTextAreaElement, line: number): void {
-  const lines = editor.value.split("\n");
-  const start = lines.slice(0, line - 1).reduce((offset, text) => offset + text.length + 1, 0);
-  editor.focus();
-  editor.setSelectionRange(start, start + (lines[line - 1] ?? "").length);
-  editor.scrollTop = (editor.scrollHeight * line) / lines.length - editor.clientHeight / 2;
 }

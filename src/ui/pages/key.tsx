@@ -1,7 +1,8 @@
 import { useState } from "preact/hooks";
 import { fetchJson, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, LoadingBoundary, PageTitle, PropertyList } from "../components.tsx";
-import { diffLines } from "../diff.ts";
+import { DiffView } from "../editor/diff-view.tsx";
+import { CodeEditor, detectLanguage } from "../editor/editor.tsx";
 import { type JournalEvent, useJournalHistory } from "../journal.ts";
 import { useLiveQuery } from "../live.ts";
 import { buildHref, navigate } from "../router.ts";
@@ -99,10 +100,11 @@ function Value({ entry }: { readonly entry: Entry }) {
         </p>
       ) : null}
       {text === undefined || draft !== undefined ? null : (
-        <pre class="value">{text === "" ? t("emptyValue") : text}</pre>
+        <StoredValue name={entry.Key} text={text} />
       )}
       {draft === undefined || text === undefined ? null : (
         <Editor
+          name={entry.Key}
           draft={draft.text}
           now={text}
           onText={(changed) => setDraft({ ...draft, text: changed })}
@@ -159,48 +161,40 @@ function Value({ entry }: { readonly entry: Entry }) {
   );
 }
 
+/** Shows a value, with highlighting if it is JSON or YAML. */
+function StoredValue({ name, text }: { readonly name: string; readonly text: string }) {
+  const language = detectLanguage(name, text);
+  if (language === "text") return <pre class="value">{text === "" ? t("emptyValue") : text}</pre>;
+  return <CodeEditor label={t("keyValue")} language={language} value={text} />;
+}
+
 /** Editor for the new value, with a diff against the current one. */
 function Editor({
+  name,
   draft,
   now,
   onText,
 }: {
+  readonly name: string;
   readonly draft: string;
   readonly now: string;
   readonly onText: (text: string) => void;
 }) {
-  const rows = Math.min(24, Math.max(6, draft.split("\n").length + 1));
   return (
     <>
-      <textarea
-        aria-label={t("newValue")}
-        rows={rows}
-        spellcheck={false}
+      <CodeEditor
+        label={t("newValue")}
+        language={detectLanguage(name, now)}
         value={draft}
-        onInput={(event) => onText(event.currentTarget.value)}
+        onChange={onText}
       />
       {draft === now ? null : (
         <>
           <h2>{t("whatChanges")}</h2>
-          <Diff before={now} after={draft} />
+          <DiffView before={now} after={draft} />
         </>
       )}
     </>
-  );
-}
-
-const MARKS = { same: " ", added: "+", removed: "−" } as const;
-
-function Diff({ before, after }: { readonly before: string; readonly after: string }) {
-  return (
-    <pre class="diff">
-      {diffLines(before, after).map(({ kind, text }, at) => (
-        <span key={at} class={kind}>
-          {MARKS[kind]} {text}
-          {"\n"}
-        </span>
-      ))}
-    </pre>
   );
 }
 
@@ -260,7 +254,7 @@ function Change({ event: { Value, ValueBefore } }: { readonly event: JournalEven
   return before === undefined || after === undefined ? (
     <p class="empty">{t("noTextDiff")}</p>
   ) : (
-    <Diff before={before} after={after} />
+    <DiffView before={before} after={after} />
   );
 }
 

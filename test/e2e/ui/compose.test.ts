@@ -49,7 +49,7 @@ describe("deploying a Compose file from the web UI", { timeout: 300_000 }, () =>
     if (page === undefined) return;
     const windowsText = Buffer.from(`\uFEFF${PROJECT.replaceAll("\n", "\r\n")}`, "utf16le");
     await page.getByLabel("Or open a file").setInputFiles(toUpload("shop.yml", windowsText));
-    await page.waitForFunction(`document.querySelector("textarea").value !== ""`);
+    await page.getByRole("textbox", { name: "Compose file" }).getByText("env_file").waitFor();
     await page.getByRole("button", { name: "Show plan" }).click();
     const errors = page.getByRole("list", { name: "Errors" });
     await errors.getByText("conf/app.env was not uploaded").waitFor();
@@ -57,7 +57,7 @@ describe("deploying a Compose file from the web UI", { timeout: 300_000 }, () =>
     await assertAccessible(page);
     await errors.getByRole("button", { name: "compose.yaml:6" }).click();
     const selected = await page.evaluate(
-      "(({ value, selectionStart, selectionEnd }) => value.slice(selectionStart, selectionEnd))(document.activeElement)",
+      "document.activeElement.shadowRoot.getSelection().toString()",
     );
     assert.equal(selected, "    env_file: conf/app.env");
 

@@ -1,0 +1,95 @@
+// The only module that imports CodeMirror. It loads on demand.
+import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
+import { json } from "@codemirror/lang-json";
+import { yaml } from "@codemirror/lang-yaml";
+import { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
+import { Annotation, EditorState, Transaction } from "@codemirror/state";
+import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
+import { tags } from "@lezer/highlight";
+
+const LANGUAGES = { yaml, json, text: () => [] } as const;
+export type EditorLanguage = keyof typeof LANGUAGES;
+
+const HIGHLIGHT_STYLE = HighlightStyle.define([
+  { tag: tags.propertyName, color: "var(--link)" },
+  { tag: [tags.string, tags.attributeValue], color: "var(--passing)" },
+  { tag: [tags.number, tags.bool, tags.null, tags.labelName], color: "var(--warning)" },
+  { tag: [tags.comment, tags.meta], color: "var(--soft)", fontStyle: "italic" },
+  { tag: tags.invalid, color: "var(--critical)" },
+]);
+
+/** Uses the page's custom properties, so that it follows the light and dark themes. */
+const THEME = EditorView.theme({
+  "&": { maxHeight: "70vh" },
+  "&.cm-focused": { outline: "none" },
+  ".cm-scroller": { font: "inherit", overflow: "auto" },
+  ".cm-content": { minHeight: "var(--editor-height, 0)", caretColor: "var(--ink)" },
+  ".cm-gutters": { background: "var(--ground)", color: "var(--soft)", borderColor: "var(--line)" },
+  ".cm-lineNumbers .cm-gutterElement": { minWidth: "2.4em" },
+  ".cm-specialChar": { color: "var(--critical)" },
+});
+
+/** Marks a change that the page made, which must not be reported back to it. */
+const EXTERNAL_CHANGE = Annotation.define<true>();
+
+export interface EditorOptions {
+  readonly label: string;
+  readonly language: EditorLanguage;
+  /** If absent, the text is read-only. */
+  readonly onChange: ((text: string) => void) | undefined;
+}
+
+export interface Editor {
+  setText(text: string): void;
+  /** Selects a one-based line and scrolls it into view. */
+  selectLine(line: number): void;
+  destroy(): void;
+}
+
+/**
+ * Creates an empty editor in a shadow root of `host`. There, CodeMirror adopts a constructed style
+ * sheet. In the document it would add a `<style>` element, which the content security policy forbids.
+ */
+export function createEditor(host: Element, { label, language, onChange }: EditorOptions): Editor {
+  const root = host.shadowRoot ?? host.attachShadow({ mode: "open" });
+  let newline = "\n";
+  const readText = (): string => view.state.doc.sliceString(0, undefined, newline);
+  const view: EditorView = new EditorView({
+    root,
+    parent: root,
+    extensions: [
+      THEME,
+      LANGUAGES[language](),
+      syntaxHighlighting(HIGHLIGHT_STYLE),
+      lineNumbers(),
+      highlightSpecialChars(),
+      bracketMatching(),
+      history(),
+      keymap.of([...defaultKeymap, ...historyKeymap]),
+      EditorView.lineWrapping,
+      EditorState.readOnly.of(onChange === undefined),
+      EditorView.contentAttributes.of({ "aria-label": label, tabindex: "0" }),
+      EditorView.updateListener.of(({ docChanged, transactions }) => {
+        const isExternal = transactions.some((change) => change.annotation(EXTERNAL_CHANGE));
+        if (docChanged && !isExternal) onChange?.(readText());
+      }),
+    ],
+  });
+  return {
+    setText(text) {
+      if (text === readText()) return;
+      newline = text.includes("\r\n") ? "\r\n" : "\n";
+      view.dispatch({
+        changes: { from: 0, to: view.state.doc.length, insert: text },
+        annotations: [EXTERNAL_CHANGE.of(true), Transaction.addToHistory.of(false)],
+      });
+    },
+    selectLine(line) {
+      const { doc } = view.state;
+      const { from, to } = doc.line(Math.min(line, doc.lines));
+      view.focus();
+      view.dispatch({ selection: { anchor: from, head: to }, scrollIntoView: true });
+    },
+    destroy: () => view.destroy(),
+  };
+}

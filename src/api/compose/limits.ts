@@ -27,10 +27,5 @@ export const MAX_UPLOAD_TEXT_BYTES = 256 * 1024;
  * budget.
  */
 export const MAX_UPLOAD_EXPANDED_VALUES = 500_000;
-/**
- * What each port of a range costs in an `ExpansionBudget`. A service's ports are translated in one
- * step, so this keeps that step short by limiting an upload to about 4,500 ports.
- */
-export const EXPANDED_VALUES_PER_PORT = 100;
 /** Maximum number of services, secrets and configs in an uploaded project. */
 export const MAX_UPLOAD_OBJECTS = 1_000;

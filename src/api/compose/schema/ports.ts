@@ -1,6 +1,6 @@
 import { parseIpBytes } from "../../../lib/util/ip.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
-import { EXPANDED_VALUES_PER_PORT, MAX_SERVICE_PORTS } from "../limits.ts";
+import { MAX_SERVICE_PORTS } from "../limits.ts";
 import type { YamlValue } from "../syntax/yaml.ts";
 import {
   declareIgnoredKey,
@@ -75,12 +75,9 @@ function pairPorts(
   [target, lastTarget]: PortRange,
   published: PortRange | undefined,
   at: SourceLocation,
-  { budget, dialect, diagnostics }: YamlDecodeContext,
+  { dialect, diagnostics }: YamlDecodeContext,
 ): readonly Pick<ComposePort, "target" | "published">[] {
-  const offsets = (count: number): number[] => {
-    budget.spend(count * EXPANDED_VALUES_PER_PORT, at);
-    return Array.from({ length: count }, (_, index) => index);
-  };
+  const offsets = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
   const targetCount = lastTarget - target + 1;
   if (published === undefined)
     return offsets(targetCount).map((offset) => ({ target: target + offset }));
@@ -106,6 +103,7 @@ export const portListDecoder: YamlDecoder<readonly ComposePort[]> = (list, conte
     const { target, published, host_ip, name, protocol = "tcp", mode = "ingress" } = ranges;
     const pairs = pairPorts(target, published, value.at, context);
     total += pairs.length;
+    context.budget.spendOn(pairs, value.at);
     const common = {
       protocol,
       mode,

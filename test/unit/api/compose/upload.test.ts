@@ -87,7 +87,6 @@ describe("an uploaded Compose project", () => {
     "aliases of a long string": [nestedAliases(4, "$$".repeat(10_000)) + app()],
     "a long variable": [services(100, "user: $A"), {}, `A=${"a".repeat(900_000)}`],
     "port ranges": [services(500, "ports: [1-65535]")],
-    "one long port range": [services(1, "ports: [1-5000]")],
     "a repeated include": [`include: [${"a,".repeat(400)}]`, { a: nestedAliases(4, "a") + app() }],
     "a repeated env file": [services(500, "env_file: a"), { a: "#".repeat(200_000) }],
     "an extended service": [

@@ -235,7 +235,8 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
     await cluster.shell(`kvorum backup get ${snapshot?.id.slice(0, 8)} cluster.snap
       kvorum snapshot restore cluster.snap`);
     const isWaiting = async (): Promise<boolean> =>
-      (await site.read("/v1/internal/ui/overview")).match(/is missing on node/g)?.length === 2;
+      (await site.read("/v1/internal/ui/overview")).match(/"Message": ?"[^"]*is missing on node/g)
+        ?.length === 2;
     await until("both workloads wait for their data", isWaiting, WAIT_MS, 200);
     for (const host of cluster.hosts) assert.equal(await host.engine("volume", "ls", "-q"), "");
   });

@@ -85,8 +85,8 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     await assertAccessible(page);
 
     await page.goto(getUiUrl(server, "dc1/services"));
-    await page.getByRole("link", { name: /Critical gpu Cannot be scheduled/ }).waitFor();
-    await page.getByRole("link", { name: /Critical broken/ }).waitFor();
+    await page.getByRole("link", { name: /Failing gpu Cannot be scheduled/ }).waitFor();
+    await page.getByRole("link", { name: /Failing broken/ }).waitFor();
   });
 
   it("charts the usage of a service and of a node, and loads the library on demand", async (t) => {
@@ -112,7 +112,7 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     }
     assert.ok(chunks.length > 0);
     await page
-      .getByRole("row", { name: /busy\.1 running s1 [\d.]+ cores? [\d.]+ [KM]iB/ })
+      .getByRole("row", { name: /busy\.1 Running s1 [\d.]+ cores? [\d.]+ [KM]iB/ })
       .waitFor();
     await page.getByRole("button", { name: "60 min" }).click();
     assert.match(page.url(), /window=60m/);

@@ -1,5 +1,6 @@
 import {
   booleanSchema,
+  list,
   nonNegativeIntSchema,
   oneOf,
   optional,
@@ -54,8 +55,20 @@ export interface ObjectWritePrivileges {
 
 /** The result of a write. `index` is the object's new `resourceVersion`. */
 export type ResourceWriteResult =
-  | { readonly kind: "stored" | "deleted"; readonly object: AnyKubeObject; readonly index: number }
-  | { readonly kind: "failed"; readonly failure: ApiFailure };
+  | {
+      readonly kind: "stored" | "deleted";
+      readonly object: AnyKubeObject;
+      readonly index: number;
+      readonly warnings?: readonly string[];
+    }
+  | {
+      readonly kind: "failed";
+      readonly failure: ApiFailure;
+      readonly warnings?: readonly string[];
+    };
+
+/** A write may wait for webhooks, each of which may take 30 seconds. */
+const ADMISSION_TIMEOUT_MS = 65_000;
 
 const target = record<ResourceTarget>({
   kind: (value, path) => {
@@ -130,23 +143,38 @@ export const RESOURCE_METHODS = {
   /**
    * Validates and stores an object. `seen` is the expected `modifyIndex` of the row, or 0 to create
    * the object. If `status` is true, only the object's status is written. Otherwise all fields
-   * except the status are written.
+   * except the status are written. `scale` tells webhooks that the client changed the `scale`
+   * subresource.
    */
-  "Kubernetes.Write": defineWriteMethod(
-    {
-      target,
-      object: unknownSchema,
-      seen: nonNegativeIntSchema,
-      status: booleanSchema,
-      dryRun: booleanSchema,
-    },
-    declareResponseType<ResourceWriteResult>(),
+  "Kubernetes.Write": {
+    ...defineWriteMethod(
+      {
+        target,
+        object: unknownSchema,
+        seen: nonNegativeIntSchema,
+        status: booleanSchema,
+        scale: optional(booleanSchema),
+        dryRun: booleanSchema,
+      },
+      declareResponseType<ResourceWriteResult>(),
+    ),
+    timeoutMs: ADMISSION_TIMEOUT_MS,
+  },
+  /** Converts custom objects to another version with their definition's webhook. */
+  "Kubernetes.Convert": defineLeaderQueryMethod(
+    { target, apiVersion: stringSchema, objects: list(unknownSchema) },
+    declareResponseType<
+      { readonly objects: readonly AnyKubeObject[] } | { readonly failure: ApiFailure }
+    >(),
   ),
   /** Deletes an object, or marks it as terminating. `evict` honors a pod's disruption budget. */
-  "Kubernetes.Delete": defineWriteMethod(
-    { target, deletion: deleteOptions, evict: booleanSchema, dryRun: booleanSchema },
-    declareResponseType<ResourceWriteResult>(),
-  ),
+  "Kubernetes.Delete": {
+    ...defineWriteMethod(
+      { target, deletion: deleteOptions, evict: booleanSchema, dryRun: booleanSchema },
+      declareResponseType<ResourceWriteResult>(),
+    ),
+    timeoutMs: ADMISSION_TIMEOUT_MS,
+  },
 } as const;
 
 /**

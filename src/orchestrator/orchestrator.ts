@@ -3,7 +3,7 @@ import { assert } from "../lib/util/assert.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { SerialQueue } from "../lib/util/serial-queue.ts";
-import type { AcmeSettings } from "../model/workload/index.ts";
+import type { AcmeSettings, StreamRequest } from "../model/workload/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../server/index.ts";
 import { NodeAdmissionQueue } from "./admissions.ts";
 import { NetworkAttachmentManager } from "./attachments.ts";
@@ -28,6 +28,7 @@ import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
 import { SpareCopyPlanner } from "./spare-copies.ts";
 import { startAcme } from "./start-acme.ts";
+import { openLocalStream } from "./streams/local.ts";
 import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
 import { VolumeTransferManager } from "./transfers/manager.ts";
@@ -68,6 +69,10 @@ export function createOrchestrator(
   const reports = new StatusReportBatcher(context);
   const logs = new TaskLogBroker(context.platform.clock);
   const relay = new StreamRelay(context.platform);
+  const kubernetes = {
+    ...context,
+    openStream: (request: StreamRequest) => openLocalStream(context, relay, request),
+  };
   const transfers = new VolumeTransferManager(context);
   const spareCopies = new SpareCopyPlanner(context.platform.clock);
   const deliveries = new DeliveryBroker(context.platform.clock, spareCopies);
@@ -160,18 +165,22 @@ export function createOrchestrator(
       controllers.start(term);
       transfers.run(term);
       spareCopies.start(context, term);
-      startKubernetesControllers(context, term, traffic);
+      startKubernetesControllers(kubernetes, term, traffic);
       autoscaler.start(term);
       if (options.acme) startAcme(context, term, { settings: options.acme, nodes: traffic });
     },
     control,
     async writeObject(request, privileges) {
       const { writeObject } = await import("./kubernetes/registry/index.ts");
-      return writeObject(context, request, privileges);
+      return writeObject(kubernetes, request, privileges);
     },
-    async deleteObject(request) {
+    async deleteObject(request, user) {
       const { deleteObject } = await import("./kubernetes/registry/index.ts");
-      return deleteObject(context, request);
+      return deleteObject(kubernetes, request, user);
+    },
+    async convertObjects(request) {
+      const { convertCustomObjects } = await import("./kubernetes/registry/index.ts");
+      return convertCustomObjects(kubernetes, request);
     },
     query: onceReady((method, request) => handleQuery(sources, method, request)),
     request: onceReady(createEngineAdapter({ ...sources, control })),

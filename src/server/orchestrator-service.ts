@@ -83,7 +83,13 @@ export interface OrchestratorService {
     request: MethodRequest<"Kubernetes.Write">,
     privileges: ObjectWritePrivileges,
   ): Promise<ResourceWriteResult>;
-  deleteObject(request: MethodRequest<"Kubernetes.Delete">): Promise<ResourceWriteResult>;
+  deleteObject(
+    request: MethodRequest<"Kubernetes.Delete">,
+    user?: ObjectWritePrivileges["user"],
+  ): Promise<ResourceWriteResult>;
+  convertObjects(
+    request: MethodRequest<"Kubernetes.Convert">,
+  ): Promise<MethodResponse<"Kubernetes.Convert">>;
   readonly query: WorkloadQueryClient;
   report(report: NodeReport): Promise<NodeReportResult>;
   /**

@@ -115,7 +115,8 @@ async function handle(
   if (isMetricsPath(path)) return readMetrics({ http, query, client, clock: options.clock });
   const route = parseRoute(path, rows);
   warnings.push(...listDeprecationWarnings(route.resource));
-  convertCustomObjects(client, route.resource);
+  client.onWarning = (message) => warnings.push(message);
+  convertCustomObjects(client, route);
   if (POD_STREAM_SUBRESOURCES.some((name) => name === route.subresource)) {
     const stream = await authorizePodStream(client, route, { message: http.req, query });
     http.respond = false;

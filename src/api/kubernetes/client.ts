@@ -20,7 +20,7 @@ import type {
   RpcBackend,
   TaskUsage,
 } from "../../model/index.ts";
-import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
+import type { AnyKubeObject, ApiFailure } from "../../model/kubernetes/index.ts";
 import {
   createForbiddenError,
   createNotFoundError,
@@ -52,6 +52,8 @@ export class ResourceClient {
   readonly token: string;
   /** Converts stored objects to the version of the request. It is set for custom resources. */
   convert = async (objects: readonly AnyKubeObject[]): Promise<readonly AnyKubeObject[]> => objects;
+  /** Receives the warnings of the leader and of webhooks about a write. */
+  onWarning: ((message: string) => void) | undefined;
   readonly #backend: RpcBackend;
   readonly #options: ReadOptions;
 
@@ -170,15 +172,36 @@ export class ResourceClient {
   write(request: Omit<MethodRequest<"Kubernetes.Write">, "options">): Promise<WriteOutcome> {
     const options = { datacenter: "", token: this.token };
     return explainDenial(request.target, "write", async () =>
-      toOutcome(await this.#backend.call("Kubernetes.Write", { ...request, options })),
+      this.#toOutcome(await this.#backend.call("Kubernetes.Write", { ...request, options })),
     );
   }
 
   delete(request: Omit<MethodRequest<"Kubernetes.Delete">, "options">): Promise<WriteOutcome> {
     const options = { datacenter: "", token: this.token };
     return explainDenial(request.target, "write", async () =>
-      toOutcome(await this.#backend.call("Kubernetes.Delete", { ...request, options })),
+      this.#toOutcome(await this.#backend.call("Kubernetes.Delete", { ...request, options })),
     );
+  }
+
+  /** Converts objects with their definition's webhook, which only the leader can call. */
+  async convertOnLeader(
+    target: ResourceTarget,
+    apiVersion: string,
+    objects: readonly AnyKubeObject[],
+  ): Promise<readonly AnyKubeObject[]> {
+    const options = { datacenter: "", token: this.token };
+    const result = await explainDenial(target, "read", async () =>
+      this.#backend.call("Kubernetes.Convert", { target, apiVersion, objects, options }),
+    );
+    if ("failure" in result) throw toStatusError(result.failure);
+    return result.objects;
+  }
+
+  #toOutcome(result: ResourceWriteResult): WriteOutcome {
+    for (const warning of result.warnings ?? []) this.onWarning?.(warning);
+    if (result.kind === "failed") throw toStatusError(result.failure);
+    const object = withResourceVersion(result.object, result.index);
+    return { object, isRemoved: result.kind === "deleted" };
   }
 
   async #convertRows(rows: readonly ResourceRow[]): Promise<readonly ResourceRow[]> {
@@ -206,14 +229,8 @@ export function withResourceVersion(object: AnyKubeObject, index: number): Versi
   return { ...object, metadata: { ...object.metadata, ...version } };
 }
 
-function toOutcome(result: ResourceWriteResult): WriteOutcome {
-  if (result.kind !== "failed")
-    return {
-      object: withResourceVersion(result.object, result.index),
-      isRemoved: result.kind === "deleted",
-    };
-  const { code, reason, message, details } = result.failure;
-  throw new StatusError(code, reason, message, details);
+function toStatusError({ code, reason, message, details }: ApiFailure): StatusError {
+  return new StatusError(code, reason, message, details);
 }
 
 async function explainDenial<T>(

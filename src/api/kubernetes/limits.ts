@@ -1,17 +1,11 @@
-/** Maximum size of a request body or of a patched object, as in Kubernetes. */
-export const MAX_BODY_BYTES = 3 * 1024 * 1024;
-/**
- * Maximum nesting depth of a request body. The deepest real objects are definitions of
- * custom resources, with about 45 levels.
- */
-export const MAX_BODY_DEPTH = 100;
+export {
+  JSON_CONTAINER_BYTES,
+  MAX_BODY_BYTES,
+  MAX_BODY_DEPTH,
+} from "../../model/kubernetes/schema/index.ts";
+
 /** Maximum number of items in any list in a request body. This limit bounds the cost of a merge. */
 export const MAX_LIST_ITEMS = 10_000;
-/**
- * The size that a YAML node or a copied empty object counts for against `MAX_BODY_BYTES`. Aliases
- * and patches then create about as many objects as a JSON body may have.
- */
-export const JSON_CONTAINER_BYTES = 30;
 /** Maximum number of fields and list items in a protobuf body, at all levels together. */
 export const MAX_PROTOBUF_VALUES = 100_000;
 /**

@@ -2,6 +2,8 @@ import { inputQueue } from "../../lib/platform/index.ts";
 import type { ResourceTarget } from "../../model/index.ts";
 import { formatTime, getResourceInfo } from "../../model/kubernetes/index.ts";
 import {
+  applyJsonPatch,
+  applyMergePatch,
   createBadRequestError,
   createConflictError,
   createInvalidObjectError,
@@ -19,7 +21,6 @@ import { waitForLocalDefinition } from "./custom/resources.ts";
 import { listNameConflictWarnings } from "./foreign-services.ts";
 import { MAX_FIELD_MANAGER_LENGTH, MAX_PATCH_ATTEMPTS, MAX_WARNINGS } from "./limits.ts";
 import { applyConfiguration } from "./merge/apply.ts";
-import { applyJsonPatch, applyMergePatch } from "./merge/json-patches.ts";
 import { type FieldManager, recordManagedFieldsUpdate } from "./merge/managed-fields.ts";
 import { applyStrategicPatch } from "./merge/strategic.ts";
 import { type ApiRequest, isDryRun, parseBoolQueryParam, parseEnumParam } from "./request.ts";
@@ -178,6 +179,7 @@ async function store(
     object,
     seen: Number(live?.metadata.resourceVersion ?? 0),
     status: subresource === "status",
+    scale: subresource === "scale",
     dryRun: isDryRun(query.getAll("dryRun")),
   });
   if (subresource === undefined) request.warnings.push(...listWarnings(outcome.object));

@@ -100,7 +100,8 @@ export function createOnDemandOrchestrator(
       return (await get()).control(method, request, checkHost);
     },
     writeObject: async (request, privileges) => (await load()).writeObject(request, privileges),
-    deleteObject: async (request) => (await load()).deleteObject(request),
+    deleteObject: async (request, user) => (await load()).deleteObject(request, user),
+    convertObjects: async (request) => (await load()).convertObjects(request),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,
     report: async (report) => (await get()).report(report),

@@ -54,6 +54,8 @@ function clusterScoped(group: string, plural: string): KindInfo {
   return { group, version: "v1", plural, namespaced: false };
 }
 
+const ADMISSION_GROUP = "admissionregistration.k8s.io";
+
 /** The built-in kinds. Their names are unique across groups. */
 export const RESOURCE_KINDS = {
   ConfigMap: namespaced("", "configmaps"),
@@ -71,6 +73,8 @@ export const RESOURCE_KINDS = {
   Secret: namespaced("", "secrets"),
   Service: namespaced("", "services"),
   ServiceAccount: namespaced("", "serviceaccounts"),
+  MutatingWebhookConfiguration: clusterScoped(ADMISSION_GROUP, "mutatingwebhookconfigurations"),
+  ValidatingWebhookConfiguration: clusterScoped(ADMISSION_GROUP, "validatingwebhookconfigurations"),
   CustomResourceDefinition: clusterScoped("apiextensions.k8s.io", "customresourcedefinitions"),
   ControllerRevision: namespaced("apps", "controllerrevisions"),
   DaemonSet: namespaced("apps", "daemonsets"),

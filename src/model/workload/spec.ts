@@ -97,6 +97,8 @@ export interface TaskSpec extends TaskOptions<ContainerSpec> {
   /** Incremented by each `--force`, which replaces tasks even if nothing else changed. */
   readonly ForceUpdate: number;
   readonly Runtime?: string;
+  /** The JSON of the Kubernetes pod template, if admission webhooks have changed it. */
+  readonly AdmittedTemplate?: string;
 }
 
 export interface ContainerSpec extends ContainerOptions {

@@ -27,6 +27,8 @@ import { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 import { type PortErrorSource, StoreIndex } from "./store-index.ts";
 import { INDEXES } from "./topics.ts";
+import type { WebhookContext } from "./webhooks/client.ts";
+import { TemplateReviewer } from "./webhooks/pod-templates.ts";
 import { WorkQueue } from "./work-queue.ts";
 
 /** A finished pass whose changes have not been committed yet. */
@@ -42,6 +44,8 @@ export class KubernetesController {
   readonly #wallClock: WallClockMonitor;
   readonly #index: StoreIndex;
   readonly #queue: WorkQueue;
+  readonly #wake: InterruptibleSleeper;
+  readonly #templates: TemplateReviewer;
   readonly #subscriptions = new Subscriptions();
   /** The topics that fired during the current update of the index. */
   readonly #fired = new Set<string>();
@@ -53,7 +57,7 @@ export class KubernetesController {
   #quietUntil = 0;
 
   constructor(
-    context: OrchestratorContext,
+    context: OrchestratorContext & WebhookContext,
     wallClock = new WallClockMonitor(context.platform.clock),
     ports?: PortErrorSource,
   ) {
@@ -70,13 +74,17 @@ export class KubernetesController {
       },
       ports,
     );
+    this.#wake = new InterruptibleSleeper(context.platform.clock);
+    this.#templates = new TemplateReviewer(context, (id) => {
+      this.#queue.add(id);
+      this.#wake.call();
+    });
     this.#queue.add(CLUSTER_ID);
   }
 
   /** Runs until the signal aborts, which must happen when the leadership term ends. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#context.platform;
-    const wake = new InterruptibleSleeper(clock);
+    const wake = this.#wake;
     signal.addEventListener("abort", wake.call);
     using _ports = this.#index.ports?.watchPortErrors((key) => {
       const [port, protocol = ""] = key.split("/");
@@ -139,7 +147,8 @@ export class KubernetesController {
   *#runPass(batch: ChangeBatch, id: string): Steps<PassResult | undefined> {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
-    const pass = new ReconcileContext(batch, this.#index, id);
+    const pass = new ReconcileContext(batch, this.#index, this.#templates, id);
+    if (batch.get(id) === undefined) this.#templates.forget(id);
     batch.beginPass();
     try {
       yield* reconcileObject(pass);

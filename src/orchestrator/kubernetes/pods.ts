@@ -19,6 +19,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import { evictTask, isTaskTerminal, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
+import { findAdmittedTemplate } from "./admitted-templates.ts";
 import { PROPAGATION_FINALIZERS } from "./garbage.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
 import {
@@ -149,8 +150,9 @@ function createPod(
   pass: ReconcileContext,
   task: TaskRow,
   name: string,
-  { controller, template }: PodOwnerAndTemplate,
+  { controller, template: original }: PodOwnerAndTemplate,
 ): Pod {
+  const template = findAdmittedTemplate(task.spec) ?? original;
   const hostname = task.spec.Instance?.Suffix === "ordinal" ? name : getOrdinalHostname(task);
   const spec = { ...applyPodDefaults(template.spec), ...(hostname && { hostname }) };
   const header = pass.buildHeader("Pod", name, {

@@ -25,6 +25,7 @@ import type { OwnedTable } from "./owned-rows.ts";
 import type { Steps } from "./steps.ts";
 import type { StoreIndex } from "./store-index.ts";
 import { INDEXES, type IndexKey, ROW_INDEXES, type SelectedKind, TOPICS } from "./topics.ts";
+import type { TemplateReviewer } from "./webhooks/pod-templates.ts";
 
 /** Tables in which each row is generated from a single Kubernetes object. */
 type DerivedTable = "secrets" | "configs" | "endpoints" | "routes";
@@ -39,12 +40,13 @@ export class ReconcileContext extends ObjectEditor {
   readonly kind: Kind | undefined;
   readonly name: string;
   readonly index: StoreIndex;
+  readonly templates: TemplateReviewer;
   readonly topics = new Set<string>();
   /** Unix time in milliseconds at which the object needs another pass even without a change. */
   due = Number.POSITIVE_INFINITY;
   readonly #initialSize: number;
 
-  constructor(batch: ChangeBatch, index: StoreIndex, id: string) {
+  constructor(batch: ChangeBatch, index: StoreIndex, templates: TemplateReviewer, id: string) {
     const [kind = "", namespace = "", ...nameParts] = id.split("/");
     const name = nameParts.join("/");
     super(batch, kind === "Namespace" ? name : namespace);
@@ -52,6 +54,7 @@ export class ReconcileContext extends ObjectEditor {
     this.kind = isResourceKind(kind) ? kind : undefined;
     this.name = name;
     this.index = index;
+    this.templates = templates;
     this.#initialSize = batch.size;
   }
 

@@ -1,4 +1,9 @@
-import type { AnyKubeObject, Kind, PersistentVolume } from "../../model/kubernetes/index.ts";
+import type {
+  AnyKubeObject,
+  Kind,
+  PersistentVolume,
+  WebhookConfigurationKind,
+} from "../../model/kubernetes/index.ts";
 import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
 import { isTaskTerminal } from "../plan/index.ts";
 import { findController } from "./objects.ts";
@@ -13,6 +18,7 @@ export type ListedKind =
   | SelectedKind
   | "ClusterRole"
   | "CustomResourceDefinition"
+  | WebhookConfigurationKind
   | "IngressClass"
   | "Service"
   | "StorageClass";
@@ -118,6 +124,8 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
     case "ClusterRole":
     case "CustomResourceDefinition":
     case "IngressClass":
+    case "MutatingWebhookConfiguration":
+    case "ValidatingWebhookConfiguration":
     case "StorageClass":
       return [INDEXES.kind(object.kind, "")];
     default:

@@ -13,6 +13,7 @@ import {
   type TaskSpec,
 } from "../../model/workload/index.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
+import { admitTemplate } from "./admitted-templates.ts";
 import { recordEvent, recordWarning } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
 import { hashValue, toObjectOwner } from "./objects.ts";
@@ -103,9 +104,16 @@ function* buildServiceSpec(
     yield* restoreServiceLinks(pass, TaskTemplate);
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
   }
-  const translated = yield* translatePod(pass, pod);
+  const admitted = admitTemplate(pass, object, pod);
+  if (admitted === undefined) return undefined;
+  const { mutated } = admitted;
+  const translated = yield* translatePod(pass, { ...pod, template: mutated ?? pod.template });
   if (translated === undefined) return undefined;
-  const TaskTemplate = { ...adjust(translated.TaskTemplate), ...REPLACEMENT_FIELDS[replace] };
+  const TaskTemplate = {
+    ...adjust(translated.TaskTemplate),
+    ...REPLACEMENT_FIELDS[replace],
+    ...(mutated && { AdmittedTemplate: JSON.stringify(mutated) }),
+  };
   return { ...header, ...translated, TaskTemplate };
 }
 

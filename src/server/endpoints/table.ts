@@ -245,7 +245,12 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     (await import("../access/kubernetes/task-tokens.ts")).issueTaskTokens(context, request),
   "Kubernetes.Write": (deps, request) =>
     requireOrchestrator(deps).writeObject(request, deps.context.access.getWritePrivileges(request)),
-  "Kubernetes.Delete": (deps, request) => requireOrchestrator(deps).deleteObject(request),
+  "Kubernetes.Convert": (deps, request) => requireOrchestrator(deps).convertObjects(request),
+  "Kubernetes.Delete": (deps, request) =>
+    requireOrchestrator(deps).deleteObject(
+      request,
+      deps.context.access.identify(request.options.token),
+    ),
   "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
   "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),
   "Notify.List": async ({ notifier }) => (await notifier.load()).list(),

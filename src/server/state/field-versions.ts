@@ -268,6 +268,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     "topologySpreadConstraints.minDomains",
     "topologySpreadConstraints.matchLabelKeys",
   ]),
+  ...declareKept(5, TASK_SPECS, ["AdmittedTemplate"]),
   "resources/object.spec.podSelector": [4, "keep"],
   "resources/object.spec.policyTypes": [4, "keep"],
   "resources/object.spec.ingress": [4, "keep"],

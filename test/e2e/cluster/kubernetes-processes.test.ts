@@ -11,6 +11,7 @@ import { createTempDirectory, RunningProgram, removeDirectory } from "../../supp
 import { findCurrentProgram, PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
+import { allowWithPatch, buildWebhook, createWebhookCredentials } from "../../support/webhooks.ts";
 import { transferLeadership } from "./upgrade-support.ts";
 
 const KUBECTL = findCurrentProgram("kubectl");
@@ -195,6 +196,52 @@ describe("a Deployment of processes on three servers with ACLs", { timeout: 600_
     await assert.rejects(kubectl("confined", "run shell --image=process -- id"), /host = "write"/);
     await assert.rejects(kubectl("confined", "exec deployment/web -- id"), /requires host access/);
     assert.equal(await kubectl("confined", "logs deployment/web"), "serving blue\n");
+  });
+
+  defineTest("calls a webhook behind a Service, whose patch cannot exceed the token", async () => {
+    const { caBundle, ...credentials } = await createWebhookCredentials("hook.shop.svc");
+    const response = allowWithPatch({ op: "add", path: "/spec/hostPID", value: true });
+    const script = `setInterval(() => process.kill(${process.pid}, 0), 500);
+      require("node:https").createServer(${JSON.stringify(credentials)}, async (request, reply) => {
+        const { uid } = (await require("node:stream/consumers").json(request)).request;
+        reply.end(JSON.stringify({ response: { uid, ...${JSON.stringify(response)} } }));
+      }).listen(process.env.PORT);`;
+    const container = {
+      name: "hook",
+      image: "process",
+      command: [process.execPath, "-e", script],
+      ports: [{ name: "https", containerPort: 8443 }],
+      readinessProbe: { tcpSocket: { port: 8443 }, timeoutSeconds: 30 },
+    };
+    const clientConfig = { service: { namespace: "shop", name: "hook" }, caBundle };
+    const objectSelector = { matchLabels: { run: "probe" } };
+    const metadata = { name: "hook", labels: { app: "hook" } };
+    const items = [
+      { apiVersion: "v1", kind: "Pod", metadata, spec: { containers: [container] } },
+      {
+        apiVersion: "v1",
+        kind: "Service",
+        metadata,
+        spec: { selector: metadata.labels, ports: [{ port: 443, targetPort: "https" }] },
+      },
+      {
+        apiVersion: "admissionregistration.k8s.io/v1",
+        kind: "MutatingWebhookConfiguration",
+        metadata,
+        webhooks: [buildWebhook(clientConfig, ["pods"], { objectSelector })],
+      },
+    ];
+    const manifest = join(directory, "hook.json");
+    writeFileSync(manifest, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
+    await assert.rejects(kubectl("shop", `create -f ${manifest}`), /mutatingwebhook.* forbidden/);
+    await kubectl("admin", `apply -f ${manifest}`);
+    await kubectl("shop", "wait --for=condition=Ready pod/hook --timeout=120s");
+    const probe = "run probe --image=busybox --dry-run=server -o jsonpath={.spec.hostPID}";
+    assert.equal(await kubectl("shop", probe), "true");
+    await assert.rejects(kubectl("confined", probe), /hostPID requires/);
+    await kubectl("shop", "delete pod/hook");
+    await assert.rejects(kubectl("shop", probe), /no endpoints available for service "hook"/);
+    await kubectl("admin", `delete --ignore-not-found -f ${manifest}`);
   });
 
   defineTest("finishes a rollout after the leader is killed", async (servers) => {

@@ -64,6 +64,11 @@ export function getFieldSchema(schema: JsonSchema, key: string): JsonSchema | un
   return getOwnEntry(properties, key) ?? (others === true ? ANY_SCHEMA : others || undefined);
 }
 
+/** Returns a schema's default, with the defaults of its own fields. */
+export function pruneDefault(schema: JsonSchema): unknown {
+  return new Pruner(false).prune(schema.default, schema, "");
+}
+
 function compileType(schema: JsonSchema): ValueType {
   if (schema.type === "object")
     return compileStruct(schema, schema["x-kubernetes-embedded-resource"] === true);
@@ -127,13 +132,13 @@ class Pruner {
   }
 
   /** `isInOpenList` is true for the items of a list that preserves unknown fields. */
-  #prune(value: unknown, schema: JsonSchema, path: string, isInOpenList = false): unknown {
+  prune(value: unknown, schema: JsonSchema, path: string, isInOpenList = false): unknown {
     const { items } = schema;
     if (Array.isArray(value) && items !== undefined) {
       const isOpen = isInOpenList || schema["x-kubernetes-preserve-unknown-fields"] === true;
       return value.map((item, at) => {
         const filled = item === null && !items.nullable ? (items.default ?? null) : item;
-        return this.#prune(filled, items, `${path}[${at}]`, isOpen);
+        return this.prune(filled, items, `${path}[${at}]`, isOpen);
       });
     }
     if (!isUnstructuredObject(value) || (schema.type ?? "object") !== "object") return value;
@@ -157,11 +162,11 @@ class Pruner {
         if (isOpen) fields.set(key, value);
         else this.unknownFields.push(prefix + key);
       } else if (value !== null || child.nullable)
-        fields.set(key, this.#prune(value, child, prefix + key));
+        fields.set(key, this.prune(value, child, prefix + key));
     }
     for (const [key, child] of this.#partial ? [] : Object.entries(schema.properties ?? {}))
       if (child.default !== undefined && child.default !== null && !fields.has(key))
-        fields.set(key, new Pruner(false).#prune(child.default, child, ""));
+        fields.set(key, pruneDefault(child));
     return Object.fromEntries(fields);
   }
 }

@@ -128,6 +128,8 @@ const taskSpec = record<TaskSpec>({
     record({ Service: nonEmptyStringSchema, Aliases: list(nonEmptyStringSchema) }),
   ),
   IsGateway: optionalBooleanSchema,
+  // Only the Kubernetes controllers set this field.
+  AdmittedTemplate: () => undefined,
 });
 
 const mode = record<ServiceMode>({

@@ -4,12 +4,10 @@ import { createConflictError, StatusError } from "../../../model/kubernetes/sche
 import type { WorkloadChange } from "../../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import type { WebhookContext } from "../webhooks/client.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
 
-export type RegistryContext = Pick<
-  OrchestratorContext,
-  "platform" | "view" | "write" | "logVersion"
->;
+export type RegistryContext = WebhookContext & Pick<OrchestratorContext, "write" | "logVersion">;
 
 /**
  * The changes to commit for a request. If `changes` is empty, nothing is written and the object

@@ -1,29 +1,47 @@
+import { TimeSlicer } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { findDefinition, getResource, type ResourceWriteResult } from "../../../model/index.ts";
+import {
+  findDefinition,
+  getResource,
+  type MethodRequest,
+  type MethodResponse,
+  type ResourceWriteResult,
+} from "../../../model/index.ts";
 import {
   type AnyKubeObject,
-  type CustomKind,
   type CustomResourceDefinition,
   type DefinitionVersion,
-  getDefinitionName,
   getServedNames,
+  isCustomKind,
+  type Kind,
 } from "../../../model/kubernetes/index.ts";
 import {
-  convertWithoutWebhook,
   createInvalidObjectError,
   createNotFoundError,
-  getCustomType,
   getNestedField,
+  getVersionSchema,
   omitFields,
   StatusError,
+  toObjectOrEmpty,
 } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { isTerminating, withMetadata } from "../objects.ts";
+import type { Admission } from "../webhooks/admission.ts";
+import { convertObjects } from "../webhooks/conversion.ts";
 import { planAndCommitWrite, type RegistryContext } from "./context.ts";
 import { prepareCreate, prepareStatusUpdate, prepareUpdate, withStatus } from "./prepare.ts";
+import type { ObjectCodec } from "./review-codec.ts";
 import { FieldErrorCollector } from "./validation/checker.ts";
 import { validateMetadata } from "./validation/common.ts";
-import { checkPreconditions, decodeInput, planUpdate, type WriteRequest } from "./write.ts";
+import { checkPreconditions, planUpdate, type WriteRequest } from "./write.ts";
+
+/** A mutated custom object and its stored predecessor, both in the version of the request. */
+interface CustomWrite {
+  readonly codec: ObjectCodec;
+  readonly admission: Admission;
+  readonly input: AnyKubeObject;
+  readonly before: AnyKubeObject | undefined;
+}
 
 /**
  * Validates a custom object in the version that the client sent, and stores it in the storage
@@ -31,46 +49,73 @@ import { checkPreconditions, decodeInput, planUpdate, type WriteRequest } from "
  */
 export async function writeCustomObject(
   context: RegistryContext,
-  kind: CustomKind,
   request: WriteRequest,
+  { codec, admission, input, before }: CustomWrite,
 ): Promise<ResourceWriteResult> {
   const { target, seen } = request;
-  const view = context.view();
-  const definition = requireDefinition(view, kind, seen === 0);
-  const { group, versions, names } = definition.spec;
-  const apiVersion = String(getNestedField(request.object, "apiVersion"));
-  const version = versions.find(({ name, served }) => served && `${group}/${name}` === apiVersion);
-  if (version === undefined) throw createNotFoundError(target);
-  const input = decodeInput(request.object, target, { apiVersion, type: getCustomType(version) });
-  const row = getResource(view.resources, kind, target.namespace, target.name);
-  checkPreconditions(view, request, input, row);
-  const before = row && convertWithoutWebhook(row.object, definition, version);
+  const { group, versions, names } = requireDefinition(
+    context.view(),
+    target.kind,
+    seen === 0,
+  ).spec;
+  const version = codec.getVersion();
   const object =
     before !== undefined && request.status
       ? prepareStatusUpdate(input, before)
       : prepareObject(context, version, input, before);
   const check = new FieldErrorCollector();
   validateMetadata(object, before, check.at("metadata"));
+  const { ValueValidator } = await import("./schemas/values.ts");
+  const schema = getVersionSchema(version);
+  const validator = new ValueValidator(schema);
+  const [value, stored] = [object, before].map((each) => each && { ...each, kind: names.kind });
+  await new TimeSlicer(context.platform.clock).drive(
+    validator.validate({ value, before: stored, schema, check }),
+  );
+  admission.warnings.push(...validator.warnings);
   if (check.errors.length > 0) throw createInvalidObjectError(target, check.errors, names.kind);
+  await admission.validate(object);
   const storage = versions.find((each) => each.storage) ?? version;
-  const stored = convertWithoutWebhook(object, definition, storage);
-  const result = await planAndCommitWrite(context, request, (current) => {
-    requireDefinition(current, kind, seen === 0);
-    const currentRow = getResource(current.resources, kind, target.namespace, target.name);
-    checkPreconditions(current, request, input, currentRow);
-    return planUpdate(stored, seen, currentRow);
+  const converted = await codec.convert(object, `${group}/${storage.name}`);
+  const result = await planAndCommitWrite(context, request, (view) => {
+    requireDefinition(view, target.kind, seen === 0);
+    const row = getResource(view.resources, target.kind, target.namespace, target.name);
+    checkPreconditions(view, request, input, row);
+    return planUpdate(converted, seen, row);
   });
   return result.kind === "failed" ? result : { ...result, object };
 }
 
+/** Converts stored objects for a server that is answering a read. */
+export async function convertCustomObjects(
+  context: RegistryContext,
+  { target: { kind }, objects, apiVersion }: MethodRequest<"Kubernetes.Convert">,
+): Promise<MethodResponse<"Kubernetes.Convert">> {
+  // Conversion reads only the metadata's fields, and stores nothing.
+  const inputs: readonly object[] = objects.map(toObjectOrEmpty).map((object) => ({
+    ...object,
+    kind,
+    metadata: toObjectOrEmpty(object["metadata"]),
+  }));
+  try {
+    const definition = requireDefinition(context.view(), kind, false);
+    return {
+      objects: await convertObjects(context, definition, inputs as AnyKubeObject[], apiVersion),
+    };
+  } catch (error) {
+    if (!(error instanceof StatusError)) throw error;
+    return { failure: error.failure };
+  }
+}
+
 function requireDefinition(
   view: WorkloadStateView,
-  kind: CustomKind,
+  kind: Kind,
   isCreating: boolean,
 ): CustomResourceDefinition {
-  const definition = findDefinition(view.resources, kind);
+  const definition = isCustomKind(kind) ? findDefinition(view.resources, kind) : undefined;
   if (definition === undefined || getServedNames(definition) === undefined)
-    throw createNotFoundError({ kind: "CustomResourceDefinition", name: getDefinitionName(kind) });
+    throw createNotFoundError({ kind, name: "" });
   if (isCreating && isTerminating(definition)) {
     const message = "create not allowed while custom resource definition is terminating";
     throw new StatusError(405, "MethodNotAllowed", message);

@@ -29,7 +29,7 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { PERMANENT_NAMESPACES } from "../objects.ts";
 import { planAndCommitWrite, type RegistryContext } from "./context.ts";
 
-type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
+export type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
 
 const PROPAGATION_FINALIZERS = {
   Orphan: ["orphan"],
@@ -43,7 +43,7 @@ const PROPAGATION_FINALIZERS = {
 const MAX_GRACE_SECONDS = 10 * 365 * 86_400;
 
 /** Removes an object, or marks it as terminating if a controller or finalizer has work to do. */
-export function deleteObject(
+export function commitDeletion(
   context: RegistryContext,
   request: DeleteRequest,
 ): Promise<ResourceWriteResult> {

@@ -1,2 +1,2 @@
-export { deleteObject } from "./delete.ts";
-export { writeObject } from "./requests.ts";
+export { convertCustomObjects } from "./custom-objects.ts";
+export { deleteObject, writeObject } from "./requests.ts";

@@ -38,12 +38,14 @@ const KINDS_WITH_GENERATION: readonly Kind[] = [
   "Ingress",
   "IngressClass",
   "Job",
+  "MutatingWebhookConfiguration",
   "NetworkPolicy",
   "Pod",
   "PodDisruptionBudget",
   "ReplicaSet",
   "ReplicationController",
   "StatefulSet",
+  "ValidatingWebhookConfiguration",
 ];
 const INITIAL_PHASES: Partial<Record<Kind, string>> = {
   Namespace: "Active",
@@ -97,7 +99,8 @@ export function bumpGenerationIfSpecChanged(
 ): AnyKubeObject {
   if (!KINDS_WITH_GENERATION.includes(object.kind)) return object;
   // A Deployment's annotations are copied to its ReplicaSets, so they count as part of its spec.
-  const paths = object.kind === "Deployment" ? ["spec", "metadata.annotations"] : ["spec"];
+  const paths =
+    object.kind === "Deployment" ? ["spec", "metadata.annotations"] : ["spec", "webhooks"];
   if (paths.every((path) => deepEqual(getNestedField(object, path), getNestedField(before, path))))
     return object;
   const generation = (before?.metadata.generation ?? 0) + 1;

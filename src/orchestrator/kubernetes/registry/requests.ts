@@ -1,20 +1,163 @@
-import type { ObjectWritePrivileges, ResourceWriteResult } from "../../../model/index.ts";
-import { EXTENSIONS_LOG_VERSION, isCustomKind } from "../../../model/kubernetes/index.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  getResource,
+  type ObjectWritePrivileges,
+  type ResourceWriteResult,
+} from "../../../model/index.ts";
+import {
+  type AnyKubeObject,
+  EXTENSIONS_LOG_VERSION,
+  findHostAccessSetting,
+  findPodSpec,
+  isCustomKind,
+  type Kind,
+} from "../../../model/kubernetes/index.ts";
+import { createForbiddenError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
 import { createUpgradeRequiredError } from "../../../server/state/index.ts";
+import { Admission, type ReviewCodec, type UserInfo } from "../webhooks/admission.ts";
+import { listMatchingWebhooks } from "../webhooks/matching.ts";
 import { type RegistryContext, reportFailure } from "./context.ts";
 import { writeCustomObject } from "./custom-objects.ts";
-import { type WriteRequest, writeBuiltInObject } from "./write.ts";
+import { commitDeletion, type DeleteRequest } from "./delete.ts";
+import { ObjectCodec } from "./review-codec.ts";
+import { checkPreconditions, planWrite, type WriteRequest, writeBuiltInObject } from "./write.ts";
 
-export function writeObject(
+const EXTENSION_KINDS: readonly Kind[] = [
+  "CustomResourceDefinition",
+  "MutatingWebhookConfiguration",
+  "ValidatingWebhookConfiguration",
+];
+
+/** Shows webhooks the `Eviction` for a pod. */
+const EVICTION_CODEC: ReviewCodec = {
+  show: async ({ metadata: { name, namespace } }) => ({
+    apiVersion: "policy/v1",
+    kind: "Eviction",
+    metadata: { name, namespace },
+  }),
+  restore: async (_patched, pod) => pod,
+};
+
+/**
+ * Passes an object through the mutating webhooks, validation and the validating webhooks, and
+ * stores it. The caller's privileges are checked against the mutated object.
+ */
+export async function writeObject(
   context: RegistryContext,
   request: WriteRequest,
   privileges: ObjectWritePrivileges,
 ): Promise<ResourceWriteResult> {
-  const { kind } = request.target;
-  return reportFailure(async () => {
-    if (kind === "CustomResourceDefinition" && context.logVersion() < EXTENSIONS_LOG_VERSION)
-      throw createUpgradeRequiredError(kind);
-    if (isCustomKind(kind)) return writeCustomObject(context, kind, request);
-    return writeBuiltInObject(context, request, privileges);
+  const { target, seen, status, scale, dryRun } = request;
+  const isExtension = EXTENSION_KINDS.includes(target.kind);
+  if ((isExtension || isCustomKind(target.kind)) && context.logVersion() < EXTENSIONS_LOG_VERSION)
+    throw createUpgradeRequiredError(target.kind);
+  let warnings: string[] = [];
+  const result = await reportFailure(async () => {
+    const codec = new ObjectCodec(
+      context,
+      target,
+      String(getNestedField(request.object, "apiVersion")),
+    );
+    const view = context.view();
+    const row = getResource(view.resources, target.kind, target.namespace, target.name);
+    const before = row && (await codec.convert(row.object));
+    const admission = new Admission(context, {
+      ...target,
+      operation: seen === 0 ? "CREATE" : "UPDATE",
+      subresource: (status && "status") || (scale && "scale") || undefined,
+      apiVersions: codec.apiVersions,
+      before,
+      dryRun,
+      user: privileges.user,
+      codec: scale ? codec.forScale() : codec,
+    });
+    warnings = admission.warnings;
+    if (!privileges.allowsHost) checkTemplateEdit(context, request, before);
+    const isPlain = !admission.hasWebhooks && !isExtension && codec.definition === undefined;
+    if (isPlain) return writeBuiltInObject(context, request, privileges);
+    const input = codec.decode(request.object);
+    checkPreconditions(view, request, input, row);
+    let object = await admission.mutate(input);
+    if (isCustomKind(target.kind))
+      return writeCustomObject(context, request, { codec, admission, input: object, before });
+    if (isExtension && !status) {
+      const { checkExtension } = await import("./schemas/extensions.ts");
+      object = await checkExtension(context.platform.clock, object, warnings);
+    }
+    const admitted = { ...request, object };
+    if (admission.hasWebhooks)
+      await admission.validate(planWrite(context, context.view(), admitted, privileges).object);
+    return writeBuiltInObject(context, admitted, privileges);
   });
+  return warnings.length === 0 ? result : { ...result, warnings };
+}
+
+/** Deletes or evicts an object, unless a webhook refuses. */
+export async function deleteObject(
+  context: RegistryContext,
+  request: DeleteRequest,
+  user?: UserInfo,
+): Promise<ResourceWriteResult> {
+  const { target, evict, dryRun } = request;
+  const object = getResource(
+    context.view().resources,
+    target.kind,
+    target.namespace,
+    target.name,
+  )?.object;
+  if (object === undefined) return commitDeletion(context, request);
+  let warnings: string[] = [];
+  const result = await reportFailure(async () => {
+    const codec = new ObjectCodec(context, target, object.apiVersion);
+    const subject = evict
+      ? ({
+          operation: "CREATE",
+          subresource: "eviction",
+          before: undefined,
+          codec: EVICTION_CODEC,
+        } as const)
+      : ({ operation: "DELETE", before: object, codec } as const);
+    const { apiVersions } = codec;
+    const admission = new Admission(context, { ...target, ...subject, apiVersions, dryRun, user });
+    warnings = admission.warnings;
+    if (!admission.hasWebhooks) return commitDeletion(context, request);
+    await admission.confirm(evict ? object : undefined);
+    // The webhooks have not seen an object that has taken the name meanwhile.
+    const deletion = { uid: object.metadata.uid, ...request.deletion };
+    return commitDeletion(context, { ...request, deletion });
+  });
+  return warnings.length === 0 ? result : { ...result, warnings };
+}
+
+/**
+ * Throws if a token without host access changes the labels or annotations of a pod template that
+ * has it. They tell a webhook which containers to inject, and those would have that access too.
+ */
+function checkTemplateEdit(
+  context: RegistryContext,
+  { target, object, status }: WriteRequest,
+  before: AnyKubeObject | undefined,
+): void {
+  const pod = before?.kind === "Pod" || status ? undefined : before && findPodSpec(before);
+  const setting = pod && findHostAccessSetting(pod.spec);
+  if (pod === undefined || setting === undefined) return;
+  const path = pod.path.replace(/spec$/, "metadata");
+  const isEdited = ["labels", "annotations"].some(
+    (key) =>
+      !deepEqual(
+        getNestedField(object, `${path}.${key}`),
+        getNestedField(before, `${path}.${key}`),
+      ),
+  );
+  const subject = { kind: "Pod", operation: "CREATE", apiVersions: ["v1"] } as const;
+  const webhooks = listMatchingWebhooks(
+    context.view().resources,
+    "MutatingWebhookConfiguration",
+    subject,
+  );
+  if (isEdited && webhooks.length > 0)
+    throw createForbiddenError(
+      target,
+      `changing ${path} requires a token with the ACL rule host = "write", because the pod has ${setting} and a webhook may add containers`,
+    );
 }

@@ -116,6 +116,7 @@ const METHODS = {
     Notify.DeleteSilence;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
+    Kubernetes.Convert;
     Kubernetes.Delete; Stream.Open; Internal.Overview; Usage.Services; Usage.Tasks;
     Usage.ServiceHistory; Service.Describe; Service.CountReplicas; Workload.Explain;
     Workload.ExplainPort; Cluster.Inventory; Service.SetRunState; Project.List;

@@ -51,6 +51,8 @@ export function buildRpcSample(
       seen: 0,
       access: "read",
       deletion: {},
+      apiVersion: "v1",
+      objects: [],
       ...{ secret: "other", agentId, host: "", port: 0 },
       target: { kind: "ConfigMap", namespace: "web", name: "web" },
     }),

@@ -268,6 +268,7 @@ const DEFAULTS: Required<Script> = {
   "Kubernetes.Allowed": () => ({ value: true, meta: META }),
   "Kubernetes.List": () => ({ value: { rows: [], index: 1 }, meta: META }),
   "Kubernetes.Changes": () => ({ value: { changes: [], index: 1 }, meta: META }),
+  "Kubernetes.Convert": () => ({ objects: [] }),
   "Kubernetes.Write": () => ({ kind: "failed", failure: { code: 404, reason: "", message: "" } }),
   "Kubernetes.Delete": () => ({ kind: "failed", failure: { code: 404, reason: "", message: "" } }),
   "Swarm.Active": () => ({ value: true, meta: { index: 2, lastContactMs: 0, knownLeader: true } }),

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { applyConfiguration } from "../../../../src/api/kubernetes/merge/apply.ts";
-import { applyJsonPatch } from "../../../../src/api/kubernetes/merge/json-patches.ts";
 import {
   type FieldManager,
   recordManagedFieldsUpdate,
@@ -9,6 +8,7 @@ import {
 import { applyStrategicPatch } from "../../../../src/api/kubernetes/merge/strategic.ts";
 import { runAllSteps } from "../../../../src/lib/util/steps.ts";
 import {
+  applyJsonPatch,
   getNestedField,
   getSchemaForKind,
   normalizeObject,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { deleteObject } from "../../../../src/orchestrator/kubernetes/registry/delete.ts";
+import { deleteObject } from "../../../../src/orchestrator/kubernetes/registry/index.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
 const CLAIM = "PersistentVolumeClaim";

@@ -9,19 +9,19 @@ const MAX_SHOWN_VALUE_LENGTH = 300;
 /** Collects validation errors for one field path. The messages match those of Kubernetes. */
 export class FieldErrorCollector {
   readonly errors: FieldError[];
-  readonly #path: string;
+  readonly path: string;
 
   constructor(path = "", errors: FieldError[] = []) {
-    this.#path = path;
+    this.path = path;
     this.errors = errors;
   }
 
   at(name: string): FieldErrorCollector {
-    return new FieldErrorCollector(this.#path === "" ? name : `${this.#path}.${name}`, this.errors);
+    return new FieldErrorCollector(this.path === "" ? name : `${this.path}.${name}`, this.errors);
   }
 
   item(key: number | string): FieldErrorCollector {
-    return new FieldErrorCollector(`${this.#path}[${key}]`, this.errors);
+    return new FieldErrorCollector(`${this.path}[${key}]`, this.errors);
   }
 
   /** Validates each item of the list in the field `name`. */
@@ -49,6 +49,10 @@ export class FieldErrorCollector {
     this.#add("FieldValueNotFound", `Not found: ${show(value)}`);
   }
 
+  duplicate(value: unknown): void {
+    this.#add("FieldValueDuplicate", `Duplicate value: ${show(value)}`);
+  }
+
   tooLong(maxBytes: number): void {
     this.#add("FieldValueTooLong", "Too long", `may not be more than ${maxBytes} bytes`);
   }
@@ -61,8 +65,7 @@ export class FieldErrorCollector {
 
   /** Records a duplicate error if the value is already in `seen`, and adds the value to `seen`. */
   unique(value: unknown, seen: Set<unknown>): void {
-    if (value !== undefined && seen.has(value))
-      this.#add("FieldValueDuplicate", `Duplicate value: ${show(value)}`);
+    if (value !== undefined && seen.has(value)) this.duplicate(value);
     seen.add(value);
   }
 
@@ -100,7 +103,7 @@ export class FieldErrorCollector {
 
   #add(reason: string, summary: string, detail?: string): void {
     const message = detail === undefined ? summary : `${summary}: ${detail}`;
-    this.errors.push({ field: this.#path, reason, message });
+    this.errors.push({ field: this.path, reason, message });
   }
 }
 

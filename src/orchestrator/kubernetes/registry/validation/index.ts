@@ -13,6 +13,7 @@ import {
   validatePersistentVolume,
   validateSecret,
 } from "./data.ts";
+import { validateDefinition, validateWebhookConfiguration } from "./extensions.ts";
 import { validateNetworkPolicy } from "./network-policy.ts";
 import { validateIngress, validateService } from "./networking.ts";
 import { validatePod } from "./pod.ts";
@@ -46,6 +47,7 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   ConfigMap: validateConfigMap,
   ControllerRevision: withImmutable("data"),
   CronJob: validateCronJob,
+  CustomResourceDefinition: validateDefinition,
   DaemonSet: validateDaemonSet,
   Deployment: validateDeployment,
   EndpointSlice: withImmutable("addressType"),
@@ -53,6 +55,7 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   Ingress: validateIngress,
   IngressClass: withImmutable("spec.controller"),
   Job: validateJob,
+  MutatingWebhookConfiguration: validateWebhookConfiguration,
   NetworkPolicy: validateNetworkPolicy,
   PersistentVolume: validatePersistentVolume,
   PersistentVolumeClaim: validateClaim,
@@ -66,6 +69,7 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   Service: validateService,
   StatefulSet: validateStatefulSet,
   StorageClass: withImmutable("provisioner", "parameters", "reclaimPolicy", "volumeBindingMode"),
+  ValidatingWebhookConfiguration: validateWebhookConfiguration,
 };
 
 /** Returns the errors of a normalized object. `before` is the stored version for an update. */

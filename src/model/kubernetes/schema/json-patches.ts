@@ -1,14 +1,11 @@
-import { applyPatch, type Operation, Pointer } from "rfc6902";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
-  createBadRequestError,
-  createRequestTooLargeError,
-  exceedsDepth,
-  isUnstructuredObject,
-  StatusError,
-  toObjectOrEmpty,
-} from "../../../model/kubernetes/schema/index.ts";
-import { JSON_CONTAINER_BYTES, MAX_BODY_BYTES, MAX_BODY_DEPTH } from "../limits.ts";
+  type PatchOperation,
+  resolvePointer,
+  tryPatchOperation,
+} from "../../../lib/util/json-patch.ts";
+import { createBadRequestError, createRequestTooLargeError, StatusError } from "./errors.ts";
+import { exceedsDepth, isUnstructuredObject, toObjectOrEmpty } from "./fields.ts";
+import { JSON_CONTAINER_BYTES, MAX_BODY_BYTES, MAX_BODY_DEPTH } from "./limits.ts";
 
 /** Applies a JSON merge patch (RFC 7386) without modifying its arguments. */
 export function applyMergePatch(original: unknown, patch: unknown): unknown {
@@ -35,7 +32,7 @@ export function applyJsonPatch(original: unknown, patch: unknown): unknown {
     if (operation.op === "copy") copiedBytes += measureCopy(root, operation.from);
     if (copiedBytes > MAX_BODY_BYTES)
       throw createRequestTooLargeError(`a patch may copy ${MAX_BODY_BYTES} bytes`);
-    const failure = tryOperation(root, operation);
+    const failure = tryPatchOperation(root, operation);
     if (failure !== undefined) {
       const { op, path } = toObjectOrEmpty(raw);
       throw new StatusError(
@@ -48,13 +45,13 @@ export function applyJsonPatch(original: unknown, patch: unknown): unknown {
   return root.document;
 }
 
-function parseOperation(raw: unknown, at: number): Operation {
+function parseOperation(raw: unknown, at: number): PatchOperation {
   const { op, path, from, value } = toObjectOrEmpty(raw);
   const hasOperand =
     op === "move" || op === "copy" ? isPointer(from) : op === "remove" || value !== undefined;
   if (!isPointer(path) || !hasOperand)
     throw createBadRequestError(`JSON patch operation ${at} is malformed`);
-  return { op, path: `/document${path}`, from: `/document${from ?? ""}`, value } as Operation;
+  return { op, path: `/document${path}`, from: `/document${from ?? ""}`, value } as PatchOperation;
 }
 
 /**
@@ -68,23 +65,10 @@ function isPointer(text: unknown): boolean {
 }
 
 function measureCopy(root: object, from: string): number {
-  const source: unknown = Pointer.fromJSON(from).get(root);
+  const source: unknown = resolvePointer(root, from);
   if (exceedsDepth(source, MAX_BODY_DEPTH)) return Number.POSITIVE_INFINITY;
   const json = JSON.stringify(source) ?? "";
   // An empty object takes far more memory than its two bytes.
   const containers = json.match(/\{\}|\[\]/g)?.length ?? 0;
   return json.length + containers * JSON_CONTAINER_BYTES;
-}
-
-/** Returns why the operation failed, or `undefined` if it succeeded. */
-function tryOperation(root: object, operation: Operation): string | undefined {
-  if (operation.op === "move" && operation.path.startsWith(`${operation.from}/`))
-    return "a value cannot be moved into itself";
-  try {
-    const [error] = applyPatch(root, [operation]);
-    if (error?.name === "MissingError") return "the path does not exist";
-    return error?.name === "TestError" ? "the value differs" : error?.message;
-  } catch (error) {
-    return getErrorMessage(error);
-  }
 }

@@ -1,0 +1,122 @@
+import type { ASTNode } from "@marcbachmann/cel-js";
+
+/** The macros that evaluate their arguments once for each item of their receiver. */
+const LOOPS: ReadonlySet<string> = new Set(["all", "exists", "exists_one", "filter", "map"]);
+/** The operators whose cost depends on the size of their operands. */
+const DEEP_OPERATORS: ReadonlySet<string> = new Set(["==", "!=", "in", "+"]);
+/** Calls whose cost does not depend on their operands, and receivers that are not values. */
+const CHEAP_CALLS: ReadonlySet<string> = new Set([
+  "size",
+  "type",
+  "dyn",
+  "bind",
+  "or",
+  "orValue",
+  "of",
+  "none",
+  "hasValue",
+  "value",
+]);
+const ESCAPES: Readonly<Record<string, string>> = {
+  underscores: "__",
+  dot: ".",
+  dash: "-",
+  slash: "/",
+};
+const RESERVED_WORD =
+  /^__(true|false|null|in|as|break|const|continue|else|for|function|if|import|let|loop|package|namespace|return|var|void|while)__$/;
+
+/**
+ * Prints a parsed CEL expression with calls that measure its cost, because the library has no cost
+ * limit. Also replaces what the library does differently from Kubernetes: `matches`, `has` and
+ * escaped field names. `cel.ts` defines the functions that start with an underscore.
+ */
+export class MeteredSource {
+  /** The variables that the expression reads. */
+  readonly variables = new Set<string>();
+  #nodes = 0;
+
+  print(node: ASTNode): string {
+    this.#nodes += 1;
+    switch (node.op) {
+      case "value":
+        return node.input.slice(node.start, node.end);
+      case "id":
+        this.variables.add(node.args);
+        return node.args;
+      case ".":
+      case ".?": {
+        const [parent, field] = [this.print(node.args[0]), unescapeField(node.args[1])];
+        if (field === node.args[1]) return `${parent}${node.op}${field}`;
+        return `${parent}[${node.op === "." ? "" : "?"}"${field}"]`;
+      }
+      case "[]":
+      case "[?]":
+        return `${this.print(node.args[0])}${node.op.slice(0, -1)}${this.print(node.args[1])}]`;
+      case "call":
+        return this.#printCall(node.args[0], node.args[1]);
+      case "rcall":
+        return this.#printMethodCall(node.args[0], node.args[1], node.args[2]);
+      case "list":
+        return `[${node.args.map((item) => this.print(item)).join(", ")}]`;
+      case "map":
+        return `{${node.args.map((pair) => pair.map((each) => this.print(each)).join(": ")).join(", ")}}`;
+      case "?:": {
+        const [condition, yes, no] = node.args.map((each) => this.print(each));
+        return `(${condition} ? ${yes} : ${no})`;
+      }
+      case "!_":
+      case "-_":
+        return `(${node.op.charAt(0)}${this.print(node.args)})`;
+      default: {
+        const isDeep = DEEP_OPERATORS.has(node.op);
+        const operands = node.args.map((each) => (isDeep ? this.#weigh(each) : this.print(each)));
+        return `(${operands.join(` ${node.op} `)})`;
+      }
+    }
+  }
+
+  #printCall(name: string, args: readonly ASTNode[]): string {
+    const [first] = args;
+    if (name === "has" && first?.op === ".")
+      return `_has(${this.print(first.args[0])}, "${unescapeField(first.args[1])}")`;
+    const printed = args.map((each) =>
+      CHEAP_CALLS.has(name) ? this.print(each) : this.#weigh(each),
+    );
+    return `${name === "matches" ? "_matches" : name}(${printed.join(", ")})`;
+  }
+
+  #printMethodCall(name: string, receiver: ASTNode, args: readonly ASTNode[]): string {
+    if (name === "matches") return this.#printCall(name, [receiver, ...args]);
+    if (receiver.op === "id" && receiver.args === "sets")
+      return this.#printCall(`_sets_${name}`, args);
+    const [variable, ...steps] = args;
+    if (LOOPS.has(name) && variable !== undefined) {
+      const range = `_iterate(${this.print(receiver)})`;
+      return `${range}.${name}(${this.print(variable)}, ${steps.map((step) => this.#printStep(step)).join(", ")})`;
+    }
+    const [target, ...printed] = [receiver, ...args].map((each) =>
+      CHEAP_CALLS.has(name) ? this.print(each) : this.#weigh(each),
+    );
+    return `${target}.${name}(${printed.join(", ")})`;
+  }
+
+  /** Prints the body of a loop, which is charged for each of its nodes in every iteration. */
+  #printStep(node: ASTNode): string {
+    const start = this.#nodes;
+    const body = this.print(node);
+    // The conditional fixes the order, whereas the library evaluates arguments from the right.
+    return `(_startStep(${this.#nodes - start}) ? _endStep(${body}) : dyn(false))`;
+  }
+
+  /** Prints an operand that is charged for its size. */
+  #weigh(node: ASTNode): string {
+    return node.op === "value" ? this.print(node) : `_weigh(${this.print(node)})`;
+  }
+}
+
+/** Reverses the escapes with which a rule names a field such as `x-y` or `namespace`. */
+function unescapeField(name: string): string {
+  const word = RESERVED_WORD.exec(name)?.[1];
+  return word ?? name.replace(/__(underscores|dot|dash|slash)__/g, (_, key) => ESCAPES[key] ?? "");
+}

@@ -1,0 +1,199 @@
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { Agent, type RequestOptions, request } from "node:https";
+import { Duplex } from "node:stream";
+import { connect } from "node:tls";
+import { inputQueue, readBoundedBody } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { checkJsonValueCount } from "../../../lib/util/json-size.ts";
+import { getResource, iterateResources } from "../../../model/index.ts";
+import {
+  listContainers,
+  matchesSelector,
+  TASK_ID_ANNOTATION,
+  type WebhookClientConfig,
+} from "../../../model/kubernetes/index.ts";
+import { exceedsDepth, MAX_BODY_DEPTH } from "../../../model/kubernetes/schema/index.ts";
+import type { StreamRequest, TaskStream } from "../../../model/workload/index.ts";
+import type { OrchestratorContext } from "../../../server/index.ts";
+import { isTerminating } from "../objects.ts";
+import {
+  IDLE_CONNECTION_TIMEOUT_MS,
+  MAX_IDLE_CONNECTIONS_PER_WEBHOOK,
+  MAX_RESPONSE_BYTES,
+  MAX_WEBHOOK_CALLS,
+} from "./limits.ts";
+
+export interface WebhookContext extends Pick<OrchestratorContext, "platform" | "view" | "logger"> {
+  /** Opens a stream to a task with the leader's own authority. */
+  readonly openStream?: (request: StreamRequest) => Promise<TaskStream>;
+}
+
+/** Reports that a webhook could not be reached, or that its response is malformed. */
+export class WebhookCallError extends Error {
+  override readonly name = "WebhookCallError";
+}
+
+type ServiceReference = NonNullable<WebhookClientConfig["service"]>;
+
+const clients = new WeakMap<WebhookContext, WebhookClient>();
+
+/** Posts a review to a webhook and returns the parsed response. Rejects with `WebhookCallError`. */
+export function callWebhook(
+  context: WebhookContext,
+  config: WebhookClientConfig,
+  review: object,
+  timeoutMs: number,
+): Promise<unknown> {
+  const client = clients.get(context) ?? new WebhookClient(context);
+  clients.set(context, client);
+  return client.call(config, review, timeoutMs);
+}
+
+/**
+ * A pool of connections to webhooks. It reaches a Service through a stream to one of its pods, so
+ * that the leader needs no route to the pod network.
+ */
+class WebhookClient extends Agent {
+  readonly #context: WebhookContext;
+  #calls = 0;
+
+  constructor(context: WebhookContext) {
+    super({
+      keepAlive: true,
+      maxFreeSockets: MAX_IDLE_CONNECTIONS_PER_WEBHOOK,
+      timeout: IDLE_CONNECTION_TIMEOUT_MS,
+    });
+    this.#context = context;
+  }
+
+  async call(config: WebhookClientConfig, review: object, timeoutMs: number): Promise<unknown> {
+    if (this.#calls >= MAX_WEBHOOK_CALLS)
+      throw new WebhookCallError(`${MAX_WEBHOOK_CALLS} calls to webhooks are in progress`);
+    this.#calls += 1;
+    const deadline = new AbortController();
+    const { signal } = deadline;
+    using _timer = this.#context.platform.clock.after(timeoutMs, () => deadline.abort());
+    try {
+      // A request that is still waiting for its connection does not react to the signal.
+      const bytes = await Promise.race([
+        this.#post(config, JSON.stringify(review), signal),
+        once(signal, "abort").then(() => Promise.reject(signal.reason)),
+      ]);
+      return await inputQueue.call(() => parseResponse(bytes));
+    } catch (error) {
+      crashOnBug(error);
+      const cause = signal.aborted
+        ? `no response within ${timeoutMs / 1000}s`
+        : getErrorMessage(error);
+      throw new WebhookCallError(`Post "${getUrl(config)}": ${cause}`);
+    } finally {
+      this.#calls -= 1;
+    }
+  }
+
+  /** Node calls this method when the pool has no idle connection for a request. */
+  override createConnection(
+    options: RequestOptions & { readonly service?: ServiceReference },
+    done: (error: unknown, socket?: Duplex) => void,
+  ): undefined {
+    const { service, host, port, servername, ca } = options;
+    const target = { host: host ?? "", port: Number(port), servername, ca };
+    const open = async () => connect({ ...target, ...(service && (await this.#dial(service))) });
+    open().then((socket) => done(null, socket), done);
+  }
+
+  async #post(config: WebhookClientConfig, body: string, signal: AbortSignal): Promise<Buffer> {
+    const { service, caBundle } = config;
+    const options = {
+      method: "POST",
+      headers: { "Content-Type": "application/json", Accept: "application/json" },
+      agent: this,
+      signal,
+      ...(service && { service }),
+      ...(caBundle && { ca: Buffer.from(caBundle, "base64") }),
+    };
+    const outgoing = request(getUrl(config), options).on("error", () => undefined);
+    let response: IncomingMessage;
+    try {
+      [response] = await once(outgoing.end(body), "response");
+    } catch (error) {
+      // The webhook may have closed an idle connection just before it was used again.
+      if (outgoing.reusedSocket && !signal.aborted) return this.#post(config, body, signal);
+      throw error;
+    }
+    try {
+      if (response.statusCode !== 200) throw new Error(`the status is ${response.statusCode}`);
+      const tooLarge = () => new Error(`the response exceeds ${MAX_RESPONSE_BYTES} bytes`);
+      return await readBoundedBody(response, { maxBytes: MAX_RESPONSE_BYTES, tooLarge });
+    } catch (error) {
+      outgoing.destroy();
+      throw error;
+    }
+  }
+
+  /** Returns a connection to a random ready pod of a Service, or the Service's external name. */
+  async #dial({
+    namespace,
+    name,
+    port,
+  }: ServiceReference): Promise<{ socket: Duplex } | { host: string }> {
+    const { view, openStream, platform } = this.#context;
+    const { resources } = view();
+    const spec = getResource(resources, "Service", namespace, name)?.object.spec;
+    if (spec === undefined) throw new Error(`service "${name}" not found`);
+    if (spec.externalName !== undefined) return { host: spec.externalName };
+    const { targetPort } = spec.ports?.find((each) => each.port === port) ?? {};
+    if (targetPort === undefined) throw new Error(`service "${name}" has no port ${port}`);
+    const selector = spec.selector && { matchLabels: spec.selector };
+    const requests: StreamRequest[] = [];
+    for (const { object: pod } of iterateResources(resources, "Pod", namespace)) {
+      const isReady = pod.status?.conditions?.some(
+        ({ type, status }) => type === "Ready" && status === "True",
+      );
+      if (!isReady || isTerminating(pod) || !matchesSelector(selector, pod.metadata.labels))
+        continue;
+      const declared = listContainers(pod.spec).flatMap(({ ports = [] }) => ports);
+      const named = declared.find((each) => each.name === targetPort)?.containerPort;
+      requests.push({
+        taskId: pod.metadata.annotations?.[TASK_ID_ANNOTATION] ?? "",
+        instance: { namespace, name: pod.metadata.name },
+        action: { kind: "connect", port: named ?? (Number(targetPort) || 0) },
+      });
+    }
+    const chosen = requests[platform.random.int(Math.max(1, requests.length))];
+    if (chosen === undefined || openStream === undefined)
+      throw new Error(`no endpoints available for service "${name}"`);
+    return { socket: toDuplex(await openStream(chosen)) };
+  }
+}
+
+function getUrl({ url = "", service }: WebhookClientConfig): string {
+  if (service === undefined) return url;
+  return `https://${service.name}.${service.namespace}.svc:${service.port}${service.path ?? ""}`;
+}
+
+function parseResponse(bytes: Buffer): unknown {
+  checkJsonValueCount(bytes);
+  const response: unknown = JSON.parse(bytes.toString());
+  if (exceedsDepth(response, MAX_BODY_DEPTH)) throw new Error("the response is nested too deeply");
+  return response;
+}
+
+function toDuplex(stream: TaskStream): Duplex {
+  return new Duplex({
+    read() {
+      stream.receive().then(
+        (frame) => this.push(frame?.kind === "data" ? frame.data : null),
+        (error) => this.destroy(error),
+      );
+    },
+    write(data, _encoding, done) {
+      void stream.send([{ kind: "data", data }]).then(() => done());
+    },
+    destroy(error, done) {
+      void stream.close().then(() => done(error));
+    },
+  });
+}

@@ -1,0 +1,280 @@
+import assert from "node:assert/strict";
+import { after, afterEach, before, describe, it } from "node:test";
+import {
+  getNestedField,
+  toArrayOrEmpty,
+  toObjectOrEmpty,
+} from "../../../../src/model/kubernetes/schema/index.ts";
+import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import {
+  APPS,
+  buildDeployment,
+  buildPodSpec,
+  CORE,
+  TestApi,
+} from "../../../support/kubernetes-api.ts";
+import { until } from "../../../support/until.ts";
+import {
+  ADMISSION,
+  allowWithPatch,
+  buildWebhook,
+  DEFINITIONS,
+  WebhookServer,
+} from "../../../support/webhooks.ts";
+import { TestCluster } from "../../server/cluster.ts";
+
+const MUTATING = `${ADMISSION}/mutatingwebhookconfigurations`;
+const VALIDATING = `${ADMISSION}/validatingwebhookconfigurations`;
+const OPEN_SCHEMA = {
+  openAPIV3Schema: { type: "object", "x-kubernetes-preserve-unknown-fields": true },
+};
+
+let cluster: TestCluster;
+let api: TestApi;
+let hooks: WebhookServer;
+before(async () => {
+  cluster = await TestCluster.start(1, undefined, { orchestrator: createOrchestrator });
+  api = await TestApi.start(cluster.leader);
+  hooks = await WebhookServer.start();
+});
+after(async () => {
+  hooks[Symbol.dispose]();
+  await api[Symbol.asyncDispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+/** Defines a kind with the versions v1 and v2 in the group example.com, and returns its plural. */
+async function define(kind: string, spec: object = {}): Promise<string> {
+  const plural = `${kind.toLowerCase()}s`;
+  const versions = ["v1", "v2"].map((name) => ({
+    name,
+    served: true,
+    storage: name === "v1",
+    schema: OPEN_SCHEMA,
+  }));
+  await api.create(DEFINITIONS, {
+    metadata: { name: `${plural}.example.com` },
+    spec: { group: "example.com", scope: "Namespaced", names: { plural, kind }, versions, ...spec },
+  });
+  return plural;
+}
+
+const getPath = (plural: string, version = "v1", namespace = "default"): string =>
+  `/apis/example.com/${version}/namespaces/${namespace}/${plural}`;
+const waitUntilGone = (path: string) =>
+  until(`${path} is gone`, async () => (await api.send("GET", path)).status === 404);
+const listItems = async (path: string) => toArrayOrEmpty((await api.send("GET", path)).at("items"));
+
+/** Creates an object that belongs to `owner`. */
+async function createOwned(path: string, name: string, owner?: unknown): Promise<unknown> {
+  const { apiVersion, kind, metadata } = toObjectOrEmpty(owner);
+  const { name: ownerName, uid } = toObjectOrEmpty(metadata);
+  const ownerReferences = owner ? [{ apiVersion, kind, name: ownerName, uid }] : [];
+  return (await api.create(path, { metadata: { name, ownerReferences } })).body;
+}
+
+describe("custom resources", () => {
+  it("may have the kind of a built-in resource, and are watched in any version", async () => {
+    await define("Service");
+    const next = await api.watchEvents(getPath("services", "v2"), "");
+    await api.create(getPath("services"), { metadata: { name: "a" }, spec: { ports: "none" } });
+    const { object } = await next();
+    assert.deepEqual(
+      ["apiVersion", "kind", "spec.ports"].map((path) => getNestedField(object, path)),
+      ["example.com/v2", "Service", "none"],
+    );
+    assert.equal((await api.send("GET", `${CORE}/services/a`)).status, 404);
+    assert.equal((await api.send("GET", "/apis/example.com")).at("preferredVersion.version"), "v2");
+  });
+
+  it("are served only once no other definition holds their names", async () => {
+    await define("First", { names: { plural: "firsts", kind: "First", shortNames: ["x"] } });
+    await define("Second", { names: { plural: "seconds", kind: "Second", shortNames: ["x"] } });
+    assert.equal((await api.send("GET", getPath("seconds"))).status, 404);
+    await api.send("DELETE", `${DEFINITIONS}/firsts.example.com`);
+    await until(
+      "it is served",
+      async () => (await api.send("GET", getPath("seconds"))).status === 200,
+    );
+  });
+
+  it("are collected through built-in and cluster-scoped owners when their definition is deleted", async () => {
+    await define("Region", { scope: "Cluster" });
+    await define("Leaf");
+    const region = await createOwned("/apis/example.com/v1/regions", "root");
+    const middle = await createOwned(`${CORE}/configmaps`, "middle", region);
+    await createOwned(getPath("leafs"), "leaf", middle);
+    await createOwned(getPath("leafs"), "kept");
+    await api.send("DELETE", `${DEFINITIONS}/regions.example.com`);
+    await waitUntilGone(`${getPath("leafs")}/leaf`);
+    await waitUntilGone(`${DEFINITIONS}/regions.example.com`);
+    assert.equal((await listItems(getPath("leafs"))).length, 1);
+  });
+
+  it("hold back their namespace and definition until their finalizers are removed", async () => {
+    const path = getPath(await define("Lock"), "v1", "locked");
+    const holders = ["/api/v1/namespaces/locked", `${DEFINITIONS}/locks.example.com`];
+    await api.create("/api/v1/namespaces", { metadata: { name: "locked" } });
+    await api.create(path, { metadata: { name: "a", finalizers: ["example.com/hold"] } });
+    for (const holder of holders) await api.send("DELETE", holder);
+    await until("the object is terminating", async () =>
+      Boolean((await api.send("GET", `${path}/a`)).at("metadata.deletionTimestamp")),
+    );
+    assert.equal(
+      (await api.send("POST", getPath("locks"), { metadata: { name: "b" } })).status,
+      405,
+    );
+    for (const holder of holders) assert.equal((await api.send("GET", holder)).status, 200);
+    await api.patch(`${path}/a`, { metadata: { finalizers: null } });
+    for (const holder of holders) await waitUntilGone(holder);
+  });
+
+  it("are converted by their webhook, whose failure affects only the other versions", async () => {
+    let isBroken = false;
+    const clientConfig = hooks.serve((at) => ({
+      result: isBroken ? { status: "Failure", message: "broken" } : { status: "Success" },
+      convertedObjects: toArrayOrEmpty(at("objects"))
+        .map(toObjectOrEmpty)
+        .map(({ cm, mm, ...rest }) => ({
+          ...rest,
+          apiVersion: at("desiredAPIVersion"),
+          ...(cm === undefined ? { cm: Number(mm) / 10 } : { mm: Number(cm) * 10 }),
+        })),
+    }));
+    const webhook = { clientConfig, conversionReviewVersions: ["v1"] };
+    await define("Rod", { conversion: { strategy: "Webhook", webhook } });
+    await api.create(getPath("rods", "v2"), { metadata: { name: "a" }, mm: 20 });
+    assert.equal(
+      (await api.patch(`${getPath("rods", "v2")}/a`, { mm: 30 })).at("metadata.generation"),
+      2,
+    );
+    assert.equal(getNestedField((await listItems(getPath("rods", "v2")))[0], "mm"), 30);
+    isBroken = true;
+    assert.match(
+      String((await api.send("GET", `${getPath("rods", "v2")}/a`)).at("message")),
+      /conversion webhook .* broken/,
+    );
+    assert.equal((await api.send("GET", `${getPath("rods")}/a`)).at("cm"), 3);
+  });
+});
+
+describe("admission webhooks", () => {
+  const configure = (path: string, ...webhooks: readonly object[]) =>
+    api.create(path, { metadata: { name: "test" }, webhooks });
+  const createMap = (name: string, labels: object = {}, query = "") =>
+    api.send("POST", `${CORE}/configmaps${query}`, { metadata: { name, labels }, data: { n: "" } });
+  afterEach(async () => {
+    for (const path of [MUTATING, VALIDATING]) await api.send("DELETE", path);
+  });
+
+  it("mutate in order, are reinvoked if needed, and validate the result", async () => {
+    const append = (text: string) =>
+      hooks.serve((at) =>
+        allowWithPatch({ op: "add", path: "/data/n", value: at("object.data.n") + text }),
+      );
+    await configure(
+      MUTATING,
+      buildWebhook(append("a"), ["configmaps"], {
+        name: "a.example.com",
+        reinvocationPolicy: "IfNeeded",
+      }),
+      buildWebhook(append("b"), ["configmaps"]),
+    );
+    const judge = hooks.serve((at) => ({
+      allowed: at("dryRun"),
+      status: { code: 403, message: `saw ${at("object.data.n")}` },
+      warnings: ["careful"],
+    }));
+    await configure(VALIDATING, buildWebhook(judge, ["configmaps"]));
+    const dryRun = await createMap("order", {}, "?dryRun=All");
+    assert.deepEqual([dryRun.at("data.n"), dryRun.warnings], ["aba", '299 - "careful"']);
+    const denied = await createMap("order");
+    assert.deepEqual(
+      [denied.status, denied.at("message")],
+      [403, 'admission webhook "hook.example.com" denied the request: saw aba'],
+    );
+  });
+
+  it("see only what their rules, selectors and conditions match", async () => {
+    const deny = hooks.serve(() => ({ allowed: false }));
+    await configure(
+      VALIDATING,
+      buildWebhook(deny, ["configmaps"], {
+        objectSelector: { matchLabels: { checked: "yes" } },
+        namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": "default" } },
+        matchConditions: [{ name: "not-exempt", expression: "request.name != 'exempt'" }],
+      }),
+    );
+    const replies = [
+      await createMap("plain"),
+      await createMap("exempt", { checked: "yes" }),
+      await createMap("checked", { checked: "yes" }),
+    ];
+    assert.deepEqual(
+      replies.map(({ status }) => status),
+      [201, 201, 400],
+    );
+    assert.equal((await api.send("DELETE", `${CORE}/configmaps/exempt`)).status, 200);
+  });
+
+  it("follow their failure policy, and can be removed even if they match everything", async () => {
+    await createMap("guarded");
+    const rules = [{ operations: ["*"], apiGroups: ["*"], apiVersions: ["*"], resources: ["*/*"] }];
+    const { url } = hooks.serve(() => ({ allowed: true }));
+    await configure(VALIDATING, buildWebhook({ url }, [], { rules }));
+    const untrusted = await api.send("DELETE", `${CORE}/configmaps/guarded`);
+    assert.match(String(untrusted.at("message")), /failed calling webhook .*certificate/);
+    assert.equal((await api.send("DELETE", `${VALIDATING}/test`)).status, 200);
+    const silent = hooks.serve(() => undefined);
+    await configure(
+      VALIDATING,
+      buildWebhook(silent, ["configmaps"], { failurePolicy: "Ignore", timeoutSeconds: 1 }),
+    );
+    assert.equal((await createMap("ignored")).status, 201);
+  });
+
+  it("inject a container into a workload's pods with one call per revision", async () => {
+    let calls = 0;
+    const injector = hooks.serve(() => {
+      calls += 1;
+      return allowWithPatch({
+        op: "add",
+        path: "/spec/containers/-",
+        value: { name: "agent", image: "agent" },
+      });
+    });
+    await configure(MUTATING, buildWebhook(injector, ["pods"]));
+    await api.create(
+      `${APPS}/deployments`,
+      buildDeployment("injected", buildPodSpec(), { replicas: 2 }),
+    );
+    const path = `${CORE}/pods?labelSelector=app=injected`;
+    await until("both pods exist", async () => (await listItems(path)).length === 2);
+    const callsForRevision = calls;
+    await api.patch(`${APPS}/deployments/injected/scale`, { spec: { replicas: 3 } });
+    await until("the third pod exists", async () => (await listItems(path)).length === 3);
+    assert.equal(calls, callsForRevision);
+    for (const pod of await listItems(path))
+      assert.equal(toArrayOrEmpty(getNestedField(pod, "spec.containers")).length, 2);
+    const tasks = [...cluster.leader.state.workloads.view().tasks.entries()];
+    assert.deepEqual(
+      tasks.map(([, { spec }]) => spec.Sidecars?.[0]?.Image),
+      ["agent", "agent", "agent"],
+    );
+  });
+
+  it("cannot give a workload's pods host access, and stop blocking it once they are removed", async () => {
+    const escalate = hooks.serve(() =>
+      allowWithPatch({ op: "add", path: "/spec/hostPID", value: true }),
+    );
+    await configure(MUTATING, buildWebhook(escalate, ["pods"]));
+    await api.create(`${APPS}/deployments`, buildDeployment("confined"));
+    await until("the refusal is reported", async () =>
+      JSON.stringify(await listItems(`${CORE}/events`)).includes("a webhook added hostPID"),
+    );
+    const path = `${CORE}/pods?labelSelector=app=confined`;
+    assert.deepEqual(await listItems(path), []);
+    await api.send("DELETE", `${MUTATING}/test`);
+    await until("the pod exists", async () => (await listItems(path)).length === 1);
+  });
+});

@@ -7,6 +7,7 @@ import {
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
 import type { EngineApiClient } from "./engine-api.ts";
+import { TaskErrorReporter } from "./task-errors.ts";
 import { checkUpdateStopped } from "./update-outcome.ts";
 
 /** Polling interval. Matches Docker. */
@@ -43,6 +44,7 @@ export async function waitForServiceConvergence(
   };
   // Loaded lazily, because most commands never wait.
   const { realClock } = await import("../../lib/platform/index.ts");
+  const errors = new TaskErrorReporter(api, terminal);
   let since: number | undefined;
   for (;;) {
     const service = await api.inspect("/services", id);
@@ -68,6 +70,7 @@ export async function waitForServiceConvergence(
       else terminal.error(`${end.text}${formatLatestTaskError(tasks)}`);
       return end.code;
     }
+    await errors.report(tasks);
     const isRollingBack = !isRollback && service.UpdateStatus?.State === "rollback_started";
     if (isRollingBack) report("rollback", service.UpdateStatus?.Message ?? "");
     const slots = newestBySlot(tasks.filter((task) => task.DesiredState === "running"));

@@ -83,7 +83,7 @@ export const serviceLogsCommand: DockerCommand = {
  * Splits a log response into one frame per line. The response for a service with a TTY is plain
  * text, so it does not begin with a stream ID.
  */
-async function* readLogFrames(
+export async function* readLogFrames(
   chunks: AsyncIterable<Buffer>,
 ): AsyncGenerator<readonly DockerStreamFrame[]> {
   const reader = new DockerFrameReader();

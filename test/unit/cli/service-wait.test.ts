@@ -38,7 +38,7 @@ async function update(spec: object, polls: readonly Poll[]) {
       { request: TASKS, answer: JSON.stringify(poll.tasks) },
       ...Object.entries(poll.more ?? {}).map(([request, response]) => ({
         request,
-        answer: JSON.stringify(response),
+        answer: `${JSON.stringify(response)}\n`,
       })),
     ]),
   ];
@@ -109,6 +109,20 @@ describe("waiting for a service", () => {
       polls,
     );
     assert.equal(code, 1);
+  });
+
+  it("prints a repeated task error once, with the task's last log lines", async () => {
+    const tasks = ["t1", "t2"].map((ID) => ({ ...failed, ID }));
+    const more = { "GET /v1/engine/tasks/t1/logs?stderr=1&stdout=1&tail=5": "no such file" };
+    const running = { Slot: 1, DesiredState: "running", Status: { State: "running" } };
+    const { err } = await update(
+      { Mode: { Replicated: { Replicas: 1 } }, UpdateConfig: { Monitor: 0 } },
+      [
+        { service: {}, tasks, more },
+        { service: {}, tasks: [...tasks, running] },
+      ],
+    );
+    assert.equal(err, 'task failed: non-zero exit (3)\n  | "no such file"\n');
   });
 
   it("recognizes an update that is paused after its canaries, regardless of the status message", async () => {

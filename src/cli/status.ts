@@ -25,7 +25,6 @@ export const statusCommand: Command = {
       help: "Output format. Defaults to text.",
     },
     { name: "json", kind: "bool", help: "The same as -format=json." },
-    { name: "service", kind: "string", help: "Shows only the problems of this service." },
   ],
   flagErrorExitCode: UNKNOWN,
   async run(flags, terminal) {
@@ -37,8 +36,7 @@ export const statusCommand: Command = {
     }
     let verdict: Verdict = "unknown";
     await withApiClient({ flags, terminal, errorPrefix: "UNKNOWN" }, async (client) => {
-      const query = { ...client.readQuery, service: flags.string("service") || undefined };
-      const options = { query, timeoutMs: TIMEOUT_MS };
+      const options = { query: client.readQuery, timeoutMs: TIMEOUT_MS };
       const { body } = await client.ask("GET", "/v1/internal/ui/overview", options);
       const overview = JSON.parse(body.toString("utf8")) as ClusterOverview;
       verdict = judge(overview);

@@ -14,7 +14,8 @@ import { FAST_ELECTION_HCL, Host } from "./host.ts";
 const KUBECTL = findCurrentProgram("kubectl") ?? "";
 const missing = missingForEngine() ?? (KUBECTL === "" ? "kubectl" : undefined);
 const ACCOUNT_DIRECTORY = "/var/run/secrets/kubernetes.io/serviceaccount";
-const LIST = "kubectl --request-timeout=20s get configmaps -o name";
+// With `--request-timeout`, kubectl would not use the pod's token.
+const LIST = "timeout 30 kubectl get configmaps -o name";
 const ROOT_CA = "configmap/kube-root-ca.crt";
 
 /** Builds a pod that has this machine's kubectl, and the libraries that it needs. */
@@ -131,7 +132,7 @@ describe("the Kubernetes API inside pods, on three servers", { timeout: 400_000 
     );
     await untilPrints("client", whoAmI("/vault/token"), /Unauthorized|not enabled/);
     const token = await kubectl("create token app --duration=10m");
-    assert.equal(await kubectl(`--token=${token} auth can-i list pods`), "yes");
+    assert.match(await kubectl(`--token=${token.trim()} auth can-i list pods`), /^yes/);
   });
 
   clusterTest("applies egress policies to the Service", async () => {

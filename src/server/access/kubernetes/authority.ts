@@ -177,7 +177,7 @@ export class KubernetesAuthority {
 }
 
 function describeLimit({ description }: AclHolder): string {
-  return `${description} can write to the account's namespace, and an account gets no more access than that token or policy`;
+  return `${description} can write to the account's namespace, and the account gets no more access than that`;
 }
 
 function digest(text: string): Buffer {

@@ -1,4 +1,5 @@
-import { memoizeByObject } from "../../../lib/util/memoize.ts";
+import { diffTrees } from "../../../lib/util/cow-diff.ts";
+import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { type AclGrants, type Authorizer, AuthorizerFactory } from "../../../model/acl/index.ts";
 import { type AclTokenRow, getResource } from "../../../model/index.ts";
 import type { StateStore } from "../../state/index.ts";
@@ -8,7 +9,7 @@ import type { ServerAclSettings } from "../tokens.ts";
 
 /** The permissions of some ACL tokens, or of a policy that no token has at the moment. */
 export interface AclHolder {
-  /** Names one of the tokens or the policy, for messages. */
+  /** Names the policies, for messages. */
   readonly description: string;
   readonly authorizer: Authorizer;
 }
@@ -20,25 +21,33 @@ interface NamespaceLimits {
   readonly allowsHost: boolean;
 }
 
+/** The tokens with the same policies and roles, which have the same access to Kubernetes objects. */
+interface TokenGroup {
+  readonly sample: AclTokenRow;
+  size: number;
+  /** The state of the policies and roles from which the remaining fields were computed. */
+  version?: string;
+  policyIds: readonly string[];
+  /** Absent if the rules do not concern Kubernetes. */
+  holder?: AclHolder | undefined;
+}
+
 const NAMESPACE_RULE = /kubernetes_namespace/i;
 const RELEVANT_RULE = /kubernetes_namespace|operator/i;
 
-/** Tokens with the same links have the same access to Kubernetes objects. */
-const getLinks = memoizeByObject(({ policies, roles, legacyRules, legacyType }: AclTokenRow) => ({
-  key: [legacyType, legacyRules, ...[...policies, ...roles].map(({ id }) => id)].join(),
-}));
-
-/** Finds the ACL tokens that control a namespace, if ACLs deny by default. */
+/**
+ * Finds the ACL tokens that control a namespace, if ACLs deny by default. A new token with the same
+ * policies as another one, as from a login, costs constant time.
+ */
 export class TenantIndex {
   readonly #state: StateStore;
   readonly #datacenter: string;
   readonly #authorizers: AuthorizerFactory;
-  /** The holder for each set of links, or `undefined` if its rules are irrelevant. */
-  #byLinks = new Map<string, AclHolder | undefined>();
+  readonly #groups = new Map<string, TokenGroup>();
   readonly #byNamespace = new Map<string, NamespaceLimits>();
   #holders: readonly AclHolder[] = [];
   #policyVersion = "";
-  #tokenIndex = -1;
+  #tokens = new CowTree<AclTokenRow>().freeze();
 
   constructor(state: StateStore, settings: ServerAclSettings) {
     this.#state = state;
@@ -70,35 +79,62 @@ export class TenantIndex {
 
   #refresh(): void {
     const { acl, generation } = this.#state;
-    const indexes = [generation, acl.getTableIndex("aclPolicies"), acl.getTableIndex("aclRoles")];
-    const tokenIndex = acl.getTableIndex("aclTokens");
-    const isSamePolicies = indexes.join() === this.#policyVersion;
-    if (isSamePolicies && tokenIndex === this.#tokenIndex) return;
-    this.#policyVersion = indexes.join();
-    this.#tokenIndex = tokenIndex;
-    const previous = isSamePolicies ? this.#byLinks : undefined;
-    this.#byLinks = new Map();
+    const version = [
+      generation,
+      acl.getTableIndex("aclPolicies"),
+      acl.getTableIndex("aclRoles"),
+    ].join();
+    const haveGroupsChanged = this.#updateGroups();
+    if (!haveGroupsChanged && version === this.#policyVersion) return;
     const linked = new Set<string>();
-    for (const token of acl.list("aclTokens").value) {
-      const { key } = getLinks(token);
-      if (this.#byLinks.has(key)) continue;
-      this.#byLinks.set(key, previous?.has(key) ? previous.get(key) : this.#resolveToken(token));
-      const roles = token.roles.flatMap(({ id }) => acl.get("aclRoles", id).value ?? []);
-      for (const { policies } of [token, ...roles]) for (const { id } of policies) linked.add(id);
+    for (const group of this.#groups.values()) {
+      if (group.version !== version) Object.assign(group, this.#resolve(group.sample), { version });
+      for (const id of group.policyIds) linked.add(id);
     }
     // A policy counts even without a token, because the tokens of a login come and go.
     const unlinked = acl
       .list("aclPolicies")
       .value.filter(({ id, rules }) => !linked.has(id) && NAMESPACE_RULE.test(rules))
-      .map(({ name, rules }) => this.#createHolder(`the ACL policy "${name}"`, [rules]));
-    this.#holders = [...this.#byLinks.values(), ...unlinked].filter((one) => one !== undefined);
+      .map(({ name, rules }) => this.#createHolder(`the ACL policy ${name}`, [rules]));
+    this.#holders = [...this.#groups.values()]
+      .flatMap(({ holder }) => holder ?? [])
+      .concat(unlinked);
+    this.#policyVersion = version;
     this.#byNamespace.clear();
   }
 
-  #resolveToken(token: AclTokenRow): AclHolder | undefined {
+  /** Applies the changes to the tokens. Returns whether a group has appeared or disappeared. */
+  #updateGroups(): boolean {
+    const [previous, current] = [this.#tokens, this.#state.acl.freeze("aclTokens")];
+    this.#tokens = current;
+    let hasChanged = false;
+    const count = (token: AclTokenRow, change: 1 | -1): void => {
+      const { policies, roles, legacyRules, legacyType } = token;
+      const key = [legacyType, legacyRules, ...[...policies, ...roles].map(({ id }) => id)].join();
+      const group = this.#groups.get(key) ?? { sample: token, size: 0, policyIds: [] };
+      hasChanged ||= group.size === 0 || group.size + change === 0;
+      group.size += change;
+      if (group.size === 0) this.#groups.delete(key);
+      else this.#groups.set(key, group);
+    };
+    for (const { before, after } of diffTrees(previous, current)) {
+      if (after !== undefined) count(after, 1);
+      if (before !== undefined) count(before, -1);
+    }
+    return hasChanged;
+  }
+
+  #resolve(token: AclTokenRow): Pick<TokenGroup, "holder" | "policyIds"> {
+    const { acl } = this.#state;
+    const roles = token.roles.flatMap(({ id }) => acl.get("aclRoles", id).value ?? []);
+    const policies = [token, ...roles].flatMap((each) => acl.policies(each.policies));
+    const policyIds = policies.map(({ id }) => id);
     const { rules, isManagement } = resolveTokenPermissions(this.#state, token, this.#datacenter);
-    if (isManagement || !rules.some((text) => RELEVANT_RULE.test(text))) return undefined;
-    return this.#createHolder(`the ACL token ${token.id}`, rules);
+    if (isManagement || !rules.some((text) => RELEVANT_RULE.test(text)))
+      return { policyIds, holder: undefined };
+    const names = policies.map(({ name }) => name).join(" and ");
+    const description = names ? `an ACL token with the policy ${names}` : "a legacy ACL token";
+    return { policyIds, holder: this.#createHolder(description, rules) };
   }
 
   #createHolder(description: string, rules: AclGrants["rules"]): AclHolder {

@@ -1,4 +1,4 @@
-import type { CowTree } from "../../../lib/util/cow-tree.ts";
+import type { CowTree, FrozenTree } from "../../../lib/util/cow-tree.ts";
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import type { AclPolicyRow, AclRows, AclTable } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
@@ -82,6 +82,11 @@ export class AclReader {
   policies(ids: readonly { readonly id: string }[]): readonly AclPolicyRow[] {
     const { aclPolicies } = this.#source.tables.objects.rows;
     return ids.map(({ id }) => aclPolicies.get(id)).filter((policy) => policy !== undefined);
+  }
+
+  /** Returns a snapshot of a table in constant time, for comparison with a later one. */
+  freeze<T extends AclTable>(table: T): FrozenTree<AclRows[T]> {
+    return this.#getRows(table).freeze();
   }
 
   /** Returns the index of the last change to a table. */

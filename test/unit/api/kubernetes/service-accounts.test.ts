@@ -88,17 +88,14 @@ class AccountCluster {
     await this.bind(namespace, namespace, namespace);
   }
 
+  async callAcl(method: string, path: string, body?: object, token = ROOT): Promise<string> {
+    const init = { method, headers: { "X-Consul-Token": token }, body: JSON.stringify(body) };
+    return (await fetch(`http://${this.node.httpAddresses[0]}/v1/acl/${path}`, init)).text();
+  }
+
   async createAclToken(Name: string, Rules: string): Promise<string> {
-    const put = async (path: string, body: object): Promise<string> => {
-      const init = {
-        method: "PUT",
-        headers: { "X-Consul-Token": ROOT },
-        body: JSON.stringify(body),
-      };
-      return (await fetch(`http://${this.node.httpAddresses[0]}/v1/acl/${path}`, init)).text();
-    };
-    await put("policy", { Name, Rules });
-    return JSON.parse(await put("token", { Policies: [{ Name }] })).SecretID;
+    await this.callAcl("PUT", "policy", { Name, Rules });
+    return JSON.parse(await this.callAcl("PUT", "token", { Policies: [{ Name }] })).SecretID;
   }
 }
 
@@ -384,7 +381,7 @@ describe("service accounts when ACLs deny by default", { timeout: 120_000 }, () 
     const binding = await cluster.send(token, "POST", `${RBAC}/clusterrolebindings`, {});
     assert.match(
       String(binding.at("message")),
-      /the ACL token \S+ can write to the account's namespace/,
+      /an ACL token with the policy (both|one) can write to the account's namespace/,
     );
     const annotated = { metadata: { name: "shop", annotations: { "kvorum.io/hosts": "*" } } };
     const edit = await cluster.send(token, "PUT", core("shop"), annotated);
@@ -399,7 +396,7 @@ describe("service accounts when ACLs deny by default", { timeout: 120_000 }, () 
       `${RBAC}/clusterrolebindings`,
       buildBinding("shop", "view"),
     );
-    assert.match(warnings, /subjects\[0\] gets no more access than the ACL token/);
+    assert.match(warnings, /subjects\[0\] gets no more access than an ACL token/);
     const request = (namespace: string) => `POST ${core(namespace)}/serviceaccounts/app/token`;
     const requests = [request("shop"), request("store"), `POST ${TOKEN_REVIEWS}`];
     assert.deepEqual(await cluster.probe(tenant, ...requests), [201, 403, 403]);
@@ -408,6 +405,21 @@ describe("service accounts when ACLs deny by default", { timeout: 120_000 }, () 
       const reply = await cluster.send(tenant, "GET", "/api/v1/nodes", undefined, headers);
       assert.equal(reply.status, 403);
     }
+  });
+
+  it("keeps the limit while a tenant's policy exists, even without tokens", async () => {
+    const token = await cluster.createAccount("left");
+    await cluster.bind("left", "cluster-admin");
+    const probe = async () => (await cluster.probe(token, "GET /api/v1/nodes"))[0];
+    const tenant = await cluster.createAclToken("left", own("left"));
+    assert.equal(await probe(), 403);
+    const { AccessorID, Policies } = JSON.parse(
+      await cluster.callAcl("GET", "token/self", undefined, tenant),
+    );
+    await cluster.callAcl("DELETE", `token/${AccessorID}`);
+    assert.equal(await probe(), 403);
+    await cluster.callAcl("DELETE", `policy/${Policies[0].ID}`);
+    assert.equal(await probe(), 200);
   });
 
   it("gives host access only if all who control the namespace have the host rule", async () => {

@@ -58,7 +58,7 @@ export async function sendRequest(
   const token = getToken();
   const response = await fetch(buildApiUrl(addDatacenter(path)), {
     method,
-    headers: { ...headers, ...(token === "" ? {} : { "X-Consul-Token": token }) },
+    headers: { ...(token === "" ? {} : { "X-Consul-Token": token }), ...headers },
     ...options,
   });
   // The autopilot health endpoint returns 429 with a valid body when a server is unhealthy.

@@ -1,16 +1,12 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { Icon } from "./icons.tsx";
 import type { LiveQueryState } from "./live.ts";
-import { buildHref, useQueryParam } from "./router.ts";
+import { LoginForm } from "./login.tsx";
+import { ACLS_ENABLED, buildHref, useQueryParam } from "./router.ts";
 import type { HealthStatus } from "./rules.ts";
 import { formatNumber, type MessageKey, t } from "./text.ts";
 
-const STATUS_SYMBOLS: { readonly [S in HealthStatus]: string } = {
-  critical: "✕",
-  warning: "!",
-  passing: "✓",
-  none: "–",
-};
 export const STATUS_MESSAGE_KEYS = {
   critical: "critical",
   warning: "warning",
@@ -25,7 +21,7 @@ export const STATUS_MESSAGE_KEYS = {
 export function StatusBadge({
   status,
   word = t(STATUS_MESSAGE_KEYS[status]),
-  sign = STATUS_SYMBOLS[status],
+  sign,
 }: {
   readonly status: HealthStatus;
   readonly word?: string | undefined;
@@ -34,7 +30,7 @@ export function StatusBadge({
   return (
     <span class={`state ${status}`}>
       <span class="sign" aria-hidden="true">
-        {sign}
+        {sign ?? <Icon name={status} />}
       </span>
       {word}
     </span>
@@ -72,17 +68,23 @@ export function FilterInput({ placeholder: about }: { readonly placeholder: stri
   );
 }
 
+/** The page's heading, with optional buttons next to it. */
 export function PageTitle({
   children,
   count,
+  actions,
 }: {
   readonly children: ComponentChildren;
   readonly count?: number | undefined;
+  readonly actions?: ComponentChildren;
 }) {
   return (
-    <h1 tabIndex={-1}>
-      {children} {count === undefined ? null : <small>{formatNumber(count)}</small>}
-    </h1>
+    <div class="page-head">
+      <h1 tabIndex={-1}>
+        {children} {count === undefined ? null : <small>{formatNumber(count)}</small>}
+      </h1>
+      {actions}
+    </div>
   );
 }
 
@@ -194,9 +196,10 @@ export function LoadingBoundary<T>({
   if (status === 404) return <p class="empty">{missing ?? t("noSuchThing")}</p>;
   if (status === 403)
     return (
-      <p class="notice">
-        {t("mayNotSee")} <a href={buildHref("setting")}>{t("useToken")}</a>
-      </p>
+      <>
+        <p class="notice">{ACLS_ENABLED ? t("mayNotSee") : error}</p>
+        {ACLS_ENABLED ? <LoginForm /> : null}
+      </>
     );
   if (value === undefined)
     return (

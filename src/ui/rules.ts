@@ -11,7 +11,7 @@ export interface HealthCheck {
   readonly ServiceID: string;
   readonly ServiceName: string;
 }
-interface CatalogService {
+export interface CatalogService {
   readonly ID: string;
   readonly Service: string;
   readonly Address: string;
@@ -78,4 +78,19 @@ export function decodeTextValue(base64: string | null): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Matches the tags that the orchestrator derives from its own labels. */
+const INTERNAL_TAG = /^(io\.)?kvorum\./;
+
+/** Joins the tags that a user has chosen. */
+export function formatTags(tags: readonly string[] | null): string {
+  return (tags ?? []).filter((tag) => !INTERNAL_TAG.test(tag)).join(", ");
+}
+
+/** Returns the name of the task behind an instance, or else the instance's ID. */
+export function getInstanceTitle({ Node, Service }: ServiceInstance): string {
+  const { slot, "service-id": serviceId } = Service.Meta ?? {};
+  if (slot === undefined || serviceId === undefined) return Service.ID;
+  return `${Service.Service}.${slot === "0" ? Node.Node : slot}`;
 }

@@ -23,8 +23,6 @@ export const ACL_MESSAGES = {
   },
   logIn: { en: "Log in", ru: "Войти", zh: "登录" },
   logOut: { en: "Log out", ru: "Выйти", zh: "退出" },
-  loggedInAs: { en: "Logged in: {name}", ru: "Выполнен вход: {name}", zh: "已登录：{name}" },
-  loggedOut: { en: "Logged out.", ru: "Вы вышли.", zh: "已退出。" },
   tokenIsKept: {
     en: "The token is kept until this tab is closed.",
     ru: "Токен хранится, пока открыта эта вкладка.",
@@ -40,4 +38,12 @@ export const ACL_MESSAGES = {
     ru: "Контроль доступа выключен, токен не нужен.",
     zh: "访问控制未启用，无需令牌。",
   },
+  loggedIn: { en: "You are logged in.", ru: "Вход выполнен.", zh: "你已登录。" },
+  logInToKvorum: { en: "Log in to Kvorum", ru: "Вход в Kvorum", zh: "登录 Kvorum" },
+  continueWithoutToken: {
+    en: "Continue anonymously",
+    ru: "Продолжить анонимно",
+    zh: "以匿名身份继续",
+  },
+  identifier: { en: "ID", ru: "ID", zh: "ID" },
 } as const satisfies Record<string, LocalizedMessage>;

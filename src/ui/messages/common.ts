@@ -152,8 +152,8 @@ export const COMMON_MESSAGES = {
   keyboard: { en: "Keyboard shortcuts", ru: "Горячие клавиши", zh: "键盘快捷键" },
   keySearch: { en: "Search", ru: "Поиск", zh: "搜索" },
   keyGo: {
-    en: "Go to the overview, services, nodes, keys, tasks, the cluster, events",
-    ru: "Перейти к обзору, сервисам, узлам, ключам, задачам, кластеру, событиям",
-    zh: "转到概览、服务、节点、键值、任务、集群、事件",
+    en: "Go to the overview, services, nodes, keys, applications, the cluster, events",
+    ru: "Перейти к обзору, сервисам, узлам, ключам, приложениям, кластеру, событиям",
+    zh: "转到概览、服务、节点、键值、应用、集群、事件",
   },
 } as const satisfies Record<string, LocalizedMessage>;

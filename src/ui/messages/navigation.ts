@@ -1,6 +1,6 @@
 import type { LocalizedMessage } from "./text.ts";
 
-/** Messages for URLs that have no page. */
+/** Messages for the menu, the search, and URLs that have no page. */
 export const NAVIGATION_MESSAGES = {
   pageNotFound: { en: "Page not found", ru: "Страница не найдена", zh: "页面不存在" },
   noPageAtUrl: {
@@ -29,4 +29,9 @@ export const NAVIGATION_MESSAGES = {
     ru: "Намерения не поддерживаются, потому что в Kvorum нет service mesh. Чтобы ограничить трафик между сервисами, подключите их к разным сетям.",
     zh: "Kvorum 没有服务网格，因此不支持意图。如需限制服务之间的流量，请将它们连接到不同的网络。",
   },
+  applications: { en: "Applications", ru: "Приложения", zh: "应用" },
+  kubernetes: { en: "Kubernetes", ru: "Kubernetes", zh: "Kubernetes" },
+  notifications: { en: "Notifications", ru: "Уведомления", zh: "通知" },
+  findAnything: { en: "Find anything", ru: "Найти", zh: "全局查找" },
+  otherStates: { en: "Other", ru: "Прочие", zh: "其他" },
 } as const satisfies Record<string, LocalizedMessage>;

@@ -1,4 +1,5 @@
 import { FilterInput, LoadingBoundary, PageTitle, Tabs } from "../components.tsx";
+import { type RowFormat, Rows } from "../list.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref, useQueryParam } from "../router.ts";
 import { matchesFilter } from "../rules.ts";
@@ -58,33 +59,37 @@ export function AclResourceList({ area }: { readonly area: AclSection }) {
       </div>
       <LoadingBoundary live={live}>
         {(items) => (
-          <ul class="rows" aria-label={t(area)}>
-            {items
-              .filter((item) =>
-                matchesFilter(filter, [
-                  getAclResourceTitle(item),
-                  item.Description,
-                  ...getLinkedNames(item),
-                ]),
-              )
-              .map((item) => (
-                <li key={getAclResourceId(item)}>
-                  <a class="row" href={buildHref("acls", area, getAclResourceId(item))}>
-                    <b>{getAclResourceTitle(item)}</b>
-                    <span class="more">
-                      {[item.Name === undefined ? "" : item.Description, ...getLinkedNames(item)]
-                        .filter(Boolean)
-                        .join(" · ")}
-                    </span>
-                    <span class="count">{getAclResourceId(item).slice(0, 8)}</span>
-                  </a>
-                </li>
-              ))}
-          </ul>
+          <Rows
+            format={getAclFormat(area)}
+            label={t(area)}
+            rows={items.filter((item) =>
+              matchesFilter(filter, [
+                getAclResourceTitle(item),
+                item.Description,
+                ...getLinkedNames(item),
+              ]),
+            )}
+          />
         )}
       </LoadingBoundary>
     </>
   );
+}
+
+function getAclFormat(area: AclSection): RowFormat<AclResource> {
+  const describe = (item: AclResource): string =>
+    [item.Name === undefined ? "" : item.Description, ...getLinkedNames(item)]
+      .filter(Boolean)
+      .join(" · ");
+  return {
+    keyOf: getAclResourceId,
+    hrefOf: (item) => buildHref("acls", area, getAclResourceId(item)),
+    columns: [
+      { head: "name", kind: "name", cell: getAclResourceTitle },
+      { head: "reason", kind: "more", cell: describe },
+      { head: "identifier", kind: "count", cell: (item) => getAclResourceId(item).slice(0, 8) },
+    ],
+  };
 }
 
 /** Returns an item's display name. Tokens have no name, so their description is used. */

@@ -5,7 +5,6 @@ import { CodeEditor } from "../editor/editor.tsx";
 import { t } from "../text.ts";
 import { type ComposeAttachment, ComposeAttachmentList, TextFilePicker } from "./compose-files.tsx";
 import { type ComposeResponse, DiagnosticList, PlannedChangeList } from "./compose-plan.tsx";
-import { OrchestratorTabs } from "./tasks.tsx";
 
 interface Form {
   readonly compose: string;
@@ -62,7 +61,6 @@ export function ComposePage() {
   const shown = result?.state === "invalid" || result?.form === form ? result : undefined;
   return (
     <>
-      <OrchestratorTabs at="compose" />
       <PageTitle>{t("deployCompose")}</PageTitle>
       <form
         class="fields compose"

@@ -7,7 +7,7 @@ import {
 } from "../components.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref, buildServiceHref } from "../router.ts";
-import { getWorstStatus, type ServiceInstance } from "../rules.ts";
+import { formatTags, getInstanceTitle, getWorstStatus, type ServiceInstance } from "../rules.ts";
 import { t } from "../text.ts";
 import { HealthCheckList } from "./checks.tsx";
 import { EventHistory } from "./events.tsx";
@@ -42,7 +42,7 @@ export function InstancePage({
           [name, buildServiceHref(name)],
         ]}
       />
-      <PageTitle>{id}</PageTitle>
+      <PageTitle>{live.value?.instance ? getInstanceTitle(live.value.instance) : id}</PageTitle>
       <LoadingBoundary live={live}>
         {({ instance }) =>
           instance === undefined ? (
@@ -62,7 +62,8 @@ export function InstancePage({
                       {node}
                     </a>,
                   ],
-                  [t("tags"), (instance.Service.Tags ?? []).join(", ") || "–"],
+                  ["ID", id],
+                  [t("tags"), formatTags(instance.Service.Tags) || "–"],
                   ...Object.entries(instance.Service.Meta ?? {}),
                 ]}
               />

@@ -1,8 +1,9 @@
 import { fetchJson, useMutation } from "../api.ts";
 import { Breadcrumbs, ErrorMessage } from "../components.tsx";
+import { Icon } from "../icons.tsx";
+import { type ListDefinition, ListPage } from "../list.tsx";
 import { buildHref, navigate, useQueryParam } from "../router.ts";
 import { t } from "../text.ts";
-import { VirtualListPage } from "../virtual-list.tsx";
 
 const encoded = (key: string): string => key.split("/").map(encodeURIComponent).join("/");
 export const buildKeyApiPath = (key: string, query = ""): string =>
@@ -14,6 +15,29 @@ export const buildKeyHref = (key: string, ...more: readonly string[]): string =>
 interface KeyRow {
   readonly Key: string;
   readonly Name: string;
+}
+
+/** In the results of a search, a name that ends in a slash is a key and not a folder. */
+export function getKeyList(isSearch: boolean): ListDefinition<KeyRow> {
+  const isFolder = ({ Key }: KeyRow): boolean => Key.endsWith("/") && !isSearch;
+  return {
+    name: "keys",
+    keyOf: ({ Key }) => Key,
+    hrefOf: (row) => (isFolder(row) ? buildKeyHref(row.Key) : buildKeyHref(row.Key, "edit")),
+    columns: [
+      {
+        head: "name",
+        kind: "name",
+        cell: (row) => (
+          <>
+            <Icon name={isFolder(row) ? "folder" : "key"} />
+            {row.Name}
+          </>
+        ),
+      },
+      { head: "kind", kind: "count", cell: (row) => (isFolder(row) ? t("folder") : "") },
+    ],
+  };
 }
 
 /**
@@ -28,27 +52,13 @@ export function KvBrowserPage({ path }: { readonly path: string }) {
   return (
     <>
       <KeyBreadcrumbs of={folder} />
-      <VirtualListPage<KeyRow>
-        path={`v1/internal/ui/list/keys?under=${encodeURIComponent(folder)}`}
+      <ListPage
+        list={getKeyList(filter !== "")}
+        query={{ under: folder }}
         title={folder === "" ? t("keys") : folder}
         label={t("keys")}
         filterPlaceholder={t(folder === "" ? "searchKeys" : "searchKeysHere")}
-        keyOf={({ Key }) => Key}
         empty={t("noKeys")}
-        row={({ Key, Name }) => {
-          const isDirectory = Key.endsWith("/") && filter === "";
-          return (
-            <a class="row" href={isDirectory ? buildKeyHref(Key) : buildKeyHref(Key, "edit")}>
-              <b>
-                <span class="sign" aria-hidden="true">
-                  {isDirectory ? "▸" : "·"}
-                </span>
-                {Name}
-              </b>
-              <span class="more">{isDirectory ? t("folder") : ""}</span>
-            </a>
-          );
-        }}
       />
       <NewKey folder={folder} />
     </>

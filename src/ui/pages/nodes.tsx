@@ -6,18 +6,26 @@ import {
   LoadingBoundary,
   PageTitle,
   PropertyList,
+  Section,
   StatusBadge,
 } from "../components.tsx";
 import { ConditionBadge } from "../condition.tsx";
+import { type ListDefinition, ListPage, ListSection, type RowFormat, Rows } from "../list.tsx";
 import { useLiveQuery } from "../live.ts";
 import { buildHref } from "../router.ts";
-import { type CatalogNode, getWorstStatus, type HealthStatus } from "../rules.ts";
+import {
+  type CatalogNode,
+  type CatalogService,
+  getInstanceTitle,
+  getWorstStatus,
+  type HealthStatus,
+} from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 import { UsageCharts } from "../usage/charts.tsx";
-import { VirtualListPage } from "../virtual-list.tsx";
 import { HealthCheckList } from "./checks.tsx";
 import { describeSession, type Session } from "./lock-holder.tsx";
 import { useOverview } from "./overview/data.ts";
+import { TASK_LIST } from "./tasks.tsx";
 
 interface NodeRow {
   readonly Name: string;
@@ -36,45 +44,61 @@ const AVAILABILITY = {
   drain: "takesNoTasks",
 } as const satisfies Record<Availability, MessageKey>;
 
-const MAX_SHOWN = 200;
+const MAX_SHOWN = 100;
+
+export const NODE_LIST: ListDefinition<NodeRow> = {
+  name: "nodes",
+  states: { none: "otherStates" },
+  keyOf: ({ Name }) => Name,
+  hrefOf: ({ Name }) => buildHref("nodes", Name, "health-checks"),
+  columns: [
+    {
+      head: "state",
+      kind: "status",
+      cell: (row) => <NodeBadge condition={row.Condition} status={row.Status} />,
+    },
+    {
+      head: "name",
+      kind: "name",
+      cell: ({ Name, Leader }) => (
+        <>
+          {Name} {Leader ? <small>★ {t("leader")}</small> : null}
+        </>
+      ),
+    },
+    { head: "reason", kind: "more", cell: ({ Reason, Address }) => Reason || Address },
+    {
+      head: "services",
+      kind: "text",
+      cell: ({ Services, UnhealthyServices: n }) =>
+        t("servicesCount", { n: Services }) + (n === 0 ? "" : `, ${t("unhealthyCount", { n })}`),
+    },
+  ],
+};
 
 export function NodesPage() {
   return (
-    <VirtualListPage<NodeRow>
-      path="v1/internal/ui/list/nodes"
+    <ListPage
+      list={NODE_LIST}
       title={t("nodes")}
       filterPlaceholder={t("filterNodes")}
-      states={{}}
-      keyOf={({ Name }) => Name}
       empty={t("noneYet")}
-      row={({
-        Name,
-        Status,
-        Condition = "ready",
-        Reason,
-        Address,
-        Services,
-        UnhealthyServices,
-        Leader,
-      }) => (
-        <a class="row" href={buildHref("nodes", Name, "health-checks")}>
-          {Condition === "ready" ? (
-            <StatusBadge status={Status} />
-          ) : (
-            <ConditionBadge condition={Condition} />
-          )}
-          <b>
-            {Name} {Leader ? <small>★ {t("leader")}</small> : null}
-          </b>
-          <span class="more">{Reason || Address}</span>
-          <span class="count">
-            {t("servicesCount", { n: Services })}
-            {UnhealthyServices === 0 ? "" : `, ${t("unhealthyCount", { n: UnhealthyServices })}`}
-          </span>
-        </a>
-      )}
     />
   );
+}
+
+/** Shows a node's condition, unless it is ready but has a failing check of its own. */
+function NodeBadge({
+  condition,
+  status,
+}: {
+  readonly condition: NodeCondition | undefined;
+  readonly status: HealthStatus;
+}) {
+  const hasFailingCheck = status === "critical" || status === "warning";
+  if (condition === undefined || (condition === "ready" && hasFailingCheck))
+    return <StatusBadge status={status} />;
+  return <ConditionBadge condition={condition} />;
 }
 
 /**
@@ -92,7 +116,8 @@ export function NodePage({ name }: { readonly name: string }) {
   // store.
   const overview = useOverview().value;
   const isOrchestrated = overview?.Orchestrated === true;
-  const condition = overview?.Nodes.find(({ Name }) => Name === name)?.Condition ?? "ready";
+  const summary = overview?.Nodes.find(({ Name }) => Name === name);
+  const condition = summary?.ID === "" ? undefined : summary?.Condition;
   const live = useLiveQuery(
     [
       `v1/internal/ui/node/${path}`,
@@ -114,49 +139,34 @@ export function NodePage({ name }: { readonly name: string }) {
       <LoadingBoundary live={live}>
         {({ node, sessions, engineNode }) => (
           <>
-            <PropertyList
-              of={[
-                [
-                  t("state"),
-                  condition === "ready" ? (
-                    <StatusBadge key="state" status={getStatusOf(node, "")} />
-                  ) : (
-                    <ConditionBadge key="state" condition={condition} />
-                  ),
-                ],
-                [t("address"), node.Address],
-                ["ID", node.ID],
-                ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
-              ]}
-            />
-            {isOrchestrated ? <UsageCharts kind="node" name={name} /> : null}
-            {engineNode === undefined ? null : (
-              <Tasks node={engineNode} isDown={condition === "down"} />
-            )}
-            <h2>{t("services")}</h2>
-            {(node.Services ?? []).length === 0 ? <p class="empty">{t("noneYet")}</p> : null}
-            <ul class="plain unmarked">
-              {(node.Services ?? []).slice(0, MAX_SHOWN).map(({ ID, Service, Port }) => (
-                <li key={ID}>
-                  {condition === "down" ? (
-                    <ConditionBadge condition="unreachable" />
-                  ) : (
-                    <StatusBadge status={getStatusOf(node, ID)} />
-                  )}{" "}
-                  <a href={buildHref("services", Service, "instances", name, ID, "health-checks")}>
-                    {Service}
-                  </a>{" "}
-                  {[Service === ID ? "" : ID, Port === 0 ? "" : t("port", { port: String(Port) })]
-                    .filter(Boolean)
-                    .join(", ")}
-                </li>
-              ))}
-            </ul>
-            {(node.Services ?? []).length > MAX_SHOWN ? (
-              <p class="empty">
-                {t("moreNotShown", { n: (node.Services ?? []).length - MAX_SHOWN })}
-              </p>
+            <div class="card summary">
+              <PropertyList
+                of={[
+                  [
+                    t("state"),
+                    <NodeBadge key="state" condition={condition} status={getStatusOf(node, "")} />,
+                  ],
+                  [t("address"), node.Address],
+                  ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
+                  ["ID", node.ID],
+                ]}
+              />
+              {engineNode === undefined ? null : (
+                <AvailabilityActions node={engineNode} isDown={condition === "down"} />
+              )}
+            </div>
+            {isOrchestrated ? (
+              <>
+                <UsageCharts kind="node" name={name} />
+                <ListSection
+                  list={TASK_LIST}
+                  query={{ node: name }}
+                  title={t("tasks")}
+                  href={buildHref("all-tasks")}
+                />
+              </>
             ) : null}
+            <NodeServices node={node} isDown={summary?.Condition === "down"} />
             <HealthCheckList checks={node.Checks ?? []} />
             <Sessions sessions={sessions} />
           </>
@@ -166,8 +176,50 @@ export function NodePage({ name }: { readonly name: string }) {
   );
 }
 
+/** Lists the node's instances in the catalog. */
+function NodeServices({ node, isDown }: { readonly node: CatalogNode; readonly isDown: boolean }) {
+  const services = node.Services ?? [];
+  if (services.length === 0) return null;
+  const format: RowFormat<CatalogService> = {
+    keyOf: ({ ID }) => ID,
+    hrefOf: ({ ID, Service }) =>
+      buildHref("services", Service, "instances", node.Node, ID, "health-checks"),
+    columns: [
+      {
+        head: "state",
+        kind: "status",
+        cell: ({ ID }) =>
+          isDown ? (
+            <ConditionBadge condition="unreachable" />
+          ) : (
+            <StatusBadge status={getStatusOf(node, ID)} />
+          ),
+      },
+      { head: "name", kind: "name", cell: ({ Service }) => Service },
+      {
+        head: "reason",
+        kind: "more",
+        cell: (Service) => getInstanceTitle({ Node: node, Service, Checks: [] }),
+      },
+      {
+        head: "address",
+        kind: "count",
+        cell: ({ Port }) => (Port === 0 ? "" : t("port", { port: String(Port) })),
+      },
+    ],
+  };
+  return (
+    <Section title={t("services")} count={services.length}>
+      <Rows format={format} label={t("services")} rows={services.slice(0, MAX_SHOWN)} />
+      {services.length > MAX_SHOWN ? (
+        <p class="empty">{t("moreNotShown", { n: services.length - MAX_SHOWN })}</p>
+      ) : null}
+    </Section>
+  );
+}
+
 /** Shows and changes the node's availability for tasks. */
-function Tasks({
+function AvailabilityActions({
   node: { ID, Version, Spec },
   isDown,
 }: {
@@ -185,28 +237,25 @@ function Tasks({
       return undefined;
     });
   return (
-    <section>
-      <h2>{t("tasks")}</h2>
-      <p>{t(isDown ? "nodeIsDown" : AVAILABILITY[Spec.Availability])}</p>
-      <p class="line">
-        {Spec.Availability === "active" ? null : (
-          <button type="button" onClick={() => set("active")}>
-            {t("activate")}
-          </button>
-        )}
-        {Spec.Availability === "active" ? (
-          <button type="button" onClick={() => set("pause")}>
-            {t("pauseNode")}
-          </button>
-        ) : null}
-        {Spec.Availability === "drain" ? null : (
-          <button type="button" onClick={() => set("drain")}>
-            {t("drain")}
-          </button>
-        )}
-      </p>
+    <div class="actions line">
+      <span>{t(isDown ? "nodeIsDown" : AVAILABILITY[Spec.Availability])}</span>
+      {Spec.Availability === "active" ? null : (
+        <button type="button" onClick={() => set("active")}>
+          {t("activate")}
+        </button>
+      )}
+      {Spec.Availability === "active" ? (
+        <button type="button" onClick={() => set("pause")}>
+          {t("pauseNode")}
+        </button>
+      ) : null}
+      {Spec.Availability === "drain" ? null : (
+        <button type="button" onClick={() => set("drain")}>
+          {t("drain")}
+        </button>
+      )}
       <ErrorMessage text={error} />
-    </section>
+    </div>
   );
 }
 

@@ -8,7 +8,6 @@ import { useLiveQuery } from "../live.ts";
 import { buildHref, useQueryParam } from "../router.ts";
 import { matchesFilter } from "../rules.ts";
 import { formatTime, t } from "../text.ts";
-import { OrchestratorTabs } from "./tasks.tsx";
 
 const STACK = "com.docker.stack.namespace";
 
@@ -67,11 +66,10 @@ interface ObjectsProps<T> {
   readonly children: (item: T) => readonly string[];
 }
 
-function Objects<T>({ at, title, live, heads, nameOf, children }: ObjectsProps<T>) {
+function Objects<T>({ title, live, heads, nameOf, children }: ObjectsProps<T>) {
   const [filter] = useQueryParam("filter");
   return (
     <>
-      <OrchestratorTabs at={at} />
       <PageTitle count={live.value?.length}>{title}</PageTitle>
       <LoadingBoundary live={live}>
         {(items) =>
@@ -112,7 +110,6 @@ export function StacksPage() {
   });
   return (
     <>
-      <OrchestratorTabs at="stacks" />
       <PageTitle count={live.value?.length}>{t("stacks")}</PageTitle>
       <LoadingBoundary live={live}>
         {(stacks) => (

@@ -2,10 +2,11 @@ import type { Explanation, ProblemCode } from "../../model/index.ts";
 import type { ServiceCondition } from "../../model/workload/index.ts";
 import { StatusBadge } from "../components.tsx";
 import { ConditionBadge } from "../condition.tsx";
-import { buildServiceHref } from "../router.ts";
-import type { HealthStatus } from "../rules.ts";
+import { Icon } from "../icons.tsx";
+import { type ListDefinition, ListPage } from "../list.tsx";
+import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
+import { formatTags, type HealthStatus } from "../rules.ts";
 import { explain, t } from "../text.ts";
-import { VirtualListPage } from "../virtual-list.tsx";
 import { useOverview } from "./overview/data.ts";
 import { getProblemTitle } from "./overview/problems.tsx";
 
@@ -17,6 +18,7 @@ interface ServiceRow {
   readonly Instances: number;
   readonly Sick: number;
   /** The remaining fields are set only for services that the orchestrator runs. */
+  readonly Image?: string;
   readonly Running?: number;
   readonly Desired?: number | null;
   readonly Condition?: ServiceCondition;
@@ -24,29 +26,48 @@ interface ServiceRow {
   readonly Problem?: ProblemCode;
 }
 
-/** Lists all services, unhealthy ones first, each with the reason for its status. */
+export const SERVICE_LIST: ListDefinition<ServiceRow> = {
+  name: "services",
+  states: { none: "otherStates" },
+  keyOf: ({ Name }) => Name,
+  hrefOf: ({ Name }) => buildServiceHref(Name),
+  columns: [
+    {
+      head: "state",
+      kind: "status",
+      cell: ({ Condition, Status }) =>
+        Condition ? <ConditionBadge condition={Condition} /> : <StatusBadge status={Status} />,
+    },
+    { head: "name", kind: "name", cell: ({ Name }) => Name },
+    {
+      head: "reason",
+      kind: "more",
+      cell: (row) => formatReason(row) || row.Image || formatTags(row.Tags),
+    },
+    { head: "instanceHealth", kind: "count", cell: formatCount },
+  ],
+};
+
+/** Lists the services of the catalog and the orchestrator, unhealthy ones first. */
 export function ServicesPage() {
+  const [application] = useQueryParam("application");
   return (
-    <VirtualListPage<ServiceRow>
-      path="v1/internal/ui/list/services"
+    <ListPage
+      list={SERVICE_LIST}
+      query={{ application }}
       title={t("services")}
       filterPlaceholder={t("filterServices")}
-      states={{}}
-      keyOf={({ Name }) => Name}
+      actions={<DeployLink />}
       empty={<NoServices />}
-      row={(row) => (
-        <a class="row" href={buildServiceHref(row.Name)}>
-          {row.Condition ? (
-            <ConditionBadge condition={row.Condition} />
-          ) : (
-            <StatusBadge status={row.Status} />
-          )}
-          <b>{row.Name}</b>
-          <span class="more">{formatReason(row) || row.Tags.join(", ")}</span>
-          <span class="count">{formatCount(row)}</span>
-        </a>
-      )}
     />
+  );
+}
+
+export function DeployLink() {
+  return (
+    <a class="button main" href={buildHref("compose")}>
+      <Icon name="plus" /> {t("composeTab")}
+    </a>
   );
 }
 

@@ -1,6 +1,6 @@
-import { useState } from "preact/hooks";
-import { fetchJson, getToken, ResponseError, setToken } from "../api.ts";
+import { getToken } from "../api.ts";
 import { PageTitle } from "../components.tsx";
+import { LoginForm } from "../login.tsx";
 import { AGENT_VERSION, notifyNavigation } from "../router.ts";
 import { getStoredLanguage, LANGUAGES, setLanguage, t } from "../text.ts";
 
@@ -11,7 +11,8 @@ export function SettingsPage() {
   return (
     <>
       <PageTitle>{t("settings")}</PageTitle>
-      <Login />
+      {getToken() === "" ? null : <p role="status">{t("loggedIn")}</p>}
+      <LoginForm />
       <div class="fields apart">
         <label>
           {t("language")}
@@ -55,6 +56,12 @@ export function SettingsPage() {
         </div>
         <div>
           <dt>
+            <kbd>Ctrl</kbd> <kbd>K</kbd>
+          </dt>
+          <dd>{t("findAnything")}</dd>
+        </div>
+        <div>
+          <dt>
             <kbd>g</kbd> <kbd>h</kbd> <kbd>s</kbd> <kbd>n</kbd> <kbd>k</kbd> <kbd>t</kbd>{" "}
             <kbd>c</kbd> <kbd>e</kbd>
           </dt>
@@ -63,63 +70,6 @@ export function SettingsPage() {
       </dl>
       <p class="hint">Kvorum {AGENT_VERSION}</p>
     </>
-  );
-}
-
-/** Login form. It validates the token and stores it until the tab is closed. */
-function Login() {
-  const [message, setMessage] = useState("");
-  const [hasToken, setHasToken] = useState(getToken() !== "");
-  const use = async (token: string): Promise<void> => {
-    const before = getToken();
-    setToken(token);
-    try {
-      const { value } = await fetchJson<{ readonly Description: string }>("v1/acl/token/self");
-      setMessage(t("loggedInAs", { name: value.Description || token.slice(0, 8) }));
-      setHasToken(true);
-    } catch (error) {
-      setToken(before);
-      const isOff = error instanceof ResponseError && error.message.includes("disabled");
-      setMessage(
-        isOff
-          ? t("noTokenNeeded")
-          : error instanceof ResponseError
-            ? t("tokenUnknown")
-            : t("notReachedNothingDone"),
-      );
-    }
-  };
-  return (
-    <form
-      class="fields"
-      onSubmit={(event) => {
-        event.preventDefault();
-        void use(String(new FormData(event.currentTarget).get("token") ?? "").trim());
-      }}
-    >
-      <label>
-        {t("token")}
-        <input name="token" type="password" autocomplete="off" required />
-      </label>
-      <p class="line">
-        <button type="submit" class="main">
-          {t("logIn")}
-        </button>
-        {hasToken ? (
-          <button
-            type="button"
-            onClick={() => {
-              setToken("");
-              setHasToken(false);
-              setMessage(t("loggedOut"));
-            }}
-          >
-            {t("logOut")}
-          </button>
-        ) : null}
-      </p>
-      <p role="status">{message || t("tokenIsKept")}</p>
-    </form>
   );
 }
 

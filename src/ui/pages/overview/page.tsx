@@ -53,11 +53,7 @@ function Problems({ overview }: { readonly overview: ClusterOverview }) {
     );
   return (
     <>
-      {overview.Partial ? (
-        <p class="panel">
-          {t("viewIsPartial")} <a href={buildHref("setting")}>{t("logIn")}</a>
-        </p>
-      ) : null}
+      {overview.Partial ? <p class="notice">{t("viewIsPartial")}</p> : null}
       {isEmpty ? null : <ProblemList overview={overview} />}
     </>
   );

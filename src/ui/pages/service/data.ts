@@ -1,5 +1,7 @@
+import { useContext } from "preact/hooks";
 import type { ServiceDetails, WorkloadExplainResponse } from "../../../model/workload/index.ts";
 import { type LiveQueryState, useLiveQuery } from "../../live.ts";
+import { SiteContext } from "../../site.ts";
 
 /** A service that the orchestrator runs. A leader of an older release provides no details. */
 export interface Workload {
@@ -11,12 +13,19 @@ const POLL_INTERVAL_MS = 1_000;
 
 /**
  * Polls the orchestrator service with this name. The value is `null` if the name only matches a
- * prefix of another service's ID.
+ * prefix of another service's ID, or if the caller can see no orchestrator.
  */
 export function useWorkload(name: string): LiveQueryState<Workload | null> {
   const encoded = encodeURIComponent(name);
-  return useLiveQuery(
-    [`v1/engine/swarm/why?kind=service&name=${encoded}`, `v1/engine/services/${encoded}/details`],
+  const site = useContext(SiteContext);
+  // Only servers of an older release have no overview, and their orchestrator is always active.
+  const isActive = site.value?.Orchestrated ?? site.status !== 0;
+  const paths = [
+    `v1/engine/swarm/why?kind=service&name=${encoded}`,
+    `v1/engine/services/${encoded}/details`,
+  ];
+  const live = useLiveQuery(
+    isActive ? paths : [],
     ([explanation, details]) => {
       const why = explanation as WorkloadExplainResponse;
       // Ignore a match by ID prefix. A short catalog service name can be a prefix of an unrelated
@@ -26,4 +35,6 @@ export function useWorkload(name: string): LiveQueryState<Workload | null> {
     },
     POLL_INTERVAL_MS,
   );
+  if (isActive || site.value === undefined) return live;
+  return { value: null, error: "", status: site.value.Partial ? 403 : 0 };
 }

@@ -1,21 +1,18 @@
 import { FilterInput, LoadingBoundary, Section, StatusBadge } from "../../components.tsx";
-import { useLiveQuery } from "../../live.ts";
+import { type RowFormat, Rows, useList } from "../../list.tsx";
 import { buildHref, useQueryParam } from "../../router.ts";
-import type { HealthStatus } from "../../rules.ts";
+import { formatTags, type HealthStatus } from "../../rules.ts";
 import { t } from "../../text.ts";
 
 interface InstanceRow {
   readonly ID: string;
+  /** Set if the instance is a task. */
+  readonly Task?: string;
   readonly Node: string;
   readonly Address: string;
   readonly Status: HealthStatus;
   readonly Reason: string;
   readonly Tags: readonly string[];
-}
-interface InstancePage {
-  readonly Total: number;
-  readonly Found: number;
-  readonly Rows: readonly InstanceRow[];
 }
 
 /** Maximum numbers of instances shown. The rest can be found with the filter. */
@@ -35,11 +32,7 @@ export function InstanceList({
 }) {
   const [filter] = useQueryParam("filter");
   const limit = String(isSecondary ? MAX_SHOWN_SECONDARY : MAX_SHOWN);
-  const query = new URLSearchParams({ under: name, search: filter, limit });
-  const live = useLiveQuery(
-    [`v1/internal/ui/list/instances?${query}`],
-    ([page]) => page as InstancePage,
-  );
+  const live = useList<InstanceRow>("instances", { under: name, search: filter, limit });
   const total = live.value?.Total;
   const hasFilter = !isSecondary || filter !== "" || (total ?? 0) > MAX_SHOWN_SECONDARY;
   return (
@@ -49,34 +42,38 @@ export function InstanceList({
       controls={hasFilter && <FilterInput placeholder={t("filterInstances")} />}
     >
       <LoadingBoundary live={live}>
-        {({ Total, Found, Rows }) => (
+        {({ Total, Found, Rows: rows }) => (
           <>
             {Found === 0 ? (
               <p class="empty">{t(Total === 0 ? "noInstances" : "nothingFound")}</p>
-            ) : null}
-            <ul class="rows" aria-label={t("instancesOf", { name })}>
-              {Rows.map(({ ID, Node, Address, Status, Reason, Tags }) => (
-                <li key={`${Node} ${ID}`}>
-                  <a
-                    class="row"
-                    href={buildHref("services", name, "instances", Node, ID, "health-checks")}
-                  >
-                    <StatusBadge status={Status} />
-                    <b>{ID}</b>
-                    <span class="more">
-                      {Reason || [Node, ...(isSecondary ? [] : Tags)].join(", ")}
-                    </span>
-                    <span class="count">{Address}</span>
-                  </a>
-                </li>
-              ))}
-            </ul>
-            {Found > Rows.length ? (
-              <p class="empty">{t("moreNotShown", { n: Found - Rows.length })}</p>
+            ) : (
+              <Rows
+                format={getInstanceFormat(name)}
+                label={t("instancesOf", { name })}
+                rows={rows}
+              />
+            )}
+            {Found > rows.length ? (
+              <p class="empty">{t("moreNotShown", { n: Found - rows.length })}</p>
             ) : null}
           </>
         )}
       </LoadingBoundary>
     </Section>
   );
+}
+
+function getInstanceFormat(service: string): RowFormat<InstanceRow> {
+  return {
+    keyOf: ({ Node, ID }) => `${Node} ${ID}`,
+    hrefOf: ({ Node, ID }) =>
+      buildHref("services", service, "instances", Node, ID, "health-checks"),
+    columns: [
+      { head: "state", kind: "status", cell: ({ Status }) => <StatusBadge status={Status} /> },
+      { head: "name", kind: "name", cell: ({ ID, Task = ID }) => Task },
+      { head: "reason", kind: "more", cell: ({ Reason, Tags }) => Reason || formatTags(Tags) },
+      { head: "node", kind: "text", cell: ({ Node }) => Node },
+      { head: "address", kind: "count", cell: ({ Address }) => Address },
+    ],
+  };
 }

@@ -1,0 +1,84 @@
+import { useEffect, useState } from "preact/hooks";
+import { getToken } from "../api.ts";
+import { PageTitle } from "../components.tsx";
+import { Dialog } from "../dialog.tsx";
+import { LOGO_URL } from "../icons.tsx";
+import { resetConnectionStatus } from "../live.ts";
+import { LoginForm } from "../login.tsx";
+import { ACLS_ENABLED, useRoute } from "../router.ts";
+import { SiteContext, useSiteQuery } from "../site.ts";
+import { getLanguage, t } from "../text.ts";
+import { Page } from "./pages.tsx";
+import { Sidebar } from "./sidebar.tsx";
+
+export function App() {
+  const { segments, datacenter } = useRoute();
+  const path = segments.join("/");
+  useEffect(() => {
+    document.title = `${segments.filter((part) => part !== "").join(" / ") || "overview"} – ${datacenter} – Kvorum`;
+    document.querySelector("h1")?.focus({ preventScroll: true });
+    resetConnectionStatus();
+  }, [path]);
+  // The key discards everything that was loaded with another token.
+  return <Frame key={getToken()} segments={segments} />;
+}
+
+/** Shows the menu and the page, or the login form to a caller who may see nothing. */
+function Frame({ segments }: { readonly segments: readonly string[] }) {
+  const site = useSiteQuery();
+  const [skipsLogin, setSkipsLogin] = useState(false);
+  const isAnonymous = ACLS_ENABLED && getToken() === "";
+  const isSettings = segments[0] === "setting";
+  // Every cluster has a node. The overview responds with 403 only if the token is unknown.
+  const seesNothing = site.status === 403 || (isAnonymous && site.value?.Totals.Nodes === 0);
+  const isUndecided = isAnonymous && site.value === undefined && site.error === "";
+  return (
+    <SiteContext.Provider value={site}>
+      <a class="skip" href="#content">
+        {t("toContent")}
+      </a>
+      <Sidebar hasWorkloads={site.value?.Orchestrated === true} />
+      <main key={`${segments.join("/")} ${getLanguage()}`} id="content" tabIndex={-1}>
+        {isUndecided ? null : seesNothing && !skipsLogin && !isSettings ? (
+          <LoginPage onSkip={() => setSkipsLogin(true)} />
+        ) : (
+          <>
+            {isAnonymous && !isSettings ? <AnonymousNotice /> : null}
+            <Page parts={segments} />
+          </>
+        )}
+      </main>
+    </SiteContext.Provider>
+  );
+}
+
+/** Takes the place of a page without changing the URL, so the page appears after the login. */
+function LoginPage({ onSkip }: { readonly onSkip: () => void }) {
+  return (
+    <div class="card login">
+      <img src={LOGO_URL} alt="" width={40} height={40} />
+      <PageTitle>{t("logInToKvorum")}</PageTitle>
+      <LoginForm />
+      <button type="button" class="link" onClick={onSkip}>
+        {t("continueWithoutToken")}
+      </button>
+    </div>
+  );
+}
+
+function AnonymousNotice() {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <div class="notice">
+      {t("notLoggedIn")}{" "}
+      <button type="button" class="link" onClick={() => setOpen(true)}>
+        {t("logIn")}
+      </button>
+      {isOpen ? (
+        <Dialog label={t("logInToKvorum")} onClose={() => setOpen(false)}>
+          <LoginForm />
+        </Dialog>
+      ) : null}
+    </div>
+  );
+}

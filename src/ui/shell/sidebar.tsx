@@ -1,0 +1,133 @@
+import { useEffect, useState } from "preact/hooks";
+import { Icon, type IconName, LOGO_URL } from "../icons.tsx";
+import { getConnectionStatus } from "../live.ts";
+import { buildHref, navigate, useRoute } from "../router.ts";
+import { formatElapsed, type MessageKey, t } from "../text.ts";
+
+interface MenuEntry {
+  readonly path: string;
+  readonly name: MessageKey;
+  readonly icon: IconName;
+  /** The second key of the entry's keyboard shortcut, whose first key is `g`. */
+  readonly letter?: string;
+  /** Other first path segments that highlight the entry. */
+  readonly aliases?: readonly string[];
+  /** True if the entry is hidden in a cluster that serves only the store. */
+  readonly needsWorkloads?: true;
+}
+
+const MENU: readonly (readonly MenuEntry[])[] = [
+  [
+    { path: "overview", name: "overview", icon: "overview", letter: "h", aliases: [""] },
+    {
+      path: "applications",
+      name: "applications",
+      icon: "application",
+      letter: "t",
+      aliases: ["stacks", "compose"],
+      needsWorkloads: true,
+    },
+    {
+      path: "services",
+      name: "services",
+      icon: "service",
+      letter: "s",
+      aliases: ["tasks", "all-tasks"],
+    },
+    { path: "nodes", name: "nodes", icon: "node", letter: "n" },
+    { path: "kv", name: "keys", icon: "key", letter: "k" },
+  ],
+  [
+    { path: "volumes", name: "volumes", icon: "volume", letter: "v", needsWorkloads: true },
+    { path: "routes", name: "routes", icon: "route", letter: "r", needsWorkloads: true },
+    { path: "networks", name: "networks", icon: "network", needsWorkloads: true },
+    { path: "secrets", name: "secrets", icon: "secret", needsWorkloads: true },
+    { path: "configs", name: "configs", icon: "file", needsWorkloads: true },
+    { path: "kubernetes", name: "kubernetes", icon: "kubernetes", needsWorkloads: true },
+  ],
+  [
+    { path: "cluster", name: "cluster", icon: "cluster", letter: "c" },
+    { path: "events", name: "events", icon: "event", letter: "e" },
+    { path: "notifications", name: "notifications", icon: "bell" },
+    { path: "acls/tokens", name: "access", icon: "shield", letter: "a", aliases: ["acls"] },
+    { path: "setting", name: "settings", icon: "settings", letter: "o" },
+  ],
+];
+
+/** The logo, the search and the menu. On a phone, it is a bar whose menu opens on request. */
+export function Sidebar({ hasWorkloads }: { readonly hasWorkloads: boolean }) {
+  const { segments, datacenter } = useRoute();
+  const [area = ""] = segments;
+  const [isOpen, setOpen] = useState(false);
+  useEffect(() => setOpen(false), [segments.join("/")]);
+  const groups = MENU.map((entries) =>
+    entries.filter(({ needsWorkloads }) => hasWorkloads || !needsWorkloads),
+  ).filter((entries) => entries.length > 0);
+  return (
+    <header class="side">
+      <a class="brand" href={buildHref("overview")}>
+        <img src={LOGO_URL} alt="" width={28} height={28} />
+        Kvorum <small>{datacenter}</small>
+      </a>
+      <button
+        type="button"
+        class="menu-toggle"
+        aria-expanded={isOpen}
+        onClick={() => setOpen(!isOpen)}
+      >
+        <Icon name="menu" />
+        <span>{t("pages")}</span>
+      </button>
+      <nav class="menu" aria-label={t("pages")}>
+        {groups.map((entries) => (
+          <ul key={entries[0]?.path}>
+            {entries.map(({ path, name, icon, aliases = [] }) => (
+              <li key={path}>
+                <a
+                  href={buildHref(...path.split("/"))}
+                  aria-current={area === path || aliases.includes(area) ? "page" : undefined}
+                >
+                  <Icon name={icon} />
+                  {t(name)}
+                </a>
+              </li>
+            ))}
+          </ul>
+        ))}
+      </nav>
+      <ConnectionIndicator />
+    </header>
+  );
+}
+
+/** The data is marked as stale after this long without a response. */
+const STALE_AFTER_MS = 16_000;
+
+/** Shows whether the data is live, or how long the agent has been unreachable. */
+function ConnectionIndicator() {
+  const [now, setNow] = useState(Date.now());
+  useEffect(() => {
+    const timer = setInterval(() => setNow(Date.now()), 1_000);
+    return () => clearInterval(timer);
+  }, []);
+  const { at, isLost } = getConnectionStatus();
+  const isStale = at > 0 && (isLost || now - at > STALE_AFTER_MS);
+  return (
+    <span class={`age ${isStale ? "old" : ""}`} role="status">
+      {at === 0 ? "" : isStale ? t("notReachedFor", { time: formatElapsed(now - at) }) : t("live")}
+    </span>
+  );
+}
+
+let afterG = false;
+/** Handles the navigation shortcuts: `g` followed by a letter. */
+export function handleMenuShortcut(event: KeyboardEvent): void {
+  const isTyping =
+    event.target instanceof HTMLInputElement ||
+    event.target instanceof HTMLTextAreaElement ||
+    event.target instanceof HTMLSelectElement;
+  if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+  const entry = afterG ? MENU.flat().find(({ letter }) => letter === event.key) : undefined;
+  afterG = event.key === "g";
+  if (entry !== undefined) navigate(buildHref(...entry.path.split("/")));
+}

@@ -30,6 +30,8 @@ export interface ServiceDetails extends ServiceTaskCounts {
   readonly Owner: ServiceOwner;
   readonly Image: string;
   readonly Command: readonly string[];
+  /** The names of a task's containers, the main one first. Older servers omit this. */
+  readonly Containers?: readonly string[];
   readonly Reservations: Resources;
   readonly Limits: Resources;
   readonly Update: { readonly State: UpdateStatus["state"]; readonly Message: string } | null;

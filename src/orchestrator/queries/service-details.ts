@@ -44,6 +44,7 @@ export function* describeService(
   const counts = yield* taskCounts.count(view);
   const { spec, updateStatus } = service;
   const { ContainerSpec: main, Resources: resources } = spec.TaskTemplate;
+  const { Sidecars = [], InitContainers = [] } = spec.TaskTemplate;
   return {
     ID: service.id,
     Name: spec.Name,
@@ -52,6 +53,7 @@ export function* describeService(
     Owner: describeOwner(spec),
     Image: getImage(spec),
     Command: [...(main?.Command ?? []), ...(main?.Args ?? [])],
+    Containers: [main, ...Sidecars, ...InitContainers].map((container) => container?.Name ?? ""),
     ...getServiceStatus(counts, service),
     Reservations: resources?.Reservations ?? {},
     Limits: main?.Limits ?? resources?.Limits ?? {},

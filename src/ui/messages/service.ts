@@ -53,21 +53,10 @@ export const SERVICE_MESSAGES = {
   reason: { en: "Details", ru: "Подробности", zh: "详情" },
   instanceHealth: { en: "Instances", ru: "Экземпляры", zh: "实例" },
 
-  logsOf: { en: "Logs of {name}", ru: "Журнал {name}", zh: "{name} 的日志" },
-  showLogs: {
-    en: "Show recent output of all tasks",
-    ru: "Показать последний вывод всех задач",
-    zh: "显示所有任务的最近输出",
-  },
   tooManyTasksForLogs: {
-    en: "This service has too many tasks to merge their logs. Open the logs of one task instead.",
-    ru: "У сервиса слишком много задач, чтобы объединить их журналы. Откройте журнал одной задачи.",
-    zh: "此服务的任务过多，无法合并日志。请打开单个任务的日志。",
-  },
-  logsRemoved: {
-    en: "This task and its logs have been removed.",
-    ru: "Эта задача и её журнал удалены.",
-    zh: "该任务及其日志已被移除。",
+    en: "There are too many tasks to merge their logs. Open the logs of one task instead.",
+    ru: "Задач слишком много, чтобы объединить их журналы. Откройте журнал одной задачи.",
+    zh: "任务过多，无法合并日志。请打开单个任务的日志。",
   },
 
   routes: { en: "Routes", ru: "Маршруты", zh: "路由" },

@@ -10,7 +10,6 @@ import { NodePage, NodesPage } from "../pages/nodes.tsx";
 import { IntentionsPage, NotFoundPage } from "../pages/not-found.tsx";
 import { NetworksPage, SecretsOrConfigsPage, StacksPage } from "../pages/objects.tsx";
 import { OverviewPage } from "../pages/overview/page.tsx";
-import { TaskLogsPage } from "../pages/service/logs.tsx";
 import { ServicePage } from "../pages/service/page.tsx";
 import { ServicesPage } from "../pages/services.tsx";
 import { SettingsPage } from "../pages/settings.tsx";
@@ -71,7 +70,6 @@ export function Page({ parts: segments }: { readonly parts: readonly string[] })
       return <OverviewPage />;
     case "services":
       if (name === "") return <ServicesPage />;
-      if (tab === "logs" && id === "") return <TaskLogsPage service={name} />;
       return id === "" ? (
         <ServicePage name={name} />
       ) : (

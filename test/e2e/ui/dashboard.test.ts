@@ -80,7 +80,7 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     await assertAccessible(page);
 
     await findProblem(page, "broken").getByRole("link", { name: "Last log lines" }).click();
-    await page.getByRole("heading", { name: "Logs of broken.1" }).waitFor();
+    await page.getByRole("combobox", { name: "Task" }).waitFor();
     await page.getByRole("region", { name: "Logs" }).getByText("no such table").waitFor();
     await assertAccessible(page);
 

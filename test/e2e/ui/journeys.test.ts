@@ -145,7 +145,7 @@ describe("the web UI", { timeout: 180_000 }, () => {
     await at.getByRole("button", { name: "Update" }).click();
     await at.getByText("2 of 2 replicas run").waitFor();
     await at.getByRole("row", { name: /sleeper\.2 Running/ }).waitFor();
-    await at.getByText("Show recent output").click();
+    await at.getByRole("link", { name: "Logs" }).first().click();
     await at
       .getByRole("region", { name: "Logs" })
       .getByText(/sleeper\.2 ready/)

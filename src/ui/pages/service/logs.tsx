@@ -1,26 +1,13 @@
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import type {
-  TaskPlacementExplanation,
-  WorkloadExplainResponse,
-} from "../../../model/workload/index.ts";
-import { ResponseError, sendRequest } from "../../api.ts";
-import { Breadcrumbs, PageTitle, Section } from "../../components.tsx";
-import { sleepUnlessAborted, waitUntilVisible } from "../../live.ts";
-import { buildHref, buildServiceHref, useQueryParam } from "../../router.ts";
-import { formatTime, t } from "../../text.ts";
-import { useWorkload } from "./data.ts";
-import { type LogLine, parseLogLines } from "./log-lines.ts";
+import { useMemo } from "preact/hooks";
+import type { TaskPlacementExplanation } from "../../../model/workload/index.ts";
+import { LogView } from "../../logs/viewer.tsx";
+import { buildHref, useQueryParam } from "../../router.ts";
+import { explain, t } from "../../text.ts";
+import type { Workload } from "./data.ts";
+import { ContainerSelect, TaskSelect } from "./task-select.tsx";
 
-const MAX_LINES = 200;
-/**
- * Maximum number of tasks whose logs are merged into one view. Lines are fetched from every task,
- * so larger services show logs for only one task at a time.
- */
-const MAX_MERGED_TASKS = 100;
-const MIN_LINES_PER_TASK = 20;
-const PAUSE_MS = 2_000;
-/** The view follows new lines while it is scrolled to within this many pixels of the end. */
-const FOLLOW_MARGIN = 24;
+/** Task states in which there is no output. */
+const NOT_STARTED = new Set(["new", "pending", "assigned", "accepted", "preparing", "ready"]);
 
 /**
  * Builds the URL of the page with a task's last log lines. `isPreviousRun` selects the lines from
@@ -40,124 +27,79 @@ export function buildLogsHref(
   return `${buildHref("services", service, "logs")}?${query}`;
 }
 
-/** Page for the last log lines of one task, which may have ended. */
-export function TaskLogsPage({ service }: { readonly service: string }) {
-  const [id] = useQueryParam("task");
+/** Shows the logs of a service, or of the task that the URL names. */
+export function ServiceLogs({ workload: { why, details } }: { readonly workload: Workload }) {
+  const [requestedId, setRequestedId] = useQueryParam("task");
   const [container] = useQueryParam("container");
-  const [previous] = useQueryParam("previous");
-  const task = useWorkload(service).value?.why.tasks.find((each) => each.id === id);
+  const [previous, setPrevious] = useQueryParam("previous");
+  // The choice is made once, so that a log stays on the page after its task is removed.
+  const { id, notice } = useMemo(() => chooseTask(why, requestedId), [requestedId]);
+  const task = why.tasks.find((each) => each.id === id);
+  const selection = {
+    ...(id !== "" && { task: id }),
+    ...(container !== "" && { container }),
+    ...(previous !== "" && { previous }),
+  };
   return (
     <>
-      <Breadcrumbs
-        of={[
-          [t("services"), buildHref("services")],
-          [service, buildServiceHref(service)],
-        ]}
-      />
-      <PageTitle>{t("logsOf", { name: task?.name ?? service })}</PageTitle>
-      {task === undefined ? null : <p class="hint-above">{task.text}</p>}
+      {notice === "" ? null : <p class="hint-above">{notice}</p>}
+      {task === undefined ? null : (
+        <p class="hint-above">
+          <b>{task.name}</b>: {explain(task.explanation, task.text)}
+        </p>
+      )}
       <LogView
-        source={`tasks/${encodeURIComponent(id)}`}
-        container={container}
-        isPreviousRun={previous === "1"}
-        tail={MAX_LINES}
-      />
+        key={JSON.stringify(selection)}
+        name={task?.name ?? why.name}
+        serviceIds={[why.id]}
+        tasks={why.tasks}
+        selection={selection}
+      >
+        <TaskSelect
+          tasks={why.tasks.filter(({ node }) => node !== "")}
+          value={id}
+          onChange={setRequestedId}
+          hasAll
+        />
+        <ContainerSelect details={details} />
+        {details?.Owner.FrontEnd === "kubernetes" ? (
+          <label class="checkbox">
+            <input
+              type="checkbox"
+              checked={previous !== ""}
+              onChange={(event) => setPrevious(event.currentTarget.checked ? "1" : "")}
+            />
+            {t("previousRun")}
+          </label>
+        ) : null}
+      </LogView>
     </>
   );
 }
 
-/** Shows the merged logs of a service's tasks. They are fetched only while they are expanded. */
-export function ServiceLogs({ why: { id, tasks } }: { readonly why: WorkloadExplainResponse }) {
-  const [isOpen, setOpen] = useState(false);
-  const tail = Math.max(MIN_LINES_PER_TASK, Math.ceil(MAX_LINES / Math.max(1, tasks.length)));
-  return (
-    <Section title={t("logs")}>
-      {tasks.length > MAX_MERGED_TASKS ? (
-        <p class="hint-above">{t("tooManyTasksForLogs")}</p>
-      ) : (
-        <details onToggle={(event) => setOpen(event.currentTarget.open)}>
-          <summary>{t("showLogs")}</summary>
-          {isOpen ? <LogView source={`services/${id}`} tail={tail} tasks={tasks} /> : null}
-        </details>
-      )}
-    </Section>
-  );
-}
-
-interface LogViewProps {
-  /** The Engine API path of a service or a task. */
-  readonly source: string;
-  readonly container?: string;
-  readonly isPreviousRun?: boolean;
-  /** The number of lines to request from each task. */
-  readonly tail: number;
-  /** If set, each line starts with the name of its task. */
-  readonly tasks?: readonly TaskPlacementExplanation[];
-}
-
-function LogView({ source, container = "", isPreviousRun, tail, tasks = [] }: LogViewProps) {
-  const query = new URLSearchParams({ container, tail: String(tail) });
-  if (isPreviousRun) query.set("previous", "1");
-  const path = `v1/engine/${source}/logs?stdout=1&stderr=1&timestamps=1&details=1&${query}`;
-  const [lines, setLines] = useState<readonly LogLine[]>();
-  useEffect(() => {
-    const stop = new AbortController();
-    void pollLogs(path, stop.signal, setLines);
-    return () => stop.abort();
-  }, [path]);
-
-  const view = useRef<HTMLElement>(null);
-  const isFollowing = useRef(true);
-  useLayoutEffect(() => {
-    if (isFollowing.current) view.current?.scrollTo(0, view.current.scrollHeight);
-  }, [lines]);
-  const names = new Map(tasks.map(({ id, name }) => [id, name]));
-  return (
-    <section
-      ref={view}
-      class="logs"
-      aria-label={t("logs")}
-      // biome-ignore lint/a11y/noNoninteractiveTabindex: lets keyboard users scroll it
-      tabIndex={0}
-      onScroll={({ currentTarget: { scrollHeight, scrollTop, clientHeight } }) => {
-        isFollowing.current = scrollHeight - scrollTop - clientHeight < FOLLOW_MARGIN;
-      }}
-    >
-      {lines === undefined ? t("loading") : lines.length === 0 && t("noOutput")}
-      {lines?.map(({ time, taskId, text }, position) => (
-        <div key={position}>
-          {time === "" ? null : (
-            <small>
-              {formatTime(Date.parse(time))} {names.get(taskId)}{" "}
-            </small>
-          )}
-          {text}
-        </div>
-      ))}
-    </section>
-  );
-}
-
-async function pollLogs(
-  path: string,
-  signal: AbortSignal,
-  onLines: (lines: readonly LogLine[]) => void,
-): Promise<void> {
-  let hasLoaded = false;
-  while (!signal.aborted) {
-    await waitUntilVisible(signal);
-    try {
-      const response = await sendRequest(path, { signal });
-      onLines(parseLogLines(new Uint8Array(await response.arrayBuffer())).slice(-MAX_LINES));
-      hasLoaded = true;
-    } catch (error) {
-      // Ignore network errors, because the connection indicator reports them. Also ignore a 404
-      // after the logs have loaded: the task was removed, and its last lines should stay visible.
-      if (error instanceof ResponseError && (error.status !== 404 || !hasLoaded))
-        onLines([
-          { time: "", taskId: "", text: error.status === 404 ? t("logsRemoved") : error.message },
-        ]);
-    }
-    await sleepUnlessAborted(PAUSE_MS, signal);
+/**
+ * Returns the ID of the task to show, or an empty ID for all tasks. In a crash loop, the requested
+ * task may be waiting to start or already removed. The notice then explains the substitute.
+ */
+function chooseTask(
+  { tasks, omitted }: Workload["why"],
+  requestedId: string,
+): { readonly id: string; readonly notice: string } {
+  const requested = tasks.find(({ id }) => id === requestedId);
+  if (requested === undefined) {
+    const isRemoved = requestedId !== "" && omitted === 0;
+    return isRemoved ? { id: "", notice: t("logsRemoved") } : { id: requestedId, notice: "" };
   }
+  const failed = NOT_STARTED.has(requested.state) ? findLastFailure(tasks, requested) : undefined;
+  return failed
+    ? { id: failed.id, notice: t("showingFailedTask") }
+    : { id: requestedId, notice: "" };
+}
+
+function findLastFailure(
+  tasks: readonly TaskPlacementExplanation[],
+  { name }: TaskPlacementExplanation,
+): TaskPlacementExplanation | undefined {
+  // The tasks of a slot are ordered from newest to oldest.
+  return tasks.find((task) => task.name === name && task.state === "failed");
 }

@@ -10,7 +10,7 @@ import { ServiceActions } from "./actions.tsx";
 import { useWorkload, type Workload } from "./data.ts";
 import { RouteTable, ServiceSummary, VersionTable, VolumeTable } from "./details.tsx";
 import { InstanceList } from "./instances.tsx";
-import { ServiceLogs } from "./logs.tsx";
+import { useServiceTabs } from "./tabs.tsx";
 import { TaskTables } from "./tasks.tsx";
 
 /** Events are fetched again at this interval, because they have no blocking query of their own. */
@@ -20,7 +20,9 @@ const EVENTS_INTERVAL_MS = 3_000;
  * The page of a service, whether it is only registered in the catalog or run by the orchestrator.
  */
 export function ServicePage({ name }: { readonly name: string }) {
-  const { value: workload, error, status } = useWorkload(name);
+  const live = useWorkload(name);
+  const { value: workload, error, status } = live;
+  const tabs = useServiceTabs(name, live);
   const overview = useOverview(name).value;
   const isLoading = workload === undefined && error === "";
   const eventsVersion = String(Math.floor((overview?.Now ?? 0) / EVENTS_INTERVAL_MS));
@@ -28,6 +30,7 @@ export function ServicePage({ name }: { readonly name: string }) {
     <>
       <Breadcrumbs of={[[t("services"), buildHref("services")]]} />
       <PageTitle>{name}</PageTitle>
+      {tabs.bar}
       {status === 403 ? <p class="hint-above">{t("mayNotSeeTasks")}</p> : null}
       {isLoading ? (
         <p class="empty">{t("loading")}</p>
@@ -35,8 +38,12 @@ export function ServicePage({ name }: { readonly name: string }) {
         <>
           {overview?.Problems.length ? <ProblemList overview={overview} /> : null}
           {overview?.Rollouts.length ? <RolloutList overview={overview} /> : null}
-          {workload ? <WorkloadSections workload={workload} /> : <InstanceList name={name} />}
-          <ServiceEvents name={name} version={eventsVersion} />
+          {tabs.content ?? (
+            <>
+              {workload ? <WorkloadSections workload={workload} /> : <InstanceList name={name} />}
+              <ServiceEvents name={name} version={eventsVersion} />
+            </>
+          )}
         </>
       )}
     </>
@@ -61,7 +68,6 @@ function WorkloadSections({ workload: { why, details } }: { readonly workload: W
         </Section>
       )}
       <TaskTables why={why} runningTasks={details?.RunningTasks ?? 0} />
-      <ServiceLogs why={why} />
       <InstanceList name={why.name} isSecondary />
       {details === undefined ? null : (
         <>

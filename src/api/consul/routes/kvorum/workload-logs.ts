@@ -1,5 +1,7 @@
 import { BadRequestError } from "../../../../lib/util/errors.ts";
+import { mergeStreams } from "../../../../lib/util/merge-streams.ts";
 import type {
+  LogSource,
   ServiceLogRecord,
   TaskLogEvent,
   TaskLogOptions,
@@ -9,14 +11,22 @@ import type { QueryParams } from "../../query.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
 import { bytesResponse } from "../../route-response.ts";
 
+/** Maximum number of services in one request. Each has its own session on the leader. */
+const MAX_SERVICES = 50;
+/** Maximum length of an ID or container name, so that a log request fits into a gossip event. */
+const MAX_NAME_LENGTH = 128;
+
 /** Streams the output of a service's tasks as typed records. */
 export const workloadLogsRoute: Route = {
   method: "GET",
   path: "/v1/workload/logs/*id",
   description: "Stream the output of a service's tasks on all nodes",
   parameters: [
-    pathParam("id", "The ID of the service"),
+    pathParam("id", "The ID of the service, or several IDs separated by commas"),
     queryParam("token", "text", "The ACL token for the request"),
+    queryParam("task", "text", "Read only the task with this ID"),
+    queryParam("container", "text", "The name of a container. Defaults to the main one"),
+    queryParam("previous", "presence", "Read the container's run before its last restart"),
     queryParam("tail", "integer", "Maximum number of existing lines per task. Defaults to all"),
     queryParam("since", "integer", "Start of the time range, in Unix milliseconds"),
     queryParam("until", "integer", "End of the time range, in Unix milliseconds"),
@@ -33,16 +43,27 @@ export const workloadLogsRoute: Route = {
       requirePermission(authorizer, authorizer.allowsGlobal("operator", "read"));
     }
     const logOptions = parseLogOptions(call.query);
-    if (agent.swarm?.taskLogs === undefined) throw new BadRequestError("This agent runs no tasks");
+    const sources = parseSources(call.name, call.query.get("task"));
+    const { swarm } = agent;
+    if (swarm?.taskLogs === undefined) throw new BadRequestError("This agent runs no tasks");
     const disconnect = new AbortController();
     call.onGone(() => disconnect.abort());
-    const events = await agent.swarm.taskLogs(
-      { serviceId: call.name },
-      { logOptions, token, signal: disconnect.signal },
-    );
+    const streams: AsyncIterable<TaskLogEvent>[] = [];
+    for (const source of sources)
+      streams.push(await swarm.taskLogs(source, { logOptions, token, signal: disconnect.signal }));
+    const events = mergeStreams(streams, () => disconnect.abort());
     return bytesResponse("application/x-ndjson", { chunks: encodeEvents(events) });
   },
 };
+
+function parseSources(serviceIds: string, taskId: string): readonly LogSource[] {
+  const ids = [...new Set(serviceIds.split(","))];
+  if (ids.length > MAX_SERVICES)
+    throw new BadRequestError(`Cannot merge the logs of more than ${MAX_SERVICES} services`);
+  if ([taskId, ...ids].some(({ length }) => length > MAX_NAME_LENGTH))
+    throw new BadRequestError(`An ID has at most ${MAX_NAME_LENGTH} characters`);
+  return taskId === "" ? ids.map((serviceId) => ({ serviceId })) : [{ taskId }];
+}
 
 function parseLogOptions(query: QueryParams): TaskLogOptions {
   const parseCount = (name: string, fallback: number): number => {
@@ -51,7 +72,12 @@ function parseLogOptions(query: QueryParams): TaskLogOptions {
     if (/^\d{1,15}$/.test(text)) return Number(text);
     throw new BadRequestError(`Invalid "${name}": expected a non-negative integer, got "${text}"`);
   };
+  const container = query.get("container");
+  if (container.length > MAX_NAME_LENGTH)
+    throw new BadRequestError(`A container name has at most ${MAX_NAME_LENGTH} characters`);
   return {
+    ...(container !== "" && { container }),
+    ...(query.has("previous") && { previous: true }),
     stdout: true,
     stderr: true,
     tail: parseCount("tail", -1),

@@ -1,0 +1,31 @@
+import { useRef } from "preact/hooks";
+import { Tabs } from "../../components.tsx";
+import type { LiveQueryState } from "../../live.ts";
+import { useRoute } from "../../router.ts";
+import { t } from "../../text.ts";
+import type { Workload } from "./data.ts";
+import { ServiceLogs } from "./logs.tsx";
+
+/** The tabs next to a service's summary, by the last segment of their URL. */
+const TABS = [{ path: "logs", label: "logs", Content: ServiceLogs }] as const;
+
+/**
+ * Returns the tab bar of a service that the orchestrator runs, and the content of the selected tab.
+ * There is no content if the summary is selected.
+ */
+export function useServiceTabs(name: string, { value, status }: LiveQueryState<Workload | null>) {
+  const [, , selected] = useRoute().segments;
+  const tab = TABS.find(({ path }) => path === selected);
+  // A brief server error, as during an election, must not discard a draft or a log.
+  const lastKnown = useRef(value);
+  if (status < 500) lastKnown.current = value;
+  const workload = lastKnown.current;
+  if (!workload) return {};
+  const links = [{ path: "instances", label: "summaryTab" } as const, ...TABS].map(
+    ({ path, label }) => [`services/${name}/${path}`, t(label)] as const,
+  );
+  return {
+    bar: <Tabs of={links} at={`services/${name}/${tab?.path ?? "instances"}`} />,
+    content: tab && <tab.Content workload={workload} />,
+  };
+}

@@ -9,6 +9,8 @@ import { Network } from "../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../support/processes.ts";
 import { findCurrentProgram } from "../support/programs.ts";
 import { until } from "../support/until.ts";
+import { KubeClient } from "./kubernetes/differential/client.ts";
+import { readRecording, replayCase } from "./kubernetes/differential/execute.ts";
 import { findMissingTool, type RunOptions, runScenario } from "./kubernetes/runner.ts";
 import {
   listScenarioNames,
@@ -21,6 +23,10 @@ const missing = missingForEngine() ?? findMissingTool();
 const scenarios = (["kvorum", "scenarios"] as const).flatMap((group) =>
   listScenarioNames(group).map((name) => readScenario(name, group)),
 );
+/** The recorded cases that run here. `differential/run.ts` replays all of them. */
+const RECORDED_CASES =
+  `defaults-1 defaults-2 defaults-3 fault-0 fault-1 job-0 job-1 pod-1 pod-4 pod-7
+  service-4 signals-1 signals-2 workload-0 workload-1`.split(/\s+/);
 
 /**
  * These tests run against a cluster of one manager and one worker, each with its own Docker Engine.
@@ -69,6 +75,15 @@ describe("kubectl and Helm", { timeout: 1_200_000 }, () => {
   };
   describe("concurrent scenarios", { concurrency: 3 }, () => {
     for (const scenario of scenarios) if (!scenario.isExclusive) defineTest(scenario);
+    const recording = readRecording(join(SUITE_DIRECTORY, "differential", "recorded.json.gz"));
+    for (const name of RECORDED_CASES)
+      it(`behaves as Kubernetes did in the recorded case ${name}`, async (t) => {
+        if (missing !== undefined) return cannotRun(t, `${missing} (Kubernetes scenarios)`);
+        assert.deepEqual(
+          await replayCase(new KubeClient(options.kubeconfig), name, recording[name] ?? []),
+          [],
+        );
+      });
   });
   for (const scenario of scenarios) if (scenario.isExclusive) defineTest(scenario);
 

@@ -271,6 +271,8 @@ export interface TaskDriver extends TaskLifecycle {
     command: readonly string[],
     limits: ActionTimeoutOptions,
   ): Promise<string | undefined>;
+  /** Returns what is known about a run's container, even if it has never started. */
+  describe?(work: ContainerAssignment): Promise<TaskRuntimeInfo | undefined>;
   /** Returns the last bytes of the file at `ExitOutput.Path`, if the driver has mounted one. */
   readExitOutput?(work: ContainerAssignment, maxBytes: number): Promise<Buffer | undefined>;
   /** Removes the container and the logs of a run that is not in progress. */

@@ -99,8 +99,6 @@ export const RESTART_BACKOFF_RESET_MS = 600_000;
  */
 export const CONTAINER_CREATE_RETRY_MIN_MS = 1_000;
 export const CONTAINER_CREATE_RETRY_MAX_MS = 10_000;
-/** Exit code of a run whose program could not be started. Matches the container runtimes. */
-export const START_FAILED_EXIT_CODE = 128;
 /**
  * Minimum time that a container gets to handle the stop signal, even if hooks or other containers
  * have used up the grace period.

@@ -277,6 +277,8 @@ export interface TaskOptions<Container> {
     readonly Suffix: "id" | "ordinal" | "none";
     readonly HostnamePrefix?: string;
   };
+  /** The task fails once it has been on its node for this long. Only for supervised tasks. */
+  readonly ActiveDeadline?: number;
   /** The DNS domain that is appended to the host name, such as `db.shop.svc.cluster.local`. */
   readonly Domain?: string;
   /** The group that owns the task's volumes. It is added to the groups of every container. */

@@ -370,6 +370,8 @@ export interface TaskRow extends Row {
   readonly labels?: Labels;
   /** The annotations of the task's pod, if one of its files shows them. */
   readonly annotations?: Labels;
+  /** Increases with each change to the labels, annotations or grace period that the node needs. */
+  readonly edits?: number;
   /** The `ServiceRow.specIndex` that the task was created from. */
   readonly specIndex: number;
   readonly desiredState: TaskState;

@@ -1,5 +1,5 @@
 import { type Pod, resolvePercentage } from "../../model/kubernetes/index.ts";
-import { isTerminating } from "./objects.ts";
+import { isTerminating, setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 import { findPodTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -19,9 +19,16 @@ export function* reconcileDisruptionBudget(pass: ReconcileContext): Steps {
       : Math.max(0, expectedPods - resolvePercentage(maxUnavailable, expectedPods, "up"));
   const disruptionsAllowed = Math.max(0, currentHealthy - desiredHealthy);
   const observedGeneration = budget.metadata.generation ?? 0;
+  const allowed = {
+    type: "DisruptionAllowed",
+    status: toConditionStatus(disruptionsAllowed > 0),
+    reason: disruptionsAllowed > 0 ? "SufficientPods" : "InsufficientPods",
+    message: "",
+  };
   pass.put({
     ...budget,
     status: {
+      conditions: setConditionTransitionTimes([allowed], budget.status?.conditions, pass.now),
       observedGeneration,
       expectedPods,
       currentHealthy,

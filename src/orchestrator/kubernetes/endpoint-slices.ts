@@ -6,7 +6,7 @@ import {
   type Service,
 } from "../../model/kubernetes/index.ts";
 import { MAX_ENDPOINTS_PER_SLICE } from "./limits.ts";
-import { hashValue, isTerminating, toControllerReference } from "./objects.ts";
+import { hashValue, isTerminating, toControllerReference, withMetadata } from "./objects.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
@@ -14,7 +14,11 @@ import type { Steps } from "./steps.ts";
 interface Backend {
   readonly ip: string;
   readonly ready: boolean;
-  readonly location: { readonly nodeName: string; readonly targetRef: ObjectReference };
+  readonly location: {
+    readonly hostname?: string;
+    readonly nodeName: string;
+    readonly targetRef: ObjectReference;
+  };
 }
 
 /**
@@ -27,16 +31,24 @@ export function* syncEndpointObjects(pass: ReconcileContext, service: Service): 
   const pods = (yield* pass.select("Pod", { matchLabels: spec.selector }))
     .filter((pod) => !isPodFinished(pod) && !isTerminating(pod))
     .slice(0, MAX_ENDPOINTS_PER_SLICE);
-  const backends = pods.flatMap(
-    (pod) => toBackend(pod, spec.publishNotReadyAddresses === true) ?? [],
-  );
+  const backends = pods.flatMap((pod) => toBackend(pod, service) ?? []);
   const ports = yield* resolvePorts(service, pods);
   const ownerReferences = [toControllerReference(service)];
-  const labels = { ...metadata.labels, "kubernetes.io/service-name": metadata.name };
+  // Collectors select these objects by the labels of their Service.
+  const labels = {
+    ...metadata.labels,
+    ...(spec.clusterIP === "None" && { "service.kubernetes.io/headless": "" }),
+  };
+  const slice = pass.getOrCreate("EndpointSlice", `${metadata.name}-${hashValue(metadata.uid)}`, {
+    ownerReferences,
+  });
   pass.put({
-    ...pass.getOrCreate("EndpointSlice", `${metadata.name}-${hashValue(metadata.uid)}`, {
-      labels,
-      ownerReferences,
+    ...withMetadata(slice, {
+      labels: {
+        ...labels,
+        "kubernetes.io/service-name": metadata.name,
+        "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
+      },
     }),
     addressType: "IPv4",
     ports,
@@ -55,20 +67,24 @@ export function* syncEndpointObjects(pass: ReconcileContext, service: Service): 
       .map(({ ip, location }) => ({ ip, ...location }));
   const subset = { addresses: listAddresses(true), notReadyAddresses: listAddresses(false), ports };
   pass.put({
-    ...pass.getOrCreate("Endpoints", metadata.name, { ownerReferences }),
+    ...withMetadata(pass.getOrCreate("Endpoints", metadata.name, { ownerReferences }), {
+      labels: { ...labels, "endpoints.kubernetes.io/managed-by": "endpoint-controller" },
+    }),
     subsets: backends.length === 0 ? [] : [subset],
   });
 }
 
-function toBackend(pod: Pod, isAlwaysReady: boolean): Backend | undefined {
+function toBackend(pod: Pod, { metadata, spec }: Service): Backend | undefined {
   const ip = pod.status?.podIP;
   if (ip === undefined) return undefined;
   const { name, namespace = "", uid } = pod.metadata;
+  const { hostname, subdomain } = pod.spec;
   const location = {
+    ...(hostname && subdomain === metadata.name && { hostname }),
     nodeName: pod.spec.nodeName ?? "",
     targetRef: { kind: "Pod", namespace, name, uid },
   };
-  return { ip, ready: isAlwaysReady || isPodReady(pod), location };
+  return { ip, ready: spec.publishNotReadyAddresses === true || isPodReady(pod), location };
 }
 
 /**
@@ -85,8 +101,8 @@ function* resolvePorts({ spec }: Service, pods: readonly Pod[]): Steps<readonly 
         if (!declared.has(name)) declared.set(name, containerPort);
     yield;
   }
-  return ports.flatMap(({ name = "", protocol, targetPort }) => {
+  return ports.flatMap(({ name = "", protocol, appProtocol, targetPort }) => {
     const port = typeof targetPort === "number" ? targetPort : declared.get(targetPort);
-    return port === undefined ? [] : { name, port, protocol };
+    return port === undefined ? [] : { name, port, protocol, ...(appProtocol && { appProtocol }) };
   });
 }

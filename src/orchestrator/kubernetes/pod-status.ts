@@ -15,6 +15,8 @@ import {
   type ContainerWaitReason,
   isTaskNodeUnreachable,
   isTaskReady,
+  START_FAILED_EXIT_CODE,
+  TASK_DEADLINE_EXCEEDED,
   type ContainerStatus as TaskContainerStatus,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -61,10 +63,7 @@ export function buildPodStatus(
 ): PodStatus {
   const withTransitionTimes = (conditions: readonly Condition[]): readonly Condition[] =>
     setConditionTransitionTimes(conditions, pod.status?.conditions, pass.now);
-  const base = {
-    qosClass: getQosClass(pod.spec),
-    observedGeneration: pod.metadata.generation ?? 1,
-  };
+  const base = { qosClass: getQosClass(pod.spec) };
   if (task === undefined || needsScheduling(task)) {
     const message = task?.status.error;
     if (!message || mayAwaitClaims(pass, pod, task)) return { ...base, phase: "Pending" };
@@ -100,14 +99,20 @@ export function buildPodStatus(
     !isTaskTerminal(task) && (task.status.state === "running" || !!task.status.address);
   return {
     ...base,
+    observedGeneration: pod.metadata.generation ?? 1,
     phase,
     ...(task.status.state === "rejected" && { reason: "Rejected", message: task.status.error }),
+    ...(task.status.error.endsWith(TASK_DEADLINE_EXCEEDED) && {
+      reason: "DeadlineExceeded",
+      message: "The pod ran longer than activeDeadlineSeconds",
+    }),
     conditions: withTransitionTimes([
       { type: "PodReadyToStartContainers", status: toConditionStatus(hasSandbox) },
       {
         type: "Initialized",
         status: toConditionStatus(isInitialized),
         ...(phase === "Succeeded" && { reason: "PodCompleted" }),
+        ...(!isInitialized && { reason: "ContainersNotInitialized" }),
       },
       { type: "Ready", ...readiness },
       { type: "ContainersReady", ...readiness },
@@ -214,7 +219,8 @@ function buildTerminatedState({
   output,
   message = "",
 }: ContainerExit): ContainerState {
-  const reason = code === 0 ? "Completed" : "Error";
+  const hasNotStarted = code === START_FAILED_EXIT_CODE && message !== "";
+  const reason = code === 0 ? "Completed" : hasNotStarted ? "StartError" : "Error";
   return {
     terminated: {
       exitCode: code,

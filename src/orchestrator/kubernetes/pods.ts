@@ -201,14 +201,22 @@ function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined):
  */
 function syncTaskMetadata(pass: ReconcileContext, { metadata }: Pod, task: TaskRow): void {
   const { labels = {}, annotations = {} } = metadata;
-  const showsAnnotations = task.spec.Volumes?.some(({ Files = [] }) =>
-    Files.some(({ Metadata }) => Metadata === "annotations"),
+  const shown = (task.spec.Volumes ?? []).flatMap(({ Files = [] }) =>
+    Files.flatMap(({ Metadata }) => Metadata ?? []),
   );
   const changes = {
     ...(!deepEqual(labels, getTaskLabels(task)) && { labels }),
-    ...(showsAnnotations && !deepEqual(annotations, task.annotations) && { annotations }),
+    ...(shown.includes("annotations") &&
+      !deepEqual(annotations, task.annotations) && { annotations }),
   };
-  if (Object.keys(changes).length > 0) putTask(pass, task, { ...task, ...changes });
+  if (Object.keys(changes).length === 0) return;
+  const changed = { ...task, ...changes };
+  putTask(pass, task, shown.length > 0 ? markEdited(changed) : changed);
+}
+
+/** Makes the servers send a task to its node again. */
+function markEdited(task: TaskRow): TaskRow {
+  return { ...task, edits: (task.edits ?? 0) + 1 };
 }
 
 /** Reports whether a task will never report its end, because its node was removed. */
@@ -255,7 +263,7 @@ function withDeletionGrace(task: TaskRow, { metadata, spec }: Pod): TaskRow {
     seconds === spec.terminationGracePeriodSeconds && task.stopGraceMs === undefined;
   const stopGraceMs = Math.min(Math.max(seconds, 1), MAX_TERMINATION_GRACE_SECONDS) * 1000;
   const isSettled = isDefault || isTaskTerminal(task) || task.stopGraceMs === stopGraceMs;
-  return isSettled ? task : { ...task, stopGraceMs };
+  return isSettled ? task : markEdited({ ...task, stopGraceMs });
 }
 
 function putTask(pass: ReconcileContext, stored: TaskRow, changed: TaskRow): void {

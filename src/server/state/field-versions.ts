@@ -140,8 +140,10 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),
   "tasks/labels": [3, "reject"],
   "tasks/annotations": [5, "keep"],
+  "tasks/edits": [5, "omit"],
   ...declareKept(5, ["tasks/status.containers."], ["imageId", "lastExit.output"]),
   ...declareKept(5, TASK_SPECS, [
+    "ActiveDeadline",
     "Instance.HostnamePrefix",
     "Placement.Affinities.Spread",
     "Volumes.Files.AsUid",

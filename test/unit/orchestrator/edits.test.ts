@@ -133,6 +133,7 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement" | "Ad
     NetworkMode: "none",
     NetworkOwner: { Service: "a", Aliases: [] },
     IsGateway: true,
+    ActiveDeadline: 1e9,
   };
 /**
  * Sample edits, by spec field, that must not replace tasks or rerun jobs. `Suspended` is excluded,

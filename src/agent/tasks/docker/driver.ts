@@ -282,6 +282,10 @@ export class DockerTaskDriver implements TaskDriver {
     });
   }
 
+  async describe(work: ContainerAssignment): Promise<TaskRuntimeInfo | undefined> {
+    return (await inspectContainer(this.#engine, getDockerContainerName(work)))?.info;
+  }
+
   async readExitOutput(work: ContainerAssignment, maxBytes: number): Promise<Buffer | undefined> {
     const { files, hostFiles } = this.#options;
     const path = files.getExitOutputPath(work.task.id, getDockerContainerName(work));

@@ -13,6 +13,7 @@ import {
   getStopGraceMs,
   getTaskView,
   isComposeTask,
+  START_FAILED_EXIT_CODE,
   type TaskRestart,
   withStopGrace,
 } from "../../../model/workload/index.ts";
@@ -31,7 +32,6 @@ import {
   RESTART_BACKOFF_MAX_MS,
   RESTART_BACKOFF_MIN_MS,
   RESTART_BACKOFF_RESET_MS,
-  START_FAILED_EXIT_CODE,
 } from "../limits.ts";
 import type { ContainerActionDeps } from "./actions.ts";
 import { readExitOutput } from "./exit-output.ts";
@@ -174,7 +174,8 @@ export class ContainerSupervisor {
       crashOnBug(error);
       if (signal.aborted || isTransient(error)) throw error;
       const message = getErrorMessage(error);
-      this.#setRunning(undefined);
+      // The driver has created the container, whose IDs the status should still show.
+      this.#setRunning(await driver.describe?.(this.work));
       this.#recordExit({ info: { exitCode: START_FAILED_EXIT_CODE }, error: message }, restart);
       if (this.#status.state === "waiting") this.setWaiting("start-failed", message);
     }

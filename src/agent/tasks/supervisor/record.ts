@@ -24,6 +24,8 @@ export interface TaskRecord {
   readonly sandboxId: string;
   /** Whether the init containers have finished in that sandbox. */
   readonly isInitialized: boolean;
+  /** When the supervision of a task with a deadline began, in Unix milliseconds. */
+  readonly beganAt?: number;
   readonly containers: readonly ContainerRecord[];
   /** Set once the task has ended, before its remaining containers are stopped. */
   readonly outcome?: TaskOutcome | undefined;

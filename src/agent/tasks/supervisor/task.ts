@@ -1,10 +1,10 @@
 import { setMaxListeners } from "node:events";
-import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { Deadline, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { createChildAbortController } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { getTaskView } from "../../../model/workload/index.ts";
+import { getTaskView, TASK_DEADLINE_EXCEEDED } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import type { FileVolumeWriter } from "../file-volumes.ts";
 import type {
@@ -160,7 +160,7 @@ export class TaskSupervisor implements TaskLifecycle {
       signal.throwIfAborted();
       try {
         await this.#load();
-        const outcome = this.#record.outcome ?? (await this.#runToEnd(signal));
+        const outcome = this.#record.outcome ?? (await this.#runToDeadline(signal));
         await this.#save({ outcome });
         await this.#shutDown();
         const info = { ...this.#getInfo(outcome.exitCode), outOfMemory: outcome.outOfMemory };
@@ -171,6 +171,22 @@ export class TaskSupervisor implements TaskLifecycle {
         this.#logFailure(error, "Resuming the supervision of a task");
         await sleepUnlessAborted(this.#options.clock, CONTAINER_CREATE_RETRY_MIN_MS, signal);
       }
+    }
+  }
+
+  async #runToDeadline(signal: AbortSignal): Promise<TaskOutcome> {
+    const { clock } = this.#options;
+    const { ActiveDeadline } = this.#work.task.spec;
+    if (ActiveDeadline === undefined) return this.#runToEnd(signal);
+    const { beganAt = clock.wall() } = this.#record;
+    await this.#save({ beganAt });
+    using deadline = new Deadline(clock, beganAt + ActiveDeadline / 1e6 - clock.wall(), signal);
+    try {
+      return await this.#runToEnd(deadline.signal);
+    } catch (error) {
+      crashOnBug(error);
+      if (!deadline.hasExpired) throw error;
+      return { exitCode: KILLED_EXIT_CODE, error: TASK_DEADLINE_EXCEEDED, outOfMemory: false };
     }
   }
 

@@ -33,10 +33,11 @@ export const APPLIED_FIELDS: FieldLists = {
 
   // Pods
   PodTemplate: "template",
-  PodSpec: `affinity automountServiceAccountToken containers dnsConfig dnsPolicy enableServiceLinks
-    hostAliases hostIPC hostNetwork hostPID hostUsers hostname imagePullSecrets initContainers
-    nodeName nodeSelector restartPolicy securityContext serviceAccount serviceAccountName
-    shareProcessNamespace subdomain terminationGracePeriodSeconds topologySpreadConstraints volumes`,
+  PodSpec: `activeDeadlineSeconds affinity automountServiceAccountToken containers dnsConfig
+    dnsPolicy enableServiceLinks hostAliases hostIPC hostNetwork hostPID hostUsers hostname
+    imagePullSecrets initContainers nodeName nodeSelector restartPolicy securityContext
+    serviceAccount serviceAccountName shareProcessNamespace subdomain terminationGracePeriodSeconds
+    topologySpreadConstraints volumes`,
   PodDNSConfig: "nameservers options searches",
   PodDNSConfigOption: "name value",
   HostAlias: "hostnames ip",

@@ -118,6 +118,7 @@ const taskSpec = record<TaskSpec>({
       HostnamePrefix: optionalStringSchema,
     }),
   ),
+  ActiveDeadline: optionalUintSchema,
   Domain: optionalStringSchema,
   VolumeGroup: optionalUintSchema,
   VolumeGroupChange: optional(oneOf("always", "on-root-mismatch")),

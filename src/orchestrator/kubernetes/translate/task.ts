@@ -21,6 +21,7 @@ import type { PodContext } from "./downward-api.ts";
 import { translatePlacement } from "./placement.ts";
 import { sumRequests } from "./requests.ts";
 import { NO_LINKS, translateServiceLinks } from "./service-links.ts";
+import { secondsToNanos } from "./units.ts";
 import { toSecretOrConfigRef, translateVolumes } from "./volumes.ts";
 
 /** The container label that records which pod template a task was translated from. */
@@ -105,6 +106,9 @@ export function* translatePod(
     Networks: isProcess ? [] : [{ Target: networkId }],
     ForceUpdate: 0,
     Runtime: "container",
+    ...(spec.activeDeadlineSeconds && {
+      ActiveDeadline: secondsToNanos(spec.activeDeadlineSeconds),
+    }),
     ...(spec.subdomain && { Domain: `${spec.subdomain}.${pod.namespace}.svc.${CLUSTER_DOMAIN}` }),
     ...(fsGroup !== undefined && {
       VolumeGroup: fsGroup,

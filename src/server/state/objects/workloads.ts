@@ -201,6 +201,7 @@ function isSameAssignment(a: TaskRow, b: TaskRow): boolean {
     a.nodeId === b.nodeId &&
     a.desiredState === b.desiredState &&
     a.notBefore === b.notBefore &&
+    a.edits === b.edits &&
     a.specIndex === b.specIndex &&
     hasSameAddresses(a, b)
   );

@@ -163,7 +163,6 @@ function runFaultyPod(dice: Dice, api: Requests, seed: number): readonly Step[] 
     ],
     ["sleep 3600", {}, { activeDeadlineSeconds: 15 }],
     ["true", {}, { nodeSelector: { disk: "none" } }],
-    ["true", {}, { schedulingGates: [{ name: "example.com/wait" }] }],
   ];
   const [script = "", fields, podFields] = faults[seed % faults.length] ?? [];
   const container = {

@@ -3,9 +3,11 @@ import type { Observation } from "./observe.ts";
 interface DeliberateDifference {
   readonly reason: string;
   readonly path: RegExp;
-  /** Limits the difference to some values. */
-  readonly when?: (kubernetes: unknown, kvorum: unknown) => boolean;
+  /** Limits the difference to some values. `state` is Kvorum's whole observation. */
+  readonly when?: (kubernetes: unknown, kvorum: unknown, state: Observation) => boolean;
 }
+
+const EXIT = "Pod.0.status.containerStatuses.0.state.terminated";
 
 const isAbsent = (_kubernetes: unknown, kvorum: unknown): boolean => kvorum === undefined;
 
@@ -52,7 +54,46 @@ const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
     path: /\.deletionGracePeriodSeconds$/,
     when: (kubernetes, kvorum) => kubernetes === 0 && kvorum !== undefined,
   },
-  { reason: "Conditions have Kvorum's own messages", path: /\.conditions\.\w+\.message$/ },
+  { reason: "Kvorum has its own messages", path: /\.(conditions\.\w+|waiting|status)\.message$/ },
+  {
+    reason: "An exit that Kvorum caused, or a failed start, has a message that explains it",
+    path: /\.terminated\.message$/,
+    when: (_, kvorum, state) =>
+      /(hook|probe) failed: /.test(String(kvorum)) || state[`${EXIT}.reason`] === "StartError",
+  },
+  {
+    reason: "A container that fails its liveness probe has failed, even if it then exits with 0",
+    path: /\.status\.(phase|conditions\.\w+\.reason)$/,
+    when: (_, _kvorum, state) => String(state[`${EXIT}.message`]).startsWith("liveness probe"),
+  },
+  {
+    reason: "Only a container's current run has an ID",
+    path: /\.lastState\.terminated\.containerID$/,
+    when: isAbsent,
+  },
+  {
+    reason: "A Service owns its Endpoints and one EndpointSlice",
+    path: /^(Endpoints\.0\.metadata\.ownerReferences|EndpointSlice\.0\.metadata\.(name|generat))/,
+  },
+  {
+    reason: "Endpoints do not record what triggered a change",
+    path: /\/last-change-trigger-time$/,
+  },
+  {
+    reason: "An EndpointSlice lists its ports even without pods",
+    path: /^EndpointSlice\.0\.ports\./,
+    when: (kubernetes) => kubernetes === undefined,
+  },
+  {
+    reason: "Each pod of a headless Service has a DNS name, with or without a subdomain",
+    path: /\.log\.(srv|dns\.box\.app)$/,
+    when: (kubernetes, kvorum) => /^$| 10-/.test(String(kubernetes)) && Boolean(kvorum),
+  },
+  {
+    reason: "The log of a deleted pod stays readable while a finalizer holds the pod",
+    path: /\.log\.(identity|service|metadata)$/,
+    when: (kubernetes, _, state) => kubernetes === undefined && `${EXIT}.reason` in state,
+  },
   {
     reason: "Conditions record only their last transition",
     path: /\.conditions\.\w+\.(observedGeneration|lastProbeTime|lastUpdateTime)$/,
@@ -84,6 +125,14 @@ const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
     when: (kubernetes, kvorum) => String(kubernetes).replace(/^\d?7[57][57] /, "755 ") === kvorum,
   },
   {
+    reason: "A directory in memory can differ in its sticky bit",
+    path: /\.log\.mode\.\/v\/(absent|scratch)$/,
+    when: (kubernetes, kvorum) =>
+      ["777 1777", "3777 2777", "1777 777"].includes(
+        [kubernetes, kvorum].map((mode) => Number.parseInt(String(mode), 10)).join(" "),
+      ),
+  },
+  {
     reason: "The recording is from cgroup v1, and cgroup v2 has other files",
     path: /\.log\.(shares|swap)$/,
     when: (_, kvorum) => kvorum === "unknown",
@@ -97,7 +146,7 @@ export function listDifferences(kubernetes: Observation, kvorum: Observation): r
     const isAccepted =
       expected === actual ||
       DELIBERATE_DIFFERENCES.some(
-        (known) => known.path.test(path) && (known.when?.(expected, actual) ?? true),
+        (known) => known.path.test(path) && (known.when?.(expected, actual, kvorum) ?? true),
       );
     return isAccepted
       ? []

@@ -89,6 +89,19 @@ describe("a pod", () => {
       assert.deepEqual(swarm.names("Pod"), []);
     });
 
+  it("that shows its labels in a file wakes its node when it is relabeled", async () => {
+    await using swarm = await KubeSwarm.start();
+    const items = [{ path: "labels", fieldRef: { fieldPath: "metadata.labels" } }];
+    const volumes = [{ name: "pod", downwardAPI: { items } }];
+    swarm.apply("Pod", "one", { spec: buildTemplate("web:1", { nodeName: "n1", volumes }).spec });
+    await swarm.run(1000);
+    const { index } = swarm.store.workloads.assignments("n1");
+    swarm.apply("Pod", "one", {}, { labels: { tier: "front" } });
+    await swarm.run(200);
+    const { tasks } = swarm.store.workloads.assignments("n1", undefined, index).value;
+    assert.deepEqual(tasks[0]?.labels, { tier: "front" });
+  });
+
   it("that needs an extended resource stays pending until a node has it", async () => {
     await using swarm = await KubeSwarm.start();
     const resources = { limits: { "example.com/gpu": "1" } };

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { ContainerSpec } from "../../../src/model/workload/index.ts";
@@ -96,6 +96,31 @@ describe("supervised process tasks", { timeout: 300_000 }, () => {
     fixture.servers.assign(task);
     const { state, exitCode, containers } = await fixture.servers.ended(task.id);
     assert.deepEqual([state, exitCode, containers?.[1]?.state], ["failed", 3, "waiting"]);
+  });
+
+  it("fail at their deadline, although they would restart", async () => {
+    await using fixture = new Fixture();
+    const ContainerSpec = fixture.script("main", IDLE_SCRIPT);
+    const task = supervisedTask({ ActiveDeadline: 1e9, ContainerSpec });
+    fixture.servers.assign(task);
+    const { state, error } = await fixture.servers.ended(task.id);
+    assert.equal(state, "failed");
+    assert.match(error, /longer than its deadline/);
+  });
+
+  it("are killed sooner if their grace period is shortened while they stop", async () => {
+    await using fixture = new Fixture();
+    const { servers } = fixture;
+    const script = "trap ': >stopping' TERM; : >up; while :; do sleep 1 & wait; done";
+    const task = supervisedTask({
+      ContainerSpec: fixture.script("main", script, { StopGracePeriod: 3600e9 }),
+    });
+    servers.assign(task);
+    await until("the process has started", () => existsSync(fixture.path("up")));
+    servers.setDesiredState(task.id, "shutdown");
+    await until("the process has its signal", () => existsSync(fixture.path("stopping")));
+    servers.assign({ ...(servers.tasks.get(task.id) ?? task), stopGraceMs: 1000 });
+    assert.equal((await servers.ended(task.id)).state, "shutdown");
   });
 
   it("restart in place with backoff, and keep their restart count and logs across an agent restart", async () => {

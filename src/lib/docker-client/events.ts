@@ -33,7 +33,7 @@ export interface DockerEventStreamOptions {
    * been lost while disconnected and the caller must resynchronize.
    */
   onConnected(): void;
-  /** Called when the connection is lost. Reconnection is retried until the signal aborts. */
+  /** Called once for each outage. Reconnection is retried until the signal aborts. */
   onLost(error: unknown): void;
 }
 
@@ -48,7 +48,7 @@ export async function followDockerEvents(
   const { clock, signal } = options;
   const position = new EventPosition();
   const backoff = new Backoff(EVENTS_RETRY_MIN_MS, EVENTS_RETRY_MAX_MS);
-  while (!signal.aborted) {
+  for (let isFirstAttempt = true; !signal.aborted; isFirstAttempt = false) {
     let connected = false;
     const error = await readEventStream(engine, options, {
       sources: position,
@@ -59,7 +59,7 @@ export async function followDockerEvents(
     }).catch((cause: unknown) => cause);
     if (signal.aborted) return;
     if (connected) backoff.reset();
-    options.onLost(error);
+    if (connected || isFirstAttempt) options.onLost(error);
     await sleepUnlessAborted(clock, backoff.nextMs(), signal);
   }
 }

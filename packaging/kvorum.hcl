@@ -1,7 +1,11 @@
 # Agent configuration. All .hcl and .json files in this directory are loaded in name order.
-# After a change: kvorum validate /etc/kvorum && systemctl reload kvorum
+# After a change: kvorum validate /etc/kvorum && kvorum reload
+# It names the settings that need "systemctl restart kvorum".
 
 data_dir = "/var/lib/kvorum"
+
+# Serves the web UI at http://127.0.0.1:8500/ui/, on the addresses of the HTTP API.
+ui = true
 
 # Uncomment these lines for a server in a three-server cluster. A client needs only retry_join.
 # server = true

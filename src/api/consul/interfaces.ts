@@ -238,8 +238,8 @@ export interface AgentApi {
    * comes first.
    */
   issuingCas?(): readonly string[];
-  /** Reloads the configuration. */
-  reload(): Promise<void>;
+  /** Reloads the configuration. Returns the names of the changed settings that need a restart. */
+  reload(): Promise<readonly string[]>;
   /**
    * Leaves the cluster and stops the agent. Resolves when the HTTP handler can respond to the leave
    * request.

@@ -8,6 +8,8 @@ import { setRedirect, setResponse } from "./send.ts";
 import { findUiFile } from "./ui-files.ts";
 
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8" };
+const UI_DISABLED_MESSAGE =
+  "The web UI is off. Set ui = true in the agent's configuration, and restart the agent.\n";
 const PAGE_HEADERS = {
   "Content-Type": "text/html; charset=utf-8",
   "Cache-Control": "no-cache",
@@ -22,6 +24,8 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
     void router.register(path, METHODS, handler);
   if (!config.ui) {
     route("/", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "Consul Agent"));
+    for (const path of ["/ui", "/ui/{*view}"])
+      route(path, (ctx) => setResponse(ctx, 404, PLAIN_TEXT, UI_DISABLED_MESSAGE));
     return router;
   }
   const base = config.uiContentPath;

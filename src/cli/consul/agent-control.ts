@@ -25,8 +25,11 @@ export const reloadCommand: Command = {
   api: CLIENT_FLAGS,
   run: (flags, terminal) =>
     withApiClient({ flags, terminal, errorPrefix: "Error reloading" }, async (client) => {
-      await client.ask("PUT", "/v1/agent/reload");
+      const { headers } = await client.ask("PUT", "/v1/agent/reload");
       terminal.print("Configuration reload triggered");
+      const pending = headers["x-kvorum-restart-required"];
+      if (pending !== undefined)
+        terminal.error(`These settings take effect only when the agent restarts: ${pending}`);
       return 0;
     }),
 };

@@ -160,8 +160,11 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   // threads. Do this only after startup, because V8 rejects the prebuilt code cache once this flag
   // is set.
   setFlagsFromString("--no-parallel-scavenge");
+  const [httpAddress] = running.agent.httpAddresses;
+  if (config.devMode && config.ui.enabled && httpAddress?.startsWith("unix:") === false)
+    terminal.print(`==> The web UI is at http://${httpAddress}${config.ui.contentPath}`);
   if (config.devMode && terminal.env["npm_lifecycle_event"] === "start")
-    terminal.print(formatDevModeHints(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
+    terminal.print(formatDevModeHints(httpAddress ?? "127.0.0.1:8500"));
   const reason = await running.stopped;
   // Ignore further signals: the remaining cleanup is brief and must not be interrupted.
   platform.signals.onSignal(() => undefined);

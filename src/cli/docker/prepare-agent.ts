@@ -73,6 +73,7 @@ function buildAgentSettings(flags: FlagSet, endpoint: Endpoint): JsonObject {
   );
   return {
     data_dir: resolve(flags.string("data-dir", "kvorum-data")),
+    ui: true,
     ...(isSpecificAddress(bind) ? { bind_addr: bind } : {}),
     ...(isSpecificAddress(advertise) ? { advertise_addr: advertise } : {}),
     ...(endpoint.host === "127.0.0.1" || endpoint.host === "localhost"

@@ -160,8 +160,8 @@ class EmbeddedAgent implements Agent {
     return this.#running.leave().then(() => this.stopped);
   }
 
-  reload(): Promise<void> {
-    return this.#running.reload();
+  async reload(): Promise<void> {
+    await this.#running.reload();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

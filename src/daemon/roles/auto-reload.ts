@@ -9,7 +9,7 @@ import { AUTO_RELOAD_INTERVAL_MS } from "./limits.ts";
 export interface AutoReloadOptions {
   readonly platform: Pick<Platform, "clock" | "files" | "log">;
   readonly readConfig: () => Promise<RuntimeConfig>;
-  readonly reload: () => Promise<void>;
+  readonly reload: () => Promise<unknown>;
 }
 
 /**

@@ -188,8 +188,8 @@ export interface RunningAgent extends AsyncDisposable {
   readonly dnsAddresses: readonly string[];
   /** Leaves the cluster, then stops. */
   leave(): Promise<void>;
-  /** Re-reads the configuration and applies the reloadable settings. */
-  reload(): Promise<void>;
+  /** Applies the reloadable settings again. Returns the changed ones that need a restart. */
+  reload(): Promise<readonly string[]>;
   /** The certificate that the cluster issued to this agent, if any. */
   readonly identity: AgentIdentity | undefined;
   /**

@@ -24,28 +24,30 @@ export interface ReloadableComponents {
 
 /**
  * Re-reads the configuration and applies the reloadable settings. As in Consul, changes to other
- * settings are logged as a warning and take effect at the next start. If the configuration is
- * invalid, rejects with code `config` and changes nothing. Invalid service and check definitions
- * are an exception: they are skipped, and the remaining changes are applied.
+ * settings take effect at the next start; their names are logged and returned. If the
+ * configuration is invalid, rejects with code `config` and changes nothing. Invalid service and
+ * check definitions are an exception: they are skipped, and the remaining changes are applied.
  */
 export async function reloadAgentConfig(
   options: NodeOptions,
   targets: ReloadableComponents,
-): Promise<void> {
+): Promise<readonly string[]> {
+  let pendingRestart: readonly string[];
   try {
-    await applyConfig(options, targets);
+    pendingRestart = await applyConfig(options, targets);
   } catch (error) {
     await options.onReloaded?.(error);
     throw error;
   }
   await options.onReloaded?.(undefined);
+  return pendingRestart;
 }
 
 async function applyConfig(
   { config, readConfig, platform, onReload, encryption }: NodeOptions,
   { live, security, requestLimiter, setStoreQuota, interfaces: components }: ReloadableComponents,
-): Promise<void> {
-  if (readConfig === undefined) return;
+): Promise<readonly string[]> {
+  if (readConfig === undefined) return [];
   using _reloading = onReload?.();
   const { logger } = platform.log;
   const fresh = await readConfig();
@@ -81,4 +83,5 @@ async function applyConfig(
       "config",
       `Failed reloading services and checks: ${errors.map(({ message }) => message).join("; ")}`,
     );
+  return pendingRestart;
 }

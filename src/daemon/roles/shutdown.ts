@@ -166,6 +166,6 @@ type LeaveSettings = Pick<RuntimeConfig, "leaveOnTerminate" | "skipLeaveOnInterr
 interface SignalHooks {
   /** Leaves the cluster. */
   readonly depart: () => Promise<void>;
-  readonly reload: () => Promise<void>;
+  readonly reload: () => Promise<unknown>;
   readonly beforeStop?: NodeOptions["beforeStop"];
 }

@@ -3,10 +3,10 @@
  * coalesced into one follow-up execution, so no caller gets a stale result. If an execution fails,
  * only the callers that were waiting for it are rejected.
  */
-export function coalesceConcurrentCalls(run: () => Promise<void>): () => Promise<void> {
-  let current: Promise<void> | undefined;
-  let next: Promise<void> | undefined;
-  const begin = (): Promise<void> => {
+export function coalesceConcurrentCalls<T = void>(run: () => Promise<T>): () => Promise<T> {
+  let current: Promise<T> | undefined;
+  let next: Promise<T> | undefined;
+  const begin = (): Promise<T> => {
     const running = run().finally(() => {
       if (current === running) current = undefined;
     });

@@ -78,6 +78,7 @@ class Host {
     const commands = script
       .replace(HOST_COMMAND, "")
       .replace(/kvorum (init|swarm join)/, `$& --listen-addr ${this.#address}`)
+      .replaceAll("127.0.0.1", this.#address)
       .replaceAll("/etc/kvorum", this.#configDir)
       .replaceAll("sudo ", "env -u KVORUM_HTTP_TOKEN ");
     const session = `touch exports; . ./exports\n${commands}\nexport -p > exports`;

@@ -157,12 +157,12 @@ export const agentRoutes: readonly Route[] = [
     parameters: [],
     body: NO_BODY,
     responses: {
-      200: "The configuration was reloaded",
+      200: "The configuration was reloaded, except for the settings in `X-Kvorum-Restart-Required`",
       500: "The configuration is invalid; the previous one stays in effect",
     },
     async handle(_call, context) {
-      await context.agent.reload();
-      return emptyResponse(200);
+      const pending = (await context.agent.reload()).join(", ");
+      return emptyResponse(200, pending === "" ? [] : ["X-Kvorum-Restart-Required", pending]);
     },
   },
   {

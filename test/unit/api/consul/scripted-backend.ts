@@ -493,7 +493,7 @@ const AGENT: AgentApi = {
     nodeMaintenance: async () => undefined,
   },
   host: async () => ({ Memory: {}, CPU: [], Host: {}, Disk: {}, CollectionTime: 1, Errors: null }),
-  reload: async () => undefined,
+  reload: async () => [],
   leave: async () => undefined,
   metrics: {
     report: () => ({

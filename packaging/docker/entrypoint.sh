@@ -60,7 +60,7 @@ case "${1:-}" in
     set -- "$program" agent "-data-dir=$data_dir" "-config-dir=$config_dir" ${bind:+"$bind"} ${client:+"$client"} "$@"
     mkdir -p "$data_dir" "$config_dir"
     ;;
-  acl | backup | catalog | compose | config | connect | debug | event | events | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
+  acl | backup | catalog | compose | config | connect | context | debug | event | events | exec | force-leave | info | init | intention | join | keygen | keyring | kubeconfig | kv | \
     leave | lock | login | logout | maint | members | monitor | network | node | notify | operator | reload | rtt | secret | service | services | snapshot | stack | status | swarm | tls | top | validate | \
     version | volume | watch | why)
     set -- "$program" "$@"

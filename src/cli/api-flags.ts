@@ -1,16 +1,20 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import {
-  Client,
+  type Client,
   type ClientOptions,
   clientOptionsOf,
+  type Environment,
   readTlsFilesFromEnv,
   type TlsClientOptions,
+  type TlsFiles,
 } from "../api/client/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import { toFileError } from "../lib/util/file-error.ts";
 import { decodeAsciiText } from "../lib/util/text-file.ts";
+import { AdvisingClient } from "./advising-client.ts";
 import type { Terminal } from "./command.ts";
+import { applyContext } from "./context/store.ts";
 import type { FlagSet, FlagSpec } from "./flags.ts";
 import { readFileBytes, readTextFile } from "./input.ts";
 
@@ -39,6 +43,12 @@ export const CLIENT_FLAGS: readonly FlagSpec[] = [
     kind: "string",
     value: "value",
     help: "Path to the client certificate's private key. Can also be set with CONSUL_CLIENT_KEY.",
+  },
+  {
+    name: "context",
+    kind: "string",
+    value: "name",
+    help: "Saved context to use in place of the current one. Can also be set with KVORUM_CONTEXT.",
   },
   {
     name: "http-addr",
@@ -89,21 +99,21 @@ export const NAMESPACE_FLAG: FlagSpec = {
 };
 
 /**
- * Creates an API client from flags and environment variables. Throws `KvorumError` if they are
- * invalid.
+ * Creates an API client from flags, environment variables and the selected context. Throws
+ * `KvorumError` if they are invalid.
  */
 export async function createClientFromFlags(flags: FlagSet, terminal: Terminal): Promise<Client> {
-  const { tokenFile, ...env } = clientOptionsOf(terminal.env);
-  const file = flags.string("token-file", tokenFile ?? "");
+  const variables = await applyContext(flags, terminal.env);
+  const { tokenFile: _, ...env } = clientOptionsOf(variables);
   const address = flags.string("http-addr", env.address ?? "");
-  const token = flags.string("token", file === "" ? (env.token ?? "") : await readTokenFile(file));
+  const token = await readConnectionToken(flags, variables);
   const options: ClientOptions = {
     ...env,
     token,
     ...(address === "" ? {} : { address }),
     datacenter: flags.string("datacenter"),
     stale: flags.bool("stale"),
-    tls: await loadTlsOptions(flags, terminal),
+    tls: await loadTlsOptions(readTlsFiles(flags, variables)),
   };
   const namespace = flags.string("namespace");
   if (namespace !== "" && namespace !== "default")
@@ -111,20 +121,32 @@ export async function createClientFromFlags(flags: FlagSet, terminal: Terminal):
       "config",
       `Cannot use namespace ${JSON.stringify(namespace)}: namespaces are a Consul Enterprise feature`,
     );
-  return new Client(options);
+  return new AdvisingClient(options, terminal);
 }
 
-/**
- * Loads TLS options from flags and environment variables. Rejects with code `config` if a file
- * cannot be read.
- */
-async function loadTlsOptions(flags: FlagSet, terminal: Terminal): Promise<TlsClientOptions> {
-  const env = readTlsFilesFromEnv(terminal.env);
-  const caFile = flags.string("ca-file", env.caFile);
-  const caPath = flags.string("ca-path", env.caPath);
-  const cert = flags.string("client-cert", env.clientCert);
-  const key = flags.string("client-key", env.clientKey);
-  const serverName = flags.string("tls-server-name", env.serverName);
+/** Returns the token that the flags or the environment name, or an empty string. */
+export async function readConnectionToken(flags: FlagSet, env: Environment): Promise<string> {
+  const { token = "", tokenFile = "" } = clientOptionsOf(env);
+  const file = flags.string("token-file", tokenFile);
+  return flags.string("token", file === "" ? token : await readTokenFile(file));
+}
+
+/** Returns the TLS settings that the flags or the environment name. */
+export function readTlsFiles(flags: FlagSet, variables: Environment): TlsFiles {
+  const env = readTlsFilesFromEnv(variables);
+  return {
+    caFile: flags.string("ca-file", env.caFile),
+    caPath: flags.string("ca-path", env.caPath),
+    clientCert: flags.string("client-cert", env.clientCert),
+    clientKey: flags.string("client-key", env.clientKey),
+    serverName: flags.string("tls-server-name", env.serverName),
+    skipVerify: env.skipVerify,
+  };
+}
+
+/** Reads the TLS files. Rejects with code `config` if a file cannot be read. */
+async function loadTlsOptions(files: TlsFiles): Promise<TlsClientOptions> {
+  const { caFile, caPath, clientCert: cert, clientKey: key, serverName, skipVerify } = files;
   if ((cert === "") !== (key === ""))
     throw new KvorumError("config", "both client cert and client key must be provided");
   const authorities = caFile !== "" ? [caFile] : caPath === "" ? [] : await listCaFiles(caPath);
@@ -137,7 +159,7 @@ async function loadTlsOptions(flags: FlagSet, terminal: Terminal): Promise<TlsCl
           key: await readPemFile("client key file", key),
         }),
     ...(serverName === "" ? {} : { serverName }),
-    ...(env.skipVerify ? { skipVerify: true } : {}),
+    ...(skipVerify ? { skipVerify: true } : {}),
   };
 }
 

@@ -14,6 +14,8 @@ export interface Terminal {
   print(line: string): void;
   /** Prints a line to standard error. */
   error(line: string): void;
+  /** Sets or clears a line that says what to do next. It is printed only if the command fails. */
+  readonly advise?: (line: string | undefined) => void;
   /** Reads standard input until EOF. */
   input(): Promise<Buffer>;
   /** Registers a handler for interrupt signals. Dispose of the result to unregister it. */

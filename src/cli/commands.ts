@@ -1,5 +1,6 @@
 import { backupCommandGroup } from "./backups/group.ts";
 import { aclCommandGroup } from "./consul/acl/commands.ts";
+import { contextCommandGroup } from "./context/group.ts";
 import { composeCommandGroup } from "./docker/compose/group.ts";
 import {
   configCommandGroup,
@@ -258,6 +259,7 @@ export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | Unim
     compose: composeCommandGroup,
     config,
     connect: createUnimplementedCommand("Works with Connect"),
+    context: contextCommandGroup,
     debug: createLeafCommand(
       "Captures debugging information from an agent",
       async () => (await import("./consul/debug.ts")).debugCommand,

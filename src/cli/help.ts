@@ -4,7 +4,17 @@ import { COMMANDS, type CommandGroup } from "./commands.ts";
 import { formatCommandList } from "./usage.ts";
 
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  "Run a cluster": ["agent", "init", "swarm", "node", "members", "join", "leave", "force-leave"],
+  "Run a cluster": [
+    "agent",
+    "init",
+    "swarm",
+    "node",
+    "members",
+    "join",
+    "leave",
+    "force-leave",
+    "context",
+  ],
   "Deploy and run workloads": [
     "compose",
     "service",

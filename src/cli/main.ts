@@ -13,6 +13,23 @@ import { redactProcessTitle } from "./redact-arguments.ts";
 import { installGoSignalDefaults } from "./signals.ts";
 
 const UNKNOWN_COMMAND = 127;
+/** The user waits at the prompt while completion asks the agent for names. */
+const COMPLETION_TIMEOUT_MS = 1_500;
+
+/** The commands to use in place of those that users of other tools try first. */
+const ALTERNATIVES: Readonly<Record<string, string>> = {
+  deploy: '"kvorum compose up" or "kvorum stack deploy"',
+  down: '"kvorum compose down"',
+  inspect: '"kvorum service inspect" or "kvorum node inspect"',
+  logs: '"kvorum service logs" or, for an agent, "kvorum monitor"',
+  ls: '"kvorum service ls" or "kvorum node ls"',
+  nodes: '"kvorum node ls" or "kvorum members"',
+  ps: '"kvorum service ls" or "kvorum service ps"',
+  restart: '"kvorum service update --force"',
+  run: '"kvorum service create"',
+  scale: '"kvorum service scale"',
+  up: '"kvorum compose up"',
+};
 
 /** Runs a command line, without the program name. Sets `process.exitCode` instead of exiting. */
 export async function main(argv: readonly string[]): Promise<void> {
@@ -41,22 +58,40 @@ export async function runCli(argv: readonly string[], terminal: Terminal): Promi
       terminal,
     );
   if (/^--?(v|version)$/.test(name)) return runCli(["version"], terminal);
+  if (name === "help") return runCli([...getCommandPath(args), "--help"], terminal);
   if (isHelpFlag(name)) {
     terminal.write(formatTopLevelHelp());
     return 0;
   }
   const found = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
   if (found !== undefined) return dispatch(name, found, args, terminal);
-  terminal.error(suggestCommand(name, COMMANDS) ?? formatTopLevelHelp());
+  terminal.error(describeUnknownCommand(name));
   return UNKNOWN_COMMAND;
+}
+
+function describeUnknownCommand(name: string): string {
+  const unknown = `Unknown command ${JSON.stringify(name)}.`;
+  const alternative = getOwnEntry(ALTERNATIVES, name);
+  if (alternative !== undefined) return `${unknown} Use ${alternative}.`;
+  const help = formatTopLevelHelp();
+  return suggestCommand(name, COMMANDS) ?? (name === "" ? help : `${help}\n${unknown}`);
+}
+
+/** Returns the words up to the name of a command, without its arguments, so that it cannot run. */
+function getCommandPath(words: readonly string[], commands = COMMANDS): readonly string[] {
+  const [name, ...rest] = words;
+  if (name === undefined || name.startsWith("-")) return [];
+  const found = getOwnEntry(commands, name);
+  return found?.kind === "group" ? [name, ...getCommandPath(rest, found.commands)] : [name];
 }
 
 /** Handles a shell completion request. */
 async function complete(terminal: Terminal): Promise<number> {
   const { COMP_LINE: line = "", COMP_POINT: point, KVORUM_COMP_HELP: withHelp } = terminal.env;
   const { getCompletionCandidates: candidates } = await import("./completion/candidates.ts");
-  const found = await candidates(line.slice(0, Number(point ?? line.length)));
-  for (const { word, help } of found) terminal.print(withHelp ? `${word}\t${help}` : word);
+  const signal = AbortSignal.timeout(COMPLETION_TIMEOUT_MS);
+  const found = await candidates(line.slice(0, Number(point ?? line.length)), { terminal, signal });
+  for (const { word, help } of found) terminal.print(withHelp && help ? `${word}\t${help}` : word);
   return 0;
 }
 
@@ -97,8 +132,23 @@ async function dispatch(
   return 1;
 }
 
-/** Runs a command. Prints any unhandled operational error on one line and returns 1. */
+/** Runs a command. If it fails, also prints the advice about its last request, if there is any. */
 async function runLeaf(
+  command: LeafCommand,
+  args: readonly string[],
+  terminal: Terminal,
+): Promise<number> {
+  let advice: string | undefined;
+  const advise = (text: string | undefined): void => {
+    advice = text;
+  };
+  const code = await runAndReport(command, args, { ...terminal, advise });
+  if (code !== 0 && advice !== undefined) terminal.error(advice);
+  return code;
+}
+
+/** Runs a command. Prints any unhandled operational error on one line and returns 1. */
+async function runAndReport(
   { load }: LeafCommand,
   args: readonly string[],
   terminal: Terminal,

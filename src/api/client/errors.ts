@@ -39,6 +39,14 @@ export function isConnectionRefused(error: unknown): boolean {
   );
 }
 
+/** Like `isConnectionRefused`, but also true if the agent's Unix socket does not exist. */
+export function isAgentAbsent(error: unknown): boolean {
+  return (
+    isConnectionRefused(error) ||
+    (error instanceof TransportError && getSystemErrorCode(getRootCause(error)) === "ENOENT")
+  );
+}
+
 /**
  * Formats a system error like Consul's client does, so that scripts can match on text such as
  * `connection refused`.

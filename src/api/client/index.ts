@@ -15,8 +15,9 @@ export {
   type Environment,
   getEnvVariable,
   readTlsFilesFromEnv,
+  type TlsFiles,
 } from "./environment.ts";
-export { isConnectionRefused, StatusError, TransportError } from "./errors.ts";
+export { isAgentAbsent, isConnectionRefused, StatusError, TransportError } from "./errors.ts";
 export {
   buildKvUrlPath,
   decodeKvPair,

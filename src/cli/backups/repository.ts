@@ -7,6 +7,7 @@ import type { StoredBackup } from "../../model/workload/index.ts";
 import type { DockerCommand } from "../docker/command.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { formatDockerTable } from "../docker/table.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { callAgent, shortenBackupId, toResponseError } from "./api.ts";
 
 export const backupInitCommand: DockerCommand = {
@@ -31,7 +32,7 @@ export const backupListCommand: DockerCommand = {
 
 Without VOLUME, this needs a management token. A new cluster saves snapshots too: tell them from
 those of a lost cluster by the CLUSTER column.`,
-  flags: [{ name: "json", kind: "bool", help: "Print JSON" }],
+  flags: [JSON_FORMAT_FLAG, { name: "json", kind: "bool", help: "The same as --format json" }],
   minArgs: 0,
   maxArgs: 1,
   async run({ args: [volume], api, flags, terminal }) {
@@ -46,7 +47,7 @@ those of a lost cluster by the CLUSTER column.`,
       bytes === undefined ? "" : formatBinaryBytes(bytes),
     ]);
     const header = ["ID", "TIME", "KIND", "NAME", "NODE", "CLUSTER", "SIZE"];
-    if (flags.bool("json")) terminal.print(JSON.stringify(backups));
+    if (wantsJson(flags) || flags.bool("json")) terminal.print(JSON.stringify(backups));
     else terminal.write(formatDockerTable([header, ...rows]));
     return 0;
   },

@@ -5,6 +5,8 @@ import {
   type LeafCommand,
   type UnimplementedCommand,
 } from "../commands.ts";
+import { FlagSet, type FlagSpec } from "../flags.ts";
+import { listNames, type NameKind, type NameQuery } from "./names.ts";
 
 /** A possible completion of the word at the cursor. */
 export interface CompletionCandidate {
@@ -20,18 +22,40 @@ const GLOBAL_FLAGS: readonly CompletionCandidate[] = [
 ];
 const HELP: CompletionCandidate = { word: "-help", help: "Shows the help" };
 
+/** The kinds of names that the placeholders in a usage line stand for. */
+const PLACEHOLDERS: ReadonlyMap<string, NameKind> = new Map([
+  ["SERVICE", "service"],
+  ["NODE", "node"],
+  ["node1", "node"],
+  ["node2", "node"],
+  ["KEY", "key"],
+  ["KEY_OR_PREFIX", "key"],
+  ["SECRET", "secret"],
+  ["CONFIG", "config"],
+  ["NETWORK", "network"],
+  ["CONTEXT", "context"],
+]);
+const FLAG_VALUES: ReadonlyMap<string, NameKind> = new Map([
+  ["service", "catalog-service"],
+  ["node", "node"],
+  ["key", "key"],
+  ["prefix", "key"],
+  ["context", "context"],
+]);
+
 /**
- * Returns the commands or flags that can complete a command line. Does not complete arguments such
- * as key or file names.
+ * Returns the commands, flags or names that can complete a command line. Names come from the agent,
+ * unless `signal` aborts first. The shell completes file names itself.
  */
 export async function getCompletionCandidates(
   line: string,
+  agent: Pick<NameQuery, "terminal" | "signal">,
 ): Promise<readonly CompletionCandidate[]> {
   const [, ...words] = line.trimStart().split(/\s+/);
   const current = words.pop() ?? "";
   let commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> =
     COMMANDS;
-  for (const word of words) {
+  for (const [at, word] of words.entries()) {
     const found: LeafCommand | CommandGroup | UnimplementedCommand | undefined = Object.hasOwn(
       commands,
       word,
@@ -39,7 +63,9 @@ export async function getCompletionCandidates(
       ? commands[word]
       : undefined;
     if (found?.kind === "command")
-      return current.startsWith("-") ? filterByPrefix(await getFlagCandidates(found), current) : [];
+      return current.startsWith("-")
+        ? filterByPrefix(await getFlagCandidates(found), current)
+        : getNameCandidates(found, words.slice(at + 1), { ...agent, prefix: current });
     if (found?.kind !== "group") return [];
     ({ commands } = found);
   }
@@ -57,6 +83,59 @@ async function getFlagCandidates({ load }: LeafCommand): Promise<readonly Comple
     word: `-${name}`,
     help,
   }));
+}
+
+/** Completes an argument or a flag's value. `typed` has the words after the command's name. */
+async function getNameCandidates(
+  { load }: LeafCommand,
+  typed: readonly string[],
+  query: Omit<NameQuery, "flags">,
+): Promise<readonly CompletionCandidate[]> {
+  const { usage, flags: own = [] } = await load();
+  const { flags, openFlag } = scanWords([...CLIENT_FLAGS, ...own], typed);
+  const kinds =
+    openFlag === undefined
+      ? findArgumentKinds(usage, flags.rest.length)
+      : [FLAG_VALUES.get(openFlag)];
+  const lists = await Promise.all(
+    kinds.map((each) => (each === undefined ? [] : listNames(each, { ...query, flags }))),
+  );
+  return [...new Set(lists.flat())].sort().map((word) => ({ word, help: "" }));
+}
+
+/** Parses an unfinished line. `openFlag` is the name of a last flag that still needs its value. */
+function scanWords(
+  specs: readonly (FlagSpec & { readonly short?: string })[],
+  words: readonly string[],
+): { readonly flags: FlagSet; readonly openFlag: string | undefined } {
+  const values = new Map<string, string>();
+  const rest: string[] = [];
+  let openFlag: string | undefined;
+  for (const word of words) {
+    const [, name, value] = /^--?([^=]+)(?:=(.*))?$/.exec(word) ?? [];
+    if (openFlag !== undefined) {
+      values.set(openFlag, word);
+      openFlag = undefined;
+    } else if (name === undefined) rest.push(word);
+    else if (value !== undefined) values.set(name, value);
+    else
+      openFlag = specs.find(
+        (spec) => (spec.name === name || spec.short === name) && spec.kind !== "bool",
+      )?.name;
+  }
+  return { flags: new FlagSet({ values, rest }), openFlag };
+}
+
+/** Returns the kinds of names that a command takes as its argument at `position`. */
+function findArgumentKinds(usage: string, position: number): readonly (NameKind | undefined)[] {
+  // A new object has no name yet, Compose has names of its own, and `top` has several forms.
+  if (/^(compose|top) |^\w+ create /.test(usage)) return [];
+  const placeholders = usage
+    .split(" ")
+    .filter((word) => !/^([a-z-]+|\[options\])$/.test(word) && word !== "[OPTIONS]");
+  const last = placeholders.at(-1) ?? "";
+  const placeholder = placeholders[position] ?? (last.includes("...") ? last : "");
+  return [...new Set(placeholder.split(/\W+/).map((word) => PLACEHOLDERS.get(word)))];
 }
 
 /** Returns the sorted candidates with the specified prefix. Flags match with one or two dashes. */

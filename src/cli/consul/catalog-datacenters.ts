@@ -2,17 +2,24 @@ import { isJsonArray } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { printJson } from "./acl/format.ts";
 
 export const catalogDatacentersCommand: Command = {
   usage: "catalog datacenters [options]",
   help: "Lists the known datacenters, nearest first.\n\n    $ kvorum catalog datacenters",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [JSON_FORMAT_FLAG],
   async run(flags, terminal) {
     if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
     return withApiClient(
       { flags, terminal, errorPrefix: "Error listing datacenters" },
       async (client) => {
         const datacenters = await client.json("GET", "/v1/catalog/datacenters");
+        if (wantsJson(flags)) {
+          printJson(datacenters, terminal);
+          return 0;
+        }
         for (const name of isJsonArray(datacenters) ? datacenters : [])
           terminal.print(String(name));
         return 0;

@@ -4,11 +4,14 @@ import type { Command, Terminal } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import type { FlagSpec } from "../flags.ts";
 import { explainEmptyList } from "../hidden-by-acls.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { parseNodeMetaFlag } from "../key-value-flags.ts";
 import { formatColumns } from "../table.ts";
+import { printJson } from "./acl/format.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const COMMAND_FLAGS: readonly FlagSpec[] = [
+  JSON_FORMAT_FLAG,
   { name: "detailed", kind: "bool", help: "Prints full node IDs, tagged addresses and metadata." },
   { name: "filter", kind: "string", help: "Lists only nodes that match this filter expression." },
   {
@@ -60,6 +63,10 @@ export const catalogNodesCommand: Command = {
             : `/v1/catalog/service/${encodeURIComponent(service)}`,
           { query },
         );
+        if (wantsJson(flags)) {
+          printJson(response, terminal);
+          return 0;
+        }
         printNodes(
           (isJsonArray(response) ? response : []).filter(isJsonObject),
           flags.bool("detailed"),

@@ -5,11 +5,14 @@ import type { Command } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
 import type { FlagSpec } from "../flags.ts";
 import { explainEmptyList } from "../hidden-by-acls.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { parseNodeMetaFlag } from "../key-value-flags.ts";
+import { printJson } from "./acl/format.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const COMMAND_FLAGS: readonly FlagSpec[] = [
   NAMESPACE_FLAG,
+  JSON_FORMAT_FLAG,
   { name: "node", kind: "string", value: "id or name", help: "Lists only services on this node." },
   {
     name: "node-meta",
@@ -43,6 +46,10 @@ export const catalogServicesCommand: Command = {
           node === ""
             ? await listServices(client, query)
             : await listNodeServices(client, node, query);
+        if (wantsJson(flags)) {
+          printJson(Object.fromEntries(services), terminal);
+          return 0;
+        }
         if (services.size === 0) {
           terminal.error("No services match the given query - try expanding your search.");
           await explainEmptyList(client, terminal);

@@ -6,6 +6,7 @@ import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
 import { readStdinText, readTextFile } from "../input.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { printJson, toDisplayText, toObjectList } from "./acl/format.ts";
 
 const API_FLAGS = [...CLIENT_FLAGS, ...SERVER_FLAGS];
@@ -72,7 +73,7 @@ export const configEntryListCommand: Command = {
   usage: "config list -kind KIND [options]",
   help: 'Lists the config entries of a kind. To list the configs of services, use "kvorum config ls".',
   api: API_FLAGS,
-  flags: [KIND, NAMESPACE_FLAG],
+  flags: [KIND, NAMESPACE_FLAG, JSON_FORMAT_FLAG],
   async run(flags, terminal) {
     const kind = flags.string("kind");
     if (kind === "") return failCommand(terminal, "Must specify the -kind parameter");
@@ -82,6 +83,10 @@ export const configEntryListCommand: Command = {
         const entries = toObjectList(
           await client.json("GET", `/v1/config/${encodeURIComponent(kind)}`),
         );
+        if (wantsJson(flags)) {
+          printJson(entries, terminal);
+          return 0;
+        }
         for (const entry of entries) terminal.print(toDisplayText(entry["Name"] ?? kind));
         return 0;
       },

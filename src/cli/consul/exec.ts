@@ -222,13 +222,27 @@ class ExecRun {
       signal: AbortSignal.any([controller.signal, this.#stop.signal]),
     });
     try {
-      return await progress.follow(results, this.#stop.signal);
+      const code = await progress.follow(results, this.#stop.signal);
+      if (code === 0 && !progress.isAcknowledged) await this.#suggestServiceExec();
+      return code;
     } catch (error) {
       if (this.#stop.signal.aborted) return 1;
       return reportCommandError(error, "Failed to read results", terminal);
     } finally {
       controller.abort();
     }
+  }
+
+  /** Points to `service exec` if the command begins with the name of a service. */
+  async #suggestServiceExec(): Promise<void> {
+    const { flags, terminal } = this.#options;
+    const [name = "", ...command] = flags.rest;
+    if (command.length === 0) return;
+    const services = await this.#client.json("GET", "/v1/catalog/services").catch(() => undefined);
+    if (isJsonObject(services) && Object.hasOwn(services, name))
+      terminal.error(
+        `This command runs on nodes. To run it in a task of ${name}, use: kvorum service exec ${flags.rest.join(" ")}`,
+      );
   }
 
   #printVerbose(line: string): void {

@@ -11,7 +11,9 @@ import type { Command, Terminal } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { readSecretArgument } from "../input.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { failWithUsage } from "../usage-error.ts";
+import { printJson } from "./acl/format.ts";
 
 const PATH = "/v1/operator/keyring";
 const RELAY_MAX = 5;
@@ -47,6 +49,7 @@ export const keyringCommand: Command = {
   help: "Lists and changes the gossip encryption keys on all members of the LAN and WAN pools. To rotate the key of a running cluster,\ninstall the new key, make it primary with -use, and then remove the old key. A key may be @FILE, or - for standard input.\n\nExits with 1 if any member fails to respond or rejects the request.",
   api: CLIENT_FLAGS,
   flags: [
+    JSON_FORMAT_FLAG,
     { name: "install", kind: "string", help: "Installs a key on all members." },
     {
       name: "list",
@@ -95,11 +98,13 @@ export const keyringCommand: Command = {
         terminal,
         "Error validating local-only: local-only can only be set for list requests",
       );
-    terminal.print(`==> ${action.progressMessage}`);
+    const isJson = wantsJson(flags);
+    if (!isJson) terminal.print(`==> ${action.progressMessage}`);
     return withApiClient({ flags, terminal, errorPrefix: "error" }, async (client) => {
       try {
         const pools = await perform(client, action, { flags, terminal });
-        if (action.outputField !== undefined)
+        if (isJson) printJson(pools, terminal);
+        else if (action.outputField !== undefined)
           for (const pool of pools) terminal.print(formatPool(pool, action.outputField));
         return 0;
       } catch (error) {

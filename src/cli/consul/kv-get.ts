@@ -3,6 +3,8 @@ import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { printJson } from "./acl/format.ts";
 
 export const kvGetCommand: Command = {
   usage: "kv get [options] [KEY_OR_PREFIX]",
@@ -18,6 +20,7 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
   flags: [
     { name: "base64", kind: "bool", help: "Prints values in base64." },
     { name: "detailed", kind: "bool", help: "Also prints the indexes, flags and session." },
+    { ...JSON_FORMAT_FLAG, help: "Output format: table (default), or json with -keys." },
     {
       name: "keys",
       kind: "bool",
@@ -36,13 +39,20 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
     if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArgsError(flags, "1"));
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
     if (key === "" && !many) return failCommand(terminal, "Error! Missing KEY argument");
+    const isJson = wantsJson(flags);
+    if (isJson && !flags.bool("keys"))
+      return failCommand(terminal, 'Use -format=json with -keys, or "kvorum kv export" for values');
     return withApiClient(
       { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         const kv = new KvClient(client);
         if (flags.bool("keys")) {
+          const listed: string[] = [];
           for await (const names of kv.streamKeys(key, flags.string("separator", "/")))
-            for (const name of names) terminal.print(name);
+            for (const name of names)
+              if (isJson) listed.push(name);
+              else terminal.print(name);
+          if (isJson) printJson(listed, terminal);
           return 0;
         }
         if (flags.bool("recurse")) {

@@ -4,7 +4,9 @@ import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import { explainEmptyList } from "../hidden-by-acls.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { formatColumns } from "../table.ts";
+import { printJson } from "./acl/format.ts";
 
 interface Member {
   readonly name: string;
@@ -23,6 +25,7 @@ export const membersCommand: Command = {
   help: "Lists the cluster members known to an agent. Exits with 2 if no member matches.",
   api: CLIENT_FLAGS,
   flags: [
+    JSON_FORMAT_FLAG,
     { name: "detailed", kind: "bool", help: "Prints the tags of each member." },
     {
       name: "segment",
@@ -57,11 +60,12 @@ export const membersCommand: Command = {
         );
         const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
         if (all.length === 0) await explainEmptyList(client, terminal);
-        if (found.length === 0) return NO_MATCH;
-        terminal.print(
-          flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found),
-        );
-        return 0;
+        if (wantsJson(flags)) printJson(found.map(toJson), terminal);
+        else if (found.length > 0)
+          terminal.print(
+            flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found),
+          );
+        return found.length === 0 ? NO_MATCH : 0;
       },
     );
   },
@@ -87,6 +91,10 @@ function parseMember(item: JsonObject, segment: string): Member {
           ? "<default>"
           : (tags["segment"] ?? ""),
   };
+}
+
+function toJson({ name, address, status, tags }: Member): JsonObject {
+  return { Name: name, Address: address, Status: status, Tags: tags };
 }
 
 function formatStandardTable(list: readonly Member[]): string {

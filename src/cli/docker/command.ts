@@ -2,6 +2,7 @@ import { Client, getEnvVariable } from "../../api/client/index.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { CLIENT_FLAGS, createClientFromFlags } from "../api-flags.ts";
 import type { Terminal } from "../command.ts";
+import { DEFAULT_CONTEXT } from "../context/store.ts";
 import { withEscapedOutput } from "../escape.ts";
 import { FlagError, FlagSet, HelpRequest, type ParsedFlags } from "../flags.ts";
 import { wrapText } from "../usage.ts";
@@ -33,6 +34,8 @@ export interface DockerCommand {
   readonly runsProgram?: boolean;
   /** Whether to print control characters in the output without escaping them. */
   readonly hasRawOutput?: boolean;
+  /** Whether the command must work even if the selected context is missing or invalid. */
+  readonly ignoresContext?: boolean;
   readonly run: (call: DockerCommandContext) => Promise<number>;
 }
 
@@ -82,9 +85,13 @@ export async function runDockerCommand(
   }
   const flags = new FlagSet(parsed);
   const socket = flags.string("engine-api", getEnvVariable(terminal.env, "ENGINE_API") ?? "");
+  const env = {
+    ...terminal.env,
+    ...(command.ignoresContext && { KVORUM_CONTEXT: DEFAULT_CONTEXT }),
+  };
   using client =
     socket === ""
-      ? await createClientFromFlags(flags.without("namespace"), terminal)
+      ? await createClientFromFlags(flags.without("namespace"), { ...rawTerminal, env })
       : new Client({ address: socket.replace(/^tcp:/, "http:") });
   try {
     return await command.run({

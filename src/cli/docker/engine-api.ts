@@ -29,9 +29,12 @@ export class EngineResponseError extends Error {
     this.status = status;
   }
 
-  /** The message as Docker prints it, with `docker swarm` commands replaced by `kvorum swarm`. */
+  /** The message as Docker prints it, with Kvorum's commands in place of `docker swarm`. */
   get displayMessage(): string {
-    return `Error response from daemon: ${this.message.replaceAll('"docker swarm ', '"kvorum swarm ')}`;
+    const message = this.message
+      .replaceAll('"docker swarm init"', '"kvorum init"')
+      .replaceAll('"docker swarm ', '"kvorum swarm ');
+    return `Error response from daemon: ${message}`;
   }
 }
 

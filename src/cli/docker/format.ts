@@ -39,7 +39,7 @@ export const LIST_FLAGS: readonly DockerFlag[] = [
   {
     name: "format",
     kind: "string",
-    help: "Pretty-print using a Go template, such as 'table {{.Name}}' or '{{json .}}'",
+    help: "Output format: table, json (one object per line), or a Go template such as 'table {{.Name}}'",
   },
   { name: "quiet", short: "q", kind: "bool", help: "Only display IDs" },
 ];
@@ -83,7 +83,7 @@ export function parseFilterFlags(flags: FlagSet): EngineFilters {
   return filters;
 }
 
-/** Prints rows as a table, as IDs, or with the `--format` template. */
+/** Prints rows as a table, as IDs, as JSON, or with the `--format` template. */
 export function printList(
   { flags, terminal }: Pick<DockerCommandContext, "flags" | "terminal">,
   rows: readonly ListRow[],
@@ -92,6 +92,10 @@ export function printList(
   const format = flags.string("format");
   if (flags.bool("quiet") && (format === "" || format === "table")) {
     for (const row of rows) terminal.print(row[listing.quiet ?? "ID"] ?? "");
+    return;
+  }
+  if (format === "json") {
+    for (const row of rows) terminal.print(JSON.stringify(sortFields(row)));
     return;
   }
   const names = Object.keys(listing.columns);

@@ -22,6 +22,11 @@ export const serviceCommandGroup: CommandGroup = {
   synopsis: "Runs and scales containers or processes on the cluster",
   usage: "service <subcommand> [options] [args]",
   help: "A service is a program that the cluster keeps running. Commands, options and output match the Docker CLI. For example:\n\n    $ kvorum service create --name web --replicas 3 process node examples/hello-server.js\n    $ kvorum service ps web",
+  unsupported: {
+    restart: 'use "kvorum service update --force SERVICE"',
+    start: 'use "kvorum service scale SERVICE=REPLICAS"',
+    stop: 'use "kvorum service scale SERVICE=0"',
+  },
   commands: {
     create: createLeafCommand(
       "Create a new service",

@@ -1,4 +1,6 @@
+import { type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type { RebalancePlan } from "../../model/workload/index.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import type { DockerCommand } from "./command.ts";
 import { waitForServiceConvergence } from "./converge.ts";
 import { formatHumanDuration } from "./display.ts";
@@ -7,12 +9,12 @@ import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { formatDockerTable } from "./table.ts";
 
 export const serviceVersionsCommand: DockerCommand = {
-  usage: "service versions SERVICE",
+  usage: "service versions [OPTIONS] SERVICE",
   help: "List the versions that a service can be rolled back to, newest first",
-  flags: [],
+  flags: [JSON_FORMAT_FLAG],
   minArgs: 1,
   maxArgs: 1,
-  async run({ args: [name = ""], api, terminal }) {
+  async run({ args: [name = ""], api, flags, terminal }) {
     const versions = await api.get(`/services/${encodeURIComponent(name)}/versions`);
     const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
     const now = realClock.wall();
@@ -21,7 +23,8 @@ export const serviceVersionsCommand: DockerCommand = {
       const age = formatHumanDuration(now - parseJsonTime(version.ReplacedAt));
       return [String(version.Number), `${age} ago`, Image, [...Command, ...Args].join(" ")];
     });
-    terminal.write(formatDockerTable([["VERSION", "REPLACED", "IMAGE", "COMMAND"], ...rows]));
+    if (wantsJson(flags)) terminal.print(writeJson(versions as unknown as JsonValue));
+    else terminal.write(formatDockerTable([["VERSION", "REPLACED", "IMAGE", "COMMAND"], ...rows]));
     return 0;
   },
 };

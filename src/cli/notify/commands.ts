@@ -10,12 +10,11 @@ import {
 import { toResponseError } from "../backups/api.ts";
 import type { DockerCommand } from "../docker/command.ts";
 import type { EngineApiClient } from "../docker/engine-api.ts";
-import type { DockerFlag } from "../docker/flags.ts";
 import { formatDockerTable } from "../docker/table.ts";
 import { FlagError, type FlagSet } from "../flags.ts";
 import { readSecretArgument } from "../input.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 
-const JSON_FLAG: DockerFlag = { name: "json", kind: "bool", help: "Print JSON" };
 const SEVERITIES = ["warning", "critical"] as const;
 
 export const notifySetCommand: DockerCommand = {
@@ -78,7 +77,7 @@ keep it out of the shell's history.
 export const notifyListCommand: DockerCommand = {
   usage: "notify ls [OPTIONS]",
   help: "List receivers, without their secrets",
-  flags: [JSON_FLAG],
+  flags: [JSON_FORMAT_FLAG],
   minArgs: 0,
   maxArgs: 0,
   async run({ api, flags, terminal }) {
@@ -95,7 +94,7 @@ export const notifyListCommand: DockerCommand = {
       ],
     );
     const header = ["NAME", "TYPE", "DESTINATION", "DELAY", "SEVERITY", "PENDING", "ERROR"];
-    if (flags.bool("json")) terminal.print(JSON.stringify(Receivers));
+    if (wantsJson(flags)) terminal.print(JSON.stringify(Receivers));
     else terminal.write(formatDockerTable([header, ...rows]));
     return 0;
   },
@@ -156,13 +155,13 @@ parts of an ID such as node, or all. A problem that outlasts the silence is sent
 export const notifySilencesCommand: DockerCommand = {
   usage: "notify silences [OPTIONS]",
   help: "List the active silences",
-  flags: [JSON_FLAG],
+  flags: [JSON_FORMAT_FLAG],
   minArgs: 0,
   maxArgs: 0,
   async run({ api, flags, terminal }) {
     const { Silences } = await callNotify<NotificationStatus>(api, "GET", "");
     const rows = Silences.map(({ Match, Until, Comment }) => [Match, formatTime(Until), Comment]);
-    if (flags.bool("json")) terminal.print(JSON.stringify(Silences));
+    if (wantsJson(flags)) terminal.print(JSON.stringify(Silences));
     else terminal.write(formatDockerTable([["MATCH", "UNTIL", "COMMENT"], ...rows]));
     return 0;
   },

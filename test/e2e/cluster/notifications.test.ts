@@ -164,7 +164,7 @@ describe("notifications in a cluster without workloads", { timeout: 400_000 }, (
     assert.match(headers, /^Subject: \[dc1\] Critical: web: Health check failing/m);
     assert.match(headers, /^X-RcptTo: ops@example.com$/m);
     assert.doesNotMatch(headers, /^Bcc/im);
-    assert.doesNotMatch(await succeed("notify ls --json"), /hidden-/);
+    assert.doesNotMatch(await succeed("notify ls --format json"), /hidden-/);
     await succeed("notify rm mail");
   });
 

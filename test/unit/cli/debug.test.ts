@@ -65,7 +65,7 @@ describe("debug", () => {
     ],
     [
       ["-http-addr=127.0.0.1:1"],
-      '==> Capture validation failed: error querying target agent: Get "http://127.0.0.1:1/v1/agent/self": dial tcp 127.0.0.1:1: connect: connection refused. verify connectivity and agent address\n',
+      '==> Capture validation failed: error querying target agent: Get "http://127.0.0.1:1/v1/agent/self": dial tcp 127.0.0.1:1: connect: connection refused. verify connectivity and agent address\nNo agent is running at http://127.0.0.1:1. Start one with "sudo systemctl start kvorum" or "kvorum agent -dev", or set its address with -http-addr or KVORUM_HTTP_ADDR.\n',
     ],
   ];
   for (const [argv, err] of refused) {

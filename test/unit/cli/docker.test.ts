@@ -209,7 +209,7 @@ describe("Docker-style commands", () => {
     const missing = await kvorum(["node", "rm", "n1"], { env: agent.env });
     assert.deepEqual([missing.code, missing.err], [1, "Error: No such node: n1\n"]);
     const refused = await kvorum(["node", "ls"], { env: agent.env });
-    const advice = 'Use "kvorum swarm init" or "kvorum swarm join".';
+    const advice = 'Use "kvorum init" or "kvorum swarm join".';
     assert.deepEqual(
       [refused.code, refused.err],
       [1, `Error response from daemon: This node is not a swarm manager. ${advice}\n`],

@@ -146,7 +146,8 @@ describe("kv get", () => {
     assert.equal(code, 1);
     assert.equal(
       err,
-      'Error querying Consul agent: Get "http://127.0.0.1:1/v1/kv/a": dial tcp 127.0.0.1:1: connect: connection refused\n',
+      'Error querying Consul agent: Get "http://127.0.0.1:1/v1/kv/a": dial tcp 127.0.0.1:1: connect: connection refused\n' +
+        'No agent is running at http://127.0.0.1:1. Start one with "sudo systemctl start kvorum" or "kvorum agent -dev", or set its address with -http-addr or KVORUM_HTTP_ADDR.\n',
     );
   });
 

@@ -29,6 +29,11 @@ export class ExecProgressPrinter {
     this.#waitMs = waitMs;
   }
 
+  /** Whether any node has accepted the job. */
+  get isAcknowledged(): boolean {
+    return this.#acknowledged > 0;
+  }
+
   /** Consumes the results and returns the exit code. Rejects if reading them fails. */
   async follow(
     results: AsyncGenerator<ExecResult, void, void>,

@@ -13,11 +13,10 @@ import type {
   ServiceRow,
   TaskRow,
 } from "../../../model/workload/index.ts";
-import type { FlagSet } from "../../flags.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../../json-format.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import { formatHumanDuration, truncateId } from "../display.ts";
 import { EngineResponseError } from "../engine-api.ts";
-import type { DockerFlag } from "../flags.ts";
 import { runTaskAction } from "../stream-api.ts";
 import { formatDockerTable } from "../table.ts";
 import { getComposeServiceName, PROJECT_FLAGS } from "./project.ts";
@@ -31,14 +30,13 @@ import {
 import { callWorkloadApi } from "./workload-api.ts";
 
 const CONCURRENT_STREAMS = 8;
-const FORMAT_FLAG: DockerFlag = { name: "format", kind: "string", help: '"table" or "json"' };
 
 export const composeLsCommand: DockerCommand = {
   usage: "compose ls [OPTIONS]",
   help: "List the projects of the cluster",
   flags: [
     ...PROJECT_FLAGS,
-    FORMAT_FLAG,
+    JSON_FORMAT_FLAG,
     { name: "all", short: "a", kind: "bool", help: "Include stopped projects" },
     { name: "filter", kind: "string", help: "Filter by name=TEXT" },
     { name: "quiet", short: "q", kind: "bool", help: "Only display project names" },
@@ -48,7 +46,7 @@ export const composeLsCommand: DockerCommand = {
   async run({ api, flags, terminal }) {
     const [, part] = /^name=(.*)$/s.exec(flags.string("filter", "name=")) ?? [];
     if (part === undefined) throw new BadRequestError("--filter supports only name=TEXT");
-    const isJson = isJsonFormat(flags);
+    const isJson = wantsJson(flags);
     const states = flags.bool("all")
       ? (["created", "exited", "running"] as const)
       : (["running"] as const);
@@ -70,9 +68,10 @@ export const composeLsCommand: DockerCommand = {
 export const composeTopCommand: DockerCommand = {
   usage: "compose top [OPTIONS] [SERVICE...]",
   help: "List the processes of a project on all nodes",
-  flags: PROJECT_FLAGS,
+  flags: [...PROJECT_FLAGS, JSON_FORMAT_FLAG],
   minArgs: 0,
   async run(call) {
+    const isJson = wantsJson(call.flags);
     const { answers, exitCode } = await askReplicas<ProcessList>(call, "top");
     const rows = answers.flatMap(({ service, task, value }) =>
       value.processes.map((cells) => [
@@ -82,7 +81,10 @@ export const composeTopCommand: DockerCommand = {
       ]),
     );
     const titles = ["SERVICE", "#", ...(answers[0]?.value.titles ?? [])];
-    if (rows.length > 0) call.terminal.write(formatDockerTable([titles, ...rows]));
+    const toObject = (cells: readonly string[]): object =>
+      Object.fromEntries(titles.map((title, at) => [title, cells[at]]));
+    if (isJson) call.terminal.print(JSON.stringify(rows.map(toObject)));
+    else if (rows.length > 0) call.terminal.write(formatDockerTable([titles, ...rows]));
     return exitCode;
   },
 };
@@ -92,13 +94,13 @@ export const composeImagesCommand: DockerCommand = {
   help: "List the image of each replica",
   flags: [
     ...PROJECT_FLAGS,
-    FORMAT_FLAG,
+    JSON_FORMAT_FLAG,
     { name: "quiet", short: "q", kind: "bool", help: "Only display image IDs" },
   ],
   minArgs: 0,
   async run(call) {
     const { flags, terminal } = call;
-    const isJson = isJsonFormat(flags);
+    const isJson = wantsJson(flags);
     const { answers, exitCode } = await askReplicas<ImageSummary>(call, "image");
     const rows = answers.map(({ task, value }) => {
       const { name, tag } = splitImageReference(task.serviceLabels[STACK_IMAGE_LABEL] ?? "");
@@ -193,13 +195,6 @@ async function askReplicas<T>(
   });
   const answers = results.flat();
   return { answers, exitCode: answers.length === replicas.length ? 0 : 1 };
-}
-
-function isJsonFormat(flags: FlagSet): boolean {
-  const format = flags.string("format", "table");
-  if (format !== "table" && format !== "json")
-    throw new BadRequestError("--format must be table or json");
-  return format === "json";
 }
 
 function formatTarget({ TargetPort, Protocol = "tcp" }: PortConfig): string {

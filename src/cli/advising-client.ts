@@ -1,0 +1,47 @@
+import type { IncomingMessage } from "node:http";
+import {
+  type CallOptions,
+  Client,
+  type ClientOptions,
+  getMissingPermission,
+  isAgentAbsent,
+} from "../api/client/index.ts";
+import type { Terminal } from "./command.ts";
+
+const NO_TOKEN_ADVICE =
+  'No token was sent. Set KVORUM_HTTP_TOKEN, pass -token-file, or save a token with "kvorum context set".';
+
+/** A client that tells the terminal what the user could do about its last request. */
+export class AdvisingClient extends Client {
+  readonly #terminal: Terminal;
+
+  constructor(options: ClientOptions, terminal: Terminal) {
+    super(options);
+    this.#terminal = terminal;
+  }
+
+  override async open(
+    method: string,
+    path: string,
+    options?: CallOptions,
+  ): Promise<IncomingMessage> {
+    try {
+      const response = await super.open(method, path, options);
+      const { headers } = response;
+      const isRestricted =
+        getMissingPermission(headers) !== "" ||
+        headers["x-consul-results-filtered-by-acls"] === "true";
+      this.#terminal.advise?.(isRestricted && !this.options.token ? NO_TOKEN_ADVICE : undefined);
+      return response;
+    } catch (error) {
+      const { endpoint } = this;
+      const address = endpoint.kind === "unix" ? endpoint.path : endpoint.origin;
+      if (isAgentAbsent(error))
+        this.#terminal.advise?.(
+          `No agent is running at ${address}. Start one with "sudo systemctl start kvorum" or ` +
+            '"kvorum agent -dev", or set its address with -http-addr or KVORUM_HTTP_ADDR.',
+        );
+      throw error;
+    }
+  }
+}

@@ -62,11 +62,11 @@ function onlyCommands(commands) {
   };
 }
 
-/** Leaves out ACME's large libraries, which only a running agent loads, from its own bundle. */
-const withoutAcme = {
-  name: "without-acme",
+/** Leaves out the large ACME and SMTP libraries, which only an agent loads, from its own bundle. */
+const withoutAgentLibraries = {
+  name: "without-agent-libraries",
   setup(builder) {
-    builder.onResolve({ filter: /^\.\/acme\// }, ({ kind }) =>
+    builder.onResolve({ filter: /^\.\/(acme\/|email\.ts$)/ }, ({ kind }) =>
       kind === "dynamic-import" ? { external: true } : undefined,
     );
   },
@@ -111,7 +111,7 @@ const esmBanner = {
 };
 const [agent, cli, quick, library, worker, passwordWorker, proxy] = await Promise.all([
   buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"])] }),
-  build({ ...cliOptions, entryPoints: { cli: "src/cli/main.ts" }, plugins: [withoutAcme] }),
+  build({ ...cliOptions, entryPoints: { cli: "src/cli/main.ts" }, plugins: [withoutAgentLibraries] }),
   build({
     ...cliOptions,
     entryPoints: { quick: "src/cli/main.ts" },

@@ -1,10 +1,17 @@
 import { type Logger, sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { ReceiverRow } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listClusterProblems } from "../overview.ts";
 import { CourierPool } from "./couriers.ts";
-import { MAX_SCAN_INTERVAL_MS, MIN_SCAN_INTERVAL_MS, SCAN_PAUSE_MULTIPLIER } from "./limits.ts";
+import {
+  MAX_SCAN_INTERVAL_MS,
+  MAX_SCAN_PAUSE_MS,
+  MIN_SCAN_INTERVAL_MS,
+  SCAN_PAUSE_MULTIPLIER,
+} from "./limits.ts";
 import type { MessageSender } from "./sender.ts";
 import { listSightings, type Sighting } from "./sightings.ts";
 import { listActiveSilences, recordFailure, writeNotices } from "./store.ts";
@@ -31,8 +38,7 @@ export async function notifyAsLeader(
     },
   });
   let logged: ReadonlyMap<string, string> = new Map();
-  while (!signal.aborted) {
-    const startedAt = clock.now();
+  const scan = async (): Promise<void> => {
     const needsProblems = state.notifications
       .listReceivers()
       .some(({ spec }) => spec.type !== "heartbeat");
@@ -43,8 +49,20 @@ export async function notifyAsLeader(
     const receivers = state.notifications.listReceivers();
     const silences = listActiveSilences(context);
     couriers.advance(receivers, { now: clock.now(), wall: clock.wall(), sightings, silences });
+  };
+  while (!signal.aborted) {
+    const startedAt = clock.now();
+    await scan().catch((error: unknown) => {
+      crashOnBug(error);
+      logger.error("Failed to look for problems; retrying", { error: getErrorMessage(error) });
+    });
+    const intervalMs = getScanIntervalMs(state.notifications.listReceivers());
     const minPauseMs = (clock.now() - startedAt) * SCAN_PAUSE_MULTIPLIER;
-    await sleepUnlessAborted(clock, Math.max(minPauseMs, getScanIntervalMs(receivers)), signal);
+    await sleepUnlessAborted(
+      clock,
+      Math.max(intervalMs, Math.min(minPauseMs, MAX_SCAN_PAUSE_MS)),
+      signal,
+    );
   }
 }
 

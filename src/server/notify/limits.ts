@@ -22,6 +22,8 @@ export const MIN_SCAN_INTERVAL_MS = 500;
 export const MAX_SCAN_INTERVAL_MS = 5_000;
 /** The pause after a scan is at least this many times its duration, which bounds its CPU share. */
 export const SCAN_PAUSE_MULTIPLIER = 10;
+/** A stall during a scan must not stop notifications for ten times as long. */
+export const MAX_SCAN_PAUSE_MS = 20_000;
 /**
  * A new leader watches a problem for this long, or for the delay if that is shorter, because its
  * first view of the cluster can be wrong.
@@ -49,7 +51,7 @@ export const MAX_UNDELIVERED_MS = 24 * 3_600_000;
 
 /** The details of one problem are cut to this many characters. */
 export const MAX_DETAILS_LENGTH = 1_200;
-/** Names in a headline come from clients, and can be of any length. */
+/** Also applies to IDs and subjects. The names in them come from clients, and can be very long. */
 export const MAX_HEADLINE_LENGTH = 300;
 /** A message for people describes this many problems, and counts the others. */
 export const MAX_DESCRIBED_PROBLEMS = 10;

@@ -1,10 +1,11 @@
+import { createHash } from "node:crypto";
 import {
   describeProblem,
   getProblemId,
   type NotifiedProblem,
   type ReportedProblem,
 } from "../../model/index.ts";
-import { MAX_DETAILS_LENGTH, MAX_HEADLINE_LENGTH } from "./limits.ts";
+import { MAX_DETAILS_LENGTH, MAX_HEADLINE_LENGTH, MAX_SETTING_LENGTH } from "./limits.ts";
 
 /** A problem that one scan has found. */
 export interface Sighting {
@@ -34,15 +35,22 @@ export function toNotifiedProblem(problem: ReportedProblem): NotifiedProblem {
   const { subject, headline, details, path } = describeProblem(problem);
   const text = toPrintable(details.join("\n"), MAX_DETAILS_LENGTH);
   return {
-    id: problem.ID,
+    id: shortenId(problem.ID),
     code: problem.Code,
     severity: problem.Severity,
     since: problem.Since,
-    subject,
+    subject: toSingleLine(subject, MAX_HEADLINE_LENGTH),
     headline: toSingleLine(headline, MAX_HEADLINE_LENGTH),
     details: text.split("\n").filter((line) => line.trim() !== ""),
-    path,
+    path: path.length > MAX_SETTING_LENGTH ? "overview" : path,
   };
+}
+
+/** Limits the length of an ID, and keeps it unique. */
+function shortenId(id: string): string {
+  if (id.length <= MAX_HEADLINE_LENGTH) return id;
+  const digest = createHash("sha256").update(id).digest("hex");
+  return `${toSingleLine(id, MAX_HEADLINE_LENGTH - digest.length)}${digest}`;
 }
 
 /** Joins the lines of a text, removes its control characters, and cuts it to `maxLength`. */

@@ -103,6 +103,14 @@ describe("a message", () => {
     assert.match(JSON.parse(last.body).text, /And 15 more: \S+\/overview$/);
   });
 
+  it("stores little about a service with a very long name, under a unique ID", () => {
+    const [first, second] = ["a", "b"].map(
+      (end) => buildNotice("s".repeat(50_000) + end, "").problem,
+    );
+    assert.ok(JSON.stringify(first).length < 2_000);
+    assert.notEqual(first?.id, second?.id);
+  });
+
   it("is not redirected", async () => {
     const result = await send({ url: "/moved" });
     assert.deepEqual(result, { Delivered: false, Response: "307 Temporary Redirect" });

@@ -111,7 +111,11 @@ const esmBanner = {
 };
 const [agent, cli, quick, library, worker, passwordWorker, proxy] = await Promise.all([
   buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"])] }),
-  build({ ...cliOptions, entryPoints: { cli: "src/cli/main.ts" }, plugins: [withoutAgentLibraries] }),
+  build({
+    ...cliOptions,
+    entryPoints: { cli: "src/cli/main.ts" },
+    plugins: [withoutAgentLibraries],
+  }),
   build({
     ...cliOptions,
     entryPoints: { quick: "src/cli/main.ts" },

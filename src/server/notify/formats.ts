@@ -33,6 +33,7 @@ export function buildMessage(
   const entries = notices
     .map(({ phase, problem }) => ({
       ...problem,
+      ...(phase === "ending" && { headline: removeFacts(problem) }),
       isResolved: phase === "ending",
       url: base + problem.path,
     }))
@@ -49,6 +50,12 @@ export function buildMessage(
     entries,
     url: only?.url ?? `${base}overview`,
   };
+}
+
+/** Returns the headline without facts such as `0 of 1 ready`, which no longer hold at the end. */
+function removeFacts({ headline, subject }: NotifiedProblem): string {
+  const factsAt = headline.indexOf(" (", subject.length);
+  return factsAt < 0 ? headline : headline.slice(0, factsAt);
 }
 
 function countEntries(entries: readonly Entry[]): string {

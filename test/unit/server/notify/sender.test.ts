@@ -59,7 +59,7 @@ describe("a message", () => {
     sender.send({ ...SPEC, ...spec, url: origin + url }, notices, new AbortController().signal);
 
   it("reaches a webhook with the reason, a link and an ID that a retry repeats", async () => {
-    const notices = [buildNotice("db", "", "ending"), buildNotice("web", "refused")];
+    const notices = [buildNotice("db", "slow", "ending"), buildNotice("web", "refused")];
     assert.deepEqual(await send({ secret: "s3" }, notices), {
       Delivered: true,
       Response: "200 OK: ok",
@@ -69,6 +69,7 @@ describe("a message", () => {
     assert.equal(Title, "[dc1] 1 new problem, 1 resolved");
     assert.deepEqual(Problems[0].Details, ["refused"]);
     assert.match(Problems[0].URL, /^https:\/\/ui\.example\/ui\/dc1\/services\/web/);
+    assert.equal(Resolved[0].Headline, "db: Health check failing");
     assert.equal(Resolved[0].ID, "service/db/check-failing");
     await send({}, notices);
     assert.equal(JSON.parse(last.body).ID, ID);

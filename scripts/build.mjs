@@ -62,12 +62,16 @@ function onlyCommands(commands) {
   };
 }
 
-/** Leaves out the large ACME and SMTP libraries, which only an agent loads, from its own bundle. */
+/**
+ * Leaves out the large libraries for ACME, SMTP and custom resources, which only an agent loads,
+ * from its own bundle.
+ */
 const withoutAgentLibraries = {
   name: "without-agent-libraries",
   setup(builder) {
-    builder.onResolve({ filter: /^\.\/(acme\/|email\.ts$)/ }, ({ kind }) =>
-      kind === "dynamic-import" ? { external: true } : undefined,
+    builder.onResolve(
+      { filter: /^\.\/(acme\/|email\.ts$)|\/schemas\/(cel|extensions|values)\.ts$/ },
+      ({ kind }) => (kind === "dynamic-import" ? { external: true } : undefined),
     );
   },
 };

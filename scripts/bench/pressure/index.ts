@@ -8,6 +8,7 @@ import { fill } from "../fill.ts";
 import { Caller } from "./caller.ts";
 import { SteadyClient } from "./client.ts";
 import type { ClientReport } from "./client-process.ts";
+import { createCustomObjects, editCustomObject, runInformers } from "./custom-objects.ts";
 import {
   labelNode,
   readLists,
@@ -25,7 +26,14 @@ import {
 } from "./objects.ts";
 
 /** The full size. `--keys` scales all of it. */
-const FULL_SIZE = { keys: 1_000_000, tokens: 20_000, applications: 2_000 };
+const FULL_SIZE = {
+  keys: 1_000_000,
+  tokens: 20_000,
+  applications: 2_000,
+  definitions: 100,
+  customObjects: 20_000,
+  informers: 200,
+};
 const FULL_QUOTA_BYTES = 1024 * 2 ** 20;
 /** Room for the large values of a run that is scaled down. */
 const MIN_QUOTA_BYTES = 256 * 2 ** 20;
@@ -109,6 +117,12 @@ async function pressEverything(site: Site): Promise<void> {
   const kubernetesApis = [kubernetes, await Caller.forKubernetesApi(site.follower)];
   await createTokens(api, Math.ceil(FULL_SIZE.tokens * scale));
   await createApplications(kubernetes, applications);
+  const custom = {
+    definitions: Math.ceil(FULL_SIZE.definitions * scale),
+    objects: Math.ceil(FULL_SIZE.customObjects * scale),
+    informers: Math.ceil(FULL_SIZE.informers * scale),
+  };
+  await createCustomObjects(kubernetes, custom);
   const paths = [...KEY_LIST_PATHS, ...(await selectServedPaths(api, HTTP_LIST_PATHS))];
   const readEverything = (): Promise<unknown> =>
     Promise.all([readLists(apis, paths), readLists(kubernetesApis, KUBERNETES_LIST_PATHS)]);
@@ -119,6 +133,8 @@ async function pressEverything(site: Site): Promise<void> {
     await repeatUntil(Promise.all([statefulSets, snapshot]), [
       readEverything,
       (round) => editApplication(kubernetes, round % applications),
+      () => runInformers(kubernetesApis, custom),
+      (round) => editCustomObject(kubernetes, round % custom.definitions),
       (round) => labelNode(kubernetes, round),
       () => writeLargeValue(api),
     ]);

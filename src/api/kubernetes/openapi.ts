@@ -72,7 +72,11 @@ function* encodeDocument(resources: readonly ServedResource[]): Generator<void, 
   const parts = [Buffer.from(`${header.slice(0, -1)},"components":{"schemas":{`)];
   for (const [name, schema] of schemas) {
     yield;
-    parts.push(Buffer.from(`${parts.length > 1 ? "," : ""}"${name}":${JSON.stringify(schema)}`));
+    parts.push(
+      Buffer.from(
+        `${parts.length > 1 ? "," : ""}${JSON.stringify(name)}:${JSON.stringify(schema)}`,
+      ),
+    );
   }
   return Buffer.concat([...parts, Buffer.from("}}}")]);
 }

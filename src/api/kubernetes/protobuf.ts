@@ -8,10 +8,12 @@ import {
   type UnstructuredObject,
   type ValueType,
 } from "../../model/kubernetes/schema/index.ts";
-import { MAX_LIST_ITEMS, MAX_PROTOBUF_VALUES } from "./limits.ts";
+import { RULE_FIELDS, SCHEMA_FIELDS, type SchemaEncoding } from "./custom/protobuf-fields.ts";
+import { MAX_BODY_DEPTH, MAX_LIST_ITEMS, MAX_PROTOBUF_VALUES } from "./limits.ts";
 
 const MAGIC = Buffer.from("k8s\0");
 const VARINT = 0;
+const FIXED_64 = 1;
 const LENGTH_DELIMITED = 2;
 
 type WireValue = number | Buffer;
@@ -60,6 +62,7 @@ function parseMessage(value: WireValue | undefined): Message {
 
 function readWireValue(reader: PbfReader, bytes: Buffer, wireType: number): WireValue {
   if (wireType === VARINT) return reader.readVarint(true);
+  if (wireType === FIXED_64) return reader.readDouble();
   if (wireType !== LENGTH_DELIMITED) throw new Error(`unexpected wire type ${wireType}`);
   const length = reader.readVarint();
   reader.pos += length;
@@ -73,16 +76,24 @@ function decodeStruct(message: Message, type: StructType, count: ValueCount): Un
       .slice(0, -1)
       .reduce((outer, number) => parseMessage(getLast(outer, number)), message);
     const values = parent.get(field.protobuf.at(-1) ?? -1);
-    const value = values && decodeField(values, field.type, count);
+    const value =
+      values &&
+      (name === "openAPIV3Schema"
+        ? decodeSchema(values.at(-1), count, 0)
+        : decodeField(values, field.type, count));
     if (value !== undefined) result[name] = value;
   }
   return result;
 }
 
-function decodeField(values: readonly WireValue[], type: ValueType, count: ValueCount): unknown {
+function countValues(values: readonly WireValue[], count: ValueCount): void {
   count.values += values.length;
   if (count.values > MAX_PROTOBUF_VALUES)
     throw new Error(`it has more than ${MAX_PROTOBUF_VALUES} values`);
+}
+
+function decodeField(values: readonly WireValue[], type: ValueType, count: ValueCount): unknown {
+  countValues(values, count);
   if (type.kind === "list") return values.map((value) => decodeValue(value, type.item, count));
   if (type.kind !== "map") return decodeValue(values.at(-1), type, count);
   const entries = values.map(parseMessage);
@@ -127,6 +138,51 @@ function decodeWrapper(message: Message, { kind }: ValueType): unknown {
   }
   const nanos = String(toNumber(getLast(message, 2))).padStart(9, "0");
   return formatTime(toNumber(first) * 1000).replace("Z", `.${nanos}Z`);
+}
+
+/** Decodes the schema in a definition. The schema table cannot describe this recursive type. */
+function decodeSchema(
+  input: WireValue | undefined,
+  count: ValueCount,
+  depth: number,
+): UnstructuredObject {
+  if (depth > MAX_BODY_DEPTH) throw new Error("a schema is nested too deeply");
+  const toSchema = (value: WireValue | undefined) => decodeSchema(value, count, depth + 1);
+  const decoders: Record<SchemaEncoding, (value: WireValue) => unknown> = {
+    text: (value) => toText(value) || undefined,
+    flag: (value) => toNumber(value) !== 0 || undefined,
+    number: toNumber,
+    json: (value) => decodeWrapper(parseMessage(value), { kind: "opaque" }),
+    schema: toSchema,
+    items: (value) => toSchema(getLast(parseMessage(value), 1)),
+    property(value) {
+      const entry = parseMessage(value);
+      return [toText(getLast(entry, 1)), toSchema(getLast(entry, 2))];
+    },
+    flagOrSchema(value) {
+      const choice = parseMessage(value);
+      return choice.has(2) ? toSchema(getLast(choice, 2)) : toNumber(getLast(choice, 1)) !== 0;
+    },
+    rule(value) {
+      const rule = parseMessage(value);
+      const texts = RULE_FIELDS.map((name, at) => [name, toText(getLast(rule, at + 1))]);
+      const isOptional = toNumber(getLast(rule, 6)) !== 0;
+      return Object.fromEntries(
+        [...texts, ["optionalOldSelf", isOptional]].filter(([, set]) => set),
+      );
+    },
+  };
+  const schema: Record<string, unknown> = {};
+  for (const [number, values] of parseMessage(input)) {
+    const [name, encoding, isList] = SCHEMA_FIELDS[number] ?? [];
+    if (name === undefined || encoding === undefined) continue;
+    const decoded = values.map(decoders[encoding]);
+    if (!isList && decoded.at(-1) === undefined) continue;
+    countValues(values, count);
+    if (encoding === "property") schema[name] = Object.fromEntries(decoded as [string, unknown][]);
+    else schema[name] = isList ? decoded : decoded.at(-1);
+  }
+  return schema;
 }
 
 function getLast(message: Message, field: number): WireValue | undefined {

@@ -33,6 +33,7 @@ export class KubernetesApiServer implements AsyncDisposable {
       "upgrade",
       (message, socket, head) => void this.#upgrade(message, socket, head),
     );
+    this.#server.on("secureConnection", parseThroughStream);
     this.#server.on("connection", (socket: Duplex) => {
       this.#sockets.add(socket);
       socket.once("close", () => this.#sockets.delete(socket));
@@ -85,4 +86,14 @@ export class KubernetesApiServer implements AsyncDisposable {
       socket.end(`${lines.join("\r\n")}\r\n\r\n${body}`, () => socket.destroy());
     }
   }
+}
+
+/**
+ * Makes Node's HTTP parser read from the socket's stream, which any `data` listener does. Node
+ * pauses the parser while a large response drains. If the parser reads from TLS directly, it then
+ * still gets the rest of a large next request, and closes the connection.
+ */
+function parseThroughStream(socket: Duplex): void {
+  const ignore = (): void => undefined;
+  socket.on("data", ignore).off("data", ignore);
 }

@@ -33,7 +33,7 @@ export interface ReviewCodec {
   restore(patched: unknown, object: AnyKubeObject, apiVersion: string): Promise<AnyKubeObject>;
 }
 
-export interface AdmissionRequest extends RuleSubject {
+interface AdmissionRequest extends RuleSubject {
   readonly namespace: string;
   readonly name: string;
   readonly before: AnyKubeObject | undefined;

@@ -183,6 +183,8 @@ function parseResponse(bytes: Buffer): unknown {
 
 function toDuplex(stream: TaskStream): Duplex {
   return new Duplex({
+    // Otherwise the pool would keep a connection that the pod has closed.
+    allowHalfOpen: false,
     read() {
       stream.receive().then(
         (frame) => this.push(frame?.kind === "data" ? frame.data : null),

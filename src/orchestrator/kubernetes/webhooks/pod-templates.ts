@@ -24,7 +24,7 @@ import type { WebhookContext } from "./client.ts";
 import { MAX_TEMPLATE_REVIEWS, TEMPLATE_REVIEW_WAIT_MS } from "./limits.ts";
 
 /** A revision of a workload's pod template, as the controller would create a pod from it. */
-export interface TemplateRequest {
+interface TemplateRequest {
   readonly workload: KubeObject;
   readonly template: PodTemplateSpec;
   readonly generateName: string;
@@ -33,7 +33,7 @@ export interface TemplateRequest {
 }
 
 /** `mutated` is absent if no webhook changed the pod. `retryAt` is Unix time in milliseconds. */
-export type TemplateReview =
+type TemplateReview =
   | { readonly kind: "admitted"; readonly mutated?: PodTemplateSpec }
   | { readonly kind: "waiting"; readonly retryAt: number; readonly refusal?: string };
 

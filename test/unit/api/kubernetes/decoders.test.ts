@@ -21,7 +21,7 @@ import {
 import { validateObject } from "../../../../src/orchestrator/kubernetes/registry/validation/index.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
-/** Request bodies of kubectl 1.34.3 and Helm 4.2.0, with their JSON form. */
+/** Bodies that kubectl 1.34.3, Helm 4.2.0 and Kubernetes 1.34.3 sent, with their JSON form. */
 const RECORDED: readonly {
   readonly command: string;
   readonly base64: string;

@@ -9,7 +9,7 @@ import { MeteredSource } from "./cel-source.ts";
 import { STRING_FORMATS } from "./formats.ts";
 import { CostLimitError, cacheCompiled } from "./patterns.ts";
 
-export interface CelProgram {
+interface CelProgram {
   /** The variables that the expression reads. */
   readonly variables: ReadonlySet<string>;
   readonly evaluate: (variables: object) => unknown;

@@ -1,7 +1,7 @@
 import { Re2Pattern } from "../../../../lib/util/re2-pattern.ts";
 import { MAX_CACHED_EXPRESSIONS } from "../limits.ts";
 
-export interface CompiledPattern {
+interface CompiledPattern {
   readonly pattern: Re2Pattern;
   /** An upper bound for the cost of searching one character. */
   readonly steps: number;

@@ -27,8 +27,8 @@ export function findService(pass: ReconcileContext, workload: KubeObject): Servi
 }
 
 /**
- * Removes the service of a deleted workload, unless it still runs orphaned pods, another workload is
- * about to take it over, or its standalone pod is held by a finalizer.
+ * Removes the service of a deleted workload, unless it still runs orphaned pods, another workload
+ * is about to take it over, or its standalone pod is held by a finalizer.
  */
 export function* removeUnusedServices(pass: ReconcileContext): Steps {
   for (const service of pass.listOwned("services")) {

@@ -25,7 +25,7 @@ const AFFINITY_TERMS =
 const REPLICA_FIELDS = "minReadySeconds replicas selector template";
 const SECURITY_FIELDS = "appArmorProfile runAsGroup runAsNonRoot runAsUser seccompProfile";
 
-/** Fields that take effect. Validation refuses, and `exceptions.ts` reports, some of their values. */
+/** Fields that take effect. Some of their values are refused, or reported by `exceptions.ts`. */
 export const APPLIED_FIELDS: FieldLists = {
   LabelSelector: "matchExpressions matchLabels",
   LabelSelectorRequirement: "key operator values",

@@ -38,7 +38,7 @@ export function recordCase(client: KubeClient, name: string): Promise<CaseRecord
   });
 }
 
-/** Runs a case on Kvorum, waits for the recorded state after each step, and lists the differences. */
+/** Runs a case on Kvorum, waits for each recorded state, and lists the differences. */
 export async function replayCase(
   client: KubeClient,
   name: string,

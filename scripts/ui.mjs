@@ -1,6 +1,6 @@
 // Builds the web UI into dist/ui as a script, a stylesheet and chunks that load on demand, all with
 // content-hashed names. Fails if they exceed the size budget.
-import { existsSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
@@ -11,6 +11,28 @@ const INITIAL_BUDGET = 125_000;
 /** Maximum compressed size of all files, including the editor and the terminal, in bytes. */
 const TOTAL_BUDGET = 450_000;
 
+/**
+ * The content security policy forbids `<style>` elements and `style` attributes, and xterm.js has no
+ * option to avoid them. These replacements set the same styles through the CSS object model.
+ */
+const XTERM_REPLACEMENTS = [
+  ['.createElement("style")', '.createElement("adopted-style")'],
+  ['.setAttribute("style",', ".style.cssText=("],
+];
+const xtermWithoutInlineStyles = {
+  name: "xterm-without-inline-styles",
+  setup(builder) {
+    builder.onLoad({ filter: /@xterm\/xterm\/lib\/xterm\.m?js$/ }, ({ path }) => {
+      let contents = readFileSync(path, "utf8");
+      for (const [before, after] of XTERM_REPLACEMENTS) {
+        if (!contents.includes(before)) throw new Error(`xterm.js no longer contains ${before}`);
+        contents = contents.replaceAll(before, after);
+      }
+      return { contents };
+    });
+  },
+};
+
 export async function buildUi(root) {
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
@@ -18,6 +40,7 @@ export async function buildUi(root) {
     outdir: "dist/ui",
     entryNames: "[name]-[hash]",
     chunkNames: "chunk-[hash]",
+    plugins: [xtermWithoutInlineStyles],
     bundle: true,
     splitting: true,
     minify: true,

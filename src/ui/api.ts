@@ -44,6 +44,8 @@ interface RequestOptions {
   readonly method?: string;
   readonly body?: string | Uint8Array<ArrayBuffer>;
   readonly signal?: AbortSignal;
+  /** Lets the request finish after the page has closed. */
+  readonly keepalive?: boolean;
   readonly headers?: Readonly<Record<string, string>>;
 }
 

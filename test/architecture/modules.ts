@@ -122,6 +122,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "api/callers",
     "model/acl",
     "model/filter",
+    "model/kubernetes",
   ],
   "api/dns": ["lib/platform", "model"],
   "api/docker/swarm": [

@@ -35,8 +35,17 @@ export interface ApplyRequest {
   readonly services?: readonly ServiceSpec[];
   readonly routes?: readonly RouteSpec[];
   readonly remove?: readonly ObjectRemovalRequest[];
+  /** If one of these services has been changed or removed since its version, the request fails. */
+  readonly expectedVersions?: readonly Omit<VersionedSpec, "spec">[];
   /** Validates the request and returns the plan without writing anything. */
   readonly dryRun?: boolean;
+}
+
+/** A service's spec without registry credentials, and the version at which it was read. */
+export interface VersionedSpec {
+  readonly id: string;
+  readonly version: number;
+  readonly spec: ServiceSpec;
 }
 
 /** Removing an object that does not exist has no effect. */

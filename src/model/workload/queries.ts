@@ -6,6 +6,7 @@ import {
   stringSchema,
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
+import type { VersionedSpec } from "./apply.ts";
 import { BACKUP_QUERY_METHODS } from "./backup-methods.ts";
 import type { ServiceCondition } from "./conditions.ts";
 import type { ControlResult, PagedControlResult } from "./control.ts";
@@ -39,6 +40,10 @@ export interface ServiceDetails extends ServiceTaskCounts {
   readonly Volumes: readonly ServiceVolume[];
   /** Ordered from newest to oldest. */
   readonly Versions: readonly ServiceVersionSummary[];
+  /** Set if the service has been stopped, as by `compose stop`. */
+  readonly Suspended?: boolean;
+  /** Present only on request. Older servers omit this. */
+  readonly Stored?: VersionedSpec;
 }
 
 export interface ServiceOwner {
@@ -148,7 +153,10 @@ const yields = <T>() => declareResponseType<ControlResult<T>>();
  * Older servers reject these methods with `not-found`.
  */
 export const QUERY_METHODS = {
-  "Service.Describe": defineLeaderQueryMethod({ target: stringSchema }, yields<ServiceDetails>()),
+  "Service.Describe": defineLeaderQueryMethod(
+    { target: stringSchema, includesSpec: optional(booleanSchema) },
+    yields<ServiceDetails>(),
+  ),
   "Service.CountReplicas": defineLeaderQueryMethod({}, yields<readonly ServiceReplicaCount[]>()),
   /**
    * Explains the placement of a task, or of all tasks of a service or node. `kind` restricts the

@@ -3,6 +3,7 @@ import {
   ENDPOINT_DOMAIN,
   listContainers,
   type Mount,
+  omitCredentials,
   parseRoutesFromLabels,
   type RouteRule,
   type ServiceDetails,
@@ -13,6 +14,7 @@ import {
   type ServiceSpec,
   type ServiceVersionSummary,
   type ServiceVolume,
+  type VersionedSpec,
   type WorkloadQuery,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -38,7 +40,7 @@ export function getServiceModeName({ Mode }: ServiceSpec): ServiceDetails["Mode"
 
 export function* describeService(
   { view, taskCounts, now }: QueryContext,
-  { target }: WorkloadQuery<"Service.Describe">,
+  { target, includesSpec }: WorkloadQuery<"Service.Describe">,
 ): Generator<void, ServiceDetails> {
   const service = findService(view, target);
   const counts = yield* taskCounts.count(view);
@@ -61,7 +63,14 @@ export function* describeService(
     Routes: yield* listRoutes(view, service),
     Volumes: listVolumes(view, service),
     Versions: listVersions(service),
+    ...(spec.Suspended === true && { Suspended: true }),
+    ...(includesSpec === true && { Stored: toVersionedSpec(service) }),
   };
+}
+
+function toVersionedSpec({ id, modifyIndex, spec }: ServiceRow): VersionedSpec {
+  const TaskTemplate = omitCredentials(spec.TaskTemplate);
+  return { id, version: modifyIndex, spec: { ...spec, TaskTemplate } };
 }
 
 function describeOwner({ Owner: owner, Namespace = "", Labels }: ServiceSpec): ServiceOwner {

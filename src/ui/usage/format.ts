@@ -1,5 +1,6 @@
+import type { Resources } from "../../model/workload/index.ts";
 import { getLanguage, type MessageKey, t } from "../text.ts";
-import type { UsageMetricName } from "./data.ts";
+import { getResourceAmount, USAGE_METRIC_NAMES, type UsageMetricName } from "./data.ts";
 
 const MEMORY_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 
@@ -23,4 +24,11 @@ export function formatMemory(bytes: number): string {
 export function formatResourceAmount(value: number, metric: UsageMetricName): string {
   if (metric === "memoryBytes") return formatMemory(value);
   return t("cores", { n: Number(value.toFixed(value < 0.1 ? 3 : value < 10 ? 2 : 0)) });
+}
+
+/** Formats the CPU and memory amounts that are set. */
+export function formatResources(resources: Resources): string {
+  return USAGE_METRIC_NAMES.filter((metric) => getResourceAmount(resources, metric) > 0)
+    .map((metric) => formatResourceAmount(getResourceAmount(resources, metric), metric))
+    .join(", ");
 }

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 import type { Locator, Page } from "playwright-core";
+import type { Deployment } from "../../../src/model/kubernetes/index.ts";
 import { Cluster } from "../../support/cluster.ts";
 import {
   APPS,
@@ -168,7 +170,7 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     assert.equal(await page.getByRole("spinbutton", { name: "Replicas" }).count(), 0);
   });
 
-  it("names the owner of a Kubernetes workload, and shows the logs from before a restart", async (t) => {
+  it("shows the previous run of a Kubernetes workload, and restarts, rolls back and scales it", async (t) => {
     const page = await open(t, getUiUrl(server));
     if (page === undefined) return;
     const { Server, CertificateAuthority, Token } = (await until("credentials", () =>
@@ -191,11 +193,11 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     });
 
     await page.goto(getUiUrl(server, "dc1/services/cart/instances"));
-    await page.getByText("managed by Kubernetes Deployment default/cart. Use kubectl").waitFor();
+    await page.getByText("Kubernetes Deployment default/cart").waitFor();
     await page
       .getByRole("row", { name: /cart\.default\.svc\.cluster\.local:80 .* 8080/ })
       .waitFor();
-    assert.equal(await page.getByRole("button", { name: /Update|Remove|Roll back/ }).count(), 0);
+    assert.equal(await page.getByRole("button", { name: /Remove|Roll back/ }).count(), 0);
 
     await page.getByText("1 of 1 running").waitFor();
     // The page may still list a second problem from before the restart, with its own link.
@@ -205,6 +207,20 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
       .first()
       .click();
     await page.getByRole("region", { name: "Logs" }).getByText("first run").waitFor();
+
+    const readSpec = async (): Promise<Deployment["spec"]> =>
+      ((await api.send("GET", `${APPS}/deployments/cart`)).body as Deployment).spec;
+    const { template } = await readSpec();
+    await page.getByRole("link", { name: "Summary" }).click();
+    for (const name of ["Restart", "Roll back"]) {
+      await page.getByRole("button", { name }).click();
+      await page.getByRole("dialog").getByRole("button", { name }).click();
+      await page.getByRole("dialog").waitFor({ state: "hidden" });
+      assert.equal(isDeepStrictEqual((await readSpec()).template, template), name === "Roll back");
+    }
+    await page.getByRole("spinbutton", { name: "Replicas" }).fill("2");
+    await page.getByRole("button", { name: "Scale" }).click();
+    await until("the Deployment is scaled", async () => (await readSpec()).replicas === 2);
   });
 });
 

@@ -142,7 +142,7 @@ describe("the web UI", { timeout: 180_000 }, () => {
     assert.equal(created.status, 201);
     await at.getByRole("link", { name: /Running sleeper/ }).click();
     await at.getByRole("spinbutton", { name: "Replicas" }).fill("2");
-    await at.getByRole("button", { name: "Update" }).click();
+    await at.getByRole("button", { name: "Scale" }).click();
     await at.getByText("2 of 2 replicas run").waitFor();
     await at.getByRole("row", { name: /sleeper\.2 Running/ }).waitFor();
     await at.getByRole("link", { name: "Logs" }).first().click();

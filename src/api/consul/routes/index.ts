@@ -20,6 +20,7 @@ import { composeRoutes } from "./kvorum/compose.ts";
 import { dockerEngineRoutes } from "./kvorum/engine.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
 import { kubernetesRoutes } from "./kvorum/kubernetes.ts";
+import { kubernetesRolloutRoute } from "./kvorum/kubernetes-rollout.ts";
 import { uiListRoutes } from "./kvorum/lists.ts";
 import { notificationRoutes } from "./kvorum/notifications.ts";
 import { overviewRoutes } from "./kvorum/overview.ts";
@@ -72,6 +73,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...coordinateRoutes,
   ...dockerEngineRoutes,
   ...kubernetesRoutes,
+  kubernetesRolloutRoute,
   ...workloadRoutes,
   workloadLogsRoute,
   ...volumeRoutes,

@@ -28,6 +28,7 @@ import {
   ownerSchema,
   portReferenceSchema,
   rejectUnknownFields,
+  uint64NumberSchema,
   withDefault,
 } from "./common.ts";
 import { serviceSpecSchema } from "./service.ts";
@@ -144,6 +145,7 @@ export const applyRequestSchema = rejectUnknownFields(
         }),
       ),
     ),
+    expectedVersions: optional(list(record({ id: stringSchema, version: uint64NumberSchema }))),
     dryRun: optionalBooleanSchema,
   }),
 );

@@ -7,10 +7,14 @@ import {
   type OwnershipMetadata,
   type WorkloadRows,
 } from "../../../model/workload/index.ts";
-import { createBadRequestError, wrapErrorsWithObjectRef } from "../errors.ts";
+import {
+  createBadRequestError,
+  createOutOfSequenceError,
+  wrapErrorsWithObjectRef,
+} from "../errors.ts";
 import { MAX_APPLY_OBJECTS } from "../limits.ts";
 import { checkOwner, withOwnership } from "../ownership.ts";
-import { findByName } from "../references.ts";
+import { findByName, isCurrentVersion } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import {
   applyNetwork,
@@ -33,6 +37,10 @@ export function* applyWorkload(
   request: ApplyRequest,
 ): Generator<void, ApplyResult> {
   checkRequest(request);
+  for (const { id, version } of request.expectedVersions ?? []) {
+    const row = tx.view.services.get(id);
+    if (row === undefined || !isCurrentVersion(row, version)) throw createOutOfSequenceError();
+  }
   tx.isDryRun = request.dryRun === true;
   const { namespace, owner, remove = [] } = request;
   const ownership: OwnershipMetadata = {

@@ -8,16 +8,12 @@ import type {
 } from "../../../model/workload/index.ts";
 import { fetchJson, sendJson, useMutation } from "../../api.ts";
 import { ErrorMessage } from "../../components.tsx";
+import { ActionButton } from "../../dialog.tsx";
 import { buildHref, navigate } from "../../router.ts";
 import { t } from "../../text.ts";
 
-/** The parts of Docker's service spec that the page edits. The other fields are sent unchanged. */
-
-/** The form fields that the user has edited. Unedited fields show the service's current values. */
-interface Draft {
-  readonly replicas?: string;
-  readonly image?: string;
-}
+/** The Kubernetes kinds that can be restarted and rolled back. */
+const ROLLOUT_KINDS = new Set(["Deployment", "StatefulSet", "DaemonSet"]);
 
 /**
  * Reports whether a service is managed through the Kubernetes API, and therefore cannot be changed
@@ -42,6 +38,14 @@ async function updateService(
   await sendJson("POST", `${path}/update?version=${Version.Index}${query}`, edit(Spec));
 }
 
+/** Changes the Kubernetes object from which a service was created. */
+async function changeRollout(
+  { Kind, Namespace, Name }: ServiceOwner,
+  action: string,
+): Promise<void> {
+  await sendJson("POST", `v1/kubernetes/rollout/${Kind}/${Namespace}/${Name}/${action}`);
+}
+
 export async function rollBackService(
   { ID }: ServiceDetails,
   version: number | "previous",
@@ -49,22 +53,21 @@ export async function rollBackService(
   await updateService(ID, (spec) => spec, `&rollback=${version}`);
 }
 
-function applyDraft(spec: ServiceSpec, { replicas, image }: Draft): ServiceSpec {
-  const { Mode, TaskTemplate: task } = spec;
-  return {
+/** Replaces the tasks of a service in a rolling update. */
+function restartService({ ID, Owner: owner }: ServiceDetails): Promise<void> {
+  if (isServiceReadOnly(owner)) return changeRollout(owner, "restart");
+  return updateService(ID, ({ TaskTemplate: task, ...spec }) => ({
     ...spec,
-    Mode: replicas === undefined ? Mode : { Replicated: { Replicas: Number(replicas) } },
-    TaskTemplate:
-      image === undefined
-        ? task
-        : { ...task, ContainerSpec: { ...task.ContainerSpec, Image: image.trim() } },
-  };
+    TaskTemplate: { ...task, ForceUpdate: task.ForceUpdate + 1 },
+  }));
 }
 
-/**
- * Shows the controls to scale, update, promote, roll back or remove a service. For a Kubernetes
- * workload, shows a hint to use kubectl.
- */
+function scaleService({ ID, Owner: owner }: ServiceDetails, replicas: number): Promise<void> {
+  if (isServiceReadOnly(owner)) return changeRollout(owner, `scale?replicas=${replicas}`);
+  return updateService(ID, (spec) => ({ ...spec, Mode: { Replicated: { Replicas: replicas } } }));
+}
+
+/** Shows the controls to scale, restart, promote, roll back or remove a service. */
 export function ServiceActions({
   why,
   details,
@@ -73,69 +76,108 @@ export function ServiceActions({
   readonly details: ServiceDetails;
 }) {
   const [run, error] = useMutation();
-  const [draft, setDraft] = useState<Draft>({});
-  const { ID, Name, Owner: owner } = details;
-  if (isServiceReadOnly(owner))
+  const { ID, Name: name, Owner: owner } = details;
+  const isKubernetes = isServiceReadOnly(owner);
+  if (isKubernetes && !ROLLOUT_KINDS.has(owner.Kind))
     return <p class="actions">{t("useKubectl", { owner: describeOwner(owner) })}</p>;
 
-  const save = async (): Promise<undefined> => {
-    await updateService(ID, (spec) => applyDraft(spec, draft));
-    setDraft({});
-  };
-  const promote = async (): Promise<undefined> => {
-    await sendJson("POST", `v1/engine/services/${ID}/promote`);
-  };
-  const remove = async (): Promise<undefined> => {
-    if (!confirm(t("removeReally", { name: Name }))) return;
+  const post = (path: string, body?: object): void =>
+    run(async () => void (await sendJson("POST", path, body)));
+  const remove = async (): Promise<void> => {
     await sendJson("DELETE", `v1/engine/services/${ID}`);
     navigate(buildHref("services"));
   };
+  const isStopped = details.Suspended === true && !isKubernetes;
   return (
-    <form
-      class="actions line bottom"
-      onSubmit={(event) => {
-        event.preventDefault();
-        run(save);
-      }}
-    >
-      {details.Mode !== "replicated" || why.autoscaling !== undefined ? null : (
-        <label>
-          {t("replicas")}
-          <input
-            type="number"
-            min="0"
-            required
-            value={draft.replicas ?? details.DesiredTasks}
-            onInput={({ currentTarget }) => setDraft({ ...draft, replicas: currentTarget.value })}
-          />
-        </label>
+    <div class="actions line bottom">
+      {details.Mode === "replicated" && why.autoscaling === undefined ? (
+        <ScaleForm details={details} run={run} />
+      ) : null}
+      {isStopped ? (
+        <button
+          type="button"
+          onClick={() => post("v1/workload/run-state", { serviceIds: [ID], action: "start" })}
+        >
+          {t("startService")}
+        </button>
+      ) : (
+        <ActionButton
+          label={t("restartService")}
+          title={t("restartTitle", { name })}
+          onSubmit={() => restartService(details)}
+        >
+          <p>{t("restartEffect")}</p>
+        </ActionButton>
       )}
-      <label class="wider">
-        {t("image")}
-        <input
-          required
-          value={draft.image ?? details.Image}
-          onInput={({ currentTarget }) => setDraft({ ...draft, image: currentTarget.value })}
-        />
-      </label>
-      <button type="submit" class="main">
-        {t("apply")}
-      </button>
-      {why.awaitsPromotion === true ? (
-        <button type="button" onClick={() => run(promote)}>
+      {why.awaitsPromotion === true && !isKubernetes ? (
+        <button type="button" onClick={() => post(`v1/engine/services/${ID}/promote`)}>
           {t("promote")}
         </button>
       ) : null}
       {details.Versions.length > 1 ? (
-        <button type="button" onClick={() => run(() => rollBackService(details, "previous"))}>
-          {t("rollBack")}
-        </button>
+        <ActionButton
+          label={t("rollBack")}
+          title={t("rollBackTitle", { name })}
+          onSubmit={() =>
+            isKubernetes ? changeRollout(owner, "undo") : rollBackService(details, "previous")
+          }
+        >
+          <p>{t("rollBackEffect")}</p>
+        </ActionButton>
       ) : null}
-      <button type="button" onClick={() => run(remove)}>
-        {t("remove")}
-      </button>
-      {owner.Name === "" ? null : <small>{t("redeployOverwrites", { name: owner.Name })}</small>}
+      {isKubernetes ? null : (
+        <ActionButton
+          label={t("remove")}
+          title={t("removeServiceTitle", { name })}
+          tone="danger"
+          onSubmit={remove}
+        >
+          <p>{t("removeServiceEffect")}</p>
+        </ActionButton>
+      )}
+      {owner.Name === "" ? null : (
+        <small>
+          {isKubernetes ? t("kubectlApplyUndoes") : t("redeployOverwrites", { name: owner.Name })}
+        </small>
+      )}
       <ErrorMessage text={error} />
+    </div>
+  );
+}
+
+interface ScaleFormProps {
+  readonly details: ServiceDetails;
+  readonly run: (task: () => Promise<undefined>) => void;
+}
+
+function ScaleForm({ details, run }: ScaleFormProps) {
+  // The field shows the service's current value until the user edits it.
+  const [draft, setDraft] = useState<string>();
+  const save = async (): Promise<undefined> => {
+    await scaleService(details, Number(draft));
+    setDraft(undefined);
+  };
+  return (
+    <form
+      class="scale"
+      onSubmit={(event) => {
+        event.preventDefault();
+        if (draft !== undefined) run(save);
+      }}
+    >
+      <label>
+        {t("replicas")}
+        <input
+          type="number"
+          min="0"
+          required
+          value={draft ?? details.DesiredTasks}
+          onInput={({ currentTarget }) => setDraft(currentTarget.value)}
+        />
+      </label>
+      <button type="submit" class="main">
+        {t("scaleService")}
+      </button>
     </form>
   );
 }

@@ -1,15 +1,9 @@
-import type {
-  Resources,
-  ServiceDetails,
-  ServiceRoute,
-  ServiceVolume,
-} from "../../../model/workload/index.ts";
+import type { ServiceDetails, ServiceRoute, ServiceVolume } from "../../../model/workload/index.ts";
 import { useMutation } from "../../api.ts";
 import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
 import { formatTime, type MessageKey, t } from "../../text.ts";
-import { getResourceAmount, USAGE_METRIC_NAMES } from "../../usage/data.ts";
-import { formatResourceAmount } from "../../usage/format.ts";
+import { formatResources } from "../../usage/format.ts";
 import { describeOwner, isServiceReadOnly, rollBackService } from "./actions.tsx";
 
 const MODE_NAMES = {
@@ -71,12 +65,6 @@ function ReplicaStatus({ details }: { readonly details: ServiceDetails }) {
       {details.Condition && <ConditionBadge condition={details.Condition} />} <span>{counts}</span>
     </>
   );
-}
-
-function formatResources(resources: Resources): string {
-  return USAGE_METRIC_NAMES.filter((metric) => getResourceAmount(resources, metric) > 0)
-    .map((metric) => formatResourceAmount(getResourceAmount(resources, metric), metric))
-    .join(", ");
 }
 
 export function RouteTable({ routes }: { readonly routes: readonly ServiceRoute[] }) {

@@ -2,12 +2,18 @@ import { useRef } from "preact/hooks";
 import { Tabs } from "../../components.tsx";
 import type { LiveQueryState } from "../../live.ts";
 import { useRoute } from "../../router.ts";
+import { SettingsEditor } from "../../settings/editor.tsx";
 import { t } from "../../text.ts";
 import type { Workload } from "./data.ts";
 import { ServiceLogs } from "./logs.tsx";
+import { ServiceTerminal } from "./terminal.tsx";
 
 /** The tabs next to a service's summary, by the last segment of their URL. */
-const TABS = [{ path: "logs", label: "logs", Content: ServiceLogs }] as const;
+const TABS = [
+  { path: "logs", label: "logs", Content: ServiceLogs },
+  { path: "terminal", label: "terminal", Content: ServiceTerminal },
+  { path: "configuration", label: "configurationTab", Content: ServiceConfiguration },
+] as const;
 
 /**
  * Returns the tab bar of a service that the orchestrator runs, and the content of the selected tab.
@@ -28,4 +34,8 @@ export function useServiceTabs(name: string, { value, status }: LiveQueryState<W
     bar: <Tabs of={links} at={`services/${name}/${tab?.path ?? "instances"}`} />,
     content: tab && <tab.Content workload={workload} />,
   };
+}
+
+function ServiceConfiguration({ workload }: { readonly workload: Workload }) {
+  return <SettingsEditor services={[workload.why.id]} />;
 }

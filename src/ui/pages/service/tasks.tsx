@@ -12,6 +12,7 @@ import { explain, t } from "../../text.ts";
 import { USAGE_METRIC_NAMES, useUsagePolling } from "../../usage/data.ts";
 import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
 import { buildLogsHref } from "./logs.tsx";
+import { buildTerminalHref } from "./terminal.tsx";
 
 /** Maximum number of rows in each table. The remaining tasks are listed on the tasks page. */
 const MAX_SHOWN = 25;
@@ -115,7 +116,10 @@ function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
               <TaskReason task={task} />
             </td>
             <td>
-              {task.node === "" ? null : <a href={buildLogsHref(service, task.id)}>{t("logs")}</a>}
+              {task.node === "" ? null : <a href={buildLogsHref(service, task.id)}>{t("logs")}</a>}{" "}
+              {task.state === "running" ? (
+                <a href={buildTerminalHref(service, task.id)}>{t("terminal")}</a>
+              ) : null}
             </td>
           </tr>
         );

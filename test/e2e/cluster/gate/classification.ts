@@ -54,6 +54,7 @@ const ROUTES = {
     GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
     PUT /v1/workload/files/*digest; GET /v1/workload/logs/*id;
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
+    GET /v1/workload/service/*name; POST /v1/kubernetes/rollout/*action;
     POST /v1/workload/run-state; GET /v1/workload/projects;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;

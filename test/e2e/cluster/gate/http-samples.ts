@@ -66,6 +66,7 @@ export function buildSampleRequest(
     of: "deployments",
     profile: "heap",
     operation: "receive",
+    action: "Deployment/default/web/restart",
     address: server.address,
   };
   const name = (placeholder: string): string => {

@@ -277,3 +277,18 @@ it("lets services publish one port only on different addresses", async () => {
   }
   assert.equal((await publish("10.0.0.1", "10.0.0.2")).length, 2);
 });
+
+describe("a request with expected versions", () => {
+  it("changes nothing if a service has been changed or removed since then", async () => {
+    await using swarm = await createSwarm();
+    await apply(swarm, { services: [service("db")] });
+    const { id, modifyIndex: version } = getService(swarm, "db");
+    const edit = (Image: string): Promise<string[]> =>
+      apply(swarm, { services: [service("db", { Image })], expectedVersions: [{ id, version }] });
+    assert.deepEqual(await edit("idle:2"), ["update db"]);
+    await assert.rejects(edit("idle:3"), /out of sequence/);
+    assert.equal(getService(swarm, "db").spec.TaskTemplate.ContainerSpec?.Image, "idle:2");
+    await apply(swarm, { remove: [{ kind: "service", name: "db" }] });
+    await assert.rejects(edit("idle:3"), /out of sequence/);
+  });
+});

@@ -1,5 +1,5 @@
 import { type Clock, type JsonStream, runPageStep } from "../../../../lib/platform/index.ts";
-import { BadRequestError } from "../../../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import { type PageStream, prependPages } from "../../../../lib/util/page-stream.ts";
 import { type Schema, SchemaError } from "../../../../lib/util/schema.ts";
@@ -41,12 +41,12 @@ export const workloadRoutes: readonly Route[] = [
     description: "Create, update and remove the objects of a project in one transaction",
     parameters: WRITE_PARAMETERS,
     body: createJsonBodyRule(
-      "The specs in `services`, `networks`, `secrets`, `configs`, `volumes` and `routes`, and optionally `namespace`, `owner`, `remove` and `dryRun`",
+      "The specs in `services`, `networks`, `secrets`, `configs`, `volumes` and `routes`, and optionally `namespace`, `owner`, `remove`, `expectedVersions` (the `id` and `version` of services) and `dryRun`",
     ),
     responses: {
       200: "The action taken for each object, with warnings",
       400: "The request is invalid, and nothing was changed",
-      409: "An object is in use or has another owner, and nothing was changed",
+      409: "An object is in use, has another owner or has a newer version, and nothing was changed",
     },
     async handle(call, context) {
       const result = await context.backend.call("Workload.Apply", {
@@ -54,6 +54,26 @@ export const workloadRoutes: readonly Route[] = [
         options: parseWriteOptions(call, context),
       });
       return toResponse(result);
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/workload/service/*name",
+    description: "Read a service's spec in the format of `apply`, without registry credentials",
+    parameters: [pathParam("name", "The name or ID of the service"), ...WRITE_PARAMETERS],
+    body: NO_BODY,
+    responses: { 200: "Its `id`, `version` and `spec`", 404: "The service does not exist" },
+    async handle(call, context) {
+      const options = parseWriteOptions(call, context);
+      const request = { target: call.name, includesSpec: true, options };
+      const { Stored } = unwrapControlResult(
+        await context.backend.call("Service.Describe", request),
+      );
+      if (Stored !== undefined) return jsonResponse(toJson(Stored));
+      throw new KvorumError(
+        "unavailable",
+        "Cannot read the spec: the leader runs an older version of Kvorum. Upgrade it first",
+      );
     },
   },
   {

@@ -1,0 +1,208 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import type {
+  AppliedObject,
+  ApplyResult,
+  ServiceSpec,
+  VersionedSpec,
+} from "../../model/workload/index.ts";
+import { ResponseError, sendJson, useMutation } from "../api.ts";
+import { ErrorMessage, ToggleGroup } from "../components.tsx";
+import { DiffView } from "../editor/diff-view.tsx";
+import { CodeEditor } from "../editor/editor.tsx";
+import { PlannedChangeList } from "../pages/compose-plan.tsx";
+import { t } from "../text.ts";
+import { SpecForm } from "./form.tsx";
+import type { SecretMask } from "./secret-mask.ts";
+import { syncImageLabel } from "./specs.ts";
+import { formatSpecs, parseSpecs } from "./yaml.ts";
+
+/** The number of unchanged lines that a diff shows around a change. */
+const DIFF_CONTEXT_LINES = 4;
+
+/** The user's edits, in which passwords are still hidden. */
+type Draft = { readonly specs: readonly ServiceSpec[] } | { readonly yaml: string };
+
+interface Plan {
+  /** The plan is shown only while this is the current draft. */
+  readonly draft: Draft;
+  /** The specs to deploy, with their passwords. */
+  readonly specs: readonly ServiceSpec[];
+  readonly objects: readonly AppliedObject[];
+}
+
+interface DraftEditorProps {
+  /** The services as they were when the edit began. */
+  readonly base: readonly VersionedSpec[];
+  /** The services as they are now. */
+  readonly current: readonly VersionedSpec[];
+  readonly mask: SecretMask;
+  readonly onRestart: () => void;
+  readonly onClose: (isDeployed: boolean) => void;
+}
+
+/** Edits services in a form or as YAML, shows the plan, and deploys it in one transaction. */
+export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEditorProps) {
+  const originals = base.map(({ spec }) => spec);
+  const [draft, setDraft] = useState<Draft>(() => ({ specs: mask.hide(originals) }));
+  const [plan, setPlan] = useState<Plan>();
+  const [isBusy, setBusy] = useState(false);
+  const [run, error] = useMutation();
+  const format = (specs: readonly ServiceSpec[]): string => formatSpecs(mask.hide(specs));
+  const [before, now] = [format(originals), format(current.map(({ spec }) => spec))];
+
+  /** Runs an action on the edited specs, or reports why they cannot be read. */
+  const withSpecs = (action: (specs: readonly ServiceSpec[]) => Promise<void> | void): void =>
+    run(async () => {
+      let specs: readonly ServiceSpec[];
+      try {
+        specs = "specs" in draft ? draft.specs : parseSpecs(draft.yaml, originals);
+      } catch (failure) {
+        return (failure as Error).message;
+      }
+      setBusy(true);
+      try {
+        await action(specs);
+        return undefined;
+      } finally {
+        setBusy(false);
+      }
+    });
+  const showPlan = async (edited: readonly ServiceSpec[]): Promise<void> => {
+    const specs = mask
+      .reveal(edited)
+      .map((spec, at) => syncImageLabel(originals[at] ?? spec, spec));
+    setPlan({ draft, specs, objects: await apply(base, specs, true) });
+  };
+  const switchMode = async (specs: readonly ServiceSpec[], mode: string): Promise<void> => {
+    if (mode === "yaml") return setDraft({ yaml: format(mask.reveal(specs)) });
+    // The form relies on the types of the fields, so the agent validates them first.
+    await apply(base, mask.reveal(specs), true);
+    setDraft({ specs });
+  };
+  const deploy = async (specs: readonly ServiceSpec[]): Promise<void> => {
+    await apply(base, specs, false);
+    onClose(true);
+  };
+  return (
+    <>
+      <form
+        class="spec-editor"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!isBusy) withSpecs(showPlan);
+        }}
+      >
+        <ToggleGroup
+          label={t("editMode")}
+          of={[
+            ["form", t("editForm")],
+            ["yaml", t("editYaml")],
+          ]}
+          at={"specs" in draft ? "form" : "yaml"}
+          onChange={(mode) => withSpecs((specs) => switchMode(specs, mode))}
+        />
+        {"specs" in draft ? (
+          draft.specs.map((spec, at) => (
+            <SpecForm
+              key={spec.Name}
+              spec={spec}
+              onChange={(changed) => setDraft({ specs: draft.specs.with(at, changed) })}
+            />
+          ))
+        ) : (
+          <CodeEditor
+            label={t("editYaml")}
+            language="yaml"
+            value={draft.yaml}
+            onChange={(yaml) => setDraft({ yaml })}
+          />
+        )}
+        <p class="line">
+          <button type="submit" class="main">
+            {t("composeShowPlan")}
+          </button>
+          <button type="button" onClick={() => onClose(false)}>
+            {t("cancel")}
+          </button>
+        </p>
+      </form>
+      {now !== before && !isBusy ? (
+        <>
+          <p class="notice">{t("specChangedMeanwhile")}</p>
+          <DiffView before={before} after={now} context={DIFF_CONTEXT_LINES} />
+          <button type="button" onClick={onRestart}>
+            {t("editCurrent")}
+          </button>
+        </>
+      ) : plan?.draft === draft ? (
+        <PlanView
+          plan={plan}
+          before={before}
+          after={format(plan.specs)}
+          isBusy={isBusy}
+          onDeploy={() => withSpecs(() => deploy(plan.specs))}
+        />
+      ) : null}
+      <ErrorMessage text={error} />
+    </>
+  );
+}
+
+/** Plans or deploys specs. The leader refuses if a service has changed since `base` was read. */
+async function apply(
+  base: readonly VersionedSpec[],
+  specs: readonly ServiceSpec[],
+  dryRun: boolean,
+): Promise<readonly AppliedObject[]> {
+  const expectedVersions = base.map(({ id, version }) => ({ id, version }));
+  const request = { services: specs, expectedVersions, dryRun };
+  try {
+    return (await sendJson<ApplyResult>("POST", "v1/workload/apply", request)).objects;
+  } catch (error) {
+    if (!(error instanceof ResponseError)) throw error;
+    const isOutdated = error.body.includes('"out-of-sequence"');
+    // The agent numbers the services of a request, whereas the editor names them.
+    const message = error.message.replace(
+      /request\.services\.(\d+)/,
+      (path, at) => specs[at]?.Name ?? path,
+    );
+    throw new ResponseError(error.status, isOutdated ? t("specOutdated") : message);
+  }
+}
+
+interface PlanViewProps {
+  readonly plan: Plan;
+  readonly before: string;
+  readonly after: string;
+  readonly isBusy: boolean;
+  readonly onDeploy: () => void;
+}
+
+function PlanView({ plan, before, after, isBusy, onDeploy }: PlanViewProps) {
+  const section = useRef<HTMLDivElement>(null);
+  useEffect(() => section.current?.focus(), [plan]);
+  const changed = plan.objects.filter(({ action }) => action !== "unchanged");
+  // The leader's list of changes may contain passwords, so the diff takes its place.
+  const objects = changed.map(({ changes = [], warnings, ...object }) => {
+    const replacesTasks = changes.some(({ path }) => path.startsWith("TaskTemplate."));
+    return {
+      ...object,
+      warnings: [...(replacesTasks ? [t("planReplacesTasks")] : []), ...warnings],
+    };
+  });
+  return (
+    <div ref={section} class="result" tabIndex={-1}>
+      {changed.length === 0 ? (
+        <p>{t("specUnchanged")}</p>
+      ) : (
+        <>
+          <PlannedChangeList title={t("specPlan")} objects={objects} isDeployed={false} />
+          <DiffView before={before} after={after} context={DIFF_CONTEXT_LINES} />
+          <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
+            {t("composeDeploy")}
+          </button>
+        </>
+      )}
+    </div>
+  );
+}

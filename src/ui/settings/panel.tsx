@@ -1,0 +1,109 @@
+// Loads on demand, together with the YAML library.
+import { useMemo, useState } from "preact/hooks";
+import type { ServiceSpec, VersionedSpec } from "../../model/workload/index.ts";
+import { fetchJson, useMutation } from "../api.ts";
+import { ErrorMessage, LoadingBoundary } from "../components.tsx";
+import { CodeEditor } from "../editor/editor.tsx";
+import { useLiveQuery } from "../live.ts";
+import { t } from "../text.ts";
+import { DraftEditor } from "./draft.tsx";
+import { hasPlaceholder, SecretMask } from "./secret-mask.ts";
+import { SpecView } from "./view.tsx";
+import { formatSpecs } from "./yaml.ts";
+
+const POLL_INTERVAL_MS = 2_000;
+const STACK_LABEL = "com.docker.stack.namespace";
+
+/** Shows the settings of services, and edits them on request. */
+export function SettingsPanel({ services }: { readonly services: readonly string[] }) {
+  const paths = services.map((name) => `v1/workload/service/${encodeURIComponent(name)}`);
+  const live = useLiveQuery(
+    paths,
+    (responses) => responses.filter(Boolean) as readonly VersionedSpec[],
+    POLL_INTERVAL_MS,
+  );
+  const mask = useMemo(() => new SecretMask(), []);
+  const [base, setBase] = useState<readonly VersionedSpec[]>();
+  const [deployed, setDeployed] = useState(false);
+  const [run, error] = useMutation();
+  // The polled specs can be a moment old, as they are just after a deployment.
+  const startEditing = (): void =>
+    run(async () => {
+      const responses = await Promise.all(paths.map((path) => fetchJson<VersionedSpec>(path)));
+      setBase(responses.map(({ value }) => value).filter(({ spec }) => isEditable(spec)));
+      return undefined;
+    });
+  if (base !== undefined)
+    return (
+      <>
+        <RedeployNotice specs={base.map(({ spec }) => spec)} />
+        <DraftEditor
+          key={base}
+          base={base}
+          current={base.map(
+            (old) =>
+              live.value?.find(({ id, version }) => id === old.id && version > old.version) ?? old,
+          )}
+          mask={mask}
+          onRestart={startEditing}
+          onClose={(isDeployed) => {
+            setBase(undefined);
+            setDeployed(isDeployed);
+          }}
+        />
+        <ErrorMessage text={error} />
+      </>
+    );
+  return (
+    <LoadingBoundary live={live}>
+      {(current) => (
+        <>
+          <p class="line">
+            {current.some(({ spec }) => isEditable(spec)) ? (
+              <button type="button" class="main" onClick={startEditing}>
+                {t("edit")}
+              </button>
+            ) : (
+              t("editWithKubectl")
+            )}
+            <span role="status">{deployed ? t("specDeployed") : ""}</span>
+          </p>
+          <ErrorMessage text={error} />
+          <SpecList specs={mask.hide(current.map(({ spec }) => spec))} />
+        </>
+      )}
+    </LoadingBoundary>
+  );
+}
+
+const isEditable = ({ Owner }: ServiceSpec): boolean => Owner?.FrontEnd !== "kubernetes";
+
+function SpecList({ specs }: { readonly specs: readonly ServiceSpec[] }) {
+  const [isOpen, setOpen] = useState(false);
+  const yaml = formatSpecs(specs);
+  return (
+    <>
+      {specs.map((spec) => (
+        <div key={spec.Name} class="card spec">
+          {specs.length > 1 ? <b>{spec.Name}</b> : null}
+          <SpecView spec={spec} />
+        </div>
+      ))}
+      {hasPlaceholder(yaml) ? <p class="hint-above">{t("secretsHidden")}</p> : null}
+      <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+        <summary>{t("editYaml")}</summary>
+        {isOpen ? <CodeEditor label={t("editYaml")} language="yaml" value={yaml} /> : null}
+      </details>
+    </>
+  );
+}
+
+/** Warns that the file from which the services were deployed will overwrite an edit. */
+function RedeployNotice({ specs: [first] }: { readonly specs: readonly ServiceSpec[] }) {
+  const project = first?.Owner?.Name;
+  const stack = first?.Labels[STACK_LABEL];
+  if (project !== undefined) return <p class="notice">{t("composeUpUndoes", { name: project })}</p>;
+  return stack === undefined ? null : (
+    <p class="notice">{t("redeployOverwrites", { name: stack })}</p>
+  );
+}

@@ -1,0 +1,28 @@
+// Changes the parts of a service spec that the UI has controls for. It does not use the DOM.
+import type { ContainerSpec, ServiceSpec } from "../../model/workload/index.ts";
+
+/** Holds the image as a Compose or stack file names it, without a digest. */
+const STACK_IMAGE_LABEL = "com.docker.stack.image";
+
+export function changeContainer(spec: ServiceSpec, fields: ContainerSpec): ServiceSpec {
+  const ContainerSpec = { ...spec.TaskTemplate.ContainerSpec, ...fields };
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } };
+}
+
+/**
+ * Updates the image label if an edit has changed the image. A deployment keeps the running image
+ * while that label matches its file, so a stale label would hide the difference.
+ */
+export function syncImageLabel(before: ServiceSpec, after: ServiceSpec): ServiceSpec {
+  // An edited spec has not been validated yet, so any field may be missing.
+  const image = after.TaskTemplate?.ContainerSpec?.Image ?? "";
+  const isLabeled = after.Labels?.[STACK_IMAGE_LABEL] !== undefined;
+  if (!isLabeled || image === before.TaskTemplate.ContainerSpec?.Image) return after;
+  return { ...after, Labels: { ...after.Labels, [STACK_IMAGE_LABEL]: image } };
+}
+
+/** Splits `NAME=value`. A variable may also have only a name. */
+export function splitVariable(variable: string): readonly [name: string, value: string] {
+  const [name = "", ...rest] = variable.split("=");
+  return [name, rest.join("=")];
+}

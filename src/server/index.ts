@@ -1,5 +1,4 @@
 export type {
-  AccessDecision,
   KubernetesAuthority,
   KubernetesCaller,
 } from "./access/kubernetes/authority.ts";

@@ -33,7 +33,7 @@ export interface ListPageData<Row> {
 
 type ListQuery = Readonly<Record<string, string>>;
 
-export interface Column<Row> {
+interface Column<Row> {
   readonly head: MessageKey;
   /** Selects the width and style. A phone omits the columns of the kinds `text` and `count`. */
   readonly kind: "status" | "name" | "more" | "text" | "count";
@@ -56,7 +56,7 @@ export interface ListDefinition<Row> extends RowFormat<Row> {
   readonly states?: { readonly [S in HealthStatus]?: MessageKey };
 }
 
-export const buildListPath = (name: string, query: ListQuery): string =>
+const buildListPath = (name: string, query: ListQuery): string =>
   `v1/internal/ui/list/${name}?${new URLSearchParams(query)}`;
 
 /** Watches one page of a list. The result includes the offset of its first row. */

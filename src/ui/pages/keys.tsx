@@ -18,7 +18,7 @@ interface KeyRow {
 }
 
 /** In the results of a search, a name that ends in a slash is a key and not a folder. */
-export function getKeyList(isSearch: boolean): ListDefinition<KeyRow> {
+function getKeyList(isSearch: boolean): ListDefinition<KeyRow> {
   const isFolder = ({ Key }: KeyRow): boolean => Key.endsWith("/") && !isSearch;
   return {
     name: "keys",

@@ -46,7 +46,7 @@ const AVAILABILITY = {
 
 const MAX_SHOWN = 100;
 
-export const NODE_LIST: ListDefinition<NodeRow> = {
+const NODE_LIST: ListDefinition<NodeRow> = {
   name: "nodes",
   states: { none: "otherStates" },
   keyOf: ({ Name }) => Name,

@@ -26,7 +26,7 @@ interface ServiceRow {
   readonly Problem?: ProblemCode;
 }
 
-export const SERVICE_LIST: ListDefinition<ServiceRow> = {
+const SERVICE_LIST: ListDefinition<ServiceRow> = {
   name: "services",
   states: { none: "otherStates" },
   keyOf: ({ Name }) => Name,
@@ -63,7 +63,7 @@ export function ServicesPage() {
   );
 }
 
-export function DeployLink() {
+function DeployLink() {
   return (
     <a class="button main" href={buildHref("compose")}>
       <Icon name="plus" /> {t("composeTab")}

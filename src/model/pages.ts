@@ -16,7 +16,7 @@ export type MethodPage<M extends MethodName> =
         ? Page
         : M extends "Swarm.Request"
           ? Uint8Array
-          : M extends "Volume.List" | "Backup.Status"
+          : M extends "Volume.List" | "Backup.Status" | "Workload.Summarize"
             ? WorkloadQueryValue<M>
             : never;
 
@@ -106,6 +106,7 @@ const FORMATS = {
   "Network.List": LIST,
   "Volume.List": listIn("volumes"),
   "Backup.Status": LIST,
+  "Workload.Summarize": LIST,
   "Workload.List": {
     countRows: (page) => Object.values(page).reduce((sum, rows) => sum + rows.length, 0),
     join: (pages) => {

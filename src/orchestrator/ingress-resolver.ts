@@ -206,7 +206,7 @@ function resolveRule(
   };
 }
 
-function resolveBackend(
+export function resolveBackend(
   view: WorkloadStateView,
   { Kind, Name, Port }: RouteRule["Backend"],
 ): IngressRoute["backend"] {

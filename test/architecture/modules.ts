@@ -115,6 +115,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "api/compose": ["model"],
   "api/consul": [
     "api/compose",
+    "api/kubernetes",
     "api/docker/swarm",
     "lib/archive",
     "lib/platform",

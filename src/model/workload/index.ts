@@ -40,6 +40,7 @@ export * from "./network-options.ts";
 export * from "./network-policy.ts";
 export * from "./nfs.ts";
 export * from "./node-labels.ts";
+export type * from "./object-summaries.ts";
 export type * from "./ownership.ts";
 export * from "./password-file.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";

@@ -13,6 +13,7 @@ import type { ControlResult, PagedControlResult } from "./control.ts";
 import type { DeliveryRedundancy } from "./deliveries.ts";
 import type { ServiceTaskCounts } from "./engine-json.ts";
 import type { WorkloadExplainResponse } from "./explanation.ts";
+import type { ObjectSummary } from "./object-summaries.ts";
 import type { OwnershipMetadata } from "./ownership.ts";
 import type { NetworkRow, UpdateStatus } from "./rows.ts";
 import type { Resources } from "./spec.ts";
@@ -180,6 +181,11 @@ export const QUERY_METHODS = {
   "Network.Describe": defineLeaderQueryMethod(
     { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
     yields<NetworkDetails>(),
+  ),
+  /** Lists the objects of one type for the web UI. An empty `name` selects all. */
+  "Workload.Summarize": defineLeaderQueryMethod(
+    { type: oneOf("routes", "secrets", "configs", "networks", "kinds"), name: stringSchema },
+    declareResponseType<PagedControlResult<readonly ObjectSummary[]>>(),
   ),
   ...BACKUP_QUERY_METHODS,
 } as const;

@@ -38,6 +38,10 @@ export interface VolumeDetails {
   readonly hold?: string;
   readonly spec?: VolumeRow["spec"];
   readonly createdAt?: number;
+  /** The Unix time in milliseconds of the last successful backup. */
+  readonly backedUpAt?: number;
+  /** The host name of the node to which the volume is being moved. */
+  readonly movingTo?: string;
 }
 
 export interface VolumeList {

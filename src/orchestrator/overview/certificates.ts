@@ -49,7 +49,7 @@ export function* listCertificateProblems(
   return problems;
 }
 
-function listAcmeFindings(view: WorkloadStateView, spec: RouteSpec, now: number): Finding[] {
+export function listAcmeFindings(view: WorkloadStateView, spec: RouteSpec, now: number): Finding[] {
   return listRouteHosts(spec).flatMap((host) => {
     const { problem = "", issued } = view.certificates.get(host) ?? {};
     if (problem === "") return [];
@@ -59,7 +59,11 @@ function listAcmeFindings(view: WorkloadStateView, spec: RouteSpec, now: number)
   });
 }
 
-function listSecretFindings(view: WorkloadStateView, spec: RouteSpec, now: number): Finding[] {
+export function listSecretFindings(
+  view: WorkloadStateView,
+  spec: RouteSpec,
+  now: number,
+): Finding[] {
   return (spec.Tls ?? []).flatMap(({ Hosts, Secret }) => {
     const secret = view.secrets.get(view.idOf("secrets", Secret) ?? "");
     if (secret !== undefined) return inspectSecret(secret, now) ?? [];

@@ -14,6 +14,7 @@ import { listBackupStatuses } from "./backup-status.ts";
 import type { LeaderQuerySources, QueryContext } from "./context.ts";
 import { explainPort, explainWorkload } from "./explain.ts";
 import { describeNetwork } from "./network-details.ts";
+import { summarizeObjects } from "./object-summaries.ts";
 import { listProjects } from "./projects.ts";
 import { describeService } from "./service-details.ts";
 import { countReplicas } from "./task-counts.ts";
@@ -35,6 +36,7 @@ const HANDLERS: {
   "Network.Describe": describeNetwork,
   "Backup.Status": listBackupStatuses,
   "Cluster.Inventory": listInventory,
+  "Workload.Summarize": summarizeObjects,
 };
 
 /** Answers a query from one view of the store. A rejection is returned as a result. */

@@ -73,7 +73,11 @@ function toVersionedSpec({ id, modifyIndex, spec }: ServiceRow): VersionedSpec {
   return { id, version: modifyIndex, spec: { ...spec, TaskTemplate } };
 }
 
-function describeOwner({ Owner: owner, Namespace = "", Labels }: ServiceSpec): ServiceOwner {
+export function describeOwner({
+  Owner: owner,
+  Namespace = "",
+  Labels,
+}: Pick<ServiceSpec, "Owner" | "Namespace" | "Labels">): ServiceOwner {
   if (owner !== undefined)
     return { FrontEnd: owner.FrontEnd, Kind: owner.Kind, Name: owner.Name, Namespace };
   const stack = Labels[STACK_LABEL] ?? "";

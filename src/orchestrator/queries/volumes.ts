@@ -2,6 +2,7 @@ import {
   describeVolumeOwner,
   getVolumeDisplayName,
   getVolumeLocalName,
+  isTransferActive,
   isVolumeHeld,
   type NodeReport,
   type NodeRow,
@@ -63,7 +64,11 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
     const node = view.nodes.get(row.binding?.nodeId ?? "");
     const state = getState(row, node, services.length > 0, now);
     const hold = state === "held" && { hold: row.hold?.reason ?? "" };
-    volumes.push({ ...common, ...describePlace(row.binding), state, services, ...hold });
+    const backedUpAt = row.backup?.savedAt;
+    const isMoving = isTransferActive(row) && row.transfer?.kind === "move";
+    const movingTo = isMoving ? row.transfer.target?.hostname : undefined;
+    const activity = { ...hold, ...(backedUpAt && { backedUpAt }), ...(movingTo && { movingTo }) };
+    volumes.push({ ...common, ...describePlace(row.binding), state, services, ...activity });
     for (const copy of row.staleCopies ?? []) {
       const holder = view.nodes.get(copy.nodeId);
       // A restore can bring back the entry of a copy that has been deleted.

@@ -16,6 +16,7 @@ import {
   throwPermissionDenied,
 } from "./authorization.ts";
 import { BACKUP_ACL_CHECKS } from "./backups.ts";
+import { filterObjectSummaries } from "./object-summaries.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { canRunHostAccessPods, RESOURCE_ACL_CHECKS } from "./resources.ts";
 import { checkStreamAccess } from "./streams.ts";
@@ -240,6 +241,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Cluster.Inventory": operatorRead,
   "Project.List": operatorRead,
   "Volume.List": { authorize: checkVolumeListAccess, filter: filterVolumeList },
+  "Workload.Summarize": { authorize: checkVolumeListAccess, filter: filterObjectSummaries },
   "Network.Describe": workloadDiscovery,
   "Network.List": workloadDiscovery,
   "Swarm.Request": {

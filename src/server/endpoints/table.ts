@@ -50,7 +50,7 @@ import { fetchRaftServerStates, traceEntry } from "./raft.ts";
 import { announceKubernetesServer, enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
-import { listBackupStatuses, listVolumes } from "./volume-lists.ts";
+import { listBackupStatuses, listVolumes, summarizeObjects } from "./volume-lists.ts";
 
 /**
  * Methods that the receiving server handles without forwarding. `Query.Execute` is composed of
@@ -168,6 +168,8 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     requireOrchestrator(deps).query("Cluster.Inventory", request),
   "Volume.List": (deps, request) =>
     listVolumes({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
+  "Workload.Summarize": (deps, request) =>
+    summarizeObjects({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
   "Network.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Network.Describe", request),
   "Swarm.Request": (deps, { request, options }) =>

@@ -1,4 +1,4 @@
-// Sends the leader's lists of volumes in pages.
+// Sends the leader's lists of volumes and other objects in pages.
 import { splitRows } from "../../lib/util/page-stream.ts";
 import { acceptsPages, type MethodRequest, type MethodResponse } from "../../model/index.ts";
 import type { PagedControlResult } from "../../model/workload/index.ts";
@@ -30,6 +30,15 @@ export async function listBackupStatuses(
   const result = await orchestrator.query("Backup.Status", request);
   if ("error" in result || !acceptsPages(request)) return result;
   return paginate(streams, "Backup.Status", result.value, (statuses) => statuses);
+}
+
+export async function summarizeObjects(
+  { orchestrator, streams }: VolumeListSources,
+  request: MethodRequest<"Workload.Summarize">,
+): Promise<MethodResponse<"Workload.Summarize">> {
+  const result = await orchestrator.query("Workload.Summarize", request);
+  if ("error" in result || !acceptsPages(request)) return result;
+  return paginate(streams, "Workload.Summarize", result.value, (rows) => rows);
 }
 
 function paginate<Row, Page>(

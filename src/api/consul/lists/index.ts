@@ -1,6 +1,8 @@
 import { listNodeRows } from "./catalog.ts";
 import { listInstanceRows } from "./instances.ts";
 import { listKeyRows } from "./keys.ts";
+import { listKindRows, listResourceRows } from "./kubernetes.ts";
+import { createSummaryList, listVolumeRows } from "./objects.ts";
 import { listDeploymentRows, listTaskRows } from "./orchestrator.ts";
 import type { UiListHandler } from "./row.ts";
 import { listServiceRows } from "./services.ts";
@@ -14,6 +16,13 @@ export const UI_LISTS: Readonly<Record<string, UiListHandler>> = {
   keys: listKeyRows,
   deployments: listDeploymentRows,
   tasks: listTaskRows,
+  volumes: listVolumeRows,
+  routes: createSummaryList("routes"),
+  secrets: createSummaryList("secrets"),
+  configs: createSummaryList("configs"),
+  networks: createSummaryList("networks"),
+  kinds: listKindRows,
+  kubernetes: listResourceRows,
 };
 
 export function findUiListHandler(name: string): UiListHandler | undefined {

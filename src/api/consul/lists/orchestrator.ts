@@ -95,14 +95,20 @@ function getCountStatus(running: number, wanted = 1): UiRowHealthStatus {
 /** Lists tasks with their node and failure reason. Finished tasks sort last. */
 export const listTaskRows: UiListHandler = (call, context, add) => {
   const under = call.query.get("under");
+  const nodeName = call.query.get("node");
   return forEachTask(call, context, (task, node) => {
+    if (nodeName !== "" && getNodeName(node) !== nodeName) return;
     if (under === "" || task.serviceName === under) add(taskRow(task, node));
   });
 };
 
+function getNodeName(node: NodeRow | undefined): string {
+  return node?.agentName || (node?.description?.Hostname ?? "");
+}
+
 function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {
   const { id, serviceName, slot, status, desiredState, reason } = task;
-  const node = nodeRow?.agentName || (nodeRow?.description?.Hostname ?? "");
+  const node = getNodeName(nodeRow);
   const condition = getTaskCondition(task, isTaskNodeUnreachable(task, nodeRow));
   const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
   const failureReason =

@@ -20,6 +20,7 @@ import { composeRoutes } from "./kvorum/compose.ts";
 import { dockerEngineRoutes } from "./kvorum/engine.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
 import { kubernetesRoutes } from "./kvorum/kubernetes.ts";
+import { kubernetesObjectRoutes } from "./kvorum/kubernetes-objects.ts";
 import { kubernetesRolloutRoute } from "./kvorum/kubernetes-rollout.ts";
 import { uiListRoutes } from "./kvorum/lists.ts";
 import { notificationRoutes } from "./kvorum/notifications.ts";
@@ -74,6 +75,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...dockerEngineRoutes,
   ...kubernetesRoutes,
   kubernetesRolloutRoute,
+  ...kubernetesObjectRoutes,
   ...workloadRoutes,
   workloadLogsRoute,
   ...volumeRoutes,

@@ -1,4 +1,4 @@
-import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";
+import type { AnyKubeObject, CustomResourceDefinition } from "../../../model/kubernetes/index.ts";
 import { getCustomColumns } from "../custom/columns.ts";
 import type { ServedResource } from "../resources.ts";
 import { CLUSTER_COLUMNS } from "./cluster.ts";
@@ -49,6 +49,21 @@ export function buildTableRow<T extends AnyKubeObject>(
     cells: getColumns(resource).map(({ cell }) => cell(object, now)),
     object: embed(object),
   };
+}
+
+/** Returns the headings and cells that `kubectl get` prints for an object, except name and age. */
+export function listObjectFacts(
+  object: AnyKubeObject,
+  definition: CustomResourceDefinition | undefined,
+  now: number,
+): [heading: string, text: string][] {
+  const version = definition?.spec.versions.find(({ name }) =>
+    object.apiVersion.endsWith(`/${name}`),
+  );
+  const columns = version ? getCustomColumns(version) : (COLUMNS[object.kind] ?? []);
+  return (columns as readonly TableColumn<AnyKubeObject>[])
+    .filter(({ name, isWide }) => !isWide && !["Name", "Age", "Created At"].includes(name))
+    .map(({ name, cell }) => [name, String(cell(object, now) ?? "")]);
 }
 
 function getColumns({ kind, custom }: ServedResource): readonly TableColumn<AnyKubeObject>[] {

@@ -137,6 +137,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Service.Describe": createAdminOnlyRule,
   "Service.CountReplicas": createAdminOnlyRule,
   "Volume.List": createAdminOnlyRule,
+  "Workload.Summarize": createAdminOnlyRule,
   "Workload.Explain": createAdminOnlyRule,
   "Workload.ExplainPort": createAdminOnlyRule,
   // A worker's Engine API lists networks, and looks them up to attach containers.

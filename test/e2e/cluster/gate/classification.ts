@@ -55,6 +55,7 @@ const ROUTES = {
     PUT /v1/workload/files/*digest; GET /v1/workload/logs/*id;
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
     GET /v1/workload/service/*name; POST /v1/kubernetes/rollout/*action;
+    GET /v1/kubernetes/object/*object; POST /v1/kubernetes/reveal/*object;
     POST /v1/workload/run-state; GET /v1/workload/projects;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;
@@ -111,7 +112,7 @@ const METHODS = {
     Secret.Update; Secret.Remove; Config.Create; Config.Update; Config.Remove; Network.Create;
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
     Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
-    Volume.List; Volume.Adopt; Volume.Remove;
+    Volume.List; Volume.Adopt; Volume.Remove; Workload.Summarize;
     Backup.Authorize; Backup.Request; Backup.Status; Kubelet.Locate;
     Notify.List; Notify.SetReceiver; Notify.DeleteReceiver; Notify.Test; Notify.SetSilence;
     Notify.DeleteSilence;

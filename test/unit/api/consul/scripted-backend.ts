@@ -208,6 +208,7 @@ const DEFAULTS: Required<Script> = {
   "Backup.Status": () => ({ value: [] }),
   "Service.Describe": rejectAsNotFound,
   "Service.CountReplicas": () => ({ value: [] }),
+  "Workload.Summarize": () => ({ value: [] }),
   "Volume.List": () => ({ value: { volumes: [], incompleteNodes: [] } }),
   "Workload.Explain": rejectAsNotFound,
   "Workload.ExplainPort": rejectAsNotFound,

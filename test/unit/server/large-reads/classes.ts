@@ -15,6 +15,7 @@ export const WORKLOAD_METHODS = [
 export const VOLUME_METHODS = [
   "Volume.List",
   "Backup.Status",
+  "Workload.Summarize",
 ] as const satisfies readonly PagedMethodName[];
 
 export type SampledMethod = Exclude<
@@ -124,7 +125,8 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/acl/templated-policy/name/*name /v1/acl/info/*id /v1/acl/replication
     /v1/acl/rules/translate/*id /v1/operator/autopilot/configuration /v1/operator/kvorum/trace
     /v1/operator/usage /v1/status/leader /v1/connect/ca/roots /v1/agent/connect/ca/roots
-    /v1/usage/node/*node /v1/usage/service/*service /v1/volume/transfer/*name`),
+    /v1/usage/node/*node /v1/usage/service/*service /v1/volume/transfer/*name
+    /v1/kubernetes/object/*object`),
   "has one row per server or datacenter": words(`
     /v1/catalog/datacenters /v1/coordinate/datacenters /v1/status/peers /v1/operator/keyring
     /v1/operator/raft/configuration /v1/operator/kvorum/raft /v1/operator/autopilot/health

@@ -55,7 +55,11 @@ describe("a long list of volumes, read through a follower", () => {
     const options = { ...testOptions(backend), listenAddresses: ["127.0.0.1:0"] };
     address = scope.use(await startHttpServer(options)).addresses[0] ?? "";
     const { objects } = cluster.leader.state.tables;
-    for (let at = 0; at < CLAIMS; at++) objects.put("volumes", buildClaim(at));
+    for (let at = 0; at < CLAIMS; at++) {
+      const row = buildClaim(at);
+      objects.put("volumes", row);
+      objects.put("configs", row);
+    }
   });
   after(() => scope[Symbol.asyncDispose]());
 
@@ -68,7 +72,12 @@ describe("a long list of volumes, read through a follower", () => {
 
   for (const method of VOLUME_METHODS)
     it(`is sent by ${method} in pages`, async () => {
-      const request = { target: "", options: { ...WRITE, acceptsPages: true } };
+      const request = {
+        target: "",
+        type: "configs",
+        name: "",
+        options: { ...WRITE, acceptsPages: true },
+      } as const;
       using more = getMorePages(await cluster.followers[0]?.backend.call(method, request));
       assert.notEqual(await more?.next(), undefined);
     });

@@ -3,7 +3,12 @@ import { KvorumError } from "../../../../lib/util/errors.ts";
 import { writeJson } from "../../../../lib/util/json.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { DEFAULT_UI_LIST_ROWS, MAX_UI_LIST_ROWS } from "../../limits.ts";
-import { findUiListHandler, UiPageBuilder, type UiPageOptions } from "../../lists/index.ts";
+import {
+  findUiListHandler,
+  UI_LISTS,
+  UiPageBuilder,
+  type UiPageOptions,
+} from "../../lists/index.ts";
 import { parseUint } from "../../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -18,10 +23,9 @@ export const uiListRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/internal/ui/list/*of",
-    description:
-      "Search, sort and paginate services, instances, nodes, keys, deployments or tasks for the web UI",
+    description: "Search, sort and paginate a list for the web UI",
     parameters: [
-      pathParam("of", "services, instances, nodes, keys, deployments or tasks"),
+      pathParam("of", Object.keys(UI_LISTS).join(", ")),
       queryParam("search", "text", "Words that each row must contain, ignoring case"),
       queryParam(
         "status",
@@ -33,6 +37,10 @@ export const uiListRoutes: readonly Route[] = [
         "text",
         "For keys, the directory to list. For instances and tasks, the service name",
       ),
+      queryParam("node", "text", "For tasks and volumes, the node's name"),
+      queryParam("name", "text", "The exact name of a volume, host, secret, config or network"),
+      queryParam("namespace", "text", "For those and Kubernetes objects, the namespace or project"),
+      queryParam("kind", "text", "For kubernetes, a name from the list of kinds"),
       queryParam("sort", "text", "status (default, worst first) or name"),
       queryParam("offset", "integer", "Number of rows to skip"),
       queryParam(

@@ -7,8 +7,10 @@ import { NAVIGATION_MESSAGES } from "./navigation.ts";
 import { ORCHESTRATOR_MESSAGES } from "./orchestrator.ts";
 import { OVERVIEW_MESSAGES } from "./overview.ts";
 import { CONDITION_MESSAGES, PROBLEM_MESSAGES } from "./problems.ts";
+import { RESOURCE_MESSAGES } from "./resources.ts";
 import { SERVICE_MESSAGES } from "./service.ts";
 import type { Language, PluralForms } from "./text.ts";
+import { VOLUME_MESSAGES } from "./volumes.ts";
 import { WORK_MESSAGES } from "./work.ts";
 
 /** All UI messages in every language. */
@@ -19,6 +21,8 @@ export const UI_MESSAGES = {
   ...KV_MESSAGES,
   ...CLUSTER_MESSAGES,
   ...ORCHESTRATOR_MESSAGES,
+  ...RESOURCE_MESSAGES,
+  ...VOLUME_MESSAGES,
   ...ACL_MESSAGES,
   ...OVERVIEW_MESSAGES,
   ...PROBLEM_MESSAGES,

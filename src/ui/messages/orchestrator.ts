@@ -72,11 +72,6 @@ export const ORCHESTRATOR_MESSAGES = {
   activate: { en: "Activate", ru: "Включить", zh: "启用" },
   pauseNode: { en: "Pause", ru: "Приостановить", zh: "暂停" },
   drain: { en: "Drain", ru: "Освободить", zh: "排空" },
-  drainReally: {
-    en: "Move all tasks to other nodes?",
-    ru: "Перенести все задачи на другие узлы?",
-    zh: "确定将所有任务迁移到其他节点？",
-  },
 
   deployCreated: { en: "was deployed", ru: "развёрнут", zh: "已部署" },
   deployChanged: { en: "was changed", ru: "изменён", zh: "已更改" },

@@ -26,6 +26,8 @@ import { HealthCheckList } from "./checks.tsx";
 import { describeSession, type Session } from "./lock-holder.tsx";
 import { useOverview } from "./overview/data.ts";
 import { TASK_LIST } from "./tasks.tsx";
+import { DrainAction } from "./volumes/drain.tsx";
+import { VOLUME_LIST } from "./volumes/list.tsx";
 
 interface NodeRow {
   readonly Name: string;
@@ -164,6 +166,12 @@ export function NodePage({ name }: { readonly name: string }) {
                   title={t("tasks")}
                   href={buildHref("all-tasks")}
                 />
+                <ListSection
+                  list={VOLUME_LIST}
+                  query={{ node: name }}
+                  title={t("volumes")}
+                  href={buildHref("volumes")}
+                />
               </>
             ) : null}
             <NodeServices node={node} isDown={summary?.Condition === "down"} />
@@ -220,16 +228,16 @@ function NodeServices({ node, isDown }: { readonly node: CatalogNode; readonly i
 
 /** Shows and changes the node's availability for tasks. */
 function AvailabilityActions({
-  node: { ID, Version, Spec },
+  node,
   isDown,
 }: {
   readonly node: EngineNode;
   readonly isDown: boolean;
 }) {
+  const { ID, Version, Spec } = node;
   const [run, error] = useMutation();
   const set = (Availability: Availability): void =>
     run(async () => {
-      if (Availability === "drain" && !confirm(t("drainReally"))) return undefined;
       await sendJson("POST", `v1/engine/nodes/${ID}/update?version=${Version.Index}`, {
         ...Spec,
         Availability,
@@ -249,11 +257,7 @@ function AvailabilityActions({
           {t("pauseNode")}
         </button>
       ) : null}
-      {Spec.Availability === "drain" ? null : (
-        <button type="button" onClick={() => set("drain")}>
-          {t("drain")}
-        </button>
-      )}
+      <DrainAction node={node} />
       <ErrorMessage text={error} />
     </div>
   );

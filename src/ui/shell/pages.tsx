@@ -8,8 +8,9 @@ import { KvEditorPage } from "../pages/key.tsx";
 import { KvBrowserPage } from "../pages/keys.tsx";
 import { NodePage, NodesPage } from "../pages/nodes.tsx";
 import { IntentionsPage, NotFoundPage } from "../pages/not-found.tsx";
-import { NetworksPage, SecretsOrConfigsPage, StacksPage } from "../pages/objects.tsx";
+import { StacksPage } from "../pages/objects.tsx";
 import { OverviewPage } from "../pages/overview/page.tsx";
+import { RESOURCE_AREAS, ResourcePage } from "../pages/resources/on-demand.tsx";
 import { ServicePage } from "../pages/service/page.tsx";
 import { ServicesPage } from "../pages/services.tsx";
 import { SettingsPage } from "../pages/settings.tsx";
@@ -23,6 +24,7 @@ export function Page({ parts: segments }: { readonly parts: readonly string[] })
   const [area = "", name = "", tab = "", node = "", id = ""] = segments;
   if (area === "intentions" || (area === "services" && tab === "intentions"))
     return <IntentionsPage />;
+  if (RESOURCE_AREAS.includes(area)) return <ResourcePage segments={segments} />;
   if (name !== "" && !AREAS_WITH_ITEMS.includes(area)) return <NotFoundPage />;
   switch (area) {
     case "nodes":
@@ -44,11 +46,6 @@ export function Page({ parts: segments }: { readonly parts: readonly string[] })
       return <StacksPage />;
     case "compose":
       return <ComposePage />;
-    case "networks":
-      return <NetworksPage />;
-    case "secrets":
-    case "configs":
-      return <SecretsOrConfigsPage key={area} kind={area} />;
     case "cluster":
       return <ClusterPage />;
     case "events":

@@ -59,9 +59,9 @@ export class PostgresCluster implements AsyncDisposable {
   }
 
   /** Starts the hosts and loads the image, without forming a swarm. */
-  async startHosts(getAgentFlags?: () => readonly string[]): Promise<void> {
+  async startHosts(getAgentFlags?: (outside: string) => readonly string[]): Promise<void> {
     this.#network = new Network(4);
-    const agentFlags = getAgentFlags?.();
+    const agentFlags = getAgentFlags?.(this.#network.outside);
     this.#archive = await buildPostgresArchive(this.directory);
     this.hosts = this.#network.hosts.slice(0, 3).map((host, at) => {
       const directory = join(this.directory, `${at + 1}`);

@@ -1,0 +1,191 @@
+import type { LocalizedMessage } from "./text.ts";
+
+/** Messages for volumes, their moves and their backups. */
+export const VOLUME_MESSAGES = {
+  "usage-in-use": { en: "In use", ru: "Используется", zh: "使用中" },
+  "usage-unused": { en: "Unused", ru: "Свободен", zh: "未使用" },
+  "usage-unbound": { en: "Unbound", ru: "Не привязан", zh: "未绑定" },
+  "usage-held": { en: "Held", ru: "Удерживается", zh: "已暂停使用" },
+  "usage-unreachable": { en: "Unreachable", ru: "Недоступен", zh: "无法访问" },
+  "usage-missing": { en: "Missing", ru: "Нет данных", zh: "数据缺失" },
+  "usage-stale": { en: "Stale copy", ru: "Старая копия", zh: "旧副本" },
+  "usage-unmanaged": { en: "Unmanaged", ru: "Вне кластера", zh: "未托管" },
+  "usage-removing": { en: "Removing", ru: "Удаляется", zh: "删除中" },
+  volumeUnavailable: { en: "Unavailable", ru: "Недоступны", zh: "不可用" },
+  "advice-missing": {
+    en: "{node} is gone or lacks the data. Restore a backup, or run kvorum volume adopt.",
+    ru: "Узел {node} удалён или потерял данные. Восстановите том или выполните kvorum volume adopt.",
+    zh: "{node} 已移除或没有数据。请从备份恢复，或运行 kvorum volume adopt。",
+  },
+  "advice-unreachable": {
+    en: "{node} is down. Bring it back, or restore a backup to another node.",
+    ru: "Узел {node} не отвечает. Запустите его или восстановите том на другом узле.",
+    zh: "{node} 已宕机。请恢复该节点，或将备份恢复到其他节点。",
+  },
+  "advice-unmanaged": {
+    en: "Only Docker on {node} knows this volume. A service that mounts {name} adopts it.",
+    ru: "Том известен только Docker на {node}. Его получит сервис, который подключит {name}.",
+    zh: "只有 {node} 上的 Docker 知道此卷。挂载 {name} 的服务会接管它。",
+  },
+  "empty-volumes": {
+    en: "No volumes yet. A volume appears when a service mounts it:",
+    ru: "Томов пока нет. Том появляется, когда его подключает сервис:",
+    zh: "暂无卷。服务挂载卷后会显示在这里：",
+  },
+  volumeFilter: {
+    en: "Filter by name, node or service",
+    ru: "Фильтр по имени, узлу или сервису",
+    zh: "按名称、节点或服务筛选",
+  },
+  volumeLocalName: { en: "Name in Docker", ru: "Имя в Docker", zh: "Docker 中的名称" },
+  rowAction: { en: "Action", ru: "Действие", zh: "操作" },
+  "remove-volumes": {
+    en: "Remove the volume {name}?",
+    ru: "Удалить том {name}?",
+    zh: "删除卷 {name}？",
+  },
+  volumeRemoveEffect: {
+    en: "Its files on {nodes} are deleted permanently. Backups are kept.",
+    ru: "Файлы на {nodes} будут удалены безвозвратно. Резервные копии сохранятся.",
+    zh: "{nodes} 上的文件将被永久删除。备份会保留。",
+  },
+  volumeRemoveKeepsFiles: {
+    en: "No files are deleted.",
+    ru: "Файлы не удаляются.",
+    zh: "不会删除任何文件。",
+  },
+  volumeCopies: { en: "Stale copies", ru: "Старые копии", zh: "旧副本" },
+  volumeCopiesHint: {
+    en: "The volume left these on its earlier nodes. No task uses them.",
+    ru: "Они остались на прежних узлах тома. Задачи их не используют.",
+    zh: "这些副本留在卷之前所在的节点上，没有任务使用它们。",
+  },
+  volumeRemoveCopy: {
+    en: "Remove the stale copy of {name} on {node}?",
+    ru: "Удалить старую копию {name} на {node}?",
+    zh: "删除 {name} 在 {node} 上的旧副本？",
+  },
+  volumeCopyIsLive: {
+    en: "This copy is no longer stale, so it was kept.",
+    ru: "Эта копия больше не считается старой и не удалена.",
+    zh: "此副本已不再是旧副本，因此未删除。",
+  },
+
+  volumeMove: { en: "Move", ru: "Перенести", zh: "迁移" },
+  volumeMoveTitle: { en: "Move the volume {name}", ru: "Перенос тома {name}", zh: "迁移卷 {name}" },
+  volumeMoveEffect: {
+    en: "Its tasks stop during the copy, and their other volumes move too. {node} keeps a copy.",
+    ru: "Задачи остановятся на время копирования, другие их тома тоже переедут. На {node} останется копия.",
+    zh: "复制期间任务会停止，任务的其他卷也会一并迁移。{node} 会保留一份副本。",
+  },
+  volumeTargetNode: { en: "To node", ru: "На узел", zh: "目标节点" },
+  volumeAnyNode: { en: "Any suitable node", ru: "Любой подходящий узел", zh: "任意合适的节点" },
+  "transfer-move": {
+    en: "Move of {name} to {target}",
+    ru: "Перенос {name} на {target}",
+    zh: "迁移 {name} 到 {target}",
+  },
+  "transfer-export": { en: "Export of {name}", ru: "Экспорт {name}", zh: "导出 {name}" },
+  "transfer-import": { en: "Import into {name}", ru: "Импорт в {name}", zh: "导入到 {name}" },
+  "phase-queued": { en: "queued", ru: "в очереди", zh: "排队中" },
+  "phase-preparing": { en: "preparing", ru: "подготовка", zh: "准备中" },
+  "phase-stopping": { en: "stopping tasks", ru: "остановка задач", zh: "正在停止任务" },
+  "phase-copying": { en: "copying", ru: "копирование", zh: "复制中" },
+  "phase-replacing": { en: "replacing files", ru: "замена файлов", zh: "正在替换文件" },
+  "phase-discarding": { en: "cleaning up", ru: "очистка", zh: "清理中" },
+  "phase-done": { en: "finished", ru: "завершён", zh: "已完成" },
+  "phase-failed": { en: "failed", ru: "не удался", zh: "失败" },
+  drainTitle: {
+    en: "Drain the node {name}?",
+    ru: "Освободить узел {name}?",
+    zh: "排空节点 {name}？",
+  },
+  drainEffect: {
+    en: "Its tasks stop, and start on other nodes.",
+    ru: "Его задачи остановятся и запустятся на других узлах.",
+    zh: "其任务将停止，并在其他节点上启动。",
+  },
+  drainWithVolumes: {
+    en: "Move its volumes first: {names}",
+    ru: "Сначала перенести тома: {names}",
+    zh: "先迁移其卷：{names}",
+  },
+  drainVolumesHint: {
+    en: "A task whose volume stays here cannot run. If a move fails, the node is not drained.",
+    ru: "Задача, чей том останется здесь, не запустится. При сбое переноса узел не освобождается.",
+    zh: "卷留在此节点的任务将无法运行。如果迁移失败，节点不会被排空。",
+  },
+
+  volumeBackups: { en: "Backups", ru: "Резервные копии", zh: "备份" },
+  volumeLastBackup: { en: "Last backup", ru: "Резервная копия", zh: "最近备份" },
+  volumeSchedule: { en: "Backup schedule", ru: "Расписание копирования", zh: "备份计划" },
+  "empty-backups": {
+    en: "No backups yet. The volume label kvorum.backup=6h schedules one every six hours.",
+    ru: "Копий пока нет. Метка тома kvorum.backup=6h создаёт копию каждые шесть часов.",
+    zh: "暂无备份。卷标签 kvorum.backup=6h 表示每六小时备份一次。",
+  },
+  backupsNotListed: {
+    en: "Cannot list the backups: {reason}",
+    ru: "Не удалось получить список копий: {reason}",
+    zh: "无法列出备份：{reason}",
+  },
+  backUpNow: { en: "Back up now", ru: "Создать копию", zh: "立即备份" },
+  backUpTitle: {
+    en: "Back up the volume {name}",
+    ru: "Резервная копия тома {name}",
+    zh: "备份卷 {name}",
+  },
+  backUpStopsTasks: {
+    en: "Its tasks stop while the files are read.",
+    ru: "На время чтения файлов задачи остановятся.",
+    zh: "读取文件期间任务会停止。",
+  },
+  backUpKeepsTasks: {
+    en: "Its tasks keep running. A database needs kvorum.backup.stop or kvorum.backup.hook.",
+    ru: "Задачи продолжат работу. Базе данных нужна метка kvorum.backup.stop или kvorum.backup.hook.",
+    zh: "任务会继续运行。数据库需要 kvorum.backup.stop 或 kvorum.backup.hook 标签。",
+  },
+  backupWaitsFor: {
+    en: "Waiting for {reason}",
+    ru: "Ожидание: {reason}",
+    zh: "正在等待：{reason}",
+  },
+  backupOfNamesake: {
+    en: "This backup is of another volume with the same name, from {node}.",
+    ru: "Это копия другого тома с тем же именем, с узла {node}.",
+    zh: "此备份来自 {node} 上另一个同名的卷。",
+  },
+  "running-backup": { en: "Backing up", ru: "Создание копии", zh: "正在备份" },
+  "running-restore": { en: "Restoring", ru: "Восстановление", zh: "正在恢复" },
+  "finished-backup": {
+    en: "Backup finished at {time}",
+    ru: "Копия создана: {time}",
+    zh: "备份完成于 {time}",
+  },
+  "finished-restore": {
+    en: "Restore finished at {time}",
+    ru: "Том восстановлен: {time}",
+    zh: "恢复完成于 {time}",
+  },
+  "failed-backup": {
+    en: "Backup failed at {time}",
+    ru: "Сбой копирования: {time}",
+    zh: "备份失败于 {time}",
+  },
+  "failed-restore": {
+    en: "Restore failed at {time}",
+    ru: "Сбой восстановления: {time}",
+    zh: "恢复失败于 {time}",
+  },
+  volumeRestore: { en: "Restore", ru: "Восстановить", zh: "恢复" },
+  volumeRestoreTitle: {
+    en: "Restore the volume {name}?",
+    ru: "Восстановить том {name}?",
+    zh: "恢复卷 {name}？",
+  },
+  volumeRestoreEffect: {
+    en: "The backup of {time} replaces all files in {name}. Its tasks stop meanwhile.",
+    ru: "Копия от {time} заменит все файлы в {name}. Задачи на это время остановятся.",
+    zh: "{time} 的备份将替换 {name} 中的所有文件。期间任务会停止。",
+  },
+} as const satisfies Record<string, LocalizedMessage>;

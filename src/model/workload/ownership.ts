@@ -17,3 +17,10 @@ export interface OwnershipMetadata {
   readonly Namespace?: string;
   readonly Owner?: ObjectOwner;
 }
+
+export interface ServiceOwner {
+  readonly FrontEnd: ObjectOwner["FrontEnd"] | "docker";
+  readonly Kind: string;
+  readonly Name: string;
+  readonly Namespace: string;
+}

@@ -14,7 +14,7 @@ import type { DeliveryRedundancy } from "./deliveries.ts";
 import type { ServiceTaskCounts } from "./engine-json.ts";
 import type { WorkloadExplainResponse } from "./explanation.ts";
 import type { ObjectSummary } from "./object-summaries.ts";
-import type { OwnershipMetadata } from "./ownership.ts";
+import type { ServiceOwner } from "./ownership.ts";
 import type { NetworkRow, UpdateStatus } from "./rows.ts";
 import type { Resources } from "./spec.ts";
 import type { VolumeList } from "./volumes.ts";
@@ -45,13 +45,6 @@ export interface ServiceDetails extends ServiceTaskCounts {
   readonly Suspended?: boolean;
   /** Present only on request. Older servers omit this. */
   readonly Stored?: VersionedSpec;
-}
-
-export interface ServiceOwner {
-  readonly FrontEnd: NonNullable<OwnershipMetadata["Owner"]>["FrontEnd"] | "docker";
-  readonly Kind: string;
-  readonly Name: string;
-  readonly Namespace: string;
 }
 
 /** An address at which clients can reach a service. */

@@ -52,6 +52,7 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     const directory = `https://127.0.0.1:${(brokenCa.address() as AddressInfo).port}/dir`;
     const config = {
       ui: true,
+      bootstrap: true,
       engine: "none",
       enable_process_tasks: true,
       ingress_http_port: -1,

@@ -8,10 +8,12 @@ import { t } from "./text.ts";
 export function Dialog({
   label,
   onClose,
+  closesOnBackdrop = false,
   children,
 }: {
   readonly label: string;
   readonly onClose: () => void;
+  readonly closesOnBackdrop?: boolean;
   readonly children: ComponentChildren;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -22,7 +24,14 @@ export function Dialog({
     return () => element?.close();
   }, []);
   return (
-    <dialog ref={dialog} aria-label={label} onClose={onClose}>
+    <dialog
+      ref={dialog}
+      aria-label={label}
+      onClose={onClose}
+      onPointerDown={({ target, currentTarget }) => {
+        if (closesOnBackdrop && target === currentTarget) onClose();
+      }}
+    >
       {children}
     </dialog>
   );
@@ -52,7 +61,7 @@ export function ActionButton(props: ActionProps) {
   );
 }
 
-function ActionDialog(props: ActionProps & { readonly onClose: () => void }) {
+export function ActionDialog(props: ActionProps & { readonly onClose: () => void }) {
   const { label, title, tone = "main", onSubmit, onClose, children } = props;
   const [run, error] = useMutation();
   const [isBusy, setBusy] = useState(false);

@@ -6,6 +6,7 @@ import {
   stringSchema,
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
+import type { ApplicationDetails, ApplicationSummary } from "./applications.ts";
 import type { VersionedSpec } from "./apply.ts";
 import { BACKUP_QUERY_METHODS } from "./backup-methods.ts";
 import type { ServiceCondition } from "./conditions.ts";
@@ -15,6 +16,7 @@ import type { ServiceTaskCounts } from "./engine-json.ts";
 import type { WorkloadExplainResponse } from "./explanation.ts";
 import type { ObjectSummary } from "./object-summaries.ts";
 import type { ServiceOwner } from "./ownership.ts";
+import type { ServiceRoute } from "./routing.ts";
 import type { NetworkRow, UpdateStatus } from "./rows.ts";
 import type { Resources } from "./spec.ts";
 import type { VolumeList } from "./volumes.ts";
@@ -30,6 +32,8 @@ export interface ServiceDetails extends ServiceTaskCounts {
   readonly Condition?: ServiceCondition;
   readonly Mode: "replicated" | "global" | "replicated-job" | "global-job";
   readonly Owner: ServiceOwner;
+  /** The IDs of the service's applications, the narrowest first. Older servers omit this. */
+  readonly Applications?: readonly string[];
   readonly Image: string;
   readonly Command: readonly string[];
   /** The names of a task's containers, the main one first. Older servers omit this. */
@@ -45,14 +49,6 @@ export interface ServiceDetails extends ServiceTaskCounts {
   readonly Suspended?: boolean;
   /** Present only on request. Older servers omit this. */
   readonly Stored?: VersionedSpec;
-}
-
-/** An address at which clients can reach a service. */
-export interface ServiceRoute {
-  readonly Kind: "http" | "port" | "host-port" | "dns";
-  readonly Address: string;
-  /** The task port that receives the traffic. */
-  readonly Target: string;
 }
 
 export interface ServiceVolume {
@@ -79,6 +75,9 @@ export interface ServiceReplicaCount {
   readonly running: number;
   /** The desired number of tasks, or `null` for a job, whose tasks run to completion. */
   readonly desired: number | null;
+  /** Older servers omit the image and the IDs of the applications. */
+  readonly image?: string;
+  readonly applications?: readonly string[];
 }
 
 export interface NetworkDetails {
@@ -147,6 +146,11 @@ const yields = <T>() => declareResponseType<ControlResult<T>>();
  * Older servers reject these methods with `not-found`.
  */
 export const QUERY_METHODS = {
+  "Application.List": defineLeaderQueryMethod({}, yields<readonly ApplicationSummary[]>()),
+  "Application.Describe": defineLeaderQueryMethod(
+    { target: stringSchema, includesObjects: optional(booleanSchema) },
+    yields<ApplicationDetails>(),
+  ),
   "Service.Describe": defineLeaderQueryMethod(
     { target: stringSchema, includesSpec: optional(booleanSchema) },
     yields<ServiceDetails>(),

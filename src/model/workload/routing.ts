@@ -90,3 +90,11 @@ export interface RouteRule {
   };
   readonly Options?: RouteOptions;
 }
+
+/** An address at which clients can reach a service. */
+export interface ServiceRoute {
+  readonly Kind: "http" | "port" | "host-port" | "dns";
+  readonly Address: string;
+  /** The task port that receives the traffic. */
+  readonly Target: string;
+}

@@ -10,6 +10,7 @@ import {
 } from "../../model/workload/index.ts";
 import { getNodeHostname } from "../control/index.ts";
 import { supportsDeliveries } from "../delivery-broker.ts";
+import { describeApplication, listApplications } from "./applications/summaries.ts";
 import { listBackupStatuses } from "./backup-status.ts";
 import type { LeaderQuerySources, QueryContext } from "./context.ts";
 import { explainPort, explainWorkload } from "./explain.ts";
@@ -27,6 +28,8 @@ const HANDLERS: {
     request: WorkloadQuery<M>,
   ) => Generator<void, WorkloadQueryValue<M>>;
 } = {
+  "Application.List": listApplications,
+  "Application.Describe": describeApplication,
   "Service.Describe": describeService,
   "Service.CountReplicas": ({ view, taskCounts }) => countReplicas(view, taskCounts),
   "Workload.Explain": explainWorkload,

@@ -20,7 +20,9 @@ import {
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { findService } from "../control/index.ts";
 import { assessService } from "../overview/service.ts";
+import { listApplicationIds } from "./applications/membership.ts";
 import type { QueryContext } from "./context.ts";
+import { getImage } from "./service-image.ts";
 import { getServiceStatus } from "./task-counts.ts";
 
 const STACK_LABEL = "com.docker.stack.namespace";
@@ -53,6 +55,7 @@ export function* describeService(
     Condition: assessService(view, service, now).condition,
     Mode: getServiceModeName(spec),
     Owner: describeOwner(spec),
+    Applications: listApplicationIds(view, spec),
     Image: getImage(spec),
     Command: [...(main?.Command ?? []), ...(main?.Args ?? [])],
     Containers: [main, ...Sidecars, ...InitContainers].map((container) => container?.Name ?? ""),
@@ -84,11 +87,7 @@ export function describeOwner({
   return { FrontEnd: "docker", Kind: stack === "" ? "" : "stack", Name: stack, Namespace };
 }
 
-function getImage({ TaskTemplate }: ServiceSpec): string {
-  return TaskTemplate.ContainerSpec?.Image?.replace(/(?<=:[^/]+)@sha256:\w+$/, "") ?? "";
-}
-
-function* listRoutes(
+export function* listRoutes(
   view: WorkloadStateView,
   { spec, endpoint }: ServiceRow,
 ): Generator<void, readonly ServiceRoute[]> {

@@ -11,6 +11,8 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { shouldTaskRun } from "../plan/index.ts";
+import { listApplicationIds } from "./applications/membership.ts";
+import { getImage } from "./service-image.ts";
 
 interface TaskCounts {
   readonly running: number;
@@ -57,7 +59,13 @@ export function* countReplicas(
   const replicas: ServiceReplicaCount[] = [];
   for (const [, service] of view.services.entries()) {
     const { RunningTasks: running, DesiredTasks: desired } = getServiceStatus(counts, service);
-    replicas.push({ name: service.spec.Name, running, desired: service.job ? null : desired });
+    replicas.push({
+      name: service.spec.Name,
+      running,
+      desired: service.job ? null : desired,
+      image: getImage(service.spec),
+      applications: listApplicationIds(view, service.spec),
+    });
     yield;
   }
   return replicas;

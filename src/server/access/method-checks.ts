@@ -234,6 +234,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Backup.Renew": { authorize: checkKnownNode },
   "Backup.Finish": { authorize: checkKnownNode },
   "Workload.List": operatorRead,
+  "Application.List": operatorRead,
+  "Application.Describe": operatorRead,
   "Service.Describe": operatorRead,
   "Service.CountReplicas": operatorRead,
   "Workload.Explain": operatorRead,

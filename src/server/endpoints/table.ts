@@ -155,6 +155,10 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Backup.Authorize": ({ context }, { options }) => context.access.checkSnapshots(options.token),
   "Backup.Status": (deps, request) =>
     listBackupStatuses({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
+  "Application.List": (deps, request) =>
+    requireOrchestrator(deps).query("Application.List", request),
+  "Application.Describe": (deps, request) =>
+    requireOrchestrator(deps).query("Application.Describe", request),
   "Service.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Service.Describe", request),
   "Service.CountReplicas": (deps, request) =>

@@ -1,9 +1,11 @@
 import { ACL_MESSAGES } from "./access.ts";
+import { APPLICATION_MESSAGES } from "./applications.ts";
 import { CLUSTER_MESSAGES } from "./cluster.ts";
 import { COMMON_MESSAGES } from "./common.ts";
 import { COMPOSE_MESSAGES } from "./compose.ts";
 import { KV_MESSAGES } from "./keys.ts";
 import { NAVIGATION_MESSAGES } from "./navigation.ts";
+import { NOTIFICATION_MESSAGES } from "./notifications.ts";
 import { ORCHESTRATOR_MESSAGES } from "./orchestrator.ts";
 import { OVERVIEW_MESSAGES } from "./overview.ts";
 import { CONDITION_MESSAGES, PROBLEM_MESSAGES } from "./problems.ts";
@@ -17,6 +19,8 @@ import { WORK_MESSAGES } from "./work.ts";
 export const UI_MESSAGES = {
   ...COMMON_MESSAGES,
   ...NAVIGATION_MESSAGES,
+  ...NOTIFICATION_MESSAGES,
+  ...APPLICATION_MESSAGES,
   ...COMPOSE_MESSAGES,
   ...KV_MESSAGES,
   ...CLUSTER_MESSAGES,

@@ -33,5 +33,25 @@ export const NAVIGATION_MESSAGES = {
   kubernetes: { en: "Kubernetes", ru: "Kubernetes", zh: "Kubernetes" },
   notifications: { en: "Notifications", ru: "Уведомления", zh: "通知" },
   findAnything: { en: "Find anything", ru: "Найти", zh: "全局查找" },
+  searchAllHint: {
+    en: "Applications, services, nodes, volumes, routes, keys, secrets",
+    ru: "Приложения, сервисы, узлы, тома, маршруты, ключи, секреты",
+    zh: "应用、服务、节点、卷、路由、键、密钥",
+  },
+  searchStoreHint: {
+    en: "Services, nodes, keys",
+    ru: "Сервисы, узлы, ключи",
+    zh: "服务、节点、键",
+  },
+  searchEveryKey: {
+    en: "Search all keys for “{text}”",
+    ru: "Искать «{text}» среди всех ключей",
+    zh: "在所有键中搜索“{text}”",
+  },
+  searchIncomplete: {
+    en: "Some lists could not be read, so results may be missing.",
+    ru: "Некоторые списки не удалось прочитать, поэтому результаты могут быть неполными.",
+    zh: "部分列表无法读取，结果可能不完整。",
+  },
   otherStates: { en: "Other", ru: "Прочие", zh: "其他" },
 } as const satisfies Record<string, LocalizedMessage>;

@@ -2,7 +2,9 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ResponseError, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, PageTitle } from "../components.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
+import { useQueryParam } from "../router.ts";
 import { t } from "../text.ts";
+import { buildApplicationHref } from "./application/identity.ts";
 import { type ComposeAttachment, ComposeAttachmentList, TextFilePicker } from "./compose-files.tsx";
 import { type ComposeResponse, DiagnosticList, PlannedChangeList } from "./compose-plan.tsx";
 
@@ -41,7 +43,8 @@ async function submit(form: Form, plan?: string): Promise<Result> {
 
 /** Page that validates a pasted Compose file, shows the plan and then deploys it. */
 export function ComposePage() {
-  const [form, setForm] = useState(EMPTY_FORM);
+  const [projectName] = useQueryParam("name");
+  const [form, setForm] = useState<Form>({ ...EMPTY_FORM, name: projectName });
   const [result, setResult] = useState<Result>();
   const [isBusy, setBusy] = useState(false);
   const [run, error] = useMutation();
@@ -165,6 +168,11 @@ function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
           isDeployed={isDeployed}
         />
       )}
+      {isDeployed ? (
+        <a class="button main" href={buildApplicationHref(`compose/${name}`)}>
+          {t("openApplication")}
+        </a>
+      ) : null}
       {state === "invalid" || isDeployed ? null : hasChanges ? (
         <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
           {t("composeDeploy")}

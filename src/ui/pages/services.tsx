@@ -26,7 +26,7 @@ interface ServiceRow {
   readonly Problem?: ProblemCode;
 }
 
-const SERVICE_LIST: ListDefinition<ServiceRow> = {
+export const SERVICE_LIST: ListDefinition<ServiceRow> = {
   name: "services",
   states: { none: "otherStates" },
   keyOf: ({ Name }) => Name,
@@ -63,7 +63,7 @@ export function ServicesPage() {
   );
 }
 
-function DeployLink() {
+export function DeployLink() {
   return (
     <a class="button main" href={buildHref("compose")}>
       <Icon name="plus" /> {t("composeTab")}

@@ -1,4 +1,5 @@
 // Loads on demand, together with the YAML library.
+import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ServiceSpec, VersionedSpec } from "../../model/workload/index.ts";
 import { fetchJson, useMutation } from "../api.ts";
@@ -14,8 +15,14 @@ import { formatSpecs } from "./yaml.ts";
 const POLL_INTERVAL_MS = 2_000;
 const STACK_LABEL = "com.docker.stack.namespace";
 
+export interface SettingsPanelProps {
+  readonly services: readonly string[];
+  /** Further controls next to the button that starts an edit. */
+  readonly children?: ComponentChildren;
+}
+
 /** Shows the settings of services, and edits them on request. */
-export function SettingsPanel({ services }: { readonly services: readonly string[] }) {
+export function SettingsPanel({ services, children }: SettingsPanelProps) {
   const paths = services.map((name) => `v1/workload/service/${encodeURIComponent(name)}`);
   const live = useLiveQuery(
     paths,
@@ -66,6 +73,7 @@ export function SettingsPanel({ services }: { readonly services: readonly string
             ) : (
               t("editWithKubectl")
             )}
+            {children}
             <span role="status">{deployed ? t("specDeployed") : ""}</span>
           </p>
           <ErrorMessage text={error} />

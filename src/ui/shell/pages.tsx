@@ -1,5 +1,7 @@
 import { ACL_SECTIONS, AclResourceList } from "../pages/access.tsx";
 import { AclResourceEditorPage } from "../pages/access-item.tsx";
+import { ApplicationsPage } from "../pages/application/list.tsx";
+import { ApplicationPage } from "../pages/application/page.tsx";
 import { ClusterPage } from "../pages/cluster.tsx";
 import { ComposePage } from "../pages/compose.tsx";
 import { EventsPage } from "../pages/events.tsx";
@@ -8,7 +10,7 @@ import { KvEditorPage } from "../pages/key.tsx";
 import { KvBrowserPage } from "../pages/keys.tsx";
 import { NodePage, NodesPage } from "../pages/nodes.tsx";
 import { IntentionsPage, NotFoundPage } from "../pages/not-found.tsx";
-import { StacksPage } from "../pages/objects.tsx";
+import { NotificationsPage } from "../pages/notifications.tsx";
 import { OverviewPage } from "../pages/overview/page.tsx";
 import { RESOURCE_AREAS, ResourcePage } from "../pages/resources/on-demand.tsx";
 import { ServicePage } from "../pages/service/page.tsx";
@@ -17,7 +19,7 @@ import { SettingsPage } from "../pages/settings.tsx";
 import { TasksPage } from "../pages/tasks.tsx";
 
 /** The UI sections that have detail pages, such as `services/NAME`. */
-const AREAS_WITH_ITEMS = ["services", "nodes", "kv", "tasks", "acls"];
+const AREAS_WITH_ITEMS = ["applications", "services", "nodes", "kv", "tasks", "acls"];
 
 /** Selects the page for the path segments that follow the datacenter. */
 export function Page({ parts: segments }: { readonly parts: readonly string[] }) {
@@ -43,11 +45,13 @@ export function Page({ parts: segments }: { readonly parts: readonly string[] })
       return <TasksPage />;
     case "applications":
     case "stacks":
-      return <StacksPage />;
+      return name === "" ? <ApplicationsPage /> : <ApplicationPage segments={segments.slice(1)} />;
     case "compose":
       return <ComposePage />;
     case "cluster":
       return <ClusterPage />;
+    case "notifications":
+      return <NotificationsPage />;
     case "events":
       return <EventsPage />;
     case "acls": {

@@ -2,6 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Icon, type IconName, LOGO_URL } from "../icons.tsx";
 import { getConnectionStatus } from "../live.ts";
 import { buildHref, navigate, useRoute } from "../router.ts";
+import { SearchButton } from "../search/dialog.tsx";
 import { formatElapsed, type MessageKey, t } from "../text.ts";
 
 interface MenuEntry {
@@ -63,12 +64,19 @@ export function Sidebar({ hasWorkloads }: { readonly hasWorkloads: boolean }) {
   const groups = MENU.map((entries) =>
     entries.filter(({ needsWorkloads }) => hasWorkloads || !needsWorkloads),
   ).filter((entries) => entries.length > 0);
+  const pages = groups.flat().map(({ path, name, icon }) => ({
+    name: t(name),
+    kind: "",
+    icon,
+    href: buildHref(...path.split("/")),
+  }));
   return (
     <header class="side">
       <a class="brand" href={buildHref("overview")}>
         <img src={LOGO_URL} alt="" width={28} height={28} />
         Kvorum <small>{datacenter}</small>
       </a>
+      <SearchButton hasWorkloads={hasWorkloads} pages={pages} />
       <button
         type="button"
         class="menu-toggle"

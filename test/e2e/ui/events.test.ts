@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { assertAccessible } from "./accessibility.ts";
-import { DevAgent, useBrowser } from "./fixture.ts";
+import { click, DevAgent, useBrowser } from "./fixture.ts";
+import { startWebhook } from "./webhook.ts";
 
-describe("the event page of the web UI", { timeout: 300_000 }, () => {
+describe("the event and notification pages of the web UI", { timeout: 300_000 }, () => {
   const open = useBrowser();
   const agent = new DevAgent("n1");
   const deploy = (name: string, service: object): Promise<string> =>
@@ -11,6 +12,36 @@ describe("the event page of the web UI", { timeout: 300_000 }, () => {
       name,
       compose: JSON.stringify({ services: { app: { image: "process", ...service } } }),
     });
+
+  it("adds, tests and removes a receiver, and adds and ends a silence", async (t) => {
+    const page = await open(t, `${agent.origin}/ui/dc1/notifications`);
+    if (page === undefined) return;
+    using webhook = await startWebhook(agent.address);
+    const dialog = page.getByRole("dialog");
+    await click(page, "Add receiver");
+    await dialog.getByLabel("Name").fill("ops");
+    await dialog.getByLabel("URL").fill(webhook.url);
+    await assertAccessible(page);
+    await click(dialog, "Add receiver");
+    await click(page, "Send test");
+    await page.getByText("ops accepted the test message").waitFor();
+    assert.equal(webhook.messages.length, 1);
+    assert.equal(
+      JSON.parse(await agent.call("GET", "notify")).Receivers[0].UIURL,
+      `${agent.origin}/ui/`,
+    );
+
+    await click(page, "Add silence");
+    await dialog.getByLabel("Service, node or volume").fill("service/web");
+    await click(dialog, "Add silence");
+    await page.getByRole("rowheader", { name: "service/web" }).waitFor();
+    await assertAccessible(page);
+    await click(page, "End now");
+    await page.getByText("Nothing is silenced").waitFor();
+    await click(page, "Remove");
+    await click(dialog, "Remove");
+    await page.getByText("Problems are not sent anywhere").waitFor();
+  });
 
   it("shows a scaling event in every supported language", async (t) => {
     for (const scale of [1, 2]) await deploy("shop", { command: ["sleep", "600"], scale });

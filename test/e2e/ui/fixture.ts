@@ -94,6 +94,11 @@ export class DevAgent {
   }
 }
 
+/** Presses the button with exactly this name. */
+export function click(scope: Page | Locator, name: string): Promise<void> {
+  return scope.getByRole("button", { name, exact: true }).click();
+}
+
 /** Presses Tab until the target has focus. Fails if it is unreachable by keyboard. */
 export async function tabTo(page: Page, target: Locator): Promise<void> {
   await target.waitFor();

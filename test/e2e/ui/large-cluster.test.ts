@@ -20,6 +20,8 @@ const PAGES: Readonly<Record<string, (page: Page) => Locator>> = {
   services: (page) => page.getByRole("link", { name: /service0 .* of 5,000 running/ }),
   "services/service0/instances": (page) => page.getByRole("link", { name: /more tasks/ }),
   "services/service1/instances": (page) => page.getByRole("link", { name: /more tasks/ }),
+  applications: (page) => page.getByRole("link", { name: /all Stack/ }),
+  "applications/stack/all/summary": (page) => page.getByRole("list", { name: "Services" }),
   nodes: (page) => page.getByRole("list", { name: "Nodes" }),
   "nodes/n7/health-checks": (page) => page.getByRole("figure", { name: "CPU usage" }),
   cluster: (page) => page.getByRole("heading", { name: "Members" }),
@@ -40,6 +42,7 @@ describe("the web UI with 500 nodes and 10,000 tasks", { timeout: 900_000 }, () 
       await run.request("POST", "services/create", {
         Name: `service${at}`,
         ...buildBenchService(at, replicas),
+        Labels: { "com.docker.stack.namespace": "all" },
       });
     await run.waitForAllTasks();
 

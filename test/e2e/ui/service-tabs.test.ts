@@ -1,21 +1,17 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
-import type { Page } from "playwright-core";
 import type { ServiceSpec, VersionedSpec } from "../../../src/model/workload/index.ts";
 import { Cluster } from "../../support/cluster.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
-import { useBrowser } from "./fixture.ts";
+import { click, useBrowser } from "./fixture.ts";
 import { createScriptService, getUiUrl, send } from "./requests.ts";
 
 const PHONE = { viewport: { width: 360, height: 740 } };
 /** A script that runs until it is stopped or this test exits. */
 const IDLE = `while kill -0 ${process.pid}; do sleep 1; done`;
-
-const click = (page: Page, name: string): Promise<void> =>
-  page.getByRole("button", { name, exact: true }).click();
 
 describe("the tabs of a service", { timeout: 600_000 }, () => {
   const open = useBrowser();

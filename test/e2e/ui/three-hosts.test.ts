@@ -48,7 +48,7 @@ describe("the Compose example in the web UI on three hosts", { timeout: 900_000 
   after(() => cluster[Symbol.asyncDispose]());
 
   async function deploy(page: Page): Promise<void> {
-    await page.getByRole("link", { name: "Tasks", exact: true }).click();
+    await page.getByRole("link", { name: "Services", exact: true }).click();
     await page.getByRole("link", { name: "Deploy", exact: true }).click();
     await page
       .getByRole("textbox", { name: "Compose file" })

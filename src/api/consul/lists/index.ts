@@ -1,3 +1,4 @@
+import { listApplicationRows } from "./applications.ts";
 import { listNodeRows } from "./catalog.ts";
 import { listInstanceRows } from "./instances.ts";
 import { listKeyRows } from "./keys.ts";
@@ -10,6 +11,7 @@ import { listServiceRows } from "./services.ts";
 export { UiPageBuilder, type UiPageOptions } from "./page.ts";
 
 export const UI_LISTS: Readonly<Record<string, UiListHandler>> = {
+  applications: listApplicationRows,
   services: listServiceRows,
   instances: listInstanceRows,
   nodes: listNodeRows,

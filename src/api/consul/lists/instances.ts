@@ -28,12 +28,15 @@ function buildInstanceRow({ node, service, checks }: InstanceWithChecks): UiList
   const host = service.address || node.address;
   const address = service.port === 0 ? host : bracketIpv6Host(`${host}:${service.port}`);
   const tags = service.tags ?? [];
+  const { slot, "service-id": serviceId } = service.meta ?? {};
+  const task = slot && serviceId ? `${service.service}.${slot === "0" ? node.node : slot}` : "";
   return {
-    order: `${service.id}\n${node.node}`,
+    order: `${task || service.id}\n${node.node}`,
     status,
-    search: () => [service.id, node.node, address, ...tags].join("\n"),
+    search: () => [service.id, task, node.node, address, ...tags].join("\n"),
     toJson: () => ({
       ID: service.id,
+      ...(task !== "" && { Task: task }),
       Node: node.node,
       Address: address,
       Status: status,

@@ -38,14 +38,20 @@ interface Workload extends ServiceReplicaCount {
  */
 export const listServiceRows: UiListHandler = async (call, context, add) => {
   const options = parseReadOptions(call, context);
-  const workloads = new Map((await readWorkloads(call, context)).map((each) => [each.name, each]));
-  if (workloads.size === 0) return readCatalogServiceRows(call, context, { options, add });
+  const application = call.query.get("application");
+  const selected = (await readWorkloads(call, context)).filter(
+    ({ applications }) => application === "" || applications?.includes(application),
+  );
+  const workloads = new Map(selected.map((each) => [each.name, each]));
+  if (workloads.size === 0 && application === "")
+    return readCatalogServiceRows(call, context, { options, add });
   const meta = await readCatalogServiceRows(call, context, {
     options: { ...options, maxWaitMs: Math.min(options.maxWaitMs, WORKLOAD_WAIT_MS) },
     add: (row) => {
       const workload = workloads.get(row.order);
       workloads.delete(row.order);
-      add(workload === undefined ? row : addWorkload(row, workload));
+      if (workload !== undefined) add(addWorkload(row, workload));
+      else if (application === "") add(row);
     },
   });
   const unregistered = { value: [...workloads.values()] };
@@ -80,12 +86,12 @@ async function readWorkloads(
  * one.
  */
 function addWorkload(registered: UiListRow | undefined, workload: Workload): UiListRow {
-  const { name, running, desired, condition, problem } = workload;
+  const { name, running, desired, image = "", condition, problem } = workload;
   const status = getStatus(workload, registered);
   return {
     order: name,
     status,
-    search: () => registered?.search() ?? name,
+    search: () => `${registered?.search() ?? name}\n${image}`,
     toJson: () => ({
       Name: name,
       Reason: "",
@@ -96,6 +102,7 @@ function addWorkload(registered: UiListRow | undefined, workload: Workload): UiL
       Status: status,
       Running: running,
       Desired: desired,
+      ...(image !== "" && { Image: image }),
       // The catalog's reason may be that of an instance on a dead node, which has been replaced.
       ...(condition && { Condition: condition, Reason: "" }),
       ...(problem && { Problem: problem.Code, Reason: problem.Message.split("\n", 1).join("") }),

@@ -15,6 +15,7 @@ import { instanceRoutes } from "./instances.ts";
 import { internalRoutes } from "./internal.ts";
 import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
+import { applicationRoutes } from "./kvorum/applications.ts";
 import { backupRoutes } from "./kvorum/backups.ts";
 import { composeRoutes } from "./kvorum/compose.ts";
 import { dockerEngineRoutes } from "./kvorum/engine.ts";
@@ -78,6 +79,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...kubernetesObjectRoutes,
   ...workloadRoutes,
   workloadLogsRoute,
+  ...applicationRoutes,
   ...volumeRoutes,
   ...volumeTransferRoutes,
   ...backupRoutes,

@@ -134,6 +134,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Workload.List": createAdminOnlyRule,
   "Cluster.Inventory": createAdminOnlyRule,
   "Project.List": createAdminOnlyRule,
+  "Application.List": createAdminOnlyRule,
+  "Application.Describe": createAdminOnlyRule,
   "Service.Describe": createAdminOnlyRule,
   "Service.CountReplicas": createAdminOnlyRule,
   "Volume.List": createAdminOnlyRule,

@@ -21,6 +21,10 @@ const ROLLOUT_KINDS = new Set(["Deployment", "StatefulSet", "DaemonSet"]);
  */
 export const isServiceReadOnly = ({ FrontEnd }: ServiceOwner): boolean => FrontEnd === "kubernetes";
 
+/** Reports whether a service can be restarted and rolled back. */
+export const hasRollouts = (owner: ServiceOwner): boolean =>
+  !isServiceReadOnly(owner) || ROLLOUT_KINDS.has(owner.Kind);
+
 export function describeOwner({ FrontEnd, Kind, Name, Namespace }: ServiceOwner): string {
   if (FrontEnd === "kubernetes") return `Kubernetes ${Kind} ${Namespace}/${Name}`;
   if (FrontEnd === "compose") return t("composeOwner", { name: Name });
@@ -54,7 +58,10 @@ export async function rollBackService(
 }
 
 /** Replaces the tasks of a service in a rolling update. */
-function restartService({ ID, Owner: owner }: ServiceDetails): Promise<void> {
+export function restartService({
+  ID,
+  Owner: owner,
+}: Pick<ServiceDetails, "ID" | "Owner">): Promise<void> {
   if (isServiceReadOnly(owner)) return changeRollout(owner, "restart");
   return updateService(ID, ({ TaskTemplate: task, ...spec }) => ({
     ...spec,
@@ -78,7 +85,7 @@ export function ServiceActions({
   const [run, error] = useMutation();
   const { ID, Name: name, Owner: owner } = details;
   const isKubernetes = isServiceReadOnly(owner);
-  if (isKubernetes && !ROLLOUT_KINDS.has(owner.Kind))
+  if (!hasRollouts(owner))
     return <p class="actions">{t("useKubectl", { owner: describeOwner(owner) })}</p>;
 
   const post = (path: string, body?: object): void =>

@@ -2,6 +2,7 @@ import { Breadcrumbs, PageTitle, Section } from "../../components.tsx";
 import { buildHref } from "../../router.ts";
 import { explain, t } from "../../text.ts";
 import { UsageCharts } from "../../usage/charts.tsx";
+import { buildApplicationHref, parseApplicationId } from "../application/identity.ts";
 import { ServiceEvents } from "../events.tsx";
 import { useOverview } from "../overview/data.ts";
 import { ProblemList } from "../overview/problems.tsx";
@@ -26,9 +27,12 @@ export function ServicePage({ name }: { readonly name: string }) {
   const overview = useOverview(name).value;
   const isLoading = workload === undefined && error === "";
   const eventsVersion = String(Math.floor((overview?.Now ?? 0) / EVENTS_INTERVAL_MS));
+  const applications = (workload?.details?.Applications ?? [])
+    .slice(0, 1)
+    .map((id) => [parseApplicationId(id).name, buildApplicationHref(id)] as const);
   return (
     <>
-      <Breadcrumbs of={[[t("services"), buildHref("services")]]} />
+      <Breadcrumbs of={[[t("services"), buildHref("services")], ...applications]} />
       <PageTitle>{name}</PageTitle>
       {tabs.bar}
       {status === 403 ? <p class="hint-above">{t("mayNotSeeTasks")}</p> : null}

@@ -53,6 +53,7 @@ const ROUTES = {
     POST /v1/workload/apply; GET /v1/workload/namespace/*name; GET /v1/workload/cluster;
     GET /v1/usage/services; GET /v1/usage/tasks; GET /v1/usage/service/*service;
     PUT /v1/workload/files/*digest; GET /v1/workload/logs/*id;
+    GET,DELETE /v1/workload/application/*id;
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
     GET /v1/workload/service/*name; POST /v1/kubernetes/rollout/*action;
     GET /v1/kubernetes/object/*object; POST /v1/kubernetes/reveal/*object;
@@ -115,7 +116,7 @@ const METHODS = {
     Volume.List; Volume.Adopt; Volume.Remove; Workload.Summarize;
     Backup.Authorize; Backup.Request; Backup.Status; Kubelet.Locate;
     Notify.List; Notify.SetReceiver; Notify.DeleteReceiver; Notify.Test; Notify.SetSilence;
-    Notify.DeleteSilence;
+    Notify.DeleteSilence; Application.List; Application.Describe;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Convert;

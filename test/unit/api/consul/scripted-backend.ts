@@ -212,6 +212,8 @@ const DEFAULTS: Required<Script> = {
   "Volume.List": () => ({ value: { volumes: [], incompleteNodes: [] } }),
   "Workload.Explain": rejectAsNotFound,
   "Workload.ExplainPort": rejectAsNotFound,
+  "Application.List": () => ({ value: [] }),
+  "Application.Describe": rejectAsNotFound,
   "Project.List": () => ({ value: [] }),
   "Cluster.Inventory": () => ({ value: { nodes: [], networks: [] } }),
   "Network.Describe": rejectAsNotFound,

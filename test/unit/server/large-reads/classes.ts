@@ -152,7 +152,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "belongs to the web UI or the orchestrator, whose tests cover its size": words(`
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
     /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster
-    /v1/workload/projects`),
+    /v1/workload/projects /v1/workload/application/*id`),
   "has a limited number of rows": ["/v1/notify", "/v1/health/problems"],
 };
 
@@ -213,6 +213,8 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Network.Describe",
     "Cluster.Inventory",
     "Project.List",
+    "Application.List",
+    "Application.Describe",
     "Usage.Nodes",
     "Usage.Services",
     "Usage.Tasks",

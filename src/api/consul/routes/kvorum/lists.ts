@@ -27,6 +27,7 @@ export const uiListRoutes: readonly Route[] = [
     parameters: [
       pathParam("of", Object.keys(UI_LISTS).join(", ")),
       queryParam("search", "text", "Words that each row must contain, ignoring case"),
+      queryParam("application", "text", "For services, the ID of their application"),
       queryParam(
         "status",
         "text",

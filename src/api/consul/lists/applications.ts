@@ -1,0 +1,42 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
+import {
+  CONDITION_STATUSES,
+  type ControlResult,
+  isUnknownMethodError,
+  unwrapControlResult,
+} from "../../../model/workload/index.ts";
+import { parseWriteOptions } from "../reads.ts";
+import { readWorkloadsActive } from "./objects.ts";
+import { forEachRow, type UiListHandler } from "./row.ts";
+
+/** Lists the Compose projects, stacks, Helm releases and namespaces. */
+export const listApplicationRows: UiListHandler = async (call, context, add) => {
+  const { value: isActive, meta } = await readWorkloadsActive(call, context);
+  if (!isActive) return meta;
+  const options = parseWriteOptions(call, context);
+  const value = await queryApplications(async () =>
+    context.backend.call("Application.List", { options }),
+  );
+  await forEachRow(context, { value }, (row) => {
+    const { ID, Condition, Examples } = row;
+    add({
+      order: ID.split("/").reverse().join(" "),
+      status: Condition === null ? "none" : CONDITION_STATUSES[Condition],
+      search: () => ID,
+      toJson: () => ({ ...row, Examples: [...Examples] }),
+    });
+  });
+  return meta;
+};
+
+/** Returns the value of a query about applications. Asks for an upgrade if the leader is older. */
+export async function queryApplications<T>(query: () => Promise<ControlResult<T>>): Promise<T> {
+  const result = await query().catch((error: unknown) => {
+    if (!isUnknownMethodError(error)) throw error;
+    throw new KvorumError(
+      "unavailable",
+      "Applications are available once the servers are upgraded",
+    );
+  });
+  return unwrapControlResult(result);
+}

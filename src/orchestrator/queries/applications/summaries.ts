@@ -1,0 +1,134 @@
+// Lists and describes applications. Their conditions come from those of their services.
+import { iterateResources } from "../../../model/index.ts";
+import {
+  type ApplicationDetails,
+  type ApplicationService,
+  type ApplicationSummary,
+  isOneOff,
+  type ServiceCondition,
+  type ServiceRoute,
+  type ServiceRow,
+  type WorkloadQuery,
+} from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { createNotFoundError } from "../../control/index.ts";
+import { PERMANENT_NAMESPACES } from "../../kubernetes/objects.ts";
+import { assessService } from "../../overview/service.ts";
+import type { QueryContext } from "../context.ts";
+import { describeOwner, listRoutes } from "../service-details.ts";
+import { getRecordedReleaseId, listApplicationIds } from "./membership.ts";
+import { listApplicationObjects } from "./objects.ts";
+
+/** An application has the first of these conditions that one of its services has. */
+const CONDITION_PRECEDENCE: readonly ServiceCondition[] = [
+  "failing",
+  "degraded",
+  "updating",
+  "starting",
+  "running",
+  "waiting",
+  "stopped",
+  "completed",
+];
+const MAX_EXAMPLES = 5;
+/** The routes of further services are omitted, because each service scans all endpoints. */
+const MAX_SERVICES_WITH_ROUTES = 50;
+
+type Snapshot = Pick<QueryContext, "view" | "now">;
+
+export function* listApplications(
+  snapshot: Snapshot,
+): Generator<void, readonly ApplicationSummary[]> {
+  const summaries: ApplicationSummary[] = [];
+  for (const [id, rows] of yield* groupServices(snapshot.view)) {
+    if (rows.length > 0 || !isPermanent(id))
+      summaries.push((yield* assess(snapshot, id, rows)).summary);
+    yield;
+  }
+  return summaries;
+}
+
+/** Throws `not-found` unless `target` is the ID of an application. */
+export function* describeApplication(
+  snapshot: Snapshot,
+  { target: id, includesObjects }: WorkloadQuery<"Application.Describe">,
+): Generator<void, ApplicationDetails> {
+  const { view } = snapshot;
+  const rows = (yield* groupServices(view)).get(id);
+  if (rows === undefined) throw createNotFoundError(`application ${id} not found`);
+  const { summary, services } = yield* assess(snapshot, id, rows);
+  const routes = new Map<string, ServiceRoute>();
+  for (const row of rows.slice(0, MAX_SERVICES_WITH_ROUTES))
+    for (const route of yield* listRoutes(view, row)) routes.set(JSON.stringify(route), route);
+  return {
+    ...summary,
+    Index: view.index,
+    Removable: !isPermanent(id),
+    Services: services,
+    Routes: [...routes.values()],
+    Objects: includesObjects === true ? yield* listApplicationObjects(view, id) : [],
+  };
+}
+
+function isPermanent(id: string): boolean {
+  return PERMANENT_NAMESPACES.some((name) => id === `namespace/${name}`);
+}
+
+/** Returns the services by application ID. A namespace or a Helm release may have none. */
+function* groupServices(
+  view: WorkloadStateView,
+): Generator<void, ReadonlyMap<string, readonly ServiceRow[]>> {
+  const groups = new Map<string, ServiceRow[]>();
+  for (const { object } of iterateResources(view.resources, "Namespace")) {
+    groups.set(`namespace/${object.metadata.name}`, []);
+    yield;
+  }
+  for (const { object } of iterateResources(view.resources, "Secret")) {
+    const release = getRecordedReleaseId(object);
+    if (release !== undefined) groups.set(release, []);
+    yield;
+  }
+  for (const [, row] of view.services.entries()) {
+    for (const id of listApplicationIds(view, row.spec)) {
+      const rows = groups.get(id) ?? [];
+      // The result of `compose run` says nothing about the project.
+      if (!isOneOff(row.spec)) rows.push(row);
+      groups.set(id, rows);
+    }
+    yield;
+  }
+  return groups;
+}
+
+function* assess(
+  { view, now }: Snapshot,
+  id: string,
+  rows: readonly ServiceRow[],
+): Generator<void, { summary: ApplicationSummary; services: readonly ApplicationService[] }> {
+  const services: ApplicationService[] = [];
+  const tasks = { Running: 0, Desired: 0 };
+  for (const row of rows.toSorted((a, b) => (a.spec.Name < b.spec.Name ? -1 : 1))) {
+    const { state, condition } = assessService(view, row, now);
+    if (row.job === undefined) tasks.Running += state.ready;
+    tasks.Desired += state.desired;
+    services.push({
+      ID: row.id,
+      Name: row.spec.Name,
+      Owner: describeOwner(row.spec),
+      Condition: condition,
+      Job: row.job !== undefined,
+      Suspended: row.spec.Suspended === true,
+    });
+    yield;
+  }
+  const present = new Set(services.map((each) => each.Condition));
+  const Condition = CONDITION_PRECEDENCE.find((each) => present.has(each)) ?? null;
+  const Examples = services
+    .filter((each) => each.Condition === Condition)
+    .slice(0, MAX_EXAMPLES)
+    .map(({ Name }) => Name);
+  return {
+    summary: { ID: id, Condition, ServiceCount: rows.length, Examples, ...tasks },
+    services,
+  };
+}

@@ -1,0 +1,227 @@
+import { useState } from "preact/hooks";
+import type {
+  DeliveryResult,
+  NotificationStatus,
+  ReceiverStatus,
+  SilenceStatus,
+} from "../../model/index.ts";
+import { sendJson, useMutation } from "../api.ts";
+import {
+  ErrorMessage,
+  LoadingBoundary,
+  PageTitle,
+  Section,
+  StatusBadge,
+  Table,
+} from "../components.tsx";
+import { ActionButton } from "../dialog.tsx";
+import { useLiveQuery } from "../live.ts";
+import { buildHref } from "../router.ts";
+import { formatTime, t } from "../text.ts";
+
+const URL_EXAMPLES: Readonly<Record<ReceiverStatus["Type"], string>> = {
+  webhook: "https://example.com/hook",
+  slack: "https://hooks.slack.com/services/…",
+  ntfy: "https://ntfy.sh/TOPIC",
+  email: "smtp://USER@HOST:587",
+  heartbeat: "https://monitor.example.com/ping/ID",
+};
+
+const buildPath = (kind: "receiver" | "test" | "silence", name: string): string =>
+  `v1/notify/${kind}/${encodeURIComponent(name)}`;
+
+/** Lists and changes the receivers of notifications, and the silences. */
+export function NotificationsPage() {
+  const live = useLiveQuery(["v1/notify"], ([status]) => status as NotificationStatus);
+  return (
+    <>
+      <PageTitle actions={<AddReceiverButton />}>{t("notifications")}</PageTitle>
+      <LoadingBoundary live={live}>
+        {({ Receivers, Silences }) => (
+          <>
+            <ReceiverTable receivers={Receivers} />
+            <Section title={t("silences")} controls={<AddSilenceButton />}>
+              <SilenceTable silences={Silences} />
+            </Section>
+          </>
+        )}
+      </LoadingBoundary>
+    </>
+  );
+}
+
+function ReceiverTable({ receivers }: { readonly receivers: readonly ReceiverStatus[] }) {
+  const [run, error] = useMutation();
+  const [success, setSuccess] = useState("");
+  const test = async (name: string): Promise<string | undefined> => {
+    setSuccess("");
+    const { Delivered, Response: response } = await sendJson<DeliveryResult>(
+      "POST",
+      buildPath("test", name),
+    );
+    if (!Delivered) return t("testNotDelivered", { name, response });
+    setSuccess(t("testDelivered", { name, response }));
+    return undefined;
+  };
+  if (receivers.length === 0) return <p class="empty panel">{t("noReceivers")}</p>;
+  return (
+    <>
+      <Table
+        label={t("notifications")}
+        heads={[t("name"), t("kind"), t("address"), t("receiverDelay"), t("state"), ""]}
+      >
+        {receivers.map(({ Name: name, Type, Origin, To, Delay, Pending, Error: failure }) => (
+          <tr key={name}>
+            <th scope="row">{name}</th>
+            <td>{Type}</td>
+            <td>{To.join(", ") || Origin}</td>
+            <td>{Delay}</td>
+            <td class="reason">
+              {failure === "" ? (
+                t("pendingNotices", { n: Pending })
+              ) : (
+                <>
+                  <StatusBadge status="critical" word={t("condition-failing")} /> {failure}
+                </>
+              )}
+            </td>
+            <td>
+              <button type="button" onClick={() => run(() => test(name))}>
+                {t("sendTest")}
+              </button>
+              <ActionButton
+                label={t("remove")}
+                title={t("confirmAction", { action: t("remove"), name })}
+                tone="danger"
+                onSubmit={() => sendJson("DELETE", buildPath("receiver", name))}
+              >
+                <p>{t("removeReceiverEffect")}</p>
+              </ActionButton>
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <p role="status">{success}</p>
+      <ErrorMessage text={error} />
+    </>
+  );
+}
+
+function AddReceiverButton() {
+  const [type, setType] = useState<ReceiverStatus["Type"]>("webhook");
+  const save = (getField: (name: string) => string): Promise<unknown> =>
+    sendJson("PUT", buildPath("receiver", getField("Name")), {
+      ...Object.fromEntries(
+        ["URL", "Secret", "From", "Delay", "UIURL"].map((name) => [name, getField(name)]),
+      ),
+      Type: type,
+      To: getField("To")
+        .split(/[\s,]+/)
+        .filter(Boolean),
+      Severity: getField("Severity") || "warning",
+    });
+  return (
+    <ActionButton label={t("addReceiver")} title={t("addReceiver")} tone="main" onSubmit={save}>
+      <label>
+        {t("name")}
+        <input name="Name" required placeholder={t("receiverNameHint")} />
+      </label>
+      <label>
+        {t("kind")}
+        <select
+          value={type}
+          onChange={(event) => setType(event.currentTarget.value as typeof type)}
+        >
+          {Object.keys(URL_EXAMPLES).map((each) => (
+            <option key={each}>{each}</option>
+          ))}
+        </select>
+      </label>
+      <label>
+        URL
+        <input name="URL" required autocomplete="off" placeholder={URL_EXAMPLES[type]} />
+      </label>
+      {type === "slack" ? null : (
+        <label>
+          {t("receiverSecret")}
+          <input name="Secret" type="password" autocomplete="new-password" />
+        </label>
+      )}
+      {type === "email" ? (
+        <>
+          <label>
+            {t("emailFrom")}
+            <input name="From" required />
+          </label>
+          <label>
+            {t("emailTo")}
+            <input name="To" required />
+          </label>
+        </>
+      ) : null}
+      <label>
+        {t("receiverDelay")}
+        <input name="Delay" placeholder="1m" />
+      </label>
+      <label>
+        {t("receiverLinks")}
+        <input name="UIURL" defaultValue={new URL(".", location.origin + buildHref()).href} />
+      </label>
+      <label class="checkbox">
+        <input type="checkbox" name="Severity" value="critical" />
+        {t("criticalOnly")}
+      </label>
+    </ActionButton>
+  );
+}
+
+function SilenceTable({ silences }: { readonly silences: readonly SilenceStatus[] }) {
+  const [run, error] = useMutation();
+  const end = async (match: string): Promise<undefined> => {
+    await sendJson("DELETE", buildPath("silence", match));
+  };
+  if (silences.length === 0) return <p class="empty panel">{t("noSilences")}</p>;
+  return (
+    <>
+      <Table label={t("silences")} heads={[t("name"), t("silencedUntil"), t("description"), ""]}>
+        {silences.map(({ Match, Until, Comment }) => (
+          <tr key={Match}>
+            <th scope="row">{Match}</th>
+            <td>{formatTime(Until)}</td>
+            <td class="reason">{Comment}</td>
+            <td>
+              <button type="button" onClick={() => run(() => end(Match))}>
+                {t("endSilence")}
+              </button>
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <ErrorMessage text={error} />
+    </>
+  );
+}
+
+function AddSilenceButton() {
+  const save = (getField: (name: string) => string): Promise<unknown> =>
+    sendJson("PUT", buildPath("silence", getField("Match")), {
+      Duration: getField("Duration"),
+      Comment: getField("Comment"),
+    });
+  return (
+    <ActionButton label={t("addSilence")} title={t("addSilence")} onSubmit={save}>
+      <label>
+        {t("silenceMatch")}
+        <input name="Match" required />
+      </label>
+      <label>
+        {t("silenceDuration")}
+        <input name="Duration" required defaultValue="2h" />
+      </label>
+      <label>
+        {t("description")}
+        <input name="Comment" />
+      </label>
+    </ActionButton>
+  );
+}

@@ -1,18 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { describeProblem, type Explanation, getProblemId } from "../../../src/model/index.ts";
-import {
-  type EngineService,
-  NODE_SHUTDOWN_REASON,
-  type ServiceDetails,
-  type TaskStatus,
-  type WorkloadExplainResponse,
-} from "../../../src/model/workload/index.ts";
-import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
-import type { WorkloadSummary } from "../../../src/server/index.ts";
+import { describeProblem, getProblemId } from "../../../src/model/index.ts";
+import { NODE_SHUTDOWN_REASON, type TaskStatus } from "../../../src/model/workload/index.ts";
 import { listTaskEvents } from "../../../src/server/state/objects/journal-events.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
+import { readConditions, summarize } from "./support/views.ts";
 import { listActive, replicas, SECOND, template } from "./support/workloads.ts";
 
 const behaviour: Partial<Behaviour> = {
@@ -32,44 +25,10 @@ function createCluster(): ApiSwarm {
   return swarm;
 }
 
-function summarize(swarm: ApiSwarm, afterMs = 0): WorkloadSummary {
-  const steps = summarizeWorkloads(swarm.view, swarm.clock.wall() + afterMs);
-  let step = steps.next();
-  while (step.done !== true) step = steps.next();
-  return step.value;
-}
-
 function listProblems(swarm: ApiSwarm, afterMs = 0): readonly string[] {
   return summarize(swarm, afterMs).problems.map((problem) =>
     [getProblemId(problem), problem.CausedBy].filter(Boolean).join(" <- "),
   );
-}
-
-function listUntranslated({ Code, Params = {}, Parts = [], Text }: Explanation): readonly string[] {
-  if (Code === "text") return [Text];
-  const { names: _hostNames, ...others } = Params;
-  const nested = Object.values(others).filter((value) => typeof value === "object");
-  return [...Parts, ...nested].flatMap(listUntranslated);
-}
-
-/** Returns each service's condition, after checking that all views agree and are translatable. */
-async function readConditions(swarm: ApiSwarm): Promise<Readonly<Record<string, string>>> {
-  const read = async <T>(path: string) => (await swarm.requestOk(`GET ${path}`)) as unknown as T;
-  const { conditions } = summarize(swarm);
-  const listed = await read<readonly EngineService[]>("/services?condition=1");
-  for (const { Name, Condition } of conditions) {
-    const why = await read<WorkloadExplainResponse>(`/swarm/why?name=${Name}`);
-    const details = await read<ServiceDetails>(`/services/${Name}/details`);
-    const row = listed.find(({ Spec }) => Spec.Name === Name);
-    const views = [why.condition, details.Condition, row?.Condition];
-    assert.deepEqual(views, [Condition, Condition, Condition], Name);
-    const running = why.tasks.filter(({ condition }) => condition === "running");
-    assert.equal(running.length, details.RunningTasks, Name);
-    const explanations = [why, ...why.tasks].flatMap(({ explanation }) => explanation ?? []);
-    const fixes = why.tasks.flatMap((task) => task.fixes ?? []);
-    assert.deepEqual([...explanations, ...fixes].flatMap(listUntranslated), []);
-  }
-  return Object.fromEntries(conditions.map(({ Name, Condition }) => [Name, Condition]));
 }
 
 async function endTask(swarm: ApiSwarm, service: string, end: Partial<TaskStatus>): Promise<void> {

@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import type { Explanation } from "../../../../src/model/index.ts";
+import {
+  type EngineService,
+  getTaskCondition,
+  isTaskNodeUnreachable,
+  isTaskReady,
+  type ServiceDetails,
+  type WorkloadExplainResponse,
+} from "../../../../src/model/workload/index.ts";
+import { summarizeWorkloads } from "../../../../src/orchestrator/overview/summary.ts";
+import type { WorkloadSummary } from "../../../../src/server/index.ts";
+import type { ApiSwarm } from "../control/support.ts";
+
+export function summarize(swarm: ApiSwarm, afterMs = 0): WorkloadSummary {
+  const steps = summarizeWorkloads(swarm.view, swarm.clock.wall() + afterMs);
+  let step = steps.next();
+  while (step.done !== true) step = steps.next();
+  return step.value;
+}
+
+function listUntranslated({ Code, Params = {}, Parts = [], Text }: Explanation): readonly string[] {
+  if (Code === "text") return [Text];
+  const { names: _hostNames, ...others } = Params;
+  const nested = Object.values(others).filter((value) => typeof value === "object");
+  return [...Parts, ...nested].flatMap(listUntranslated);
+}
+
+/** Returns each service's condition, after checking that all views agree and are translatable. */
+export async function readConditions(swarm: ApiSwarm): Promise<Readonly<Record<string, string>>> {
+  const read = async <T>(path: string) => (await swarm.requestOk(`GET ${path}`)) as unknown as T;
+  const { conditions } = summarize(swarm);
+  const listed = await read<readonly EngineService[]>("/services?condition=1");
+  for (const { Name, Condition } of conditions) {
+    const why = await read<WorkloadExplainResponse>(`/swarm/why?name=${Name}`);
+    const details = await read<ServiceDetails>(`/services/${Name}/details`);
+    const row = listed.find(({ Spec }) => Spec.Name === Name);
+    const views = [why.condition, details.Condition, row?.Condition];
+    assert.deepEqual(views, [Condition, Condition, Condition], Name);
+    const running = why.tasks.filter(({ condition }) => condition === "running");
+    // As in Docker, a task counts as running until it has stopped.
+    const stopping = swarm.view.tasksOfService(details.ID).filter((task) => {
+      const isUnreachable = isTaskNodeUnreachable(task, swarm.view.nodes.get(task.nodeId));
+      return isTaskReady(task) && getTaskCondition(task, isUnreachable) === "stopping";
+    });
+    assert.equal(running.length + stopping.length, details.RunningTasks, Name);
+    const explanations = [why, ...why.tasks].flatMap(({ explanation }) => explanation ?? []);
+    const fixes = why.tasks.flatMap((task) => task.fixes ?? []);
+    assert.deepEqual([...explanations, ...fixes].flatMap(listUntranslated), []);
+  }
+  return Object.fromEntries(conditions.map(({ Name, Condition }) => [Name, Condition]));
+}

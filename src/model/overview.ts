@@ -11,6 +11,8 @@ export interface ClusterOverview {
   readonly Quorum: OverviewQuorum;
   /** True if the cluster uses the orchestrator and the token may read its objects. */
   readonly Orchestrated: boolean;
+  /** Set if the caller may read Kubernetes namespaces, but no other workloads. */
+  readonly Tenant?: true;
   /** True if the caller may not see everything, so that an empty list does not mean all is well. */
   readonly Partial: boolean;
   /** Ordered by severity, then from newest to oldest. */

@@ -129,9 +129,11 @@ function listFacts(problem: ClusterProblem): readonly string[] {
 
 function getProblemPath(problem: ClusterProblem): string {
   const { Code, Service, Node, TaskID, Container, PreviousRun } = problem;
+  if (problem.Volume !== undefined) return `volumes/${encodeURIComponent(problem.Volume)}`;
+  if (/^(certificate|route)-/.test(Code)) return "routes";
   if (Service === "") {
     if (Node !== "") return `nodes/${encodeURIComponent(Node)}/health-checks`;
-    const other = problem.Resource ?? problem.Volume ?? problem.Receiver;
+    const other = problem.Resource ?? problem.Receiver;
     return other === undefined ? "cluster" : "overview";
   }
   const service = `services/${encodeURIComponent(Service)}`;

@@ -235,6 +235,26 @@ export const RECOGNIZED_SENTENCES = {
   "certificate-key": "its key does not belong to its first certificate",
   "certificate-no-secret":
     "Secret {name} does not exist, so HTTPS uses a self-signed certificate. Create the secret, or turn on ACME",
+  "acme-failed": "{name}: The order failed: {text}",
+  "acme-refused": "{name}: The CA refuses this name, so give the route a TLS secret: {text}",
+  "acme-validation":
+    "{name}: Validation failed. The name must resolve to the nodes, and port 80 must be open: {text}",
+  "acme-wildcard":
+    "{name}: HTTP-01 cannot validate a wildcard. Give the route a TLS secret, or exclude the host with acme.domains",
+  "acme-invalid-name":
+    "{name}: This is not a valid DNS name. Give the route a TLS secret, or exclude the host with acme.domains",
+  "acme-private-name":
+    "{name}: Let's Encrypt certifies only public names. Give the route a TLS secret, or exclude the host with acme.domains",
+  "acme-not-renewed":
+    "{name}: The certificate will not be renewed, because the leader's acme settings do not cover this host. Use the same acme section on every server",
+  "certificate-unnamed":
+    "The route names no secret, so HTTPS uses a self-signed certificate. Create the secret, or turn on ACME",
+  "rule-behind-closed":
+    "The rule for {rule} gets status 503, because the route {name} is closed there. Fix that route",
+  "rule-behind-restricted":
+    "The rule for {rule} has no effect, because the route {name} has the same rule with restrictions. Remove one of them",
+  "rule-behind-older":
+    "The rule for {rule} has no effect, nor have its restrictions, because the route {name} is older and has the same rule. Remove one of them",
   "policy-unenforced": "The node runs pods whose network policies it cannot enforce: {text}",
 
   // Remedies.

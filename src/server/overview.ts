@@ -13,6 +13,7 @@ import {
   recognizeExplanation,
 } from "../model/index.ts";
 import { TASK_CHECK_NAME } from "../model/workload/index.ts";
+import { canReadSomeNamespace } from "./access/volumes.ts";
 import type { ServerContext } from "./context.ts";
 import {
   MAX_OVERVIEW_ITEMS,
@@ -67,6 +68,7 @@ export async function readClusterOverview(
     return isAllowed;
   };
   const summary = workloads && canReadOperator ? await orchestrator?.summarize() : undefined;
+  const isTenant = !canReadOperator && authorizer && canReadSomeNamespace({ authorizer, state });
   const scheduled = summary ?? NO_WORKLOADS;
   const { rollouts, services, runningTasks } = scheduled;
   const found = await inspectCluster(context, summary, { canRead, canReadOperator });
@@ -78,6 +80,7 @@ export async function readClusterOverview(
     Quorum: found.quorum,
     Orchestrated: summary !== undefined,
     Partial: isPartial,
+    ...(workloads && isTenant && { Tenant: true }),
     Problems: problems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenProblem).map(addReasons),
     Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
     Nodes: service === "" ? limitNodes(found.nodes) : [],

@@ -6,7 +6,9 @@ import { type LiveQueryState, useLiveQuery } from "./live.ts";
 const SITE_PATH = "v1/internal/ui/overview?service=%20";
 const POLL_INTERVAL_MS = 3_000;
 
-type SiteState = LiveQueryState<Pick<ClusterOverview, "Orchestrated" | "Partial" | "Totals">>;
+type SiteState = LiveQueryState<
+  Pick<ClusterOverview, "Orchestrated" | "Partial" | "Tenant" | "Totals">
+>;
 
 /** Polls whether the cluster runs workloads, and how much of it the caller may see. */
 export function useSiteQuery(): SiteState {

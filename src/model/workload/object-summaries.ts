@@ -51,6 +51,8 @@ export interface RouteSummary {
   };
   readonly BackendMissing: boolean;
   readonly Options: RouteOptions;
+  /** Set if another route takes the rule's requests. */
+  readonly Conflict?: Explanation;
   readonly Certificate?: CertificateSummary;
   readonly CertificateProblems: readonly Explanation[];
   /** Set while ACME has yet to issue or renew the certificate. */
@@ -63,6 +65,7 @@ export interface CertificateSummary {
   readonly Issuer: string;
   readonly Names: string;
   readonly ExpiresAt: number;
+  readonly CoversHost: boolean;
   /** A certificate comes either from a secret, or from ACME, which renews it. */
   readonly Secret?: string;
   readonly RenewAt?: number;

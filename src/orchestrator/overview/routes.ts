@@ -64,7 +64,10 @@ function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly string[]
 }
 
 /** Returns why some or all nodes do not serve a rule. */
-function findClosure(view: WorkloadStateView, options: RouteOptions = {}): string | undefined {
+export function findClosure(
+  view: WorkloadStateView,
+  options: RouteOptions = {},
+): string | undefined {
   const { Closed, BasicAuth } = options;
   if (Closed !== undefined) return Closed;
   const secret = BasicAuth && view.secrets.get(view.idOf("secrets", BasicAuth.Secret) ?? "");

@@ -8,16 +8,16 @@ import {
   getRouteLabels,
   type IngressCertificate,
   type RouteRule,
-  type RouteSpec,
   type RouteSummary,
-  readPasswordFile,
   type ServiceOwner,
   type ServiceRow,
   toRouteSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { IngressResolver, resolveBackend } from "../ingress-resolver.ts";
+import { type IndexedRoute, RuleIndex } from "../kubernetes/rule-index.ts";
 import { listAcmeFindings, listSecretFindings } from "../overview/certificates.ts";
+import { findClosure } from "../overview/routes.ts";
 import { describeOwner } from "./service-details.ts";
 
 const MAX_CERTIFICATE_TEXT_LENGTH = 500;
@@ -32,22 +32,26 @@ const PORT_DEFAULTS = {
 /** Parsed certificates, by the stored object that holds them. Parsing takes a while. */
 const parsedCertificates = new WeakMap<object, X509Certificate | undefined>();
 
-interface RouteSource {
-  readonly id: string;
-  readonly spec: RouteSpec;
+interface RouteSource extends IndexedRoute {
   readonly owner: ServiceOwner;
 }
 
 /** Lists the stored routes, and those in the labels of services. */
 export function* listRouteSources(view: WorkloadStateView): Generator<void, RouteSource[]> {
   const sources: RouteSource[] = [];
-  for (const [id, { spec }] of view.routes.entries()) {
-    sources.push({ id, spec, owner: describeOwner(spec) });
+  for (const [id, { spec, createIndex }] of view.routes.entries()) {
+    sources.push({ id, spec, createIndex, owner: describeOwner(spec) });
     yield;
   }
   for (const [id, service] of view.services.entries()) {
     const spec = toRouteSpec(service.spec.Name, getRouteLabels(service.spec));
-    if (spec !== undefined) sources.push({ id, spec, owner: describeOwner(service.spec) });
+    if (spec !== undefined)
+      sources.push({
+        id,
+        spec,
+        createIndex: service.createIndex,
+        owner: describeOwner(service.spec),
+      });
     yield;
   }
   return sources;
@@ -64,10 +68,13 @@ export function* summarizeRoutes(
   const add = (route: RouteSummary): void => {
     if (name === "" || route.Name === name) routes.push(route);
   };
-  for (const { id, spec, owner } of yield* listRouteSources(view))
-    for (const [at, rule] of spec.Rules.entries()) {
-      const facts = describeRule({ view, now, certificates }, spec, rule);
-      add({ ...facts, ID: `${id}/http/${at}`, Owner: owner });
+  const sources = yield* listRouteSources(view);
+  const rules = new RuleIndex(() => undefined);
+  for (const source of sources) yield rules.replace(undefined, source);
+  for (const source of sources)
+    for (const [at, rule] of source.spec.Rules.entries()) {
+      const facts = describeRule({ view, now, certificates, rules }, source, rule);
+      add({ ...facts, ID: `${source.id}/http/${at}`, Owner: source.owner });
       yield;
     }
   for (const [, service] of view.services.entries()) {
@@ -96,16 +103,18 @@ function* indexCertificates(
 }
 
 interface RuleContext {
+  readonly rules: RuleIndex;
   readonly view: WorkloadStateView;
   readonly now: number;
   readonly certificates: ReadonlyMap<string, IngressCertificate>;
 }
 
 function describeRule(
-  { view, now, certificates }: RuleContext,
-  spec: RouteSpec,
+  { view, now, certificates, rules }: RuleContext,
+  source: RouteSource,
   rule: RouteRule,
 ): Omit<RouteSummary, "ID" | "Owner"> {
+  const { spec } = source;
   const host = rule.Host.toLowerCase();
   const patterns = [host, findCoveringWildcard(host) ?? host, ""];
   const served = patterns
@@ -122,11 +131,12 @@ function describeRule(
   ];
   const acme = view.certificates.get(host);
   const isOrdering = acme?.isManaged && !acme.isRefused && (!acme.issued || acme.failures > 0);
-  const Options = resolveOptions(view, rule);
+  const Closed = findClosure(view, rule.Options);
+  const conflict = rules.explainShadowing(source, rule);
+  const hasWarning = findings.length > 0 || (Closed ?? conflict) !== undefined;
   const BackendMissing = resolveBackend(view, rule.Backend) === undefined;
   const isBroken =
     BackendMissing ||
-    Options.Closed !== undefined ||
     (Certificate !== undefined && Certificate.ExpiresAt <= now) ||
     findings.some(({ Severity }) => Severity === "critical");
   return {
@@ -136,23 +146,13 @@ function describeRule(
     Address: `${host || "*"}${rule.Path}`,
     Backend: rule.Backend,
     BackendMissing,
-    Options,
+    Options: { ...rule.Options, ...(Closed !== undefined && { Closed }) },
+    ...(conflict && { Conflict: recognizeExplanation(conflict) }),
     ...(Certificate && { Certificate }),
     CertificateProblems: findings.map(({ Message }) => recognizeExplanation(Message)),
     ...(isOrdering && { Order: { Attempts: acme.failures, RetryAt: acme.retryAt } }),
-    Status: isBroken ? "critical" : findings.length > 0 ? "warning" : "passing",
+    Status: isBroken ? "critical" : hasWarning ? "warning" : "passing",
   };
-}
-
-/** Returns a rule's options. A rule whose password file is unusable admits no client. */
-function resolveOptions(
-  view: WorkloadStateView,
-  { Options = {} }: RouteRule,
-): RouteSummary["Options"] {
-  if (Options.BasicAuth === undefined) return Options;
-  const secret = view.secrets.get(view.idOf("secrets", Options.BasicAuth.Secret) ?? "");
-  const file = readPasswordFile(Options.BasicAuth, secret?.spec);
-  return "error" in file ? { Closed: file.error, ...Options } : Options;
 }
 
 function describeCertificate(
@@ -174,8 +174,9 @@ function describeCertificate(
   const issuerName = issuer.match(/(?<=^(?:O|CN)=).*/gm)?.join(" ") ?? issuer;
   return {
     Issuer: issuerName.slice(0, MAX_CERTIFICATE_TEXT_LENGTH),
-    Names: subjectAltName.replaceAll("DNS:", "").slice(0, MAX_CERTIFICATE_TEXT_LENGTH),
+    Names: subjectAltName.replace(/DNS:|IP Address:/g, "").slice(0, MAX_CERTIFICATE_TEXT_LENGTH),
     ExpiresAt: getValidityPeriod(leaf).to,
+    CoversHost: host === "" || leaf.checkHost(host.replace("*", "any")) !== undefined,
     ...(isAcme ? { RenewAt: issued.renewAt } : { Secret: name }),
   };
 }

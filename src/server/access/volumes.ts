@@ -39,9 +39,16 @@ export function checkVolumeDataAccess(authorizer: Authorizer, row: VolumeRow | u
 /** Throws unless a token has the `operator` rule, or may read a Kubernetes namespace. */
 export function checkVolumeListAccess({ authorizer, state }: AuthorizationContext): void {
   if (authorizer.allowsGlobal("operator", "read")) return;
+  requirePermission(canReadSomeNamespace({ authorizer, state }));
+}
+
+export function canReadSomeNamespace({
+  authorizer,
+  state,
+}: Pick<AuthorizationContext, "authorizer" | "state">): boolean {
   const namespaces = listResources(state.workloads.view().resources, "Namespace");
   const names = ["default", ...namespaces.map(({ object }) => object.metadata.name)];
-  requirePermission(names.some((name) => authorizer.allows("kubernetes_namespace", name, "read")));
+  return names.some((name) => authorizer.allows("kubernetes_namespace", name, "read"));
 }
 
 /** Hides the volumes that a token may not read. Unmanaged ones need the `operator` rule. */

@@ -139,6 +139,11 @@ export const RESOURCE_MESSAGES = {
     ru: "Сертификат от {issuer}, до {date}",
     zh: "证书由 {issuer} 签发，有效期至 {date}",
   },
+  certificateMismatch: {
+    en: "The certificate does not name this host, so browsers will reject it.",
+    ru: "В сертификате нет имени этого хоста, поэтому браузеры его отклонят.",
+    zh: "证书不包含此主机名，浏览器将拒绝该证书。",
+  },
   certificateAbsent: { en: "No certificate", ru: "Нет сертификата", zh: "无证书" },
   certificateOrdered: {
     en: "Waiting for an ACME certificate",

@@ -1,8 +1,9 @@
-import { useEffect, useState } from "preact/hooks";
+import { useContext, useEffect, useState } from "preact/hooks";
 import { Icon, type IconName, LOGO_URL } from "../icons.tsx";
 import { getConnectionStatus } from "../live.ts";
 import { buildHref, navigate, useRoute } from "../router.ts";
 import { SearchButton } from "../search/dialog.tsx";
+import { SiteContext } from "../site.ts";
 import { formatElapsed, type MessageKey, t } from "../text.ts";
 
 interface MenuEntry {
@@ -16,6 +17,9 @@ interface MenuEntry {
   /** True if the entry is hidden in a cluster that serves only the store. */
   readonly needsWorkloads?: true;
 }
+
+/** The pages of workloads that the token of a Kubernetes namespace can use. */
+const TENANT_PATHS = ["volumes", "routes", "secrets", "configs", "kubernetes"];
 
 const MENU: readonly (readonly MenuEntry[])[] = [
   [
@@ -61,8 +65,11 @@ export function Sidebar({ hasWorkloads }: { readonly hasWorkloads: boolean }) {
   const [area = ""] = segments;
   const [isOpen, setOpen] = useState(false);
   useEffect(() => setOpen(false), [segments.join("/")]);
+  const tenantPaths = useContext(SiteContext).value?.Tenant ? TENANT_PATHS : [];
   const groups = MENU.map((entries) =>
-    entries.filter(({ needsWorkloads }) => hasWorkloads || !needsWorkloads),
+    entries.filter(
+      ({ needsWorkloads, path }) => hasWorkloads || !needsWorkloads || tenantPaths.includes(path),
+    ),
   ).filter((entries) => entries.length > 0);
   const pages = groups.flat().map(({ path, name, icon }) => ({
     name: t(name),

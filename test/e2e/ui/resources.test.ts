@@ -17,7 +17,10 @@ import { createScriptService, getUiUrl, send } from "./requests.ts";
 
 const ADMIN = "0f6f4c3e-6d5b-4a39-9c1e-3b7a52d8e901";
 const PHONE = { viewport: { width: 360, height: 740 } };
-const NO_TASKS = { Mode: { Replicated: { Replicas: 0 } } };
+const NO_TASKS = {
+  Mode: { Replicated: { Replicas: 0 } },
+  task: { ContainerSpec: { Image: "web:1" } },
+};
 const WIDGETS = {
   metadata: { name: "widgets.example.com" },
   spec: {
@@ -54,7 +57,6 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
       ui: true,
       bootstrap: true,
       engine: "none",
-      enable_process_tasks: true,
       ingress_http_port: -1,
       ingress_https_port: -1,
       acl: { enabled: true, default_policy: "deny", tokens: { master: ADMIN, agent: ADMIN } },
@@ -169,6 +171,8 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
       Labels: { "kvorum.route": "fresh.example.com:80" },
       EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8099, PublishMode: "host" }] },
     });
+    const Labels = { "kvorum.route": "good.example.com/api:80" };
+    await createScriptService(server, "twin", "true", { ...NO_TASKS, Labels });
     const page = await open(t, "routes");
     if (page === undefined) return;
     for (const name of [/Broken old.example.com.*expired/, /Warning fresh.example/, /8099.tcp/])
@@ -176,11 +180,16 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     await assertAccessible(page);
     await page.getByRole("link", { name: /good.example.com.api Certificate by .+, until/ }).click();
     await page.getByText("10.0.0.0/8").waitFor();
+    await page.getByText("has no effect, because the route good").waitFor();
+    await page.getByText("The certificate does not name this host").waitFor();
     await assertAccessible(page);
     await page.getByRole("link", { name: "good", exact: true }).click();
     await page.getByRole("link", { name: "good.example.com" }).waitFor();
     await goTo(page, "routes/fresh.example.com");
     await page.getByText("Next attempt").waitFor();
+    await page.evaluate('localStorage.setItem("language", "ru")');
+    await page.reload();
+    await page.getByText("не удалось заказать сертификат").waitFor();
     await assertAccessible(page);
   });
 
@@ -218,8 +227,9 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     const page = await open(t, "kubernetes", team.SecretID);
     if (page === undefined) return;
     for (const area of ["routes", "secrets", "kubernetes"]) {
-      await goTo(page, area);
-      await page.getByRole("link", { name: "shop" }).waitFor();
+      await click(page, "Pages");
+      await page.getByRole("navigation").getByRole("link", { name: area }).click();
+      await page.getByRole("list", { name: area }).getByRole("link", { name: "shop" }).waitFor();
       assert.doesNotMatch(await page.content(), /rival|good/);
     }
     await assertAccessible(page);

@@ -62,7 +62,10 @@ describe("the pages of volumes, on three hosts", { timeout: 600_000 }, () => {
     await inVolume("h1", "echo first > note");
     const page = await open(t, `http://${cluster.manager.address}:8500/ui/dc1/volumes`);
     if (page === undefined) return;
-    await page.getByRole("link", { name: "In use files app h1" }).click();
+    const row = page.getByRole("link", { name: "In use files app h1" });
+    await row.waitFor();
+    await assertAccessible(page);
+    await row.click();
     await act(page, "Back up now", "Back up the volume files");
     await page.getByText("Backup finished").waitFor();
 

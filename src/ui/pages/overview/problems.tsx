@@ -100,7 +100,11 @@ function LogsLink({ problem }: { readonly problem: ClusterProblem }) {
   return <a href={buildLogsHref(Service, TaskID, Container, PreviousRun)}>{t("lastLogLines")}</a>;
 }
 
-function Subject({ problem: { Service, Node, Resource } }: { readonly problem: ClusterProblem }) {
+function Subject({ problem }: { readonly problem: ClusterProblem }) {
+  const { Code, Service, Node, Resource, Volume } = problem;
+  if (Volume !== undefined) return <a href={buildHref("volumes", Volume)}>{Volume}</a>;
+  if (/^(certificate|route)-/.test(Code))
+    return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
   if (Resource !== undefined) return <b>{Resource}</b>;
   if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
   if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;

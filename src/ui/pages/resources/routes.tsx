@@ -37,7 +37,7 @@ const ROUTE_LIST: ListDefinition<RouteSummary> = {
     { head: "address", kind: "name", cell: ({ Address }) => Address },
     { head: "reason", kind: "more", cell: summarize },
     { head: "routeAccess", kind: "text", cell: formatAccess },
-    { head: "routeBackend", kind: "count", cell: formatBackend },
+    { head: "routeBackend", kind: "text", cell: formatBackend },
   ],
 };
 
@@ -59,6 +59,7 @@ function formatAccess({ Options: { Closed, Allow, Deny, BasicAuth } }: RouteSumm
 function describeFailure(route: RouteSummary): string | undefined {
   const { Closed: reason } = route.Options;
   if (reason !== undefined) return t("routeClosedBecause", { reason });
+  if (route.Conflict !== undefined) return explain(route.Conflict);
   return route.BackendMissing
     ? t("routeBackendMissing", { name: formatBackend(route) })
     : undefined;
@@ -86,13 +87,15 @@ function renderSecret(name: string | undefined) {
 export function RoutesPage() {
   const [namespace] = useQueryParam("namespace");
   return (
-    <ListPage
-      list={ROUTE_LIST}
-      query={{ namespace }}
-      title={namespace === "" ? t("routes") : `${t("routes")}: ${namespace}`}
-      filterPlaceholder={t("routeFilter")}
-      empty={<EmptyHint text={t("empty-routes")} command={EXAMPLE} />}
-    />
+    <div class="route-list">
+      <ListPage
+        list={ROUTE_LIST}
+        query={{ namespace }}
+        title={namespace === "" ? t("routes") : `${t("routes")}: ${namespace}`}
+        filterPlaceholder={t("routeFilter")}
+        empty={<EmptyHint text={t("empty-routes")} command={EXAMPLE} />}
+      />
+    </div>
   );
 }
 
@@ -122,6 +125,7 @@ function CertificateSection({ routes }: { readonly routes: readonly RouteSummary
   if (routes[0] === undefined) return null;
   const { Certificate: certificate, Order: order } = routes[0];
   const problems = routes.flatMap((route) => route.CertificateProblems.map((one) => explain(one)));
+  if (certificate?.CoversHost === false) problems.push(t("certificateMismatch"));
   return (
     <Section title={t("certificateTitle")}>
       {[...new Set(problems)].map((text) => (

@@ -3,7 +3,7 @@ import { StatusBadge } from "../../components.tsx";
 import { type ListDefinition, ListPage } from "../../list.tsx";
 import { buildHref, useQueryParam } from "../../router.ts";
 import type { HealthStatus } from "../../rules.ts";
-import { formatTime, t } from "../../text.ts";
+import { formatElapsed, t } from "../../text.ts";
 import { formatMemory } from "../../usage/format.ts";
 import { EmptyHint, formatOwner } from "../resources/parts.tsx";
 
@@ -37,11 +37,15 @@ export const VOLUME_LIST: ListDefinition<VolumeListRow> = {
     {
       head: "volumeLastBackup",
       kind: "text",
-      cell: ({ backedUpAt }) => (backedUpAt ? formatTime(backedUpAt) : "–"),
+      cell: ({ backedUpAt }) => (backedUpAt ? formatAge(backedUpAt) : "–"),
     },
     { head: "size", kind: "count", cell: ({ sizeBytes }) => formatSize(sizeBytes) },
   ],
 };
+
+function formatAge(at: number): string {
+  return t("ago", { time: formatElapsed(Math.max(0, Date.now() - at)) });
+}
 
 export function formatSize(bytes: number | undefined): string {
   return bytes === undefined ? "–" : formatMemory(bytes);
@@ -66,12 +70,14 @@ export function VolumesPage() {
   const [node] = useQueryParam("node");
   const [namespace] = useQueryParam("namespace");
   return (
-    <ListPage
-      list={VOLUME_LIST}
-      query={{ node, namespace }}
-      title={[t("volumes"), node, namespace].filter(Boolean).join(": ")}
-      filterPlaceholder={t("volumeFilter")}
-      empty={<EmptyHint text={t("empty-volumes")} command={EXAMPLE} />}
-    />
+    <div class="volume-list">
+      <ListPage
+        list={VOLUME_LIST}
+        query={{ node, namespace }}
+        title={[t("volumes"), node, namespace].filter(Boolean).join(": ")}
+        filterPlaceholder={t("volumeFilter")}
+        empty={<EmptyHint text={t("empty-volumes")} command={EXAMPLE} />}
+      />
+    </div>
   );
 }

@@ -1,3 +1,4 @@
+import { StatusError } from "../api/client/index.ts";
 import { type ClusterOverview, describeProblem, type ReportedProblem } from "../model/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "./api-flags.ts";
 import type { Command } from "./command.ts";
@@ -12,6 +13,8 @@ const UNKNOWN = VERDICTS.indexOf("unknown");
 
 /** Longer than a client agent waits for a server, so that its error is the one to be printed. */
 const TIMEOUT_MS = 20_000;
+const NO_SERVER_ADVICE =
+  'Check the servers with "kvorum members". If this agent has no cluster yet, run "kvorum init".';
 
 export const statusCommand: Command = {
   usage: "status [options]",
@@ -37,7 +40,13 @@ export const statusCommand: Command = {
     let verdict: Verdict = "unknown";
     await withApiClient({ flags, terminal, errorPrefix: "UNKNOWN" }, async (client) => {
       const options = { query: client.readQuery, timeoutMs: TIMEOUT_MS };
-      const { body } = await client.ask("GET", "/v1/internal/ui/overview", options);
+      const { body } = await client
+        .ask("GET", "/v1/internal/ui/overview", options)
+        .catch((error: unknown) => {
+          if (error instanceof StatusError && error.status >= 500)
+            terminal.advise?.(NO_SERVER_ADVICE);
+          throw error;
+        });
       const overview = JSON.parse(body.toString("utf8")) as ClusterOverview;
       verdict = judge(overview);
       if (format === "json")

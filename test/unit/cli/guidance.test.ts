@@ -102,6 +102,14 @@ describe("an error", () => {
     });
   }
 
+  it("of status says what to check if the agent reaches no server", async () => {
+    const answer = "No known Consul servers";
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/internal/ui/overview", status: 500, answer },
+    ]);
+    assert.match((await kvorum(["status"], agent)).err, /kvorum members.*kvorum init/);
+  });
+
   it("names the token's variable only if no token was sent", async () => {
     const headers = { "X-Kvorum-Missing-Permission": "operator: read" };
     const denial = { request: "GET /v1/notify", status: 403, headers, answer: "Permission denied" };

@@ -56,7 +56,8 @@ export const listVolumeRows: UiListHandler = async (call, context, add) => {
   const rows = selectListRows(pages, ({ volumes }) => volumes);
   await forEachRow(context, rows, (volume) => {
     const { id, name, localName, node, owner, state, services, spec } = volume;
-    const references = [name, localName, id, `${name}@${node}`];
+    // The URL of a directory's page lacks the leading slash.
+    const references = [name, name.replace(/^\//, ""), localName, id, `${name}@${node}`];
     if (!matches(call, "name", ...references) || !matches(call, "node", node)) return;
     if (!matches(call, "namespace", spec?.Namespace)) return;
     const status = VOLUME_STATUSES[state];

@@ -67,6 +67,7 @@ export function buildSampleRequest(
     profile: "heap",
     operation: "receive",
     action: "Deployment/default/web/restart",
+    object: "Secret/default/web",
     address: server.address,
   };
   const name = (placeholder: string): string => {

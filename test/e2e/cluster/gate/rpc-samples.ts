@@ -63,6 +63,7 @@ export function buildRpcSample(
     ...(method in QUERY_METHODS && {
       target: "web",
       port: 80,
+      type: "secrets",
       withSubnets: false,
       withServices: false,
     }),

@@ -126,7 +126,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/acl/rules/translate/*id /v1/operator/autopilot/configuration /v1/operator/kvorum/trace
     /v1/operator/usage /v1/status/leader /v1/connect/ca/roots /v1/agent/connect/ca/roots
     /v1/usage/node/*node /v1/usage/service/*service /v1/volume/transfer/*name
-    /v1/kubernetes/object/*object`),
+    /v1/kubernetes/object/*object /v1/workload/service/*name`),
   "has one row per server or datacenter": words(`
     /v1/catalog/datacenters /v1/coordinate/datacenters /v1/status/peers /v1/operator/keyring
     /v1/operator/raft/configuration /v1/operator/kvorum/raft /v1/operator/autopilot/health

@@ -10,7 +10,13 @@ import {
   InvalidArchiveError,
   quotePath,
 } from "./entry.ts";
-import { CHUNK_BYTES, MAX_EXTENTS, MAX_METADATA_BYTES } from "./limits.ts";
+import {
+  CHUNK_BYTES,
+  MAX_EXTENTS,
+  MAX_METADATA_BYTES,
+  MAX_PLAIN_PADDING_BYTES,
+  MAX_RECORD_BYTES,
+} from "./limits.ts";
 import {
   computeChecksum,
   FIELDS,
@@ -51,7 +57,14 @@ interface ArchiveMember {
 export async function* readArchive(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<ArchiveMember> {
-  const data = new ByteReader(decompress(chunks), createTruncatedError);
+  let totalBytes = 0;
+  const counted = (async function* () {
+    for await (const chunk of decompress(chunks)) {
+      totalBytes += chunk.length;
+      yield chunk;
+    }
+  })();
+  const data = new ByteReader(counted, createTruncatedError);
   let records = new Map<string, string>();
   for (;;) {
     const block = await data.read(BLOCK_BYTES);
@@ -73,8 +86,26 @@ export async function* readArchive(
     await data.skip((flag === "D" ? size : 0) + getPadding(size));
   }
   // Read to the end, where gzip has its checksum.
-  for await (const rest of data.readRest())
+  let zeroBytes = 0;
+  for await (const rest of data.readRest()) {
     if (rest.some((byte) => byte !== 0)) throw new InvalidArchiveError("data follows its end");
+    zeroBytes += rest.length;
+  }
+  if (!isRecordPadding(zeroBytes, totalBytes))
+    throw new InvalidArchiveError(
+      `${zeroBytes} zero bytes follow its end, as in an unfinished copy; copy or pack it again`,
+    );
+}
+
+/**
+ * Returns whether the zeros after the first end block can be the rest of tar's last record. The
+ * unwritten part of a preallocated file also reads as zeros, and looks like an end marker.
+ */
+function isRecordPadding(zeroBytes: number, totalBytes: number): boolean {
+  if (zeroBytes <= MAX_PLAIN_PADDING_BYTES) return true;
+  for (let record = MAX_RECORD_BYTES; record >= zeroBytes; record -= BLOCK_BYTES)
+    if (totalBytes % record === 0) return true;
+  return false;
 }
 
 async function* decompress(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -164,6 +164,24 @@ describe("extraction", () => {
       await assert.rejects(extract(scratch.createTree(`t${at}`), input), /invalid archive/);
   });
 
+  it("rejects a preallocated file whose end was never written", async () => {
+    using scratch = new Scratch();
+    const whole = pack(scratch.createTree("source", "seq 1000 > a; seq 800000 > b"));
+    const inputs = [0, 4096].map((end) => Buffer.from(whole).fill(0, end));
+    for (const [at, input] of [...inputs, Buffer.alloc(100_000)].entries())
+      await assert.rejects(extract(scratch.createTree(`t${at}`), input), /unfinished copy/);
+  });
+
+  it("accepts the padding of large records", async () => {
+    using scratch = new Scratch();
+    const source = scratch.createTree("source", "seq 30000 > a");
+    for (const blocks of [126, 301, 8192]) {
+      const tree = scratch.createTree(`t${blocks}`);
+      await extract(tree, runIn(source, `tar -b ${blocks} -cf - .`));
+      assert.equal(describeTree(tree, ""), describeTree(source, ""));
+    }
+  });
+
   it("refuses data that does not fit on the disk", () => {
     assert.throws(() => checkFreeSpace("/", 2 ** 52), { code: "disk" });
   });

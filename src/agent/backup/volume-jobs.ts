@@ -132,11 +132,8 @@ export function restoreVolume(
   };
   return runInTurn(context, "restore", lease, async () => {
     const exists = await checkExists();
-    const { backup, alternatives } = chooseBackup(
-      await repository.list(signal),
-      volume,
-      job.backupId,
-    );
+    const stored = await repository.list(signal);
+    const { backup, alternatives } = chooseBackup(stored, volume, job.backupId);
     // The newest backup has the data that a volume has lost. But a user who replaces existing data,
     // or takes another volume's, may well want the data from before it started over.
     if (alternatives.length > 0 && (exists || backup.volumeId !== volume.id))
@@ -174,8 +171,13 @@ export function restoreVolume(
       const warning = `This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: ${describeBackups(alternatives)}`;
       return { backupId: backup.id, warnings: [warning, ...warnings] };
     }
-    if (job.backupId !== undefined || backup.volumeId === volume.id)
-      return { backupId: backup.id, warnings };
+    if (job.backupId !== undefined) return { backupId: backup.id, warnings };
+    if (backup.volumeId === volume.id) {
+      const earlier = findPredecessorBackup(stored, volume, notBefore);
+      if (earlier === undefined) return { backupId: backup.id, warnings };
+      const warning = `An earlier volume had this name. For its data, use --force and --backup: ${describeBackups([earlier])}`;
+      return { backupId: backup.id, warnings: [warning, ...warnings] };
+    }
     const warning = `The volume has no backup of its own, so this is the backup of another volume that had its name (${origin}).`;
     return { backupId: backup.id, warnings: [warning, ...warnings] };
   });
@@ -249,6 +251,20 @@ function chooseBackup(
   newestOfSeries.delete(newest.series);
   const alternatives = [...newestOfSeries.values()].sort((a, b) => b.time - a.time);
   return { backup: newest, alternatives };
+}
+
+/** Returns the newest backup of a volume of the same name whose backups ended before this one. */
+function findPredecessorBackup(
+  stored: readonly StoredBackup[],
+  volume: VolumeRow,
+  notBefore: number,
+): StoredBackup | undefined {
+  const name = getVolumeDisplayName(volume);
+  const tenant = getVolumeTenant(volume);
+  const newest = listVolumeBackups(stored, { volumeId: volume.id, name, tenant }).findLast(
+    (backup) => backup.volumeId !== volume.id && !isFromOtherNamespace(backup, volume, notBefore),
+  );
+  return newest !== undefined && newest.time < volume.createdAt ? newest : undefined;
 }
 
 function describeBackups(backups: readonly StoredBackup[]): string {

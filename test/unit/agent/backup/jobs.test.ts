@@ -409,6 +409,20 @@ describe("a restore", () => {
     assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /another volume that had its/);
   });
 
+  it("names the backup of a deleted volume after restoring its successor's own", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    const { swarm } = fixture;
+    swarm.setService(swarm.view.idOf("services", "db") ?? "", {
+      Mode: { Replicated: { Replicas: 0 } },
+    });
+    const earlier = { volumeId: "earlier", time: fixture.row.createdAt - 1 };
+    for (const backup of fixture.backups) Object.assign(backup, earlier);
+    await fixture.request("backup");
+    assert.equal(await fixture.request("restore", { replaces: true }), undefined);
+    assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /earlier volume.* 0000 /);
+  });
+
   it("does not queue behind a backup that waits for a lock, which says so", async () => {
     await using fixture = await Fixture.create(STOP);
     const { swarm, host } = fixture;

@@ -65,6 +65,10 @@ interface Finding {
   readonly holders: readonly DataHolder[];
 }
 
+const NODE_CONFLICT_REMEDIES = [
+  "Bring the volumes to one node with: kvorum volume move",
+  "If one of the nodes is lost, run: kvorum volume restore --node NODE VOLUME",
+];
 const ANYWHERE: DataLocation = { kind: "none", excluded: new Set() };
 
 /** Returns the node that holds a task's data, if any, or the reason why no node can run the task. */
@@ -79,7 +83,9 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
   if (!usesVolumes(service, task)) return ANYWHERE;
   const claims = resolveVolumeClaims(task, volumes.find);
   if ("error" in claims)
-    return block(claims.error, `Create the volume, or use another one: ${claims.error}`);
+    return claims.isNodeConflict
+      ? block(claims.error, ...NODE_CONFLICT_REMEDIES)
+      : block(claims.error, `Create the volume, or use another one: ${claims.error}`);
   const rows = claims.volumes.map(({ row }) => row);
   const held = rows.find((row) => isVolumeHeld(row, context.now));
   if (held !== undefined) return describeHold(held);
@@ -93,7 +99,7 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
       task.nodeId === ""
         ? describeVolumeNodeConflict(own, dataNode)
         : `its volumes are on node ${dataNode.hostname}`,
-      "Bring the volumes to one node with: kvorum volume move",
+      ...NODE_CONFLICT_REMEDIES,
     );
   const bound = own ?? dataNode;
   if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };

@@ -94,6 +94,7 @@ describe("volume objects", () => {
     swarm.addService("both", withVolumes("a", "b"));
     await swarm.run(200);
     assert.match(explain(swarm, "both"), /its volumes are on different nodes/);
+    assert.match(explain(swarm, "both"), /volume move.*volume restore --node/s);
   });
 });
 

@@ -94,3 +94,8 @@ export function getInstanceTitle({ Node, Service }: ServiceInstance): string {
   if (slot === undefined || serviceId === undefined) return Service.ID;
   return `${Service.Service}.${slot === "0" ? Node.Node : slot}`;
 }
+
+/** Shortens the generated tag of a delivered image to its name and the start of its digest. */
+export function shortenImage(image: string): string {
+  return image.replace(/^kvorum\.invalid\/([^:]+):.*\.([0-9a-f]{12})[0-9a-f]{52}$/, "$1 ($2)");
+}

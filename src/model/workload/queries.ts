@@ -35,6 +35,8 @@ export interface ServiceDetails extends ServiceTaskCounts {
   /** The IDs of the service's applications, the narrowest first. Older servers omit this. */
   readonly Applications?: readonly string[];
   readonly Image: string;
+  /** The image as the user named it. Older servers omit this. */
+  readonly ImageName?: string;
   readonly Command: readonly string[];
   /** The names of a task's containers, the main one first. Older servers omit this. */
   readonly Containers?: readonly string[];

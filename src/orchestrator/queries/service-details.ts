@@ -22,7 +22,7 @@ import { findService } from "../control/index.ts";
 import { assessService } from "../overview/service.ts";
 import { listApplicationIds } from "./applications/membership.ts";
 import type { QueryContext } from "./context.ts";
-import { getImage } from "./service-image.ts";
+import { getImage, getImageName } from "./service-image.ts";
 import { getServiceStatus } from "./task-counts.ts";
 
 const STACK_LABEL = "com.docker.stack.namespace";
@@ -57,6 +57,7 @@ export function* describeService(
     Owner: describeOwner(spec),
     Applications: listApplicationIds(view, spec),
     Image: getImage(spec),
+    ImageName: getImageName(spec),
     Command: [...(main?.Command ?? []), ...(main?.Args ?? [])],
     Containers: [main, ...Sidecars, ...InitContainers].map((container) => container?.Name ?? ""),
     ...getServiceStatus(counts, service),

@@ -12,7 +12,7 @@ import {
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { shouldTaskRun } from "../plan/index.ts";
 import { listApplicationIds } from "./applications/membership.ts";
-import { getImage } from "./service-image.ts";
+import { getImageName } from "./service-image.ts";
 
 interface TaskCounts {
   readonly running: number;
@@ -63,7 +63,7 @@ export function* countReplicas(
       name: service.spec.Name,
       running,
       desired: service.job ? null : desired,
-      image: getImage(service.spec),
+      image: getImageName(service.spec),
       applications: listApplicationIds(view, service.spec),
     });
     yield;

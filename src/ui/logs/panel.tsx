@@ -25,6 +25,8 @@ const DOWNLOADED_LINES = 200_000;
 const TASKS_WITH_FULL_TAIL = 6;
 /** The view follows new lines while it is scrolled to within this many pixels of the end. */
 const FOLLOW_MARGIN = 24;
+/** The number of `color-N` classes in the stylesheet. */
+const COLORS = 10;
 
 export interface LogPanelProps {
   /** The name of the downloaded file, without its extension. */
@@ -164,9 +166,18 @@ function LineList({ lines = [], search, labels, children }: LineListProps) {
   }, [lines]);
   // Preact skips an element that it has already rendered, so a new line costs only its own row.
   const rows = useMemo(() => new WeakMap<LogLine, VNode>(), [search, labels?.size]);
+  const names = [...new Set(labels?.values())];
+  const labelWidth = Math.max(0, ...names.map(({ length }) => length));
   const getRow = (line: LogLine): VNode => {
+    const label = labels?.get(line.taskId);
     const row = rows.get(line) ?? (
-      <Row key={line} line={line} search={search} label={labels?.get(line.taskId)} />
+      <Row
+        key={line}
+        line={line}
+        search={search}
+        label={label}
+        color={names.indexOf(label ?? "") % COLORS}
+      />
     );
     rows.set(line, row);
     return row;
@@ -175,6 +186,7 @@ function LineList({ lines = [], search, labels, children }: LineListProps) {
     <section
       ref={view}
       class="logs"
+      style={{ "--label-width": `${labelWidth}ch` }}
       aria-label={t("logs")}
       // biome-ignore lint/a11y/noNoninteractiveTabindex: lets keyboard users scroll it
       tabIndex={0}
@@ -192,13 +204,19 @@ interface RowProps {
   readonly line: LogLine;
   readonly search: string;
   readonly label: string | undefined;
+  readonly color: number;
 }
 
-function Row({ line, search, label }: RowProps) {
+function Row({ line, search, label, color }: RowProps) {
   return (
     <div class={line.isStderr ? "stderr" : undefined}>
       <small>
-        {formatTime(line.at)} {label === undefined ? "" : `${label} `}
+        {formatTime(line.at)}{" "}
+        {label === undefined ? null : (
+          <>
+            <span class={`source color-${color}`}>{label}</span>{" "}
+          </>
+        )}
         {line.isStderr ? <b>stderr </b> : null}
       </small>
       {splitLine(line, search).map(({ text, classes, isMatch }, at) => {

@@ -46,11 +46,6 @@ export const COMMON_MESSAGES = {
     ru: "Ваш токен не даёт доступа к этой странице.",
     zh: "当前令牌无权查看此页面。",
   },
-  useToken: {
-    en: "Log in with another token",
-    ru: "Войти с другим токеном",
-    zh: "使用其他令牌登录",
-  },
   noSuchThing: {
     en: "This no longer exists.",
     ru: "Этого больше не существует.",

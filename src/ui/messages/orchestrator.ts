@@ -1,41 +1,15 @@
 import type { LocalizedMessage } from "./text.ts";
 
 export const ORCHESTRATOR_MESSAGES = {
-  deployments: { en: "Deployments", ru: "Развёртывания", zh: "部署" },
-  stacks: { en: "Stacks", ru: "Стеки", zh: "堆栈" },
   networks: { en: "Networks", ru: "Сети", zh: "网络" },
   secrets: { en: "Secrets", ru: "Секреты", zh: "密钥" },
   configs: { en: "Configs", ru: "Конфигурации", zh: "配置" },
-  filterDeployments: {
-    en: "Filter by name, image or stack",
-    ru: "Фильтр: имя, образ или стек",
-    zh: "按名称、镜像或堆栈筛选",
-  },
   filterTasks: {
     en: "Filter by name, node, state or error",
     ru: "Фильтр: имя, узел, состояние или ошибка",
     zh: "按名称、节点、状态或错误筛选",
   },
-  noDeployments: {
-    en: "Nothing is deployed yet. To run three web servers:",
-    ru: "Пока ничего не развёрнуто. Запустить три веб-сервера:",
-    zh: "尚无部署。运行三个 Web 服务器：",
-  },
-  noStacks: {
-    en: "No stacks are deployed. To deploy one:",
-    ru: "Стеков пока нет. Развернуть стек:",
-    zh: "尚无堆栈。部署方法：",
-  },
-  notRunning: { en: "Not running", ru: "Не работает", zh: "未运行" },
-  partly: { en: "Partially running", ru: "Частично", zh: "部分运行" },
   running: { en: "Running", ru: "Работает", zh: "运行中" },
-  updating: { en: "updating", ru: "обновляется", zh: "更新中" },
-  runningOf: { en: "{running} of {n}", ru: "{running} из {n}", zh: "{running} / {n}" },
-  onNodes: {
-    en: { one: "on {n} node", other: "on {n} nodes" },
-    ru: { one: "на {n} узле", other: "на {n} узлах" },
-    zh: "{n} 个节点",
-  },
   onNode: { en: "on {node}", ru: "на {node}", zh: "位于 {node}" },
   moreTasks: {
     en: { one: "{n} more task", other: "{n} more tasks" },

@@ -50,12 +50,18 @@ export function AclResourceList({ area }: { readonly area: AclSection }) {
   return (
     <>
       <AclTabs at={area} />
-      <PageTitle count={live.value?.length}>{t(area)}</PageTitle>
+      <PageTitle
+        count={live.value?.length}
+        actions={
+          <a class="button main" href={buildHref("acls", area, "create")}>
+            {t("create")}
+          </a>
+        }
+      >
+        {t(area)}
+      </PageTitle>
       <div class="line">
         <FilterInput placeholder={t("filterByName")} />
-        <a class="button" href={buildHref("acls", area, "create")}>
-          {t("create")}
-        </a>
       </div>
       <LoadingBoundary live={live}>
         {(items) => (

@@ -4,6 +4,7 @@ import { StatusBadge } from "../components.tsx";
 import { ConditionBadge } from "../condition.tsx";
 import { Icon } from "../icons.tsx";
 import { type ListDefinition, ListPage } from "../list.tsx";
+import { ReplicaCount } from "../replica-count.tsx";
 import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
 import { formatTags, type HealthStatus } from "../rules.ts";
 import { explain, t } from "../text.ts";
@@ -44,7 +45,7 @@ export const SERVICE_LIST: ListDefinition<ServiceRow> = {
       kind: "more",
       cell: (row) => formatReason(row) || row.Image || formatTags(row.Tags),
     },
-    { head: "instanceHealth", kind: "count", cell: formatCount },
+    { head: "instanceHealth", kind: "count", cell: renderCount },
   ],
 };
 
@@ -86,9 +87,9 @@ function formatReason({ Problem, Reason, Explanation }: ServiceRow): string {
   return [getProblemTitle(Problem), explain(Explanation, Reason)].filter(Boolean).join(": ");
 }
 
-function formatCount({ Instances, Sick, Running, Desired }: ServiceRow): string {
+function renderCount({ Instances, Sick, Running, Desired }: ServiceRow) {
   if (Running !== undefined && typeof Desired === "number")
-    return t("replicasRunning", { running: Running, n: Desired });
+    return <ReplicaCount running={Running} desired={Desired} />;
   return Sick > 0 && Instances > 1
     ? t("sickOf", { sick: Sick, n: Instances })
     : t("instances", { n: Instances });

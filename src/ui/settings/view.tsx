@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { ContainerSpec, Labels, ServiceSpec } from "../../model/workload/index.ts";
 import { PropertyList } from "../components.tsx";
+import { shortenImage } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 import { formatResources } from "../usage/format.ts";
 
@@ -19,7 +20,7 @@ export function SpecView({ spec }: { readonly spec: ServiceSpec }) {
     return `${Source || Type} → ${Target}${ReadOnly ? ` (${t("readOnly")})` : ""}`;
   });
   const settings: readonly (readonly [MessageKey, readonly (string | undefined)[]])[] = [
-    ["image", [main.Image]],
+    ["image", [shortenImage(main.Image ?? "")]],
     ["command", [[...Command, ...Args].map(quoteArgument).join(" ")]],
     ["specVariables", listVariables(main)],
     ["specPorts", ports],
@@ -53,6 +54,9 @@ function listVariables({ Env = [], EnvSources = [] }: ContainerSpec): readonly s
   return [...Env, ...sourced];
 }
 
+/** Omits the labels that a deployment adds. The YAML has them all. */
 function listLabels(labels: Labels): readonly string[] {
-  return Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+  return Object.entries(labels)
+    .filter(([name]) => !/^(com\.docker\.stack|io\.kvorum)\./.test(name))
+    .map(([name, value]) => `${name}=${value}`);
 }

@@ -58,7 +58,7 @@ async function correctVariable(page: Page): Promise<void> {
 
 async function checkInTerminal(page: Page): Promise<void> {
   await page.getByRole("link", { name: "shop", exact: true }).click();
-  await page.getByRole("link", { name: /Running shop_api/ }).click();
+  await page.getByRole("link", { name: /Running shop_api base:1/ }).click();
   await page.getByRole("link", { name: "Terminal" }).first().click();
   await click(page, "Connect");
   await page.getByText(/Connected to shop_api\.1.*node-3/).waitFor();

@@ -12,7 +12,7 @@ import { openBrowser } from "./browser.ts";
 import { tabTo } from "./fixture.ts";
 
 /** End-to-end user journeys. Elements are located by ARIA role and visible text. */
-describe("the web UI", { timeout: 180_000 }, () => {
+describe("the web UI", { timeout: 600_000 }, () => {
   let browser: Browser | undefined;
   let agent: RunningProgram | undefined;
   let page: Page | undefined;

@@ -2,6 +2,7 @@ import type { ApplicationSummary } from "../../../model/workload/index.ts";
 import { StatusBadge } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
 import { type ListDefinition, ListPage } from "../../list.tsx";
+import { ReplicaCount } from "../../replica-count.tsx";
 import { t } from "../../text.ts";
 import { DeployLink } from "../services.tsx";
 import { buildApplicationHref, describeApplicationKind, parseApplicationId } from "./identity.ts";
@@ -25,7 +26,7 @@ const APPLICATION_LIST: ListDefinition<ApplicationSummary> = {
       head: "tasks",
       kind: "count",
       cell: ({ Running, Desired }) =>
-        Desired > 0 && t("replicasRunning", { running: Running, n: Desired }),
+        Desired > 0 && <ReplicaCount running={Running} desired={Desired} />,
     },
   ],
 };

@@ -5,6 +5,7 @@ import { Breadcrumbs, LoadingBoundary, PageTitle, Tabs } from "../../components.
 import { ListSection } from "../../list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { LogViewer } from "../../logs/viewer.tsx";
+import { ReplicaCount } from "../../replica-count.tsx";
 import { buildHref } from "../../router.ts";
 import { SettingsEditor } from "../../settings/editor.tsx";
 import { t } from "../../text.ts";
@@ -58,9 +59,7 @@ export function ApplicationPage({ segments }: { readonly segments: readonly stri
             <p class="subtitle status">
               <ApplicationBadge application={application} />
               <span>{describeApplicationKind(id)}</span>
-              <span>
-                {t("replicasRunning", { running: application.Running, n: application.Desired })}
-              </span>
+              <ReplicaCount running={application.Running} desired={application.Desired} />
             </p>
             <Tabs
               of={TABS.map(({ path, label }) => [`applications/${id}/${path}`, t(label)])}

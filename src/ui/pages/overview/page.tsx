@@ -5,6 +5,7 @@ import { buildHref } from "../../router.ts";
 import { formatNumber, getLanguage, t } from "../../text.ts";
 import { USAGE_METRIC_NAMES, type UsageMetricName, useUsagePolling } from "../../usage/data.ts";
 import { formatResourceAmount, METRIC_MESSAGE_KEYS } from "../../usage/format.ts";
+import { ApplicationTiles } from "./applications.tsx";
 import { useOverview } from "./data.ts";
 import { getClusterLoad, getUtilization, joinNodesWithUsage, type NodeWithUsage } from "./load.ts";
 import { ProblemList } from "./problems.tsx";
@@ -34,6 +35,7 @@ export function OverviewPage() {
                   <RolloutList overview={overview} />
                 </Section>
               )}
+              {overview.Orchestrated ? <ApplicationTiles /> : null}
               <ClusterTopologyView nodes={nodes} leader={overview.Quorum.Leader} />
             </>
           );

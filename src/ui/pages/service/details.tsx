@@ -2,6 +2,8 @@ import type { ServiceDetails, ServiceRoute, ServiceVolume } from "../../../model
 import { useMutation } from "../../api.ts";
 import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
+import { ReplicaCount } from "../../replica-count.tsx";
+import { shortenImage } from "../../rules.ts";
 import { formatTime, type MessageKey, t } from "../../text.ts";
 import { formatResources } from "../../usage/format.ts";
 import { describeOwner, isServiceReadOnly, rollBackService } from "./actions.tsx";
@@ -29,9 +31,9 @@ const ROUTE_NAMES = {
   dns: "routeDns",
 } as const satisfies Record<ServiceRoute["Kind"], MessageKey>;
 
-/** Shows a service's state, owner, image and resources. */
+/** Shows a service's mode, image and resources. */
 export function ServiceSummary({ details }: { readonly details: ServiceDetails }) {
-  const { Mode, Owner, Image, Command, Reservations, Limits, Update } = details;
+  const { Mode, Image, Command, Reservations, Limits, Update } = details;
   const update = UPDATE_NAMES[Update?.State ?? ""];
   const optional = [
     [
@@ -45,25 +47,28 @@ export function ServiceSummary({ details }: { readonly details: ServiceDetails }
   return (
     <PropertyList
       of={[
-        [t("state"), <ReplicaStatus key="state" details={details} />],
-        [t("managedBy"), describeOwner(Owner)],
         [t("mode"), t(MODE_NAMES[Mode])],
-        [t("image"), <code key="image">{Image}</code>],
+        [t("image"), <code key="image">{details.ImageName ?? Image}</code>],
         ...optional.filter(([, value]) => value),
       ]}
     />
   );
 }
 
-function ReplicaStatus({ details }: { readonly details: ServiceDetails }) {
+/** Shows a service's state and owner below the title of its page. */
+export function ServiceSubtitle({ details }: { readonly details: ServiceDetails }) {
   const { Mode, RunningTasks: running, DesiredTasks: desired, CompletedTasks: completed } = details;
-  const counts = Mode.endsWith("job")
-    ? t("jobProgress", { running, completed })
-    : t("replicasRunning", { running, n: desired });
+  const counts = Mode.endsWith("job") ? (
+    t("jobProgress", { running, completed })
+  ) : (
+    <ReplicaCount running={running} desired={desired} />
+  );
   return (
-    <>
-      {details.Condition && <ConditionBadge condition={details.Condition} />} <span>{counts}</span>
-    </>
+    <p class="subtitle status">
+      {details.Condition && <ConditionBadge condition={details.Condition} />}
+      <span>{describeOwner(details.Owner)}</span>
+      {counts}
+    </p>
   );
 }
 
@@ -120,7 +125,7 @@ export function VersionTable({ details }: { readonly details: ServiceDetails }) 
               {Unhealthy ? <StatusBadge status="warning" word={t("neverHealthy")} /> : null}
             </td>
             <td>
-              <code>{Image}</code>
+              <code title={Image}>{shortenImage(Image)}</code>
             </td>
             <td>{Changes.join(", ") || "–"}</td>
             <td>{ReplacedAt === null ? <b>{t("currentVersion")}</b> : formatTime(ReplacedAt)}</td>

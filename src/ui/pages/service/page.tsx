@@ -9,7 +9,13 @@ import { ProblemList } from "../overview/problems.tsx";
 import { RolloutList } from "../overview/rollouts.tsx";
 import { ServiceActions } from "./actions.tsx";
 import { useWorkload, type Workload } from "./data.ts";
-import { RouteTable, ServiceSummary, VersionTable, VolumeTable } from "./details.tsx";
+import {
+  RouteTable,
+  ServiceSubtitle,
+  ServiceSummary,
+  VersionTable,
+  VolumeTable,
+} from "./details.tsx";
 import { InstanceList } from "./instances.tsx";
 import { useServiceTabs } from "./tabs.tsx";
 import { TaskTables } from "./tasks.tsx";
@@ -34,6 +40,7 @@ export function ServicePage({ name }: { readonly name: string }) {
     <>
       <Breadcrumbs of={[[t("services"), buildHref("services")], ...applications]} />
       <PageTitle>{name}</PageTitle>
+      {workload?.details && <ServiceSubtitle details={workload.details} />}
       {tabs.bar}
       {status === 403 ? <p class="hint-above">{t("mayNotSeeTasks")}</p> : null}
       {isLoading ? (

@@ -135,9 +135,9 @@ export const RESOURCE_MESSAGES = {
   routeProtocol: { en: "Backend protocol", ru: "Протокол бэкенда", zh: "后端协议" },
   certificateTitle: { en: "Certificate", ru: "Сертификат", zh: "证书" },
   certificateSummary: {
-    en: "Certificate by {issuer}, until {date}",
-    ru: "Сертификат от {issuer}, до {date}",
-    zh: "证书由 {issuer} 签发，有效期至 {date}",
+    en: "TLS until {date}, by {issuer}",
+    ru: "TLS до {date}, издатель {issuer}",
+    zh: "TLS 有效期至 {date}，由 {issuer} 签发",
   },
   certificateMismatch: {
     en: "The certificate does not name this host, so browsers will reject it.",

@@ -178,7 +178,7 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     for (const name of [/Broken old.example.com.*expired/, /Warning fresh.example/, /8099.tcp/])
       await page.getByRole("link", { name }).waitFor();
     await assertAccessible(page);
-    await page.getByRole("link", { name: /good.example.com.api Certificate by .+, until/ }).click();
+    await page.getByRole("link", { name: /good.example.com.api TLS until .+, by Test CA/ }).click();
     await page.getByText("10.0.0.0/8").waitFor();
     await page.getByText("has no effect, because the route good").waitFor();
     await page.getByText("The certificate does not name this host").waitFor();
@@ -207,6 +207,8 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
       const pod = buildPodSpec({ envFrom: [{ secretRef: { name } }] });
       await api.create("/api/v1/namespaces", { metadata: { name } });
       await create("api", "secrets", { metadata, stringData: { password: "hunter2" } });
+      const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } };
+      await create("api", "persistentvolumeclaims", { spec });
       await create("apis/apps", "deployments", buildDeployment(name, pod));
       await create("apis/networking.k8s.io", "ingresses", {
         spec: { rules: [{ host: `${name}.test`, http }] },
@@ -226,7 +228,7 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     const team = await createToken("team", 'kubernetes_namespace "shop" { policy = "write" }');
     const page = await open(t, "kubernetes", team.SecretID);
     if (page === undefined) return;
-    for (const area of ["routes", "secrets", "kubernetes"]) {
+    for (const area of ["volumes", "routes", "secrets", "kubernetes"]) {
       await click(page, "Pages");
       await page.getByRole("navigation").getByRole("link", { name: area }).click();
       await page.getByRole("list", { name: area }).getByRole("link", { name: "shop" }).waitFor();
@@ -237,6 +239,22 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     await page.locator('a[href$="widgets.example.com/shop/shop"]').click();
     await page.getByText("kind: Widget").waitFor();
     await page.getByText("color: teal").waitFor();
+
+    // A real move is too short to observe reliably.
+    const json = {
+      kind: "move",
+      phase: "copying",
+      name: "shop/shop",
+      target: "h2",
+      bytes: 1_024,
+      totalBytes: 4_096,
+      warnings: [],
+    };
+    await page.route("**/v1/volume/transfer/*", (route) => route.fulfill({ json }));
+    await goTo(page, "volumes/shop%2Fshop");
+    await page.getByRole("link", { name: "PersistentVolumeClaim shop/shop" }).waitFor();
+    await page.getByText("1 KiB / 4 KiB").waitFor();
+    await assertAccessible(page);
 
     await goTo(page, "kubernetes/Secret/shop/shop");
     await page.getByText('password: "********"').waitFor();

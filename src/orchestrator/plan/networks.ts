@@ -1,5 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { NetworkRow } from "../../model/workload/index.ts";
+import type { NetworkRow, TaskRow } from "../../model/workload/index.ts";
 import { AddressPool } from "./address-pool.ts";
 
 interface Network {
@@ -60,6 +60,19 @@ export class NetworkAllocator {
   mark(networkId: string, addresses: readonly string[], taken: boolean): void {
     for (const pool of this.#networks.get(networkId)?.pools ?? [])
       for (const address of addresses) pool.mark(address, taken);
+  }
+
+  /** Delays the reuse of the addresses of a task that ended under an earlier leader. */
+  avoidAddressesOf({ networks }: TaskRow): void {
+    for (const { networkId, addresses } of networks)
+      for (const pool of this.#networks.get(networkId)?.pools ?? [])
+        for (const address of addresses) pool.avoid(address);
+  }
+
+  /** Moves allocation away from an earlier leader's addresses. Yields after each pool. */
+  *resume(seed: number): Generator<void, void> {
+    for (const { pools } of this.#networks.values())
+      for (const pool of pools) yield pool.resume(seed);
   }
 
   /** Allocates a specific address if it is free, and returns it with its prefix length. */

@@ -172,6 +172,8 @@ export class Planner {
     )) {
       this.#planState.putTask(key, after);
       this.#indexTask(old, after);
+      if (before === undefined && after !== undefined && isTaskTerminal(after))
+        this.#planState.networks.avoidAddressesOf(after);
       // A new task normally needs no replan, because the planner created it. However, a new leader
       // may find tasks that belong to a deleted service.
       if (before === undefined && after !== undefined) this.#queue.add(after.serviceId);
@@ -198,6 +200,7 @@ export class Planner {
       }
       yield;
     }
+    if (before === undefined) yield* this.#planState.networks.resume(view.index);
     for (const group of woken) for (const id of group) this.#queue.add(id);
     if (changed.size > 0) this.#queueDependents(view, changed);
     if (changedLabels.size > 0) this.#queueAwaitingLabels(changedLabels);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NetworkSpec } from "../../../src/model/workload/index.ts";
 import { NetworkAttachmentManager } from "../../../src/orchestrator/attachments.ts";
+import { AddressPool } from "../../../src/orchestrator/plan/address-pool.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const PLAIN = {
@@ -32,6 +33,54 @@ function attachedTo(...networks: readonly string[]): {
 } {
   return { TaskTemplate: { ForceUpdate: 0, Networks: networks.map((Target) => ({ Target })) } };
 }
+
+describe("a released address", () => {
+  const listAddresses = (swarm: FakeSwarm, service: string) =>
+    swarm.tasks(service).flatMap(({ networks }) => networks[0]?.addresses ?? []);
+
+  async function start(Subnet: string): Promise<FakeSwarm> {
+    const swarm = new FakeSwarm();
+    swarm.addCluster();
+    swarm.addNode("n1");
+    addNetwork(swarm, "net", { IPAM: { Driver: "default", Config: [{ Subnet }] } });
+    swarm.addService("web", attachedTo("net"));
+    await swarm.run(1_000);
+    return swarm;
+  }
+
+  it("is reused after all unused and older ones, and only within the range", () => {
+    const pool = AddressPool.of({ Subnet: "10.0.0.0/24", IPRange: "10.0.0.0/30" }) ?? assert.fail();
+    for (const host of [9, 2, 1]) pool.mark(pool.claim(`10.0.0.${host}`) ?? "", false);
+    assert.deepEqual(
+      Array.from({ length: 4 }, () => pool.take()),
+      ["10.0.0.3/24", "10.0.0.2/24", "10.0.0.1/24", undefined],
+    );
+  });
+
+  it("is not reused by later leaders, although its task is deleted", async () => {
+    await using swarm = await start("10.244.0.0/16");
+    const addresses = new Set<string>();
+    for (const name of ["a", "b", "c", "d"]) {
+      swarm.addService(name, attachedTo("net"));
+      await swarm.run(1_000);
+      for (const address of listAddresses(swarm, name)) addresses.add(address);
+      swarm.removeService(name);
+      await swarm.run(5_000);
+      swarm.electLeader();
+    }
+    assert.equal(addresses.size, 4);
+  });
+
+  it("is not reused by a new leader in a small subnet while its task is in the history", async () => {
+    await using swarm = await start("10.0.0.0/29");
+    for (const ForceUpdate of [1, 2, 3]) {
+      swarm.electLeader();
+      swarm.setService("web", { TaskTemplate: { ...attachedTo("net").TaskTemplate, ForceUpdate } });
+      await swarm.run(10_000);
+    }
+    assert.equal(new Set(listAddresses(swarm, "web")).size, 4);
+  });
+});
 
 describe("network allocation", () => {
   it("allocates non-overlapping subnets from the pool and unique VXLAN IDs", async () => {

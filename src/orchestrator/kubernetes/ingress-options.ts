@@ -64,11 +64,15 @@ export function inspectBackend(
   port: PortReference,
 ): BackendProtocol | undefined {
   const service = pass.getSpec("Service", serviceName);
+  const found = service?.spec.ports?.find((one) => one.name === port || one.port === port);
   if (service?.spec.type === "ExternalName") {
     const message = `Service ${serviceName} has the type ExternalName, but the proxy forwards only to pods. Its requests get status 503`;
     recordWarning(pass, ingress, "UnsupportedBackend", message);
+  } else if (found === undefined) {
+    const cause = service === undefined ? "does not exist" : `has no port ${port}`;
+    const message = `Service ${serviceName} ${cause}, so its requests fail`;
+    recordWarning(pass, ingress, "BackendNotFound", message);
   }
-  const found = service?.spec.ports?.find((one) => one.name === port || one.port === port);
   const scheme = service?.metadata.annotations?.[SCHEME_ANNOTATION] ?? found?.appProtocol;
   return SERVICE_PROTOCOLS.get(scheme?.toLowerCase() ?? "");
 }

@@ -62,6 +62,18 @@ const listEvents = (swarm: KubeSwarm) =>
     .map(({ reason, message }) => `${reason}: ${message}`)
     .join("\n");
 
+describe("the backend of an Ingress", () => {
+  it("causes an event if its Service or port does not exist", async () => {
+    await using swarm = await start();
+    await applyIngress(swarm, "a");
+    assert.doesNotMatch(listEvents(swarm), /BackendNotFound/);
+    const defaultBackend = { service: { name: "typo", port: { number: 80 } } };
+    await applyIngress(swarm, "b", {}, { defaultBackend }, 8080);
+    assert.match(listEvents(swarm), /BackendNotFound: Service web has no port 8080/);
+    assert.match(listEvents(swarm), /BackendNotFound: Service typo does not exist/);
+  });
+});
+
 describe("the annotations of an Ingress", () => {
   it("become options, and keep the route closed until its password file exists", async () => {
     await using swarm = await start();

@@ -232,6 +232,7 @@ export const RECOGNIZED_SENTENCES = {
   "replace-secret": "Replace secret {name}: {reason}",
   "certificate-expired": "its certificate has expired",
   "certificate-format": "it must hold a certificate and its key in PEM format",
+  "certificate-host": "its certificate is not valid for {name}",
   "certificate-key": "its key does not belong to its first certificate",
   "certificate-no-secret":
     "Secret {name} does not exist, so HTTPS uses a self-signed certificate. Create the secret, or turn on ACME",

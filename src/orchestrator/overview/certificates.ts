@@ -1,8 +1,10 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { isIPv4 } from "node:net";
 import { getValidityPeriod } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { ClusterProblem } from "../../model/index.ts";
 import {
+  findCoveringWildcard,
   getRouteTenant,
   listRouteHosts,
   OPERATOR_TENANT,
@@ -16,8 +18,8 @@ import { readKeyPair } from "../route-certificates.ts";
 type Subject = Pick<ClusterProblem, "Service" | "Resource">;
 type Finding = Pick<ClusterProblem, "Severity" | "Message">;
 
-/** The expiry time of each secret's certificate, or why it is unusable. Parsing takes a while. */
-const inspections = new WeakMap<SecretRow, number | string>();
+/** Each secret's certificate, or why it is unusable. Parsing takes a while. */
+const inspections = new WeakMap<SecretRow, X509Certificate | string>();
 
 /** Returns the problems with the certificates of routes. Yields after each route and service. */
 export function* listCertificateProblems(
@@ -66,7 +68,8 @@ export function listSecretFindings(
 ): Finding[] {
   return (spec.Tls ?? []).flatMap(({ Hosts, Secret }) => {
     const secret = view.secrets.get(view.idOf("secrets", Secret) ?? "");
-    if (secret !== undefined) return inspectSecret(secret, now) ?? [];
+    if (secret !== undefined)
+      return inspectSecret(secret, listServedHosts(spec, Secret), now) ?? [];
     // ACME takes the place of a missing secret, and has its own problems.
     const hosts = Hosts.length > 0 ? Hosts : listRouteHosts(spec);
     const isManaged = (host: string) => view.certificates.get(host.toLowerCase()) !== undefined;
@@ -77,22 +80,52 @@ export function listSecretFindings(
   });
 }
 
-function inspectSecret(secret: SecretRow, now: number): Finding | undefined {
-  const result = inspections.get(secret) ?? readExpiry(secret);
-  inspections.set(secret, result);
-  if (typeof result === "number" && result > now) return undefined;
-  const reason = typeof result === "number" ? "its certificate has expired" : result;
-  return { Severity: "critical", Message: `Replace secret ${secret.spec.Name}: ${reason}` };
+/** Returns the named hosts of a route that get their certificate from the secret. */
+function listServedHosts(spec: RouteSpec, secretName: string): readonly string[] {
+  const findEntry = (pattern: string | undefined) =>
+    spec.Tls?.find(
+      ({ Hosts }) => Hosts.length === 0 || Hosts.some((one) => one.toLowerCase() === pattern),
+    );
+  return listRouteHosts(spec).filter((host) => {
+    const entry = findEntry(host) ?? findEntry(findCoveringWildcard(host));
+    return host !== "" && entry?.Secret === secretName;
+  });
 }
 
-/** Returns the expiry time of a secret's certificate, or why the proxy cannot use it. */
-function readExpiry({ spec }: SecretRow): number | string {
+function inspectSecret(
+  secret: SecretRow,
+  hosts: readonly string[],
+  now: number,
+): Finding | undefined {
+  const leaf = inspections.get(secret) ?? readLeaf(secret);
+  inspections.set(secret, leaf);
+  const report = (Severity: Finding["Severity"], reason: string): Finding => ({
+    Severity,
+    Message: `Replace secret ${secret.spec.Name}: ${reason}`,
+  });
+  if (typeof leaf === "string") return report("critical", leaf);
+  if (getValidityPeriod(leaf).to <= now) return report("critical", "its certificate has expired");
+  const host = hosts.find((one) => !isValidFor(leaf, one));
+  // This is only a warning, because a load balancer in front may not verify the name.
+  return host === undefined
+    ? undefined
+    : report("warning", `its certificate is not valid for ${host}`);
+}
+
+function isValidFor(leaf: X509Certificate, host: string): boolean {
+  if (isIPv4(host)) return leaf.checkIP(host) !== undefined;
+  // To OpenSSL, a leading dot means any subdomain. A wildcard route may serve only a few names.
+  return leaf.checkHost(host.replace(/^\*/, "")) !== undefined;
+}
+
+/** Returns a secret's first certificate, or why the proxy cannot use it. */
+function readLeaf({ spec }: SecretRow): X509Certificate | string {
   const pair = readKeyPair(spec);
   if (pair === undefined) return "it must hold a certificate and its key in PEM format";
   try {
     const leaf = new X509Certificate(pair.certificate);
     return leaf.checkPrivateKey(createPrivateKey(pair.key))
-      ? getValidityPeriod(leaf).to
+      ? leaf
       : "its key does not belong to its first certificate";
   } catch (error) {
     return `its certificate or key is invalid (${getErrorMessage(error)})`;

@@ -365,6 +365,7 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "он должен содержать сертификат и его ключ в формате PEM",
     zh: "必须包含 PEM 格式的证书及其私钥",
   },
+  "certificate-host": { ru: "его сертификат не подходит для {name}", zh: "其证书不适用于 {name}" },
   "certificate-key": {
     ru: "ключ не соответствует первому сертификату",
     zh: "其私钥与第一个证书不匹配",

@@ -5,11 +5,12 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import type { Page } from "playwright-core";
+import { createSelfSigned } from "../../../src/lib/pki/index.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { buildDeployment, buildPodSpec, TestApi } from "../../support/kubernetes-api.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
-import { EXPIRED_CERT, EXPIRED_KEY, SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
+import { EXPIRED_CERT, EXPIRED_KEY } from "../../support/tls.ts";
 import { until } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
 import { useBrowser } from "./fixture.ts";
@@ -156,7 +157,8 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
   });
 
   it("show certificates, ACME failures, restrictions and published ports", async (t) => {
-    const pairs = { good: SERVER_CERT + SERVER_KEY, old: EXPIRED_CERT + EXPIRED_KEY };
+    const good = await createSelfSigned("good.example.com", "ec");
+    const pairs = { good: good.certificate + good.key, old: EXPIRED_CERT + EXPIRED_KEY };
     for (const [Name, pem] of Object.entries(pairs)) {
       await send(server, "POST /v1/engine/secrets/create", { Name, Data: btoa(pem) });
       const Labels = {

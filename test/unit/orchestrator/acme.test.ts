@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { createCa, signCsr } from "../../../src/lib/pki/index.ts";
+import { createCa, createSelfSigned, signCsr } from "../../../src/lib/pki/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import { waitForAbort } from "../../../src/lib/util/wait-for-abort.ts";
@@ -366,6 +366,14 @@ describe("ACME certificates", () => {
     setSecret(SERVER_CERT + CLIENT_KEY);
     assert.match(site.problems.join(), /key does not belong/);
     setSecret(SERVER_CERT + SERVER_KEY);
+    assert.match(
+      site.problems.join(),
+      /warning Replace secret tls: .* not valid for a.example.com/,
+    );
+    const { certificate, key } = await createSelfSigned("*.example.com", "ec");
+    setSecret(certificate + key);
+    const Hosts = ["*.example.com", ""];
+    site.setRoute("wildcard", Hosts, { Tls: [{ Hosts, Secret: "tls" }] });
     site.elect();
     await site.run();
     assert.deepEqual([site.problems, site.orders], [[], []]);

@@ -26,7 +26,8 @@ export function applyJsonPatch(original: unknown, patch: unknown): unknown {
   const root = { document: structuredClone(original) };
   let copiedBytes = 0;
   for (const [at, raw] of patch.entries()) {
-    const operation = parseOperation(raw, at);
+    const operation = relaxOperation(root, parseOperation(raw, at));
+    if (operation === undefined) continue;
     // Limit the amount of copied data, because each `copy` operation could double the document's
     // size.
     if (operation.op === "copy") copiedBytes += measureCopy(root, operation.from);
@@ -46,12 +47,30 @@ export function applyJsonPatch(original: unknown, patch: unknown): unknown {
 }
 
 function parseOperation(raw: unknown, at: number): PatchOperation {
-  const { op, path, from, value } = toObjectOrEmpty(raw);
-  const hasOperand =
-    op === "move" || op === "copy" ? isPointer(from) : op === "remove" || value !== undefined;
+  const { op, path, from, value = null } = toObjectOrEmpty(raw);
+  const hasOperand = (op !== "move" && op !== "copy") || isPointer(from);
   if (!isPointer(path) || !hasOperand)
     throw createBadRequestError(`JSON patch operation ${at} is malformed`);
   return { op, path: `/document${path}`, from: `/document${from ?? ""}`, value } as PatchOperation;
+}
+
+/**
+ * Applies Kubernetes' deviations from RFC 6902, on which clients such as Vault rely: a missing key
+ * can be replaced and equals null, and a negative index counts from the end of its list. Returns
+ * `undefined` for a test that thereby succeeds.
+ */
+function relaxOperation(root: object, operation: PatchOperation): PatchOperation | undefined {
+  const parentPath = operation.path.slice(0, operation.path.lastIndexOf("/"));
+  const key = operation.path.slice(parentPath.length + 1);
+  const parent: unknown = resolvePointer(root, parentPath);
+  if (Array.isArray(parent) && /^-[1-9]\d*$/.test(key)) {
+    const index = parent.length + Number(key) + (operation.op === "add" ? 1 : 0);
+    return index < 0 ? operation : { ...operation, path: `${parentPath}/${index}` };
+  }
+  if (!isUnstructuredObject(parent) || resolvePointer(root, operation.path) !== undefined)
+    return operation;
+  if (operation.op === "replace") return { ...operation, op: "add" };
+  return operation.op === "test" && operation.value === null ? undefined : operation;
 }
 
 /**

@@ -73,6 +73,20 @@ describe("strategic merge patch", () => {
 });
 
 describe("JSON patch", () => {
+  it("treats missing keys and negative indexes as Kubernetes does", () => {
+    const patch = [
+      { op: "test", path: "/labels/active", value: null },
+      { op: "replace", path: "/labels/active", value: "true" },
+      { op: "remove", path: "/list/-1" },
+      { op: "add", path: "/list/-1", value: 3 },
+    ];
+    const patched = applyJsonPatch({ labels: {}, list: [1, 2] }, patch);
+    assert.deepEqual(patched, { labels: { active: "true" }, list: [1, 3] });
+    assert.throws(() => applyJsonPatch(patched, patch), /operation 0/);
+    for (const path of ["/missing/deep/key", "/list/2", "/list/-3"])
+      assert.throws(() => applyJsonPatch(patched, [{ op: "replace", path, value: 1 }]), /failed/);
+  });
+
   it("stops at a failed test, and leaves the original unchanged", () => {
     const original = { a: 1 };
     const patch = [

@@ -1,5 +1,6 @@
 import {
   type AnyKubeObject,
+  EXTERNAL_CLASS_ANNOTATION,
   explainInactivePolicy,
   findSupportedMetric,
   type HorizontalPodAutoscaler,
@@ -21,6 +22,8 @@ const OPEN_NODE_PORT_WARNING =
 export function listWarnings(object: AnyKubeObject): readonly string[] {
   // The fields of a custom resource belong to its controller.
   if (!Object.hasOwn(RESOURCE_KINDS, object.kind) || APPLIED_KINDS.has(object.kind)) return [];
+  const isExternal = object.metadata.annotations?.[EXTERNAL_CLASS_ANNOTATION] === "true";
+  if (object.kind === "StorageClass" && isExternal) return [];
   const consequence = INERT_KINDS[object.kind];
   if (consequence !== undefined)
     return [`Kvorum stores this ${object.kind}, but it has no effect: ${consequence}`];

@@ -109,6 +109,8 @@ export interface PersistentVolume extends KubeObject<"PersistentVolume"> {
  * PersistentVolumeClaims that do not specify one.
  */
 export const DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class";
+/** If "true", the class's own provisioner creates and deletes its volumes. */
+export const EXTERNAL_CLASS_ANNOTATION = "kvorum.io/external-provisioner";
 
 export interface StorageClass extends KubeObject<"StorageClass"> {
   readonly provisioner: string;

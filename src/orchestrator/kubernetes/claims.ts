@@ -3,6 +3,7 @@ import {
   DEFAULT_CLASS_ANNOTATION,
   type PersistentVolume,
   type PersistentVolumeClaim,
+  type StorageClass,
 } from "../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
@@ -17,7 +18,8 @@ import {
   releaseRow,
   updateRow,
 } from "./claim-data.ts";
-import { recordWarning } from "./events.ts";
+import { recordEvent, recordWarning } from "./events.ts";
+import { assignProvisioner, isExternalClass } from "./external-provisioners.ts";
 import { isTerminating, withFinalizer, withoutFinalizer } from "./objects.ts";
 import { VOLUME_FINALIZER } from "./persistent-volumes.ts";
 import { isPodFinished } from "./pod-status.ts";
@@ -100,6 +102,13 @@ function reportUnbound(pass: ReconcileContext, claim: PersistentVolumeClaim): vo
     const message = `The volume "${volumeName}" does not exist, belongs to another claim, holds no data, or does not fit the claim's class, size and access modes`;
     return recordWarning(pass, claim, "FailedBinding", message);
   }
+  const storageClass = findStorageClass(pass, claim);
+  if (storageClass !== undefined && isExternalClass(storageClass)) {
+    const spec = { ...claim.spec, storageClassName: storageClass.metadata.name };
+    pass.put(assignProvisioner({ ...claim, spec }, storageClass));
+    const message = `Waiting for the provisioner "${storageClass.provisioner}" to create a volume`;
+    return recordEvent(pass, claim, { type: "Normal", reason: "ExternalProvisioning", message });
+  }
   const message =
     storageClassName === "" || selector !== undefined
       ? "No volume matches, and none is provisioned for a claim with a selector or without a storage class. Create a matching PersistentVolume"
@@ -107,21 +116,27 @@ function reportUnbound(pass: ReconcileContext, claim: PersistentVolumeClaim): vo
   recordWarning(pass, claim, "ProvisioningFailed", message);
 }
 
+function findStorageClass(
+  pass: ReconcileContext,
+  { spec }: PersistentVolumeClaim,
+): StorageClass | undefined {
+  return pass.get("StorageClass", spec.storageClassName ?? findDefaultStorageClassName(pass) ?? "");
+}
+
 /** Returns a new volume for a claim. `row` exists if the claim's volume was deleted by force. */
 function provisionVolume(
   pass: ReconcileContext,
-  { metadata, spec }: PersistentVolumeClaim,
+  claim: PersistentVolumeClaim,
   row: VolumeRow | undefined,
 ): PersistentVolume | undefined {
+  const { metadata, spec } = claim;
   const name = getProvisionedVolumeName(metadata.uid);
-  const storageClass = pass.get(
-    "StorageClass",
-    spec.storageClassName ?? findDefaultStorageClassName(pass) ?? "",
-  );
+  const storageClass = findStorageClass(pass, claim);
   // A selector asks for existing data, so an empty volume would not do.
   const canProvision =
     spec.volumeName === undefined ? spec.selector === undefined : spec.volumeName === name;
   if (storageClass === undefined || !canProvision) return undefined;
+  if (isExternalClass(storageClass)) return undefined;
   if (pass.getSpec("PersistentVolume", name) !== undefined) return undefined;
   const policy = row !== undefined && isRetained(row) ? "Retain" : storageClass.reclaimPolicy;
   return {

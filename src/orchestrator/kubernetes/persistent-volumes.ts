@@ -1,6 +1,7 @@
 import { buildResourceId } from "../../model/index.ts";
 import type { PersistentVolume } from "../../model/kubernetes/index.ts";
 import { buildLabels, holdsDataOf, isRetained, retainsData, updateRow } from "./claim-data.ts";
+import { isDeletedExternally } from "./external-provisioners.ts";
 import { isTerminating, withFinalizer, withoutFinalizer } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
@@ -21,7 +22,8 @@ export function reconcilePersistentVolume(pass: ReconcileContext): void {
   const { claimRef, persistentVolumeReclaimPolicy: policy } = volume.spec;
   const isReleased = claimRef?.uid !== undefined;
   const isInUse = isReleased && isClaimed(pass, volume);
-  const isEnding = !isInUse && (isTerminating(volume) || (isReleased && policy === "Delete"));
+  const isReclaimed = isReleased && policy === "Delete" && !isDeletedExternally(pass, volume);
+  const isEnding = !isInUse && (isTerminating(volume) || isReclaimed);
   let isSettled = true;
   for (const row of rows) {
     const isOwn = holdsDataOf(row, volume);

@@ -20,6 +20,7 @@ import {
 import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { markExternalClass } from "../external-provisioners.ts";
 import type { RegistryContext } from "./context.ts";
 
 /** Metadata that only the server sets. */
@@ -71,6 +72,8 @@ export function prepareCreate(
       return withJobSelector(object);
     case "PersistentVolumeClaim":
       return withDefaultClass(object, view);
+    case "StorageClass":
+      return markExternalClass(object);
     default:
       return object;
   }

@@ -232,3 +232,31 @@ describe("the data of a claim", () => {
     assert.deepEqual([swarm.names(VOLUME), listData(swarm)], [[], []]);
   });
 });
+
+it("leaves the volumes of an external class to its provisioner", async () => {
+  await using swarm = await KubeSwarm.start();
+  const provisioner = "cluster.local/files";
+  const external = { annotations: { "kvorum.io/external-provisioner": "true" } };
+  swarm.apply("StorageClass", "files", { provisioner }, external);
+  swarm.apply(CLAIM, "shared", { spec: { ...STORAGE, storageClassName: "files" } });
+  await swarm.run(500);
+  const { uid, annotations } = swarm.get(CLAIM, "shared")?.metadata ?? {};
+  assert.equal(annotations?.["volume.kubernetes.io/storage-provisioner"], provisioner);
+  assert.deepEqual(swarm.names(VOLUME), []);
+  const spec = {
+    storageClassName: "files",
+    persistentVolumeReclaimPolicy: "Delete",
+    nfs: { server: "192.0.2.1", path: "/shared" },
+    claimRef: { namespace: "default", name: "shared", uid },
+  };
+  const created = { annotations: { "pv.kubernetes.io/provisioned-by": provisioner } };
+  swarm.apply(VOLUME, "export", { spec }, created);
+  await swarm.run(500);
+  assert.equal(getVolumeName(swarm, "shared"), "export");
+  swarm.delete(CLAIM, "shared");
+  await swarm.run(500);
+  assert.equal(swarm.get(VOLUME, "export")?.status?.phase, "Released");
+  swarm.delete(VOLUME, "export");
+  await swarm.run(500);
+  assert.deepEqual([swarm.names(VOLUME), listData(swarm)], [[], []]);
+});

@@ -13,6 +13,7 @@ import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
 import { isMetricsPath, readMetrics } from "./metrics.ts";
 import { isNodeProxyPath, proxyToNode } from "./node-proxy.ts";
 import { findOpenApiDocument } from "./openapi.ts";
+import { isPodProxyPath, proxyToPod } from "./pod-proxy.ts";
 import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
 import { listRbacWarnings } from "./rbac-warnings.ts";
 import { getObject, listObjects } from "./read.ts";
@@ -106,6 +107,7 @@ async function handle(
   if (review !== undefined) return review;
   if (path === "/metrics") return metrics.serve(http, client, watches.openWatches);
   if (isNodeProxyPath(path)) return proxyToNode(http, client);
+  if (isPodProxyPath(path)) return proxyToPod(http, client, options);
   const rows = options.getLocalRows();
   const document = findDiscoveryDocument(http, rows) ?? (await findOpenApiDocument(http, rows));
   if (document !== undefined) {

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { findHostAccessSetting } from "../../model/kubernetes/index.ts";
+import { findHostAccessSetting, type Pod } from "../../model/kubernetes/index.ts";
 import { createForbiddenError, StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { ResourceClient } from "./client.ts";
 import type { KubernetesApiOptions, PodStreamRequest, PodStreamServer } from "./interfaces.ts";
@@ -24,8 +24,18 @@ export async function authorizePodStream(
   if (name === undefined) throw createMethodNotAllowedError();
   const pod = await client.get(target);
   if (pod.kind !== "Pod") throw createMethodNotAllowedError();
-  const access = findHostAccessSetting(pod.spec) === undefined ? "write" : "host";
-  if (name !== "log" && !(await client.isAllowed(target, access)))
-    throw createForbiddenError(target, `${name} requires ${access} access`);
+  if (name !== "log") await requirePodAccess(client, pod, name);
   return { name, pod, query, message, token: client.token };
+}
+
+/** Throws 403 unless the caller may send input to a pod. */
+export async function requirePodAccess(
+  client: ResourceClient,
+  { metadata: { namespace = "", name }, spec }: Pod,
+  subresource: string,
+): Promise<void> {
+  const target = { kind: "Pod", namespace, name } as const;
+  const access = findHostAccessSetting(spec) === undefined ? "write" : "host";
+  if (!(await client.isAllowed(target, access)))
+    throw createForbiddenError(target, `${subresource} requires ${access} access`);
 }

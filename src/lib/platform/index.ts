@@ -27,6 +27,7 @@ export { runAsDirectoryOwner } from "./directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./disk-space.ts";
 export { requireInPath } from "./executable.ts";
 export { measureDiskSpace } from "./files.ts";
+export { createFrameSocket } from "./frame-socket.ts";
 export { parseGoAddress } from "./go-address.ts";
 export {
   formatFixedWidthNanoTime,

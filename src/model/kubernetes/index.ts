@@ -13,5 +13,6 @@ export * from "./quantity.ts";
 export * from "./selectors.ts";
 export * from "./service-access.ts";
 export * from "./service-accounts.ts";
+export * from "./service-backends.ts";
 export * from "./webhooks.ts";
 export * from "./workloads.ts";

@@ -22,7 +22,7 @@ const sizeSchema = record<{ Width: number; Height: number }>({
 /** Serves exec or attach. Failures are reported on the status channel, where kubectl shows them. */
 export async function serveRemoteCommand(
   webSocket: WebSocket,
-  { stdout, stderr }: RemoteCommandRequest,
+  command: RemoteCommandRequest,
   opening: Promise<TaskStream>,
 ): Promise<void> {
   const client = createWebSocketStream(webSocket, {
@@ -37,22 +37,37 @@ export async function serveRemoteCommand(
   const close = async (): Promise<void> => (await opened)?.close();
   webSocket.once("close", () => void close());
   runInBackground(forwardInput(client, opened), () => webSocket.terminate());
+  const result = await relayCommandOutput(opening, async (type, data) => {
+    if (command[type]) await write(CHANNEL[type], data);
+  });
+  client.write(Buffer.concat([Buffer.of(CHANNEL.status), result]), () =>
+    webSocket.close(NORMAL_CLOSURE),
+  );
+  await close();
+}
+
+/** Passes a command's output to `write`, and returns its outcome as an encoded `Status`. */
+export async function relayCommandOutput(
+  opening: Promise<TaskStream>,
+  write: (type: "stdout" | "stderr", data: Uint8Array) => Promise<void>,
+): Promise<Buffer> {
   let status: object;
   try {
     const code = await (await opening).readOutput(async (frame) => {
-      if (frame.kind === "data" && stdout) await write(CHANNEL.stdout, frame.data);
-      if (frame.kind === "stderr" && stderr) await write(CHANNEL.stderr, frame.data);
+      if (frame.kind === "data") await write("stdout", frame.data);
+      if (frame.kind === "stderr") await write("stderr", frame.data);
     });
     status = buildExitStatus(code);
   } catch (error) {
     crashOnBug(error);
     status = { status: "Failure", reason: "InternalError", message: getErrorMessage(error) };
   }
-  const result = Buffer.from(JSON.stringify({ metadata: {}, ...status }));
-  client.write(Buffer.concat([Buffer.of(CHANNEL.status), result]), () =>
-    webSocket.close(NORMAL_CLOSURE),
-  );
-  await close();
+  return Buffer.from(JSON.stringify({ metadata: {}, ...status }));
+}
+
+export function decodeResize(data: Buffer): StreamFrame {
+  const { Width, Height } = sizeSchema(JSON.parse(data.toString()), "size");
+  return { kind: "resize", columns: Width, rows: Height };
 }
 
 async function forwardInput(
@@ -72,10 +87,8 @@ function decodeMessage(message: Buffer): readonly StreamFrame[] {
       return [{ kind: "data", data }];
     case CHANNEL.close:
       return data[0] === CHANNEL.stdin ? [{ kind: "end" }] : [];
-    case CHANNEL.resize: {
-      const { Width, Height } = sizeSchema(JSON.parse(data.toString()), "size");
-      return [{ kind: "resize", columns: Width, rows: Height }];
-    }
+    case CHANNEL.resize:
+      return [decodeResize(data)];
     default:
       return [];
   }

@@ -19,6 +19,7 @@ import {
   parseLogRequest,
   parseRemoteCommandRequest,
 } from "./requests.ts";
+import { SPDY_COMMAND_PROTOCOL, SpdyCommand } from "./spdy-command.ts";
 import {
   acceptWebSocket,
   type HttpUpgradeRequest,
@@ -67,9 +68,13 @@ export class TaskBackedPodStreamServer implements PodStreamServer {
       throw createBadRequestError("logs are served without a protocol upgrade");
     if (podRequest.name === "portforward") return this.#forwardPorts(podRequest, upgrade);
     const command = parseRemoteCommandRequest(podRequest);
+    const open = (): Promise<TaskStream> => this.#open(command.request, podRequest);
+    if (acceptPlainSpdy(upgrade, SPDY_COMMAND_PROTOCOL)) {
+      const session = new SpdyCommand(socket, command, open);
+      return runInBackground(session.run(), (error) => this.#logFailure(error));
+    }
     const webSocket = acceptWebSocket(upgrade, REMOTE_COMMAND_PROTOCOLS, this.#options.clock);
-    if (webSocket !== undefined)
-      await serveRemoteCommand(webSocket, command, this.#open(command.request, podRequest));
+    if (webSocket !== undefined) await serveRemoteCommand(webSocket, command, open());
   }
 
   #forwardPorts(podRequest: PodStreamRequest, upgrade: HttpUpgradeRequest): void {
@@ -90,15 +95,7 @@ export class TaskBackedPodStreamServer implements PodStreamServer {
 
   /** kubectl tunnels SPDY through a WebSocket, whereas Go programs often use SPDY directly. */
   #acceptSpdy(upgrade: HttpUpgradeRequest): Duplex | undefined {
-    const { message, socket, head } = upgrade;
-    if (message.headers.upgrade?.toUpperCase() === SPDY) {
-      socket.write(
-        `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${SPDY}\r\n` +
-          `X-Stream-Protocol-Version: ${PORT_FORWARD_PROTOCOL}\r\n\r\n`,
-      );
-      socket.unshift(head);
-      return socket;
-    }
+    if (acceptPlainSpdy(upgrade, PORT_FORWARD_PROTOCOL)) return upgrade.socket;
     const protocols = [`${SPDY}+${PORT_FORWARD_PROTOCOL}`];
     const webSocket = acceptWebSocket(upgrade, protocols, this.#options.clock);
     if (webSocket === undefined) return undefined;
@@ -122,4 +119,15 @@ export class TaskBackedPodStreamServer implements PodStreamServer {
   #logFailure(error: unknown): void {
     this.#options.logger.debug("A pod's stream ended early", { error: getErrorMessage(error) });
   }
+}
+
+/** Completes an upgrade to SPDY. Returns false if the client has asked for another protocol. */
+function acceptPlainSpdy({ message, socket, head }: HttpUpgradeRequest, protocol: string): boolean {
+  if (message.headers.upgrade?.toUpperCase() !== SPDY) return false;
+  socket.write(
+    `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${SPDY}\r\n` +
+      `X-Stream-Protocol-Version: ${protocol}\r\n\r\n`,
+  );
+  socket.unshift(head);
+  return true;
 }

@@ -13,11 +13,13 @@ export interface LogRequest {
   readonly limitBytes: number;
 }
 
-/** An exec or attach request, with the output that the client wants. */
+/** An exec or attach request, with the streams that the client wants. */
 export interface RemoteCommandRequest {
   readonly request: StreamRequest;
+  readonly stdin: boolean;
   readonly stdout: boolean;
   readonly stderr: boolean;
+  readonly tty: boolean;
 }
 
 /**
@@ -62,6 +64,7 @@ export function parseRemoteCommandRequest({
   const stdin = parseBoolQueryParam(query, "stdin");
   const stdout = parseBoolQueryParam(query, "stdout");
   const stderr = parseBoolQueryParam(query, "stderr");
+  const tty = parseBoolQueryParam(query, "tty");
   if (!stdin && !stdout && !stderr)
     throw createBadRequestError("you must specify at least 1 of stdin, stdout, stderr");
   const command = query.getAll("command");
@@ -69,9 +72,9 @@ export function parseRemoteCommandRequest({
     throw createBadRequestError("you must specify at least one command for the container");
   const action =
     name === "exec"
-      ? ({ kind: "exec", command, stdin, tty: parseBoolQueryParam(query, "tty") } as const)
+      ? ({ kind: "exec", command, stdin, tty } as const)
       : ({ kind: "attach", stdin } as const);
-  return { request: { ...getTaskRefForPod(pod), container, action }, stdout, stderr };
+  return { request: { ...getTaskRefForPod(pod), container, action }, stdin, stdout, stderr, tty };
 }
 
 /** Returns the ports of a port-forward request that does not use SPDY. */

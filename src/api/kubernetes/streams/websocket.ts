@@ -37,7 +37,7 @@ export function acceptWebSocket(
   const protocol = protocols.find((name) => offered.includes(name));
   if (protocol === undefined)
     throw createBadRequestError(
-      `this server requires a WebSocket with the subprotocol ${protocols.join(" or ")}; use kubectl 1.30 or later`,
+      `this server requires a WebSocket with the subprotocol ${protocols.join(" or ")}, or SPDY`,
     );
   // Remove the header and negotiate the subprotocol here, because the `ws` library rejects the
   // slash in the port-forward protocol's name.

@@ -1,23 +1,21 @@
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { Agent, type RequestOptions, request } from "node:https";
-import { Duplex } from "node:stream";
+import type { Duplex } from "node:stream";
 import { connect } from "node:tls";
-import { inputQueue, readBoundedBody } from "../../../lib/platform/index.ts";
+import { createFrameSocket, inputQueue, readBoundedBody } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { checkJsonValueCount } from "../../../lib/util/json-size.ts";
 import { getResource, iterateResources } from "../../../model/index.ts";
 import {
-  listContainers,
-  matchesSelector,
+  listServiceBackends,
   TASK_ID_ANNOTATION,
   type WebhookClientConfig,
 } from "../../../model/kubernetes/index.ts";
 import { exceedsDepth, MAX_BODY_DEPTH } from "../../../model/kubernetes/schema/index.ts";
 import type { StreamRequest, TaskStream } from "../../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
-import { isTerminating } from "../objects.ts";
 import {
   IDLE_CONNECTION_TIMEOUT_MS,
   MAX_IDLE_CONNECTIONS_PER_WEBHOOK,
@@ -141,31 +139,23 @@ class WebhookClient extends Agent {
   }: ServiceReference): Promise<{ socket: Duplex } | { host: string }> {
     const { view, openStream, platform } = this.#context;
     const { resources } = view();
-    const spec = getResource(resources, "Service", namespace, name)?.object.spec;
-    if (spec === undefined) throw new Error(`service "${name}" not found`);
-    if (spec.externalName !== undefined) return { host: spec.externalName };
-    const { targetPort } = spec.ports?.find((each) => each.port === port) ?? {};
-    if (targetPort === undefined) throw new Error(`service "${name}" has no port ${port}`);
-    const selector = spec.selector && { matchLabels: spec.selector };
-    const requests: StreamRequest[] = [];
-    for (const { object: pod } of iterateResources(resources, "Pod", namespace)) {
-      const isReady = pod.status?.conditions?.some(
-        ({ type, status }) => type === "Ready" && status === "True",
-      );
-      if (!isReady || isTerminating(pod) || !matchesSelector(selector, pod.metadata.labels))
-        continue;
-      const declared = listContainers(pod.spec).flatMap(({ ports = [] }) => ports);
-      const named = declared.find((each) => each.name === targetPort)?.containerPort;
-      requests.push({
-        taskId: pod.metadata.annotations?.[TASK_ID_ANNOTATION] ?? "",
-        instance: { namespace, name: pod.metadata.name },
-        action: { kind: "connect", port: named ?? (Number(targetPort) || 0) },
-      });
-    }
-    const chosen = requests[platform.random.int(Math.max(1, requests.length))];
+    const service = getResource(resources, "Service", namespace, name)?.object;
+    if (service === undefined) throw new Error(`service "${name}" not found`);
+    if (service.spec.externalName !== undefined) return { host: service.spec.externalName };
+    const servicePort = service.spec.ports?.find((each) => each.port === port);
+    if (servicePort === undefined) throw new Error(`service "${name}" has no port ${port}`);
+    const pods = iterateResources(resources, "Pod", namespace);
+    const backends = listServiceBackends(service, servicePort, pods);
+    const chosen = backends[platform.random.int(Math.max(1, backends.length))];
     if (chosen === undefined || openStream === undefined)
       throw new Error(`no endpoints available for service "${name}"`);
-    return { socket: toDuplex(await openStream(chosen)) };
+    const { metadata } = chosen.pod;
+    const stream = await openStream({
+      taskId: metadata.annotations?.[TASK_ID_ANNOTATION] ?? "",
+      instance: { namespace, name: metadata.name },
+      action: { kind: "connect", port: chosen.port },
+    });
+    return { socket: createFrameSocket(stream) };
   }
 }
 
@@ -179,23 +169,4 @@ function parseResponse(bytes: Buffer): unknown {
   const response: unknown = JSON.parse(bytes.toString());
   if (exceedsDepth(response, MAX_BODY_DEPTH)) throw new Error("the response is nested too deeply");
   return response;
-}
-
-function toDuplex(stream: TaskStream): Duplex {
-  return new Duplex({
-    // Otherwise the pool would keep a connection that the pod has closed.
-    allowHalfOpen: false,
-    read() {
-      stream.receive().then(
-        (frame) => this.push(frame?.kind === "data" ? frame.data : null),
-        (error) => this.destroy(error),
-      );
-    },
-    write(data, _encoding, done) {
-      void stream.send([{ kind: "data", data }]).then(() => done());
-    },
-    destroy(error, done) {
-      void stream.close().then(() => done(error));
-    },
-  });
 }

@@ -20,7 +20,9 @@ export function isAllowedByAcl(authorizer: Authorizer, attributes: AccessAttribu
   const namespace = getScope(attributes);
   if (REVIEW_GROUPS.includes(group) && resource.startsWith("selfsubject")) return true;
   const isRead = READ_VERBS.includes(verb) && resource !== "secrets" && resource !== "*";
-  const access = isRead ? "read" : "write";
+  // Even a GET request through the proxy reaches the program in a pod.
+  const reachesPod = attributes.subresource === "proxy" && resource !== "nodes";
+  const access = isRead && !reachesPod ? "read" : "write";
   if (authorizer.allowsGlobal("operator", access)) return true;
   if (namespace !== "") return authorizer.allows("kubernetes_namespace", namespace, access);
   const publicResources = PUBLIC_KINDS.map(getResourceInfo);

@@ -57,7 +57,7 @@ export function locateKubelet(
 
 export async function authorizeKubeletRequest(
   { state, platform, access }: ServerContext,
-  { nodeId, bearer }: MethodRequest<"Kubelet.Authorize">,
+  { nodeId, bearer, subresource }: MethodRequest<"Kubelet.Authorize">,
 ): Promise<KubeletDecision> {
   const secret = state.workloads.cluster().value?.kubernetes?.token;
   if (secret === undefined || bearer === "" || bearer === ANONYMOUS_SECRET)
@@ -71,7 +71,7 @@ export async function authorizeKubeletRequest(
   const node = state.workloads.view().nodes.get(nodeId);
   const name = (node && getNodeLabels(node)["kubernetes.io/hostname"]) ?? "";
   const request = { verb: "get", group: "", resource: "nodes", namespace: "", name };
-  const { isAllowed } = authority.authorize(caller, { ...request, subresource: "metrics" });
+  const { isAllowed } = authority.authorize(caller, { ...request, subresource });
   return isAllowed ? "allowed" : "forbidden";
 }
 

@@ -11,9 +11,11 @@ import {
   findPodSpec,
   isCustomKind,
   type Kind,
+  withApiAccess,
 } from "../../../model/kubernetes/index.ts";
 import { createForbiddenError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
-import { createUpgradeRequiredError } from "../../../server/state/index.ts";
+import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import { hasApiAccess } from "../translate/api-access.ts";
 import { Admission, type ReviewCodec, type UserInfo } from "../webhooks/admission.ts";
 import { listMatchingWebhooks } from "../webhooks/matching.ts";
 import { type RegistryContext, reportFailure } from "./context.ts";
@@ -77,7 +79,9 @@ export async function writeObject(
     if (isPlain) return writeBuiltInObject(context, request, privileges);
     const input = codec.decode(request.object);
     checkPreconditions(view, request, input, row);
-    let object = await admission.mutate(input);
+    const shown = seen === 0 ? withTokenMount(view, input) : input;
+    const mutated = await admission.mutate(shown);
+    let object = deepEqual(mutated, shown) ? input : mutated;
     if (isCustomKind(target.kind))
       return writeCustomObject(context, request, { codec, admission, input: object, before });
     if (isExtension && !status) {
@@ -90,6 +94,17 @@ export async function writeObject(
     return writeBuiltInObject(context, admitted, privileges);
   });
   return warnings.length === 0 ? result : { ...result, warnings };
+}
+
+/** Adds the token's mount to a new pod, because injectors copy it to their own containers. */
+function withTokenMount(view: WorkloadStateView, object: AnyKubeObject): AnyKubeObject {
+  // The object has not been validated yet, so it may lack required fields.
+  if (object.kind !== "Pod" || !object.spec?.containers?.every(({ image }) => image)) return object;
+  const { metadata, spec } = object;
+  if (!hasApiAccess({ view }, spec)) return object;
+  const name = spec.serviceAccountName ?? "default";
+  const account = getResource(view.resources, "ServiceAccount", metadata.namespace, name)?.object;
+  return { ...object, spec: withApiAccess(spec, account) };
 }
 
 /** Deletes or evicts an object, unless a webhook refuses. */

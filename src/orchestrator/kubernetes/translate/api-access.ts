@@ -56,7 +56,10 @@ export function addApiAccess(pass: ReconcileContext, spec: PodSpec, task: TaskSp
 }
 
 /** Plain processes cannot have volumes, and the key exists once all servers are upgraded. */
-function hasApiAccess({ view }: ReconcileContext, { containers }: PodSpec): boolean {
+export function hasApiAccess(
+  { view }: Pick<ReconcileContext, "view">,
+  { containers }: PodSpec,
+): boolean {
   const isProcess = containers.some(({ image }) => isProcessImage(image));
   return !isProcess && view.cluster?.kubernetes?.accountKey !== undefined;
 }

@@ -8,6 +8,13 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { buildPodSpec, type Reply, TestApi } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
+import {
+  ADMISSION,
+  allowWithPatch,
+  buildWebhook,
+  DEFINITIONS,
+  WebhookServer,
+} from "../../../support/webhooks.ts";
 import { createServerConfig, READ, WRITE } from "../../server/cluster.ts";
 
 const ROOT = "00000000-0000-4000-8000-0000000000aa";
@@ -129,6 +136,35 @@ describe("service accounts without ACLs", { timeout: 120_000 }, () => {
       'deployments.apps "a" is forbidden: User "system:serviceaccount:bare:app" cannot get resource "deployments/scale" in API group "apps" in the namespace "bare"',
     );
     assert.deepEqual(await cluster.probe(`${token.slice(0, -4)}AAAA`, "GET /api"), [401]);
+  });
+
+  it("authorizes each path of a kubelet port by its own subresource", async () => {
+    const bearer = await cluster.createAccount("stats");
+    await cluster.grant("stats", allow("get", "nodes/stats"));
+    await cluster.bind("stats", "stats");
+    const request = { nodeId: "node", bearer, options: WRITE };
+    const decisions = (["stats", "metrics", "proxy"] as const).map((subresource) =>
+      cluster.node.backend.call("Kubelet.Authorize", { ...request, subresource }),
+    );
+    assert.deepEqual(await Promise.all(decisions), ["allowed", "forbidden", "forbidden"]);
+  });
+
+  it("shows a webhook the token's mount in a standalone pod", async () => {
+    using hooks = await WebhookServer.start();
+    const injector = hooks.serve((at) => {
+      const [first] = at("object.spec.containers") as readonly object[];
+      const value = { ...first, name: "agent" };
+      return allowWithPatch({ op: "add", path: "/spec/initContainers", value: [value] });
+    });
+    const metadata = { name: "injected", labels: { inject: "yes" } };
+    const objectSelector = { matchLabels: metadata.labels };
+    const webhooks = [buildWebhook(injector, ["pods"], { objectSelector })];
+    await cluster.api.create(`${ADMISSION}/mutatingwebhookconfigurations`, { metadata, webhooks });
+    const [path, spec] = [`${core("default")}/pods?dryRun=All`, buildPodSpec()];
+    const injected = await cluster.api.create(path, { metadata, spec });
+    assert.match(JSON.stringify(injected.at("spec.initContainers")), /io\/serviceaccount/);
+    const plain = await cluster.api.create(path, { metadata: { name: "plain" }, spec });
+    assert.equal(plain.at("spec.volumes"), undefined);
   });
 
   it("distinguishes verbs, names, subresources and namespaces", async () => {
@@ -404,6 +440,54 @@ describe("service accounts when ACLs deny by default", { timeout: 120_000 }, () 
       const headers = { "impersonate-user": `system:serviceaccount:${namespace}:app` };
       const reply = await cluster.send(tenant, "GET", "/api/v1/nodes", undefined, headers);
       assert.equal(reply.status, 403);
+    }
+  });
+
+  it("applies the rights of each kind of caller to each kind of endpoint", async () => {
+    const spec = buildPodSpec({ ports: [{ containerPort: 80 }] });
+    const unbound = await cluster.createAccount("target");
+    await cluster.api.create(`${core("target")}/pods`, { metadata: { name: "web" }, spec });
+    const createBound = async (namespace: string, role: string, scope?: string) => {
+      const token = await cluster.createAccount(namespace);
+      await cluster.bind(namespace, role, scope);
+      return token;
+    };
+    const requests = Object.entries({
+      discovery: "GET /apis",
+      pods: `GET ${core("target")}/pods`,
+      events: "GET /apis/events.k8s.io/v1/namespaces/target/events",
+      log: `GET ${core("target")}/pods/web/log`,
+      secrets: `GET ${core("target")}/secrets`,
+      exec: `GET ${core("target")}/pods/web/exec`,
+      proxy: `GET ${core("target")}/pods/web/proxy/`,
+      token: `POST ${core("target")}/serviceaccounts/app/token`,
+      kubelet: "GET /api/v1/nodes/a/proxy/metrics",
+      review: `POST ${TOKEN_REVIEWS}`,
+      definitions: `DELETE ${DEFINITIONS}/a.example.com`,
+      webhooks: `DELETE ${ADMISSION}/mutatingwebhookconfigurations/a`,
+    });
+    const reader = "discovery pods events log";
+    const writer = `${reader} secrets exec proxy token`;
+    const all = requests.map(([name]) => name).join(" ");
+    const readRules = `${own("guest")} kubernetes_namespace "target" { policy = "read" }`;
+    const callers = [
+      ["an unknown token", "unknown", ""],
+      ["an unbound account", unbound, "discovery"],
+      ["a viewing account", await createBound("viewer", "view", "target"), reader],
+      ["an editing account", await createBound("editor", "edit", "target"), writer],
+      ["an operator's account", await createBound("system", "cluster-admin"), all],
+      ["a reading tenant", await cluster.createAclToken("guest", readRules), reader],
+      ["that tenant's account", await createBound("guest", "cluster-admin"), reader],
+      ["a writing tenant", await cluster.createAclToken("target", own("target")), writer],
+      ["an operator", ROOT, all],
+    ] as const;
+    for (const [caller, token, expected] of callers) {
+      const statuses = await cluster.probe(token, ...requests.map(([, request]) => request));
+      const admitted = requests.filter((_, at) => statuses[at] !== 401 && statuses[at] !== 403);
+      assert.equal(
+        `${caller}: ${admitted.map(([name]) => name).join(" ")}`,
+        `${caller}: ${expected}`,
+      );
     }
   });
 

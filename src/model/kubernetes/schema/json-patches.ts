@@ -65,7 +65,8 @@ function relaxOperation(root: object, operation: PatchOperation): PatchOperation
   const parent: unknown = resolvePointer(root, parentPath);
   if (Array.isArray(parent) && /^-[1-9]\d*$/.test(key)) {
     const index = parent.length + Number(key) + (operation.op === "add" ? 1 : 0);
-    return index < 0 ? operation : { ...operation, path: `${parentPath}/${index}` };
+    if (index < 0) throw new StatusError(422, "Invalid", `JSON patch failed: no index ${key}`);
+    return { ...operation, path: `${parentPath}/${index}` };
   }
   if (!isUnstructuredObject(parent) || resolvePointer(root, operation.path) !== undefined)
     return operation;

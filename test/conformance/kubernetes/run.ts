@@ -15,7 +15,8 @@ const options = {
   withoutContainers: values["no-containers"] === true,
 };
 for (const name of positionals.length > 0 ? positionals : listScenarioNames()) {
-  const failures = await runScenario(readScenario(name), options);
+  const group = listScenarioNames("kvorum").includes(name) ? "kvorum" : "scenarios";
+  const failures = await runScenario(readScenario(name, group), options);
   console.log([...failures, `${name}: ${failures.length} failed`].join("\n"));
   if (failures.length > 0) process.exitCode = 1;
 }

@@ -44,15 +44,15 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
   const { metadata, spec } = job;
   const { template, parallelism = 1, backoffLimit = DEFAULT_BACKOFF_LIMIT } = spec;
   const service = findService(pass, job);
+  const stored = service?.spec.Mode.ReplicatedJob;
+  // A Job that an earlier release started keeps its rules, so that an upgrade rewrites no service.
+  const hasKubernetesRules = stored === undefined || stored.BackOff === true;
   // Keep the service's existing number of completions, because changing it would restart the job
   // run.
-  const completions =
-    service?.spec.Mode.ReplicatedJob?.TotalCompletions ??
-    spec.completions ??
-    Math.max(1, parallelism);
+  const completions = stored?.TotalCompletions ?? spec.completions ?? Math.max(1, parallelism);
   const previous = findJobOutcome(job);
   const isIndexed = spec.completionMode === "Indexed";
-  const isWorkQueue = spec.completions === undefined;
+  const isWorkQueue = hasKubernetesRules && spec.completions === undefined;
   const tasks = yield* syncService(pass, {
     object: job,
     pod: {
@@ -70,7 +70,7 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
           MaxConcurrent: Math.max(1, parallelism),
           TotalCompletions: completions,
           MaxFailures: backoffLimit,
-          BackOff: true,
+          ...(hasKubernetesRules && { BackOff: true }),
           ...(isWorkQueue && { UntilSuccess: true }),
         },
       },

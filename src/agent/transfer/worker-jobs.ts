@@ -7,6 +7,7 @@ import {
   dialLink,
   digestTree,
   discardStagedContents,
+  InvalidArchiveError,
   type LinkEndpoint,
   type LinkMessage,
   LinkPeerError,
@@ -156,6 +157,10 @@ export class WorkerJobRunner {
     await stageContents(this.#context.tree, id, async (staged) => {
       const extractor = this.#track(new TreeExtractor(staged, { keepsSetuid }));
       await extractFrom(link, extractor);
+      if (extractor.entries === 0)
+        throw new InvalidArchiveError(
+          "it has no entries, as after a failed tar; to empty the volume, pack an empty directory",
+        );
       warnings = extractor.warnings.list();
       if (readdirSync(staged.root).length === 0)
         warnings = [...warnings, "the archive has no files, so the volume is now empty"];

@@ -67,6 +67,8 @@ export class TreeExtractor {
   #unflushedBytes = 0;
   #flush: Promise<void> = Promise.resolve();
   readonly warnings = new WarningList();
+  /** The number of entries that have been extracted, including that of the root. */
+  entries = 0;
   /** The bytes of file data that have been written. */
   bytes = 0;
   /** The CRC-32 of that data, as read back from each finished file. */
@@ -90,6 +92,7 @@ export class TreeExtractor {
     this.#open.push({ path: "", attributes: statAttributes(this.#tree, "") });
     for await (const { entry, data } of readArchive(archive)) {
       await this.#extractEntry({ ...entry, ...this.#owner, path: normalizePath(entry.path) }, data);
+      this.entries += 1;
       await this.#countWritten(HOLE_BYTES);
     }
     while (this.#open.length > 0) this.#leaveDirectory();

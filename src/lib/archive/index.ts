@@ -1,4 +1,5 @@
 export { createPathPacker, unpackPath } from "./copy.ts";
+export { InvalidArchiveError } from "./entry.ts";
 export { checkFreeSpace, TreeExtractor } from "./extract.ts";
 export { loadFileCalls } from "./file-calls.ts";
 export { FILE_SET_ROOT, type FileSet, packFileSet, readFileSet } from "./file-set.ts";

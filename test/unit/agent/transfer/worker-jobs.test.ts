@@ -58,8 +58,19 @@ describe("a volume worker", { concurrency: true }, () => {
     const tree = scratch.createTree("tree", "touch old");
     const job = new Job("a", tree, { kind: "stage", id: "1", keepsSetuid: false });
     using link = await dialLink(await job.getEndpoint());
-    await link.sendArchive(toChunks(Buffer.alloc(10_240)));
+    await link.sendArchive(toChunks(runIn(scratch.createTree("empty"), "tar c .")));
     assert.match((await job.result)?.warnings?.join() ?? "", /has no files/);
+  });
+
+  it("refuses the output of a failed tar, and keeps the files", async () => {
+    using scratch = new Scratch();
+    const tree = scratch.createTree("tree", "touch old");
+    const job = new Job("a", tree, { kind: "stage", id: "1", keepsSetuid: false });
+    using link = await dialLink(await job.getEndpoint());
+    const output = runIn(tree, "tar c missing 2> /dev/null || true");
+    await assert.rejects(link.sendArchive(toChunks(output)), /no entries/);
+    assert.match((await job.result)?.error ?? "", /no entries/);
+    assert.equal(runIn(tree, "ls -A").toString(), "old\n");
   });
 
   it("stages nothing if the sender disconnects, even after a whole archive", async () => {

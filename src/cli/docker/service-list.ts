@@ -37,8 +37,9 @@ export function printServices(
   call: Parameters<DockerCommand["run"]>[0],
   services: readonly EngineService[],
 ): void {
-  // Docker and older servers report no state.
-  const hasState = services.some(({ Condition }) => Condition !== undefined);
+  // Docker and older servers report no state, and scripts rely on the ports being the last column.
+  const hasState =
+    process.stdout.isTTY && services.some(({ Condition }) => Condition !== undefined);
   printList(call, services.map(serviceRow).sort(byName), hasState ? LISTING_WITH_STATE : LISTING);
 }
 

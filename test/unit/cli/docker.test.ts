@@ -179,6 +179,18 @@ describe("Docker-style commands", () => {
     assert.equal(table.out, "NAME      REPLICAS\nweb       1/2\n");
   });
 
+  it("add a service's state to the columns only on a terminal", async (t) => {
+    const request = "GET /v1/engine/services?condition=1&status=true";
+    const exchange = { request, answer: JSON.stringify([{ ...SERVICE, Condition: "degraded" }]) };
+    await using agent = await ScriptedAgent.start([exchange, exchange]);
+    const { isTTY } = process.stdout;
+    t.after(() => Reflect.set(process.stdout, "isTTY", isTTY));
+    process.stdout.isTTY = false;
+    assert.match((await kvorum(["service", "ls"], { env: agent.env })).out, /PORTS\n.*tcp\n$/);
+    process.stdout.isTTY = true;
+    assert.match((await kvorum(["service", "ls"], { env: agent.env })).out, /STATE\n.*degraded\n$/);
+  });
+
   it("use Docker's exit codes and error messages", async () => {
     const flag = await kvorum(["service", "create", "--nosuch"]);
     assert.deepEqual(

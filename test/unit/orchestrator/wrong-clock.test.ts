@@ -127,13 +127,13 @@ describe("after a clock that was ahead is corrected", () => {
       await skip(swarm, 20_000);
     };
     const getReasons = (): unknown =>
-      swarm.get("Job", "work")?.status?.conditions?.map(({ reason }) => reason);
+      swarm.get("Job", "work")?.status?.conditions?.map(({ type, reason }) => `${type}: ${reason}`);
     for (const offsetMs of [0, AHEAD_MS, 0]) await jump(offsetMs);
     assert.equal(getReasons(), undefined);
 
     await skip(swarm, 50_000);
     for (const offsetMs of [AHEAD_MS, 0]) await jump(offsetMs);
-    assert.deepEqual(getReasons(), ["DeadlineExceeded"]);
+    assert.deepEqual(getReasons(), ["FailureTarget: DeadlineExceeded", "Failed: DeadlineExceeded"]);
     await skip(swarm, 50_000);
     assert.deepEqual(swarm.names("Job"), []);
   });

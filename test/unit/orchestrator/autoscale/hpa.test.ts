@@ -135,7 +135,7 @@ describe("a HorizontalPodAutoscaler", () => {
     swarm.apply(KIND, "web", buildHpa("Deployment", { metrics, behavior }));
     assert.match(
       listWarnings(swarm.get(KIND, "web") ?? assert.fail("no autoscaler")).join("\n"),
-      /^spec\.metrics\[1\]: .* never scales down$/,
+      /^spec\.metrics\[1\]: .* never scales down$/m,
     );
     await runLoad(swarm, 0.5, 40);
     await runLoad(swarm, 0, 60);

@@ -12,11 +12,13 @@ import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { cli, withLogs } from "./upgrade-support.ts";
 
-const ARCHIVE = join(ROOT, "test", "fixtures", "stored", "format-4.tar.gz");
+const FIXTURES = join(ROOT, "test", "fixtures", "stored");
 /** The address in the stored certificates and Raft configuration. */
 const ADDRESS = "10.77.0.1";
 const SHOP = "/apis/apps/v1/namespaces/shop";
 const MARKER = buildDeployment("marker", buildPodSpec(), { replicas: 0 });
+/** The upgrade adds this to every namespace. */
+const ADDED_CONFIG_MAP = "kube-root-ca.crt";
 /** Fields that change because the server has no engine and runs no containers. */
 const VOLATILE = new Set([
   ...["status", "resourceVersion", "managedFields"],
@@ -52,11 +54,13 @@ const omitInheritance = (value: unknown): unknown =>
   );
 
 async function withArchive(
+  format: number,
   member: string,
   body: (server: ServerProcess, expected: Expected) => Promise<void>,
 ): Promise<void> {
   const directory = createTempDirectory("stored");
-  execFileSync("tar", ["-xzf", ARCHIVE, "-C", directory, "expected.json", member]);
+  const archive = join(FIXTURES, `format-${format}.tar.gz`);
+  execFileSync("tar", ["-xzf", archive, "-C", directory, "expected.json", member]);
   const expected = JSON.parse(readFileSync(join(directory, "expected.json"), "utf8")) as Expected;
   const config = { server: undefined, engine: "none" };
   const options = { program: PROGRAM, name: "keeper", address: ADDRESS, directory, config };
@@ -89,7 +93,10 @@ async function checkWorkloads(
   await kubernetes.send("DELETE", `${APPS}/deployments/marker`);
   for (const [path, items] of Object.entries(expected.kubernetes)) {
     const list = await kubernetes.send("GET", path);
-    assert.deepEqual(omitVolatile(list.at("items")), omitVolatile(migrate(path, items)), path);
+    const stored = (list.at("items") as { metadata: { name: string } }[]).filter(
+      ({ metadata }) => metadata.name !== ADDED_CONFIG_MAP,
+    );
+    assert.deepEqual(omitVolatile(stored), omitVolatile(migrate(path, items)), path);
   }
   await until("the marker's service is gone", async () => {
     const { body } = await server.api.request("GET", "/v1/engine/services");
@@ -110,20 +117,22 @@ async function checkWorkloads(
 }
 
 inNamespace(
-  "opens the workloads stored in data format 4",
+  "opens the workloads stored in data formats 4 and 5",
   { file: import.meta.url, tools: [] },
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    it("loads the data directory, and migrates only its volumes", () =>
-      withArchive("data", checkWorkloads));
+    for (const format of [4, 5]) {
+      it(`loads a data directory of format ${format}, and migrates only its volumes`, () =>
+        withArchive(format, "data", checkWorkloads));
 
-    it("restores the backup into a new cluster", () =>
-      withArchive("backup.snap", async (server, expected) => {
-        const output = await cli(PROGRAM, server, "init");
-        server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
-        await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
-        await checkWorkloads(server, expected, omitInheritance);
-      }));
+      it(`restores a backup of format ${format} into a new cluster`, () =>
+        withArchive(format, "backup.snap", async (server, expected) => {
+          const output = await cli(PROGRAM, server, "init");
+          server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output);
+          await cli(PROGRAM, server, "snapshot", "restore", join(server.directory, "backup.snap"));
+          await checkWorkloads(server, expected, omitInheritance);
+        }));
+    }
   },
 );

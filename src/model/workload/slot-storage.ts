@@ -89,7 +89,8 @@ export function listSlotStorageTemplates(
 ): readonly SlotStorage[] {
   const { storage } = getTaskView(task.spec);
   const { Name, Labels } = service.spec;
-  if (storage.length === 0 && service.imageVolumes === undefined) return NO_STORAGE;
+  const hasMounts = storage.some((one) => "mount" in one);
+  if (!hasMounts && service.imageVolumes === undefined) return NO_STORAGE;
   const isCompose = hasComposeStorage(service);
   const objectNames = storage.flatMap((one) => (one.kind === "persistent" ? [one.volumeName] : []));
   const toAnonymous = (target: string): SlotStorage => {

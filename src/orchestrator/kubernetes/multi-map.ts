@@ -1,10 +1,11 @@
 const NONE: readonly string[] = [];
+const SHARD_COUNT = 61;
 
 /** Maps strings to sets of strings. */
 export class MultiMap {
   /**
-   * The entries, sharded by the last character of the key, because growing one `Map` of a million
-   * keys would block the event loop. Most keys have one value, which is stored without a `Set`.
+   * The entries, sharded by a hash of the key, because growing one `Map` of a million keys would
+   * block the event loop. Most keys have one value, which is stored without a `Set`.
    */
   readonly #shards = new Map<number, Map<string, string | Set<string>>>();
 
@@ -34,11 +35,13 @@ export class MultiMap {
   }
 
   #getShard(key: string): Map<string, string | Set<string>> {
-    const last = key.charCodeAt(key.length - 1);
-    let shard = this.#shards.get(last);
+    let hash = 0;
+    for (let at = 0; at < key.length; at++) hash = (Math.imul(hash, 31) + key.charCodeAt(at)) | 0;
+    const position = (hash >>> 1) % SHARD_COUNT;
+    let shard = this.#shards.get(position);
     if (shard === undefined) {
       shard = new Map();
-      this.#shards.set(last, shard);
+      this.#shards.set(position, shard);
     }
     return shard;
   }

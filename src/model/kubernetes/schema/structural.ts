@@ -30,6 +30,7 @@ const ANY_TYPE: ValueType = {
 };
 
 const compiled = new WeakMap<DefinitionVersion, StructType>();
+const defaultedFields = new WeakMap<JsonSchema, readonly [string, JsonSchema][]>();
 
 export function getVersionSchema({ schema }: DefinitionVersion): JsonSchema {
   return schema?.openAPIV3Schema ?? ANY_SCHEMA;
@@ -67,6 +68,14 @@ export function getFieldSchema(schema: JsonSchema, key: string): JsonSchema | un
 /** Returns a schema's default, with the defaults of its own fields. */
 export function pruneDefault(schema: JsonSchema): unknown {
   return new Pruner(false).prune(schema.default, schema, "");
+}
+
+function listDefaultedFields(schema: JsonSchema): readonly [string, JsonSchema][] {
+  const fields =
+    defaultedFields.get(schema) ??
+    Object.entries(schema.properties ?? {}).filter(([, field]) => (field.default ?? null) !== null);
+  defaultedFields.set(schema, fields);
+  return fields;
 }
 
 function compileType(schema: JsonSchema): ValueType {
@@ -164,9 +173,8 @@ class Pruner {
       } else if (value !== null || child.nullable)
         fields.set(key, this.prune(value, child, prefix + key));
     }
-    for (const [key, child] of this.#partial ? [] : Object.entries(schema.properties ?? {}))
-      if (child.default !== undefined && child.default !== null && !fields.has(key))
-        fields.set(key, pruneDefault(child));
+    for (const [key, child] of this.#partial ? [] : listDefaultedFields(schema))
+      if (!fields.has(key)) fields.set(key, pruneDefault(child));
     return Object.fromEntries(fields);
   }
 }

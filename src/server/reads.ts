@@ -1,6 +1,6 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
-import type { Clock } from "../lib/platform/index.ts";
+import { type Clock, deferListStep, getListBudget } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { type MaybeAsync, SyncFuture } from "../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
@@ -102,10 +102,12 @@ export class ReadRouter {
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     this.#deps.metrics.query.add(1);
+    const call = this.#prepareRead(method, request, onCancel, forwarded);
+    const response = this.#mustDefer(method, call.options)
+      ? deferListStep(this.#deps.clock, () => this.#route(call))
+      : this.#route(call);
     // The cast is safe because the value comes from this method's own handler.
-    return this.#route(this.#prepareRead(method, request, onCancel, forwarded)) as Promise<
-      MethodResponse<M>
-    >;
+    return response as Promise<MethodResponse<M>>;
   }
 
   /**
@@ -122,7 +124,8 @@ export class ReadRouter {
     const { consistency } = options;
     if (
       consistency === "consistent" ||
-      (consistency === "stale" ? !this.#freshEnough(options) : !this.#holdsLease())
+      (consistency === "stale" ? !this.#freshEnough(options) : !this.#holdsLease()) ||
+      this.#mustDefer(method, options)
     )
       return undefined;
     const call = this.#prepareRead(method, request, onCancel, false);
@@ -257,6 +260,11 @@ export class ReadRouter {
     return readLargeList(large, this.#deps.state, this.#deps.streams);
   }
 
+  /** Returns true if the read is a list that does not block, and this tick has no time for it. */
+  #mustDefer(method: ReadMethodName, { minIndex }: ReadOptions): boolean {
+    return minIndex === 0 && isPagedMethod(method) && !getListBudget(this.#deps.clock).hasTime();
+  }
+
   /** Returns true if this server is the leader and holds the lease. */
   #holdsLease(): boolean {
     return this.#deps.leadership.isLeader && this.#deps.raft.holdsLease();
@@ -326,6 +334,9 @@ export class ReadRouter {
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
     const consistent = options.consistency === "consistent";
     await this.confirmLeadership(consistent);
+    // Reads that were forwarded or confirmed together all continue here in one tick.
+    if (this.#mustDefer(call.method, options))
+      await deferListStep(this.#deps.clock, () => undefined);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
     if (result === undefined) {
       result = await this.#wait(call, options, onCancel, "leadership").promise();

@@ -1,4 +1,4 @@
-import { type Clock, streamPages } from "../../lib/platform/index.ts";
+import { type Clock, streamPages, waitForTimeSlice } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   mapPages,
@@ -83,6 +83,8 @@ export class ResourceClient {
   /** Lists the matching objects from one view of the store. The caller must dispose of `pages`. */
   async list({ target, matches, after = "" }: ObjectSelector, clock: Clock): Promise<ObjectList> {
     const options = { ...this.#options, acceptsPages: true };
+    // Informers list all at once, and must not use up the time for the store's own lists.
+    await waitForTimeSlice(clock);
     const { value, more } = await explainDenial(target, "read", async () =>
       this.#backend.call("Kubernetes.List", { target, after, options }),
     );

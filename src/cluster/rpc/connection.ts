@@ -1,4 +1,9 @@
-import type { Connection, ConnectionHandlers, TlsPeer } from "../../lib/platform/index.ts";
+import {
+  type Connection,
+  type ConnectionHandlers,
+  getListBudget,
+  type TlsPeer,
+} from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
@@ -24,7 +29,7 @@ import { IncomingCalls } from "./incoming-calls.ts";
 import * as limits from "./limits.ts";
 import { type CallOptions, getOverloadReason, OutgoingCalls } from "./outgoing-calls.ts";
 import { ConnectionLostError } from "./remote-error.ts";
-import { ReplyReader } from "./replies.ts";
+import { ReplyReader, readReplyHeader } from "./replies.ts";
 import { getServerCertificateName, TLS_REQUIRED_MESSAGE, verifyServerPeer } from "./security.ts";
 import { RpcSendQueue } from "./send-queue.ts";
 import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
@@ -294,11 +299,17 @@ export class RpcConnection {
     else if (kind === FRAME_KIND.raft) this.#onRaftMessage(body, this.#hello.id);
     else if (kind === FRAME_KIND.dataUp || kind === FRAME_KIND.dataDown)
       dispatchDataFrame(this.#frameTargets, kind, body);
-    else
-      this.#onControlFrame(
-        kind,
-        kind === FRAME_KIND.reply ? this.#replies.read(body) : decodeMsgpack(body, true),
-      );
+    else if (kind !== FRAME_KIND.reply) this.#onControlFrame(kind, decodeMsgpack(body, true));
+    else if (!this.#deferReply(body)) this.#onControlFrame(kind, this.#replies.read(body));
+  }
+
+  /** Postpones decoding a large reply if this tick has no time left. Returns whether it did. */
+  #deferReply(body: Buffer): boolean {
+    if (body.length < limits.MIN_DEFERRED_REPLY_BYTES || getListBudget(this.#host.clock).hasTime())
+      return false;
+    const header = readReplyHeader(body);
+    const decode = (): unknown => expectFrameArray(this.#replies.read(body))[1];
+    return header !== undefined && this.#calls.deferReply(header, decode);
   }
 
   /** Accepts Raft messages only from servers of this cluster. */

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { type Clock, getListBudget, type Logger } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/background.ts";
@@ -94,7 +94,8 @@ export class IncomingCalls {
       (value) => {
         markActivity("rpc", method);
         const more = getMorePages(value);
-        if (more === undefined || !isPagedMethod(method)) this.#respond(id, value);
+        if (!isPagedMethod(method)) this.#respond(id, value);
+        else if (more === undefined) this.#respondWithList(id, value);
         else if (!this.#cancels.has(id)) more[Symbol.dispose]();
         else
           runInBackground(
@@ -106,6 +107,12 @@ export class IncomingCalls {
       },
       (error: unknown) => this.#fail(id, error),
     );
+  }
+
+  #respondWithList(id: number, value: unknown): void {
+    const budget = getListBudget(this.#options.clock);
+    if (budget.hasTime()) this.#respond(id, value);
+    else budget.defer(() => this.#respond(id, value));
   }
 
   async #respondInPages(id: number, response: object, more: PageStream<unknown>): Promise<void> {

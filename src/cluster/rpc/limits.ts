@@ -81,3 +81,6 @@ export const PROTOCOL_ERROR_LOG_MAX_HOSTS = 256;
 
 /** Maximum deadlines that fire in one event-loop tick, so that a mass expiry is not a stall. */
 export const MAX_DEADLINES_PER_TICK = 256;
+
+/** A smaller reply is decoded at once, so that the reply to a write never waits behind lists. */
+export const MIN_DEFERRED_REPLY_BYTES = 16 * 1024;

@@ -1,4 +1,4 @@
-import type { Clock } from "../../lib/platform/index.ts";
+import { type Clock, deferListStep } from "../../lib/platform/index.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { isPagedMethod, type MethodName, type StreamingRpcMethods } from "../../model/index.ts";
@@ -7,6 +7,7 @@ import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
 import { IncomingPages } from "./pages.ts";
 import { decodeError } from "./remote-error.ts";
+import type { ReplyHeader } from "./replies.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
 import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 import { IncomingStream, OutgoingStream } from "./stream.ts";
@@ -123,6 +124,22 @@ export class OutgoingCalls {
     if (call === undefined && hasMore) this.#cancel(id);
     else if (call === undefined) this.#downloads.get(id)?.resolve(value);
     else call.resolve(hasMore ? { ...(value as object), more: this.#expectPages(id) } : value);
+  }
+
+  /** Handles a reply by decoding it in a later tick. Returns false if no call waits for it. */
+  deferReply({ id, hasMore }: ReplyHeader, decode: () => unknown): boolean {
+    const call = this.#take(id);
+    if (call === undefined) return false;
+    // The following pages can arrive before the reply is decoded.
+    const more = hasMore ? this.#expectPages(id) : undefined;
+    deferListStep(this.#clock, decode).then(
+      (value) => call.resolve(more === undefined ? value : { ...(value as object), more }),
+      (error: Error) => {
+        more?.[Symbol.dispose]();
+        call.reject(error);
+      },
+    );
+    return true;
   }
 
   page(id: number, encoded: Uint8Array): void {

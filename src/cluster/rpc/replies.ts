@@ -2,6 +2,15 @@ import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { encodeMessage } from "./frames.ts";
 import { MAX_FRAME_BYTES } from "./limits.ts";
 
+/** The first byte of `[id, value]`, and of `[id, value, true]`, which announces more pages. */
+const WHOLE_REPLY = 0x92;
+const PAGED_REPLY = 0x93;
+
+export interface ReplyHeader {
+  readonly id: number;
+  readonly hasMore: boolean;
+}
+
 /** A response value and its encoding, without the call ID. */
 interface Reply {
   readonly value: unknown;
@@ -40,7 +49,7 @@ export class ReplyReader {
       from !== undefined &&
       this.#last.bytes.equals(body.subarray(from))
     ) {
-      return [from === 2 ? body[1] : body.readUIntBE(2, from - 2), this.#last.value];
+      return [readCallId(body, from), this.#last.value];
     }
     const fields = decodeMsgpack(body);
     this.#last = Array.isArray(fields) ? toCachedReply(body, fields[1]) : undefined;
@@ -64,12 +73,21 @@ function toCachedReply(encoded: Buffer, value: unknown): Reply | undefined {
     : { value, bytes: encoded.subarray(from) };
 }
 
-/**
- * Returns the offset of the value in an encoded `[id, value]` pair whose ID has at most 32 bits.
- */
-function getValueOffset(body: Buffer): number | undefined {
+/** Reads a reply without decoding its value. Returns `undefined` for an unknown form. */
+export function readReplyHeader(body: Buffer): ReplyHeader | undefined {
+  const hasMore = body[0] === PAGED_REPLY;
+  const from = getValueOffset(body, hasMore ? PAGED_REPLY : WHOLE_REPLY);
+  return from === undefined ? undefined : { id: readCallId(body, from), hasMore };
+}
+
+function readCallId(body: Buffer, valueOffset: number): number {
+  return valueOffset === 2 ? body.readUInt8(1) : body.readUIntBE(2, valueOffset - 2);
+}
+
+/** Returns the offset of the value in a reply of this form whose ID has at most 32 bits. */
+function getValueOffset(body: Buffer, form: number = WHOLE_REPLY): number | undefined {
   const [list = 0, first = 0] = body;
-  if (list !== 0x92) return undefined;
+  if (list !== form) return undefined;
   if (first < 0x80) return 2;
   const bytes = { 204: 1, 205: 2, 206: 4 }[first];
   return bytes === undefined ? undefined : 2 + bytes;

@@ -19,7 +19,7 @@ import { listRbacWarnings } from "./rbac-warnings.ts";
 import { getObject, listObjects } from "./read.ts";
 import { type ApiRequest, parseBoolQueryParam } from "./request.ts";
 import { POD_STREAM_SUBRESOURCES } from "./resources.ts";
-import { createMethodNotAllowedError, parseRoute } from "./route.ts";
+import { checkWritable, createMethodNotAllowedError, parseRoute } from "./route.ts";
 import { ServerMetrics } from "./server-metrics.ts";
 import { toFailureStatus } from "./status.ts";
 import { WatchServer } from "./watch.ts";
@@ -116,6 +116,7 @@ async function handle(
   }
   if (isMetricsPath(path)) return readMetrics({ http, query, client, clock: options.clock });
   const route = parseRoute(path, rows);
+  checkWritable(route, method);
   warnings.push(...listDeprecationWarnings(route.resource));
   client.onWarning = (message) => warnings.push(message);
   convertCustomObjects(client, route);

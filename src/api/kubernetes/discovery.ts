@@ -162,7 +162,8 @@ function listResources(groupVersion: string): object {
   return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources };
 }
 
-function describeResource({ kind, view, subresources, custom }: ServedResource): readonly object[] {
+function describeResource(resource: ServedResource): readonly object[] {
+  const { kind, view, subresources, custom, isReadOnly } = resource;
   const { plural, namespaced } = getResourceInfo(kind);
   const shortName = SHORT_NAMES[kind];
   const main = {
@@ -173,6 +174,7 @@ function describeResource({ kind, view, subresources, custom }: ServedResource):
     shortNames: custom?.names.shortNames,
     categories: custom?.names.categories,
     verbs: VERBS.filter((verb) => kind !== "Namespace" || verb !== "deletecollection"),
+    ...(isReadOnly && { verbs: ["get", "list", "watch"] }),
     ...(shortName !== undefined && { shortNames: shortName.split(" ") }),
     ...(CATEGORY_ALL.includes(kind) && { categories: ["all"] }),
   };

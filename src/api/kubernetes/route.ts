@@ -44,6 +44,14 @@ export function parseRoute(path: string, rows?: TreeView<ResourceRow>): Resource
   return { target: { kind: resource.kind, namespace, name }, resource, subresource, view };
 }
 
+/** Throws for a write to a kind that never has objects. A deletion gets 404, as Helm expects. */
+export function checkWritable({ resource, view }: ResourceRoute, method: string): void {
+  if (resource.isReadOnly !== true || method === "GET") return;
+  if (method === "DELETE") throw createPathNotFoundError();
+  const message = `Kvorum does not support ${view.kind} objects; remove them from the manifest`;
+  throw new StatusError(405, "MethodNotAllowed", message);
+}
+
 export function createMethodNotAllowedError(): StatusError {
   const message = "the server does not allow this method on the requested resource";
   return new StatusError(405, "MethodNotAllowed", message);

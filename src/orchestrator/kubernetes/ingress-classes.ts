@@ -1,5 +1,7 @@
+import { listResources } from "../../model/index.ts";
 import type { Ingress, IngressClass } from "../../model/kubernetes/index.ts";
 import type { Labels } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { recordWarning } from "./events.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { validateDnsSubdomain } from "./registry/validation/names.ts";
@@ -41,6 +43,16 @@ export function admitIngressClass(pass: ReconcileContext, ingress: Ingress): Lab
   const message = `This Ingress is not served, because no IngressClass is named ${name}. To serve the class on every node, an operator can create one with the controller ${INGRESS_CONTROLLER}`;
   recordWarning(pass, ingress, "UnknownClass", message);
   return undefined;
+}
+
+/** Stores another controller's default class in a new Ingress, which it might otherwise ignore. */
+export function withForeignDefaultClass(ingress: Ingress, view: WorkloadStateView): Ingress {
+  if (ingress.metadata.annotations?.[CLASS_ANNOTATION] !== undefined) return ingress;
+  const found = listResources(view.resources, "IngressClass").find(
+    ({ object }) => object.metadata.annotations?.[DEFAULT_CLASS_ANNOTATION] === "true",
+  )?.object;
+  if (found === undefined || found.spec?.controller === INGRESS_CONTROLLER) return ingress;
+  return { ...ingress, spec: { ingressClassName: found.metadata.name, ...ingress.spec } };
 }
 
 /** Returns the default class that Kubernetes would have assigned when the Ingress was created. */

@@ -21,6 +21,7 @@ import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { markExternalClass } from "../external-provisioners.ts";
+import { withForeignDefaultClass } from "../ingress-classes.ts";
 import type { RegistryContext } from "./context.ts";
 
 /** Metadata that only the server sets. */
@@ -68,6 +69,8 @@ export function prepareCreate(
   };
   const object = withStatus({ ...input, metadata }, buildInitialStatus(input));
   switch (object.kind) {
+    case "Ingress":
+      return withForeignDefaultClass(object, view);
     case "Job":
       return withJobSelector(object);
     case "PersistentVolumeClaim":

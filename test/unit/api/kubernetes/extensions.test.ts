@@ -278,3 +278,44 @@ describe("admission webhooks", () => {
     await until("the pod exists", async () => (await listItems(path)).length === 1);
   });
 });
+
+describe("the controllers of charts", () => {
+  it("can discover, list and watch APIService, but not write it", async () => {
+    const path = "/apis/apiregistration.k8s.io/v1";
+    assert.match(JSON.stringify((await api.send("GET", path)).body), /"get","list","watch"/);
+    const list = await api.send("GET", `${path}/apiservices`);
+    assert.deepEqual([list.at("kind"), list.at("items")], ["APIServiceList", []]);
+    const initial = "sendInitialEvents=true&resourceVersionMatch=NotOlderThan";
+    const next = await api.watch(`${path}/apiservices`, `${initial}&allowWatchBookmarks=true`);
+    assert.equal(await next(), "BOOKMARK");
+    const write = await api.send("POST", `${path}/apiservices`, { metadata: { name: "v1.a.io" } });
+    assert.match(String(write.at("message")), /does not support APIService/);
+  });
+
+  it("find their default class in a new Ingress", async () => {
+    const path = "/apis/networking.k8s.io/v1";
+    const annotations = { "ingressclass.kubernetes.io/is-default-class": "true" };
+    await api.create(`${path}/ingressclasses`, {
+      metadata: { name: "nginx", annotations },
+      spec: { controller: "k8s.io/ingress-nginx" },
+    });
+    const ingress = await api.create(`${path}/namespaces/default/ingresses`, {
+      metadata: { name: "web" },
+      spec: { defaultBackend: { service: { name: "web", port: { number: 80 } } } },
+    });
+    assert.equal(ingress.at("spec.ingressClassName"), "nginx");
+  });
+
+  it("provision a storage class only if it names a provisioner in the cluster", async () => {
+    const metadata = { name: "files", annotations: { "meta.helm.sh/release-name": "files" } };
+    const isExternal = async (provisioner: string): Promise<boolean> => {
+      const path = "/apis/storage.k8s.io/v1/storageclasses?dryRun=All";
+      const created = await api.create(path, { metadata, provisioner });
+      return (
+        "kvorum.io/external-provisioner" in toObjectOrEmpty(created.at("metadata.annotations"))
+      );
+    };
+    assert.equal(await isExternal("cluster.local/files"), true);
+    assert.equal(await isExternal("ebs.csi.aws.com"), false);
+  });
+});

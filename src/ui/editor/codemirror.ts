@@ -32,6 +32,33 @@ const THEME = EditorView.theme({
 /** Marks a change that the page made, which must not be reported back to it. */
 const EXTERNAL_CHANGE = Annotation.define<true>();
 
+/**
+ * Replaces selected text in place of the browser. Chromium would keep the color of that text in a
+ * `style` attribute, which the content security policy forbids.
+ */
+const TYPE_OVER_SELECTION = EditorView.domEventHandlers({
+  beforeinput(event, view) {
+    if (event.inputType !== "insertText" || event.data === null || view.state.readOnly)
+      return false;
+    // Only Chromium has this method on a shadow root.
+    const selection = (view.root as Partial<Document>).getSelection?.();
+    const range = selection?.rangeCount ? selection.getRangeAt(0) : undefined;
+    if (range === undefined || range.collapsed) return false;
+    // The editor's selection covers lines that are not rendered, but can lag behind the browser's.
+    if (view.state.selection.main.empty) {
+      const anchor = view.posAtDOM(range.startContainer, range.startOffset);
+      view.dispatch({
+        selection: { anchor, head: view.posAtDOM(range.endContainer, range.endOffset) },
+      });
+    }
+    view.dispatch(view.state.replaceSelection(event.data), {
+      userEvent: "input.type",
+      scrollIntoView: true,
+    });
+    return true;
+  },
+});
+
 export interface EditorOptions {
   readonly label: string;
   readonly language: EditorLanguage;
@@ -59,6 +86,7 @@ export function createEditor(host: Element, { label, language, onChange }: Edito
     parent: root,
     extensions: [
       THEME,
+      TYPE_OVER_SELECTION,
       LANGUAGES[language](),
       syntaxHighlighting(HIGHLIGHT_STYLE),
       lineNumbers(),

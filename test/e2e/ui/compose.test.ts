@@ -6,6 +6,7 @@ import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import type { Page } from "playwright-core";
 import { PROGRAM } from "../../support/programs.ts";
+import { until } from "../../support/until.ts";
 import { assertAccessible } from "./accessibility.ts";
 import { DevAgent, tabTo, useBrowser } from "./fixture.ts";
 
@@ -136,7 +137,9 @@ describe("the routes that deploy a Compose file", { timeout: 300_000 }, () => {
     return { status: response.status, text: await response.text() };
   };
   const createToken = async (Name: string, Rules: string): Promise<string> => {
-    await agent.call("PUT", "acl/policy", { Name, Rules }, ROOT);
+    await until("ACLs are initialized", () =>
+      agent.call("PUT", "acl/policy", { Name, Rules }, ROOT),
+    );
     return JSON.parse(await agent.call("PUT", "acl/token", { Policies: [{ Name }] }, ROOT))
       .SecretID;
   };

@@ -29,11 +29,18 @@ const UI_SAMPLES: Readonly<Record<string, readonly [query: string, total: number
   keys: ["search=k/0", KEYS],
   tasks: ["sort=name", ROWS],
   deployments: ["search=web", ROWS],
+  kubernetes: ["kind=ConfigMap", ROWS + 1],
   // These two lists read the catalog, whose pages `routes.test.ts` covers.
   instances: ["under=web", 0],
   nodes: ["search=none", 2],
   services: ["status=none", 1],
 };
+
+/**
+ * The lists that come from a query on the leader. `volumes.test.ts` covers their pages, except for
+ * applications, which have one short row each.
+ */
+const QUERIED_LISTS = "applications volumes routes secrets configs networks kinds".split(" ");
 
 describe("a large list of workloads, read through a follower", () => {
   const scope = new Scope();
@@ -118,7 +125,7 @@ describe("a large list of workloads, read through a follower", () => {
     assert.ok(JSON.stringify(listed) === JSON.stringify(value));
   });
 
-  for (const name of Object.keys(UI_LISTS))
+  for (const name of Object.keys(UI_LISTS).filter((list) => !QUERIED_LISTS.includes(list)))
     it(`is counted in the UI list of ${name}`, async () => {
       const [query, total] = UI_SAMPLES[name] ?? assert.fail("the list has no sample");
       const calls = mock.method(follower.backend, "call");

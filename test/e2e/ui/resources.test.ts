@@ -180,13 +180,14 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     for (const name of [/Broken old.example.com.*expired/, /Warning fresh.example/, /8099.tcp/])
       await page.getByRole("link", { name }).waitFor();
     await assertAccessible(page);
-    await page.getByRole("link", { name: /good.example.com.api TLS until .+, by Test CA/ }).click();
+    await page.getByRole("link", { name: /good.example.com.api TLS until .+, by good/ }).click();
     await page.getByText("10.0.0.0/8").waitFor();
     await page.getByText("has no effect, because the route good").waitFor();
-    await page.getByText("The certificate does not name this host").waitFor();
     await assertAccessible(page);
     await page.getByRole("link", { name: "good", exact: true }).click();
     await page.getByRole("link", { name: "good.example.com" }).waitFor();
+    await goTo(page, "routes/old.example.com");
+    await page.getByText("The certificate does not name this host").waitFor();
     await goTo(page, "routes/fresh.example.com");
     await page.getByText("Next attempt").waitFor();
     await page.evaluate('localStorage.setItem("language", "ru")');

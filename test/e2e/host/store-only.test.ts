@@ -24,6 +24,22 @@ const PASSIVE_PATHS = [
 ];
 const WORKLOAD_WORDS =
   /swarm|orchestrat|overlay|engine|docker|kubernetes|usage|traffic|runner|new nodes|:53\b/i;
+/** Text from the API, its schemas, RBAC, the controllers and the kubelet. */
+const KUBERNETES_MARKERS = [
+  "APIGroupDiscoveryList",
+  "awsElasticBlockStore",
+  "RBAC: allowed by",
+  "system:auth-delegator",
+  "machine_cpu_cores",
+];
+/** Appends the source of each chunk that an agent compiles to the file `$COMPILED`. */
+const CHUNK_RECORDER = `const vm = require("node:vm");
+  vm.Script = class extends vm.Script {
+    constructor(source, options) {
+      super(source, options);
+      require("node:fs").appendFileSync(process.env.COMPILED, source);
+    }
+  };`;
 
 inNamespace(
   "agents serve only the store until workloads are needed",
@@ -41,7 +57,7 @@ function defineTests(): void {
     socket.destroy();
   });
 
-  function start(flags: readonly string[], config: object = {}): ServerProcess {
+  function start(flags: readonly string[], config: object = {}, env = {}): ServerProcess {
     count += 1;
     const name = `a${count}`;
     const agent = new ServerProcess({
@@ -51,7 +67,7 @@ function defineTests(): void {
       directory: join(directory, name),
       config: { performance: { raft_multiplier: 1 }, ...config },
       flags,
-      env: { DOCKER_HOST: "", TMPDIR: join(directory, name) },
+      env: { DOCKER_HOST: "", TMPDIR: join(directory, name), ...env },
     });
     agents.push(agent);
     agent.start();
@@ -161,6 +177,23 @@ function defineTests(): void {
     const agent = await startDev();
     await agent.api.json("PUT", "/v1/kubernetes/credentials");
     assert(listPorts(agent).includes(6443));
+  });
+
+  it("loads the Kubernetes modules only for that request, even if services run", async () => {
+    const [recorder, compiled] = [join(directory, "record.cjs"), join(directory, "compiled")];
+    writeFileSync(recorder, CHUNK_RECORDER);
+    const env = { NODE_OPTIONS: `--require=${recorder}`, COMPILED: compiled };
+    const agent = start(["-dev", "-engine=none"], { data_dir: undefined }, env);
+    await waitForCatalog(agent, 1);
+    await kvorum(agent, "service", "create", "--name=web", "process", "sleep", "602");
+    const listLoaded = (): readonly string[] => {
+      // The bundler wraps long lines, even inside strings.
+      const source = readFileSync(compiled, "utf8").replaceAll("\\\n", "");
+      return KUBERNETES_MARKERS.filter((marker) => source.includes(marker));
+    };
+    assert.deepEqual(listLoaded(), []);
+    await agent.api.json("PUT", "/v1/kubernetes/credentials");
+    await until("all are loaded", () => listLoaded().length === KUBERNETES_MARKERS.length);
   });
 
   it("stays inactive for callers that may not list nodes", async () => {

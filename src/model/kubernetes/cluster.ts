@@ -11,7 +11,10 @@ import type { NfsVolumeSource, NodeSelector, ResourceList, ResourceRequirements 
 
 export interface Namespace extends KubeObject<"Namespace"> {
   readonly spec?: { readonly finalizers?: readonly string[] };
-  readonly status?: { readonly phase?: "Active" | "Terminating" };
+  readonly status?: {
+    readonly phase?: "Active" | "Terminating";
+    readonly conditions?: readonly Condition[];
+  };
 }
 
 export interface Node extends KubeObject<"Node"> {

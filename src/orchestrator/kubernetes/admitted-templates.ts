@@ -6,11 +6,8 @@ import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES } from "./topics.ts";
 import { mountApiAccess } from "./translate/api-access.ts";
 import type { PodSource } from "./translate/task.ts";
-
-const CONFIGURATION_KINDS = [
-  "MutatingWebhookConfiguration",
-  "ValidatingWebhookConfiguration",
-] as const;
+import { CONFIGURATION_KINDS } from "./webhooks/matching.ts";
+import { reviewTemplate } from "./webhooks/pod-templates.ts";
 
 /**
  * Passes a new revision of a pod template through the admission webhooks. Returns `undefined` while
@@ -31,8 +28,8 @@ export function admitTemplate(
     generateName: `${instance.Prefix}-`,
     key: [workload.metadata.uid, revision, ...rows.map(({ modifyIndex }) => modifyIndex)].join(),
   };
-  const review = pass.templates.review(pass.id, request, pass.now);
-  if (review.kind === "admitted") return review;
+  const review = reviewTemplate(pass.reviews.templates, pass.id, request, pass.now);
+  if (review.kind === "admitted") return review.result ? { mutated: review.result } : {};
   for (const kind of CONFIGURATION_KINDS) pass.subscribe(INDEXES.kind(kind, ""));
   pass.scheduleAt(review.retryAt);
   if (review.refusal !== undefined)

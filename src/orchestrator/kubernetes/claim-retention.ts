@@ -101,6 +101,10 @@ function applyPolicy(
   else if (isCondemned && isPod) wanted = current;
   else if (whenDeleted === "Delete" && (mayAdopt || isSet)) wanted = toControllerReference(set);
   if (deepEqual(wanted, current)) return;
+  // The garbage collector would remove this reference again, because another owner keeps the claim.
+  const owner = wanted?.kind === "Pod" ? pod : set;
+  const isShared = current === undefined && ownerReferences.length > 0;
+  if (isShared && owner?.metadata.finalizers?.includes("foregroundDeletion")) return;
   const owners = [
     ...ownerReferences.filter((each) => each !== current),
     ...(wanted ? [wanted] : []),

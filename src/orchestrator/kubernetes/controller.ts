@@ -23,12 +23,12 @@ import {
 import { MultiMap } from "./multi-map.ts";
 import { findController } from "./objects.ts";
 import { reconcileObject } from "./reconcile.ts";
-import { ReconcileContext } from "./reconcile-context.ts";
+import { ReconcileContext, type ReviewQueues } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 import { type PortErrorSource, StoreIndex } from "./store-index.ts";
 import { INDEXES } from "./topics.ts";
 import type { WebhookContext } from "./webhooks/client.ts";
-import { TemplateReviewer } from "./webhooks/pod-templates.ts";
+import { ReviewQueue } from "./webhooks/review-queue.ts";
 import { WorkQueue } from "./work-queue.ts";
 
 /** A finished pass whose changes have not been committed yet. */
@@ -45,7 +45,7 @@ export class KubernetesController {
   readonly #index: StoreIndex;
   readonly #queue: WorkQueue;
   readonly #wake: InterruptibleSleeper;
-  readonly #templates: TemplateReviewer;
+  readonly #reviews: ReviewQueues;
   readonly #subscriptions = new Subscriptions();
   /** The topics that fired during the current update of the index. */
   readonly #fired = new Set<string>();
@@ -75,10 +75,14 @@ export class KubernetesController {
       ports,
     );
     this.#wake = new InterruptibleSleeper(context.platform.clock);
-    this.#templates = new TemplateReviewer(context, (id) => {
+    const enqueue = (id: string): void => {
       this.#queue.add(id);
       this.#wake.call();
-    });
+    };
+    this.#reviews = {
+      templates: new ReviewQueue(context, enqueue),
+      deletions: new ReviewQueue(context, enqueue),
+    };
     this.#queue.add(CLUSTER_ID);
   }
 
@@ -86,6 +90,8 @@ export class KubernetesController {
   async run(signal: AbortSignal): Promise<void> {
     const wake = this.#wake;
     signal.addEventListener("abort", wake.call);
+    using _templates = this.#reviews.templates;
+    using _deletions = this.#reviews.deletions;
     using _ports = this.#index.ports?.watchPortErrors((key) => {
       const [port, protocol = ""] = key.split("/");
       const balancers = INDEXES.loadBalancersByPort(protocol, Number(port));
@@ -147,8 +153,11 @@ export class KubernetesController {
   *#runPass(batch: ChangeBatch, id: string): Steps<PassResult | undefined> {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
-    const pass = new ReconcileContext(batch, this.#index, this.#templates, id);
-    if (batch.get(id) === undefined) this.#templates.forget(id);
+    const pass = new ReconcileContext(batch, this.#index, this.#reviews, id);
+    if (batch.get(id) === undefined) {
+      this.#reviews.templates.forget(id);
+      this.#reviews.deletions.forget(id);
+    }
     batch.beginPass();
     try {
       yield* reconcileObject(pass);

@@ -1,6 +1,7 @@
 import { findDefinition } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  findPodSpec,
   getResourceInfo,
   isCustomKind,
   isResourceKind,
@@ -8,7 +9,9 @@ import {
   type OwnerReference,
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
+import { admitDeletion } from "./admitted-deletions.ts";
 import { isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
+import { isDeploymentRevision } from "./orphans.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
 
@@ -60,19 +63,28 @@ function followDefinition(pass: ReconcileContext, object: AnyKubeObject): void {
 }
 
 function followNamespace(pass: ReconcileContext, object: AnyKubeObject): void {
-  if (object.kind !== "Namespace" && isNamespaceTerminating(pass)) pass.delete(object);
+  if (object.kind === "Namespace" || !isNamespaceTerminating(pass)) return;
+  // If a webhook kept a workload or Service, it would recreate its pods or endpoints forever.
+  const createsObjects = object.kind === "Service" || findPodSpec(object) !== undefined;
+  if (createsObjects || admitDeletion(pass, object)) pass.delete(object);
 }
 
 function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
   const { ownerReferences: references = [], ...metadata } = object.metadata;
   const states = references.map((reference) => getOwnerState(pass, object, reference));
-  if (states.includes("orphaning")) {
-    const ownerReferences = references.filter((_, at) => states[at] !== "orphaning");
+  const isKept = states.includes("present");
+  // An object that another owner keeps must not hold back a foreground deletion. Pods and
+  // revisions keep their references, because their tasks belong to the workload.
+  const dropsOthers = isKept && object.kind !== "Pod" && !isDeploymentRevision(object);
+  const ownerReferences = references.filter((_, at) =>
+    dropsOthers ? states[at] === "present" : states[at] !== "orphaning",
+  );
+  if (ownerReferences.length < references.length) {
     pass.put({
       ...object,
       metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
     });
-  } else if (states.length > 0 && !states.includes("present")) {
+  } else if (states.length > 0 && !isKept && admitDeletion(pass, object)) {
     const waits =
       states.includes("waiting") && !isTerminating(object) && hasDependents(pass, object);
     pass.delete(waits ? withForegroundDeletion(object) : object);

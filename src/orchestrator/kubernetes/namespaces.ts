@@ -1,7 +1,20 @@
+import { getResourceId, iterateResources } from "../../model/index.ts";
+import {
+  type Condition,
+  getResourceInfo,
+  type Namespace,
+  parseTime,
+} from "../../model/kubernetes/index.ts";
 import { hasObjects } from "./definitions.ts";
-import { isTerminating, listNamespacedKinds } from "./objects.ts";
+import { isTerminating, listNamespacedKinds, setConditionTransitionTimes } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { syncRootCa } from "./service-accounts.ts";
+
+/** The delay before each update of the conditions of a terminating namespace. */
+const REPORT_INTERVAL_MS = 2000;
+/** Maximum number of objects of each kind that a report reads, and of items in one message. */
+const MAX_REPORTED_ITEMS = 20;
+const MAX_REFUSAL_LENGTH = 500;
 
 /**
  * Creates a namespace's default ServiceAccount and CA bundle, and removes a terminating namespace
@@ -14,6 +27,74 @@ export function reconcileNamespace(pass: ReconcileContext): void {
     pass.put(pass.getOrCreate("ServiceAccount", "default"));
     syncRootCa(pass);
   } else if (namespace.metadata.finalizers === undefined && isEmpty(pass)) pass.remove(namespace);
+  else reportRemainingContent(pass, namespace);
+}
+
+/** Sets the conditions that say what a terminating namespace is waiting for. */
+function reportRemainingContent(pass: ReconcileContext, namespace: Namespace): void {
+  pass.scheduleAt(pass.now + REPORT_INTERVAL_MS);
+  if (pass.now < parseTime(namespace.metadata.deletionTimestamp ?? "") + REPORT_INTERVAL_MS) return;
+  const { kinds, finalizers, refusals } = sampleContent(pass);
+  const current = [
+    ...buildCondition(
+      "NamespaceDeletionContentFailure",
+      "ContentDeletionFailed",
+      "Failed to delete",
+      refusals,
+    ),
+    ...buildCondition(
+      "NamespaceContentRemaining",
+      "SomeResourcesRemain",
+      "Some resources are remaining",
+      kinds,
+    ),
+    ...buildCondition(
+      "NamespaceFinalizersRemaining",
+      "SomeFinalizersRemain",
+      "Some content has finalizers remaining",
+      finalizers,
+    ),
+  ];
+  const conditions = setConditionTransitionTimes(current, namespace.status?.conditions, pass.now);
+  pass.put({
+    ...namespace,
+    status: { phase: "Terminating", ...(conditions.length > 0 && { conditions }) },
+  });
+}
+
+function sampleContent({
+  view: { resources },
+  namespace,
+  reviews,
+}: ReconcileContext): Record<"kinds" | "finalizers" | "refusals", ReadonlySet<string>> {
+  const kinds = new Set<string>();
+  const finalizers = new Set<string>();
+  const refusals = new Set<string>();
+  for (const kind of listNamespacedKinds(resources)) {
+    const { plural, group } = getResourceInfo(kind);
+    let count = 0;
+    for (const { object } of iterateResources(resources, kind, namespace)) {
+      if (++count > MAX_REPORTED_ITEMS) break;
+      kinds.add(group === "" ? plural : `${plural}.${group}`);
+      for (const name of object.metadata.finalizers?.slice(0, MAX_REPORTED_ITEMS) ?? [])
+        finalizers.add(name);
+      const refusal = reviews.deletions.findRefusal(getResourceId(object));
+      if (refusal !== undefined && !isTerminating(object))
+        refusals.add(`${plural}: ${refusal.slice(0, MAX_REFUSAL_LENGTH)}`);
+    }
+  }
+  return { kinds, finalizers, refusals };
+}
+
+/** Returns a condition that lists `items`, or none if there are no items. */
+function buildCondition(
+  type: string,
+  reason: string,
+  summary: string,
+  items: ReadonlySet<string>,
+): readonly Condition[] {
+  const message = `${summary}: ${[...items].slice(0, MAX_REPORTED_ITEMS).join(", ")}`;
+  return items.size === 0 ? [] : [{ type, status: "True", reason, message }];
 }
 
 function isEmpty({ view: { resources }, namespace }: ReconcileContext): boolean {

@@ -25,7 +25,14 @@ import type { OwnedTable } from "./owned-rows.ts";
 import type { Steps } from "./steps.ts";
 import type { StoreIndex } from "./store-index.ts";
 import { INDEXES, type IndexKey, ROW_INDEXES, type SelectedKind, TOPICS } from "./topics.ts";
-import type { TemplateReviewer } from "./webhooks/pod-templates.ts";
+import type { MutatedTemplate } from "./webhooks/pod-templates.ts";
+import type { ReviewQueue } from "./webhooks/review-queue.ts";
+
+/** The queues are separate, so that the deletion of a large namespace does not delay rollouts. */
+export interface ReviewQueues {
+  readonly templates: ReviewQueue<MutatedTemplate>;
+  readonly deletions: ReviewQueue<void>;
+}
 
 /** Tables in which each row is generated from a single Kubernetes object. */
 type DerivedTable = "secrets" | "configs" | "endpoints" | "routes";
@@ -40,13 +47,13 @@ export class ReconcileContext extends ObjectEditor {
   readonly kind: Kind | undefined;
   readonly name: string;
   readonly index: StoreIndex;
-  readonly templates: TemplateReviewer;
+  readonly reviews: ReviewQueues;
   readonly topics = new Set<string>();
   /** Unix time in milliseconds at which the object needs another pass even without a change. */
   due = Number.POSITIVE_INFINITY;
   readonly #initialSize: number;
 
-  constructor(batch: ChangeBatch, index: StoreIndex, templates: TemplateReviewer, id: string) {
+  constructor(batch: ChangeBatch, index: StoreIndex, reviews: ReviewQueues, id: string) {
     const [kind = "", namespace = "", ...nameParts] = id.split("/");
     const name = nameParts.join("/");
     super(batch, kind === "Namespace" ? name : namespace);
@@ -54,7 +61,7 @@ export class ReconcileContext extends ObjectEditor {
     this.kind = isResourceKind(kind) ? kind : undefined;
     this.name = name;
     this.index = index;
-    this.templates = templates;
+    this.reviews = reviews;
     this.#initialSize = batch.size;
   }
 

@@ -14,8 +14,8 @@ import {
 } from "../../../model/kubernetes/schema/index.ts";
 import { withMetadata } from "../objects.ts";
 import type { ReviewCodec } from "../webhooks/admission.ts";
+import type { WebhookContext } from "../webhooks/client.ts";
 import { convertObjects } from "../webhooks/conversion.ts";
-import type { RegistryContext } from "./context.ts";
 import { decodeInput } from "./write.ts";
 
 /** Decodes the objects of one request, and converts them for its webhooks. */
@@ -23,11 +23,11 @@ export class ObjectCodec implements ReviewCodec {
   /** The version of the request, followed by the other served versions. */
   readonly apiVersions: readonly [string, ...string[]];
   readonly definition: CustomResourceDefinition | undefined;
-  readonly #context: RegistryContext;
+  readonly #context: WebhookContext;
   readonly #target: ResourceTarget;
 
   /** Throws 404 for a custom kind that is not defined. A built-in kind has one version. */
-  constructor(context: RegistryContext, target: ResourceTarget, apiVersion: string) {
+  constructor(context: WebhookContext, target: ResourceTarget, apiVersion: string) {
     const { kind } = target;
     this.#context = context;
     this.#target = target;

@@ -7,6 +7,5 @@ export const IDLE_CONNECTION_TIMEOUT_MS = 60_000;
 export const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 /** Conversion webhooks have no timeout of their own. */
 export const CONVERSION_TIMEOUT_MS = 20_000;
-/** Maximum number of pod templates under review at once, and how long another one waits. */
-export const MAX_TEMPLATE_REVIEWS = 16;
-export const TEMPLATE_REVIEW_WAIT_MS = 250;
+/** Maximum number of pod templates, and of deletions, under review at once. */
+export const MAX_RUNNING_REVIEWS = 16;

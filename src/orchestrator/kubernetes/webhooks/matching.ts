@@ -10,6 +10,11 @@ import {
   type WebhookRule,
 } from "../../../model/kubernetes/index.ts";
 
+export const CONFIGURATION_KINDS = [
+  "MutatingWebhookConfiguration",
+  "ValidatingWebhookConfiguration",
+] as const;
+
 /** What the rules of a webhook select by. */
 export interface RuleSubject {
   readonly kind: Kind;

@@ -1,7 +1,4 @@
-import { runInBackground } from "../../../lib/util/background.ts";
-import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   type AnyKubeObject,
   findHostAccessSetting,
@@ -17,11 +14,9 @@ import {
   getSchemaForKind,
   normalizeObject,
 } from "../../../model/kubernetes/schema/index.ts";
-import { MAX_RETRY_DELAY_MS, MIN_RETRY_DELAY_MS } from "../limits.ts";
 import { toControllerReference, withMetadata } from "../objects.ts";
 import { Admission } from "./admission.ts";
-import type { WebhookContext } from "./client.ts";
-import { MAX_TEMPLATE_REVIEWS, TEMPLATE_REVIEW_WAIT_MS } from "./limits.ts";
+import { CONTROLLER_USER, type Review, type ReviewQueue } from "./review-queue.ts";
 
 /** A revision of a workload's pod template, as the controller would create a pod from it. */
 interface TemplateRequest {
@@ -32,87 +27,32 @@ interface TemplateRequest {
   readonly key: string;
 }
 
-/** `mutated` is absent if no webhook changed the pod. `retryAt` is Unix time in milliseconds. */
-type TemplateReview =
-  | { readonly kind: "admitted"; readonly mutated?: PodTemplateSpec }
-  | { readonly kind: "waiting"; readonly retryAt: number; readonly refusal?: string };
+/** The template with the patches of webhooks, or `undefined` if none changed it. */
+export type MutatedTemplate = PodTemplateSpec | undefined;
 
-interface Entry {
-  readonly key: string;
-  readonly failures: number;
-  review: TemplateReview;
+/** Sends one pod per revision of a workload to the admission webhooks, and returns the outcome. */
+export function reviewTemplate(
+  queue: ReviewQueue<MutatedTemplate>,
+  id: string,
+  request: TemplateRequest,
+  now: number,
+): Review<MutatedTemplate> {
+  const admission = new Admission(queue.context, {
+    kind: "Pod",
+    operation: "CREATE",
+    apiVersions: ["v1"],
+    namespace: request.workload.metadata.namespace ?? "",
+    name: "",
+    before: undefined,
+    dryRun: false,
+    user: CONTROLLER_USER,
+    codec: { show: async (pod) => ({ ...pod }), restore: async (patched) => decodePod(patched) },
+  });
+  if (!admission.hasWebhooks) return { kind: "admitted" };
+  return queue.review(id, request.key, now, () => admitPod(admission, request));
 }
 
-const CONTROLLER_USER = {
-  username: "system:kube-controller-manager",
-  groups: ["system:authenticated"],
-};
-
-/**
- * Sends one pod per revision of a workload to the admission webhooks. A controller's pass performs
- * no I/O, so the review runs in the background, and the workload is queued again when it ends.
- */
-export class TemplateReviewer {
-  readonly #context: WebhookContext;
-  readonly #enqueue: (id: string) => void;
-  /** The running or finished review of each workload, by row ID. */
-  readonly #entries = new Map<string, Entry>();
-  #running = 0;
-
-  constructor(context: WebhookContext, enqueue: (id: string) => void) {
-    this.#context = context;
-    this.#enqueue = enqueue;
-  }
-
-  /** Returns the outcome of a workload's review, and starts one if necessary. */
-  review(id: string, request: TemplateRequest, now: number): TemplateReview {
-    const stored = this.#entries.get(id);
-    const entry = stored?.key === request.key ? stored : undefined;
-    if (entry?.review.kind === "waiting" && entry.review.retryAt > now) return entry.review;
-    this.#entries.delete(id);
-    if (entry?.review.kind === "admitted") return entry.review;
-    const admission = this.#createAdmission(request);
-    if (!admission.hasWebhooks) return { kind: "admitted" };
-    if (this.#running >= MAX_TEMPLATE_REVIEWS)
-      return { kind: "waiting", retryAt: now + TEMPLATE_REVIEW_WAIT_MS };
-    const review = { kind: "waiting", retryAt: Number.POSITIVE_INFINITY } as const;
-    const started: Entry = { key: request.key, failures: (entry?.failures ?? -1) + 1, review };
-    const finish = (outcome: TemplateReview): void => {
-      started.review = outcome;
-      this.#running -= 1;
-      this.#enqueue(id);
-    };
-    this.#entries.set(id, started);
-    this.#running += 1;
-    runInBackground(admitPod(admission, request).then(finish), (error) => {
-      const delayMs = getBackoffMs(started.failures, MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS);
-      const retryAt = this.#context.platform.clock.wall() + delayMs;
-      finish({ kind: "waiting", retryAt, refusal: getErrorMessage(error) });
-    });
-    return review;
-  }
-
-  /** Discards the review of a deleted workload. */
-  forget(id: string): void {
-    this.#entries.delete(id);
-  }
-
-  #createAdmission({ workload }: TemplateRequest): Admission {
-    return new Admission(this.#context, {
-      kind: "Pod",
-      operation: "CREATE",
-      apiVersions: ["v1"],
-      namespace: workload.metadata.namespace ?? "",
-      name: "",
-      before: undefined,
-      dryRun: false,
-      user: CONTROLLER_USER,
-      codec: { show: async (pod) => ({ ...pod }), restore: async (patched) => decodePod(patched) },
-    });
-  }
-}
-
-async function admitPod(admission: Admission, request: TemplateRequest): Promise<TemplateReview> {
+async function admitPod(admission: Admission, request: TemplateRequest): Promise<MutatedTemplate> {
   const { workload, template, generateName } = request;
   const { labels, annotations } = template.metadata ?? {};
   const { namespace } = workload.metadata;
@@ -127,10 +67,7 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
   const isChanged = !deepEqual(mutated, pod);
   if (isChanged) await checkMutation(pod, mutated);
   await admission.validate(mutated);
-  return {
-    kind: "admitted",
-    ...(isChanged && { mutated: { metadata: mutated.metadata, spec: mutated.spec } }),
-  };
+  return isChanged ? { metadata: mutated.metadata, spec: mutated.spec } : undefined;
 }
 
 function decodePod(input: unknown): Pod {

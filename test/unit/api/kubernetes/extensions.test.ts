@@ -6,6 +6,7 @@ import {
   toObjectOrEmpty,
 } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { MAX_RUNNING_REVIEWS } from "../../../../src/orchestrator/kubernetes/webhooks/limits.ts";
 import {
   APPS,
   buildDeployment,
@@ -109,6 +110,20 @@ describe("custom resources", () => {
     await waitUntilGone(`${getPath("leafs")}/leaf`);
     await waitUntilGone(`${DEFINITIONS}/regions.example.com`);
     assert.equal((await listItems(getPath("leafs"))).length, 1);
+  });
+
+  it("finish a foreground deletion if another owner keeps their dependent", async () => {
+    const path = getPath(await define("Parent"));
+    const ownerReferences: object[] = [];
+    for (const name of ["deleted", "kept"]) {
+      const uid = getNestedField(await createOwned(path, name), "metadata.uid");
+      ownerReferences.push({ apiVersion: "example.com/v1", kind: "Parent", name, uid });
+    }
+    await api.create(`${CORE}/configmaps`, { metadata: { name: "shared", ownerReferences } });
+    await api.send("DELETE", `${path}/deleted`, { propagationPolicy: "Foreground" });
+    await waitUntilGone(`${path}/deleted`);
+    const shared = await api.send("GET", `${CORE}/configmaps/shared`);
+    assert.deepEqual(shared.at("metadata.ownerReferences"), ownerReferences.slice(1));
   });
 
   it("hold back their namespace and definition until their finalizers are removed", async () => {
@@ -233,6 +248,39 @@ describe("admission webhooks", () => {
     assert.equal((await createMap("ignored")).status, 201);
   });
 
+  it("protect an object from the deletion of its owner and of its namespace", async () => {
+    const namespace = "/api/v1/namespaces/guarded";
+    const maps = `${namespace}/configmaps`;
+    const vaults = getPath(await define("Vault"), "v1", "guarded");
+    const waitForText = (path: string, text: string) =>
+      until(`${path} shows ${text}`, async () =>
+        JSON.stringify((await api.send("GET", path)).body).includes(text),
+      );
+    await api.create("/api/v1/namespaces", { metadata: { name: "guarded" } });
+    await createOwned(vaults, "precious", await createOwned(maps, "owner"));
+    await api.create(maps, { metadata: { name: "precious" } });
+    await api.create(maps, { metadata: { name: "held", finalizers: ["example.com/hold"] } });
+    for (let at = 0; at < 2 * MAX_RUNNING_REVIEWS; at++) await createOwned(maps, `plain-${at}`);
+    const guard = hooks.serve((at) => ({ allowed: at("oldObject.metadata.name") !== "precious" }));
+    const rules = [
+      { operations: ["DELETE"], apiGroups: ["*"], apiVersions: ["*"], resources: ["*"] },
+    ];
+    await configure(VALIDATING, buildWebhook(guard, [], { rules }));
+
+    await api.send("DELETE", `${maps}/owner`);
+    await waitForText(`${namespace}/events`, "FailedDelete");
+    await api.send("DELETE", namespace);
+    for (const text of ["configmaps: admission webhook", "vaults.example.com", "example.com/hold"])
+      await waitForText(namespace, text);
+    await until("the other objects are gone", async () => (await listItems(maps)).length === 2);
+    for (const path of [maps, vaults])
+      assert.equal((await api.send("GET", `${path}/precious`)).status, 200);
+
+    await api.patch(`${maps}/held`, { metadata: { finalizers: null } });
+    await api.send("DELETE", `${VALIDATING}/test`);
+    await waitUntilGone(namespace);
+  });
+
   it("inject a container into a workload's pods with one call per revision", async () => {
     let calls = 0;
     const injector = hooks.serve(() => {
@@ -276,6 +324,17 @@ describe("admission webhooks", () => {
     assert.deepEqual(await listItems(path), []);
     await api.send("DELETE", `${MUTATING}/test`);
     await until("the pod exists", async () => (await listItems(path)).length === 1);
+  });
+});
+
+describe("a namespace", () => {
+  it("causes a warning if its labels ask for Pod Security admission", async () => {
+    const getWarnings = async (level: string): Promise<string> => {
+      const metadata = { name: "strict", labels: { "pod-security.kubernetes.io/enforce": level } };
+      return (await api.create("/api/v1/namespaces?dryRun=All", { metadata })).warnings;
+    };
+    assert.match(await getWarnings("restricted"), /does not check Pod Security Standards/);
+    assert.equal(await getWarnings("privileged"), "");
   });
 });
 

@@ -2,6 +2,7 @@ import type { Clock, RandomSource } from "../../lib/platform/index.ts";
 import { type RpcBackend, TASK_LOG_REQUEST_EVENT } from "../../model/index.ts";
 import {
   generateSwarmId,
+  isTaskAwaitingHealth,
   type LogSource,
   type NodeRow,
   type TaskLogChunk,
@@ -10,7 +11,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import { LOG_IDLE_TIMEOUT_MS, LOG_POLL_TIMEOUT_MS } from "./limits.ts";
-import { encodeLogRequest } from "./log-event.ts";
+import { encodeLogRequest, type LogRequestEvent } from "./log-event.ts";
 
 export interface ClusterLogStreamOptions {
   readonly backend: RpcBackend;
@@ -27,6 +28,8 @@ const READ = {
   maxWaitMs: 0,
   filter: "",
 } as const;
+/** Each request is a gossip event, so more new tasks than this share one request. */
+const MAX_TASK_REQUESTS = 16;
 /** Task states in which there is no output yet. */
 const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
   "new",
@@ -60,10 +63,13 @@ export async function* streamClusterTaskLogs(
   await take(true);
   for (let first = true; !signal.aborted; first = false) {
     // In follow mode, list the tasks on every iteration to pick up newly created ones.
-    if ((first || logOptions.follow) && pending.add(await listTasksWithOutput(backend, source)))
+    const tasks = first || logOptions.follow ? await listTasksWithOutput(backend, source) : [];
+    const started = logOptions.follow ? tasks.filter((task) => !isAboutToStart(task)) : tasks;
+    const initial = { session, of: source, logOptions };
+    for (const request of planRequests(initial, pending.add(started), first))
       await backend.call("Event.Fire", {
         name: TASK_LOG_REQUEST_EVENT,
-        payload: encodeLogRequest({ session, of: source, logOptions }),
+        payload: encodeLogRequest(request),
         options: WRITE,
       });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
@@ -90,6 +96,27 @@ export async function* streamClusterTaskLogs(
       if (fault !== "") yield { kind: "fault", taskId, fault };
     }
   }
+}
+
+/**
+ * Returns the requests for the output of newly listed tasks. A task that appears later gets its own
+ * request, because repeating the initial one would replay the output of every task that has ended.
+ * All of its lines are new, so `tail` does not apply.
+ */
+function planRequests(
+  initial: LogRequestEvent,
+  tasks: readonly TaskRow[],
+  isFirst: boolean,
+): readonly LogRequestEvent[] {
+  if (tasks.length > (isFirst ? 0 : MAX_TASK_REQUESTS)) return [initial];
+  const logOptions = { ...initial.logOptions, tail: -1 };
+  return tasks.map(({ id }) => ({ ...initial, of: { taskId: id }, logOptions }));
+}
+
+/** Reports whether a task's only container has yet to start, so its log stream would end at once. */
+function isAboutToStart(task: TaskRow): boolean {
+  const { state, containers } = task.status;
+  return state === "starting" && containers === undefined && !isTaskAwaitingHealth(task);
 }
 
 interface LostNode {
@@ -121,14 +148,14 @@ class PendingTasks {
     return this.#open.size === 0;
   }
 
-  /** Adds tasks and returns whether any were new. */
-  add(tasks: readonly TaskRow[]): boolean {
+  /** Adds tasks and returns those that are new. */
+  add(tasks: readonly TaskRow[]): readonly TaskRow[] {
     const fresh = tasks.filter(({ id }) => !this.#known.has(id));
     for (const { id, nodeId } of fresh) {
       this.#known.add(id);
       this.#open.set(id, { nodeId, silentMs: 0, hasResponded: false });
     }
-    return fresh.length > 0;
+    return fresh;
   }
 
   recordOutput(taskId: string, isLast: boolean): void {

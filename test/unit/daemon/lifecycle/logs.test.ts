@@ -246,6 +246,26 @@ describe("service logs", { timeout: 60_000 }, () => {
     await until("the node has stopped sending", () => stopped === 2);
   });
 
+  it("follows a new task from its first line, without repeating an ended task", async () => {
+    const cluster = new Cluster();
+    cluster.node("a", undefined);
+    cluster.task("one", "a");
+    cluster.add("a", {
+      logs: (source, { tail }) =>
+        cluster.tasks
+          .filter(({ id }) => !("taskId" in source) || source.taskId === id)
+          .map(({ id }) => ({ taskId: id, lines: emitLines(`${id} with tail ${tail}`) })),
+    });
+    const texts: string[] = [];
+    for await (const part of cluster.gather({ follow: true, tail: 1 })) {
+      assert.equal(part.kind, "lines");
+      texts.push(...part.lines.map(({ text }) => Buffer.from(text).toString()));
+      if (part.taskId === "two") cluster.end.abort();
+      else if (cluster.tasks.length === 1) cluster.task("two", "a");
+    }
+    assert.deepEqual(texts, ["one with tail 1", "two with tail -1"]);
+  });
+
   it("stops streaming the logs of an idle task after the reader disconnects", async () => {
     const cluster = new Cluster();
     let [begun, stopped] = [false, false];

@@ -101,7 +101,8 @@ function getProgress(
     // A service that was stopped has to start again.
     if (task.status.state === "shutdown") return false;
     const hasStarted = task.status.startedAt !== undefined || isTaskAwaitingHealth(task);
-    if (Condition === "started") return isComplete || (hasStarted && !isLost(task));
+    if (Condition === "started")
+      return isComplete || hasExitedAtOnce(task) || (hasStarted && !isLost(task));
     if (isComplete) return Condition === "completed" || service.job !== undefined;
     return Condition === "ready" && shouldTaskRun(task) && isTaskReady(task) && !isLost(task);
   };
@@ -117,6 +118,14 @@ function getProgress(
       : reached >= required;
   if (isReached) return "reached";
   return behind.some(hasSlotExhaustedRestarts) || hasFailed(service) ? "failed" : "waiting";
+}
+
+/** Reports whether a task's only container failed before its node could report it as running. */
+function hasExitedAtOnce({ status }: TaskRow): boolean {
+  const { state, startedAt, containers, containerId } = status;
+  return (
+    state === "failed" && startedAt === undefined && containers === undefined && containerId !== ""
+  );
 }
 
 /**

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isTaskReady, type ServiceDependency } from "../../../src/model/workload/index.ts";
-import { isTaskTerminal } from "../../../src/orchestrator/plan/index.ts";
+import { isTaskTerminal, omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";
 import {
   budget,
@@ -130,6 +130,19 @@ describe("a service with dependencies", () => {
       assert.deepEqual(swarm.images("app"), ["app:1"], "a replacement does not wait");
     });
   }
+
+  it("counts a dependency as started if it exits before it is reported as running", async () => {
+    await using swarm = createSwarm(1, { starts: ({ serviceName }) => serviceName !== "db" });
+    swarm.addService("db", {});
+    swarm.addService("app", dependOn("started"));
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.images("app"), []);
+    const task = swarm.tasks("db")[0] ?? assert.fail();
+    const status = { ...task.status, state: "failed", containerId: "c", exitCode: 1 } as const;
+    swarm.write([{ table: "tasks", seen: undefined, put: { ...omitStoreMetadata(task), status } }]);
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.images("app"), ["app:1"]);
+  });
 
   it("does not count a dependency as started while its node is down", async () => {
     await using swarm = createSwarm(2);

@@ -8,6 +8,7 @@ import {
   type RunStateChange,
   type StreamAction,
   type TaskRow,
+  withDeliveredFiles,
 } from "../../../src/model/workload/index.ts";
 import { handleControlRequest, listRows } from "../../../src/orchestrator/control/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
@@ -63,6 +64,26 @@ describe("Service.SetRunState", () => {
       );
       assert.deepEqual(listRows(swarm.view.services)[0]?.versions, []);
     });
+
+  it("resumes each replica if only its delivered files have changed since the stop", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const mount = { Type: "bind", Source: "/shop/conf", Target: "/conf", ReadOnly: true } as const;
+    await swarm.deploy("web", { ...WEB, mounts: [mount] });
+    const deliver = async (digit: string): Promise<void> => {
+      await change(swarm, "stop");
+      const { spec } = listRows(swarm.view.services)[0] ?? assert.fail();
+      const TaskTemplate = withDeliveredFiles(spec.TaskTemplate, mount, digit.repeat(64));
+      await swarm.control("Workload.Apply", { apply: { services: [{ ...spec, TaskTemplate }] } });
+      await change(swarm, "start");
+    };
+    await deliver("1");
+    const [first, second] = listRunning(swarm);
+    await deliver("2");
+    assert.deepEqual(
+      listRunning(swarm).map(({ resumes }) => resumes ?? ""),
+      [first?.id, second?.id],
+    );
+  });
 
   it("leaves running replicas alone on start", async () => {
     await using swarm = await startSwarm();

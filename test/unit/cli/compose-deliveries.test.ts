@@ -92,6 +92,7 @@ describe("compose up, for a service that was built on another node", () => {
   for (const [title, flags, machine, image, warning] of [
     ["keeps it if the local build is older", [], older, DEPLOYED, /predates .* add --build/],
     ["keeps it if there is no local build", ["--no-build"], {}, DEPLOYED, /^$/],
+    ["keeps it instead of building a missing image", [], { buildStatus: 3 }, DEPLOYED, /keeps the/],
     ["deploys a newer local build", [], newer, LOCAL, /^$/],
     ["deploys what --build returns from the cache", ["--build"], older, LOCAL, /^$/],
   ] as const)

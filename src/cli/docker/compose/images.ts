@@ -92,15 +92,13 @@ class ImageResolver {
   }
 
   async resolve(translated: TranslatedService): Promise<ResolvedImage> {
-    const { service, spec, at } = translated;
-    const { resolve, deployed } = this.#options;
+    const { service, at } = translated;
+    const { resolve } = this.#options;
     const image = getImage(translated);
     const built = this.#built.get(image);
     if (built !== undefined) return built;
     if (isProcessImage(image) || service.pull_policy === "never") return { reference: image };
-    const previous = deployed.get(spec.Name);
-    const current =
-      previous?.tag === spec.Labels[STACK_IMAGE_LABEL] ? previous?.reference : undefined;
+    const current = this.#findDeployed(translated);
     if (image.includes("@") || resolve === "never") return this.#withAuth(current ?? image);
     if (
       current !== undefined &&
@@ -118,6 +116,12 @@ class ImageResolver {
         : "each node resolves the tag itself";
     this.#warn(at, `cannot resolve ${image} to a digest, so ${effect}: ${digest.message}`);
     return this.#withAuth(current ?? image);
+  }
+
+  /** Returns the image that a service runs, unless the Compose file now names another one. */
+  #findDeployed({ spec }: TranslatedService): string | undefined {
+    const previous = this.#options.deployed.get(spec.Name);
+    return previous?.tag === spec.Labels[STACK_IMAGE_LABEL] ? previous?.reference : undefined;
   }
 
   /** Reports whether a deployed service moves to the newest image of its tag. */
@@ -169,7 +173,16 @@ class ImageResolver {
         ? await this.#findDigest(image)
         : undefined;
     const isInRegistry = typeof digest === "string";
-    const isJustBuilt = isForced || (local === undefined && !isInRegistry && build !== "never");
+    const isMissing = local === undefined && !isInRegistry && build !== "never";
+    const deployed = this.#findDeployed(translated) ?? "";
+    // The cluster has another machine's build, and this machine's sources may be older.
+    if (isMissing && !isForced && parseDeliveredImage(deployed) !== undefined) {
+      this.#call.terminal.error(
+        `Warning: this machine has no image ${image}, so ${translated.key} keeps the deployed one; to rebuild it, run kvorum compose up --build`,
+      );
+      return { reference: deployed };
+    }
+    const isJustBuilt = isForced || isMissing;
     if (isJustBuilt) {
       if (isDryRun) {
         this.#call.terminal.print(`Would build ${image}`);

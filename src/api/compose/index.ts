@@ -45,4 +45,5 @@ export {
   type TranslatedService,
   translateProject,
 } from "./translate/project.ts";
+export { buildSecretOrConfigSpec } from "./translate/secrets-configs.ts";
 export { translateUploadedProject, type UploadedProject } from "./upload.ts";

@@ -16,7 +16,11 @@ import { kvorum } from "./support.ts";
 const directory = createTempDirectory("compose-status");
 after(() => removeDirectory(directory));
 const file = join(directory, "compose.yaml");
-writeFileSync(file, "{ name: shop, services: { app: &a { image: process, command: x }, db: *a } }");
+writeFileSync(
+  file,
+  "{ name: shop, services: { app: &a { image: process, command: x }, db: *a }, secrets: { key: { file: key }, gone: { file: . } } }",
+);
+writeFileSync(join(directory, "key"), "new");
 
 const mount = { Type: "bind", Source: file, Target: "/a", ReadOnly: true } as const;
 /** A task template whose copy of a project file differs from that file. */
@@ -105,6 +109,51 @@ describe("a service with an edited project file", () => {
     const { code, err } = await compose("kill -s HUP app", project);
     assert.equal(code, 1);
     assert.match(err, /has an earlier copy of/);
+  });
+});
+
+describe("a service whose update has failed, while its old replica runs", () => {
+  const status = { state: "failed", error: "exit 1", containerId: "c" };
+  const project = {
+    services: [
+      createService("app", { DependsOn: [{ Service: "shop_db", Condition: "started" }] }),
+      { ...createService("db"), updateStatus: { state: "paused", message: "update paused" } },
+    ],
+    tasks: [
+      createTask("app", { specIndex: 1 }),
+      createTask("db", { specIndex: 1 }),
+      createTask("db", { id: "new", status, desiredState: "shutdown" }),
+    ],
+  };
+
+  it("makes up -d fail instead of waiting for its dependent", async () => {
+    const { code, err } = await compose("up -d --wait-timeout 20", project);
+    assert.equal(code, 1);
+    assert.match(err, /Service shop_db failed: update paused: exit 1/);
+  });
+
+  it("is not restarted", async () => {
+    const { code, err } = await compose("restart db", project);
+    assert.equal(code, 1);
+    assert.match(err, /^Cannot restart shop_db: its last update failed/);
+  });
+});
+
+describe("a service with a secret from a file", () => {
+  const run = (args: string, SecretName: string) => {
+    const TaskTemplate = { ContainerSpec: { Secrets: [{ SecretName }] } };
+    const services = [createService("app", { TaskTemplate })];
+    return compose(args, { services, tasks: [createTask("app")] });
+  };
+
+  it("makes restart fail if the file was edited", async () => {
+    const { code, err } = await run("restart app", "shop_key-0123456789");
+    assert.equal(code, 1);
+    assert.match(err, /has an earlier copy of .*key; run kvorum compose up -d/);
+  });
+
+  it("restarts if the file is unreadable", async () => {
+    assert.equal((await run("restart app", "shop_gone-0123456789")).code, 0);
   });
 });
 

@@ -2,6 +2,7 @@
 import { createInterface } from "node:readline";
 import {
   getProjectOwner,
+  getServiceProgress,
   hasContainerStarted,
   hasExitedReplica,
   isProjectObject,
@@ -22,6 +23,7 @@ import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import type { DockerFlag } from "../flags.ts";
 import { runTaskAction } from "../stream-api.ts";
+import { warnAboutEditedSecrets } from "./edited-secrets.ts";
 import {
   DRY_RUN_FLAG,
   getComposeServiceName,
@@ -73,13 +75,13 @@ export const composeStartCommand: DockerCommand = {
     const stopped = services.filter((row) => needsStart(row, selection.contents));
     for (const row of stopped) await deployEditedFiles(call, selection, row);
     const code = await startServices(call, selection.name, services, "start");
-    return code || checkCopiedFiles(call, stopped, selection.project);
+    return code || checkCopiedFiles(call, stopped, selection.project, "deployed");
   },
 };
 
 export const composeRestartCommand: DockerCommand = {
   usage: "compose restart [OPTIONS] [SERVICE...]",
-  help: "Restart services\n\nAll replicas restart at once, keep their files, and ignore changes to the Compose files.",
+  help: "Restart services\n\nAll replicas restart at once, keep their files, and ignore changes to the Compose files. A service with an edited copy of a project file is updated instead, and loses its files outside volumes.",
   flags: [
     ...PROJECT_FLAGS,
     DRY_RUN_FLAG,
@@ -99,7 +101,7 @@ export const composeRestartCommand: DockerCommand = {
       const code = await restartServices(call, selection, wave);
       if (code !== 0) return code;
     }
-    return checkCopiedFiles(call, services, selection.project);
+    return checkCopiedFiles(call, services, selection.project, "deployed");
   },
 };
 
@@ -115,7 +117,7 @@ export const composeKillCommand: DockerCommand = {
   minArgs: 0,
   async run(call) {
     const { api, args, flags } = call;
-    const { name, contents, all, services: enabled } = await selectServices(call);
+    const { name, contents, all, project, services: enabled } = await selectServices(call);
     const signal = flags.string("signal", "SIGKILL");
     const services = flags.bool("remove-orphans") && args.length === 0 ? all : enabled;
     const listRunning = ({ id }: ServiceRow): TaskRow[] =>
@@ -133,7 +135,7 @@ export const composeKillCommand: DockerCommand = {
       if (flags.bool("dry-run")) return 0;
       for (const { id } of services.flatMap(listRunning))
         await runTaskAction(api.client, id, { kind: "signal", signal });
-      const code = await checkCopiedFiles(call, services);
+      const code = await checkCopiedFiles(call, services, project, "kept");
       // By convention, only SIGHUP asks a program to read its files again.
       if (/^((SIG)?HUP|1)$/i.test(signal)) return code;
     }
@@ -223,9 +225,13 @@ async function restartServices(
   for (const row of services) {
     const { Suspended: _suspended, ...spec } = row.spec;
     if (!(await deployEditedFiles(call, selection, { ...row, spec }))) {
+      checkRestartIsSafe(row, contents);
       unchanged.push(row);
       continue;
     }
+    call.terminal.error(
+      `Warning: ${spec.Name} gets the edited files in new containers, without the old ones' files outside volumes`,
+    );
     const code = await waitForServices(
       call.api,
       { ...call.terminal, print: () => undefined },
@@ -239,8 +245,20 @@ async function restartServices(
       },
     );
     if (code !== 0) return code;
+    // A replaced task answers requests with the old files until it has drained.
+    await waitForTasks(call, name, [row], (tasks) => !tasks.some(isStopping));
   }
   return startServices(call, name, unchanged, "restart");
+}
+
+/** Throws if a restart would replace working replicas with a version that has failed. */
+function checkRestartIsSafe(row: ServiceRow, { tasks }: NamespaceContents): void {
+  const { Name } = row.spec;
+  const isServing = tasks.some((task) => task.serviceId === row.id && isTaskRunning(task));
+  if (isServing && getServiceProgress(row, tasks).hasFailedUpdate)
+    throw new BadRequestError(
+      `Cannot restart ${Name}: its last update failed, and a restart would replace the running replicas with that version; fix it and run kvorum compose up -d, or run kvorum service rollback ${Name}`,
+    );
 }
 
 /** Deploys a service's spec with its edited project files. Returns false if there are none. */
@@ -258,14 +276,19 @@ async function deployEditedFiles(
   return true;
 }
 
-/** Names the edits that the services' copied files lack. Returns the exit code 1 if there are any. */
+/**
+ * Names the edits that the services' copied mounts, secrets and configs lack. `mounts` says what the
+ * command did with the copied mounts of the project. Returns the exit code 1 if there are any edits.
+ */
 async function checkCopiedFiles(
   { flags, terminal }: DockerCommandContext,
   services: readonly ServiceRow[],
-  deployed?: Selection["project"],
+  project: Selection["project"],
+  mounts: "deployed" | "kept",
 ): Promise<number> {
   if (flags.bool("dry-run")) return 0;
-  let code = 0;
+  const deployed = mounts === "deployed" ? project : undefined;
+  let code = project && (await warnAboutEditedSecrets(terminal, project, services)) ? 1 : 0;
   for (const { spec } of services)
     if (await warnAboutEditedFiles(terminal, { spec: spec.TaskTemplate }, deployed)) code = 1;
   return code;

@@ -140,7 +140,11 @@ export async function waitForServices(
       terminal.error(`Service ${spec.Name} was rolled back: ${updateStatus?.message}`);
       return 1;
     }
-    const failed = states.find((each) => hasServiceFailed(each, states, goal));
+    // A failed update leaves the old version running, and can hold its dependents indefinitely.
+    const failed = states.find(
+      (each) =>
+        (each.hasFailedUpdate && !options.keepsVersions) || hasServiceFailed(each, states, goal),
+    );
     if (failed !== undefined) {
       const hint =
         failed.lastExit?.status.state === "failed" && !hasContainerStarted(failed.lastExit)

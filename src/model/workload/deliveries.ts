@@ -1,5 +1,6 @@
 // A delivery is content that nodes copy from each other by name, without a registry and outside the
 // Raft log. The name contains a hash, so the receiver can verify the content.
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { list, nonNegativeIntSchema, record, stringSchema } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
 import { listContainers } from "./instances.ts";
@@ -153,3 +154,12 @@ export const DELIVERY_METHODS = {
     declareResponseType<readonly DeliveryJob[]>(),
   ),
 };
+
+/** Reports whether two specs have delivered files, and are equal apart from their contents. */
+export function differsOnlyInFiles(old: TaskSpec, current: TaskSpec): boolean {
+  const main = current.ContainerSpec ?? {};
+  const mounts = (main.Mounts ?? []).filter((mount) => findDeliveredFiles(main, mount));
+  const clearDigests = (spec: TaskSpec): TaskSpec =>
+    mounts.reduce((result, mount) => withDeliveredFiles(result, mount, ""), spec);
+  return mounts.length > 0 && deepEqual(clearDigests(old), clearDigests(current));
+}

@@ -1,10 +1,4 @@
-import { deepEqual } from "../../lib/util/deep-equal.ts";
-import {
-  findDeliveredFiles,
-  type TaskRow,
-  type TaskSpec,
-  withDeliveredFiles,
-} from "../../model/workload/index.ts";
+import { differsOnlyInFiles, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
@@ -18,15 +12,6 @@ export function findResumedTask(draft: ServiceDraft, slot: SlotTaskList): TaskRo
   if (!slot.some(({ isResumable }) => isResumable)) return undefined;
   const last = slot.find(hasTaskEverStarted);
   if (last?.isResumable !== true || last.desiredState === "remove") return undefined;
-  const isUnchanged =
-    draft.isCurrent(last) || differsOnlyInFiles(last.spec, draft.service.spec.TaskTemplate);
+  const isUnchanged = draft.isCurrent(last) || differsOnlyInFiles(last.spec, draft.view.taskSpec);
   return isUnchanged ? last : undefined;
-}
-
-function differsOnlyInFiles(old: TaskSpec, current: TaskSpec): boolean {
-  const main = current.ContainerSpec ?? {};
-  const mounts = (main.Mounts ?? []).filter((mount) => findDeliveredFiles(main, mount));
-  const clearDigests = (spec: TaskSpec): TaskSpec =>
-    mounts.reduce((result, mount) => withDeliveredFiles(result, mount, ""), spec);
-  return mounts.length > 0 && deepEqual(clearDigests(old), clearDigests(current));
 }

@@ -1,4 +1,5 @@
 // The paths of the list routes. They derive from the route tables, so new routes are included.
+import { UI_LISTS } from "../../../src/api/consul/lists/index.ts";
 import { HTTP_API_ROUTES } from "../../../src/api/consul/routes/index.ts";
 import { RESOURCE_KINDS } from "../../../src/model/kubernetes/index.ts";
 
@@ -6,7 +7,11 @@ export const KEY_LIST_PATHS = ["/v1/kv/?recurse", "/v1/kv/?keys", "/v1/kv/bench/
 
 /** Routes without a path parameter that are not lists, or that never end. */
 const OTHER_ROUTES = ["/v1/snapshot", "/v1/agent/monitor", "/v1/watch"];
-const UI_LISTS = ["services", "nodes", "deployments", "tasks", "keys?under=bench/million/"];
+const UI_LIST_QUERIES: Readonly<Record<string, string>> = {
+  instances: "?under=consul",
+  keys: "?under=bench/million/",
+  kubernetes: "?kind=Pod",
+};
 const ENGINE_LISTS = ["services", "tasks", "nodes", "networks", "secrets", "configs"];
 
 /** Every list of the HTTP API other than those of keys. */
@@ -18,7 +23,9 @@ export const HTTP_LIST_PATHS = [
   ...["catalog/node", "health/node", "session/node"].map((list) => `/v1/${list}/s1`),
   "/v1/health/state/any",
   "/v1/config/service-defaults",
-  ...UI_LISTS.map((list) => `/v1/internal/ui/list/${list}`),
+  ...Object.keys(UI_LISTS).map(
+    (list) => `/v1/internal/ui/list/${list}${UI_LIST_QUERIES[list] ?? ""}`,
+  ),
   ...ENGINE_LISTS.map((list) => `/v1/engine/${list}`),
 ];
 

@@ -12,12 +12,12 @@ describe("three servers on loopback", { timeout: 400_000 }, () => {
   after(() => cluster[Symbol.asyncDispose]());
 
   it("agree on the leader and the peers", async () => {
-    const leader = await cluster.leader();
+    await until("all servers report the same leader", async () => {
+      const { serverAddress } = await cluster.leader();
+      const reported = await Promise.all(cluster.servers.map(({ api }) => api.leader()));
+      return reported.every((address) => address === serverAddress);
+    });
     for (const server of cluster.servers) {
-      await until(
-        "the server reports the leader",
-        async () => (await server.api.leader()) === leader.serverAddress,
-      );
       const peers = (await server.api.json("GET", "/v1/status/peers")) as readonly string[];
       assert.deepEqual(
         [...peers].sort(),

@@ -110,11 +110,13 @@ function summarize(overview: ClusterOverview): string {
 
 function formatProblem(problem: ReportedProblem, now: number): readonly string[] {
   const { headline, details } = describeProblem(problem);
-  const age = formatHumanDuration(now - (problem.Since ?? now)).toLowerCase();
+  const ageMs = now - (problem.Since ?? now);
+  // A server dates a problem with an unknown start from the first request that finds it.
+  const began = ageMs < 1_000 ? "" : `, began ${formatHumanDuration(ageMs).toLowerCase()} ago`;
   const label = problem.Recovered === true ? "past" : problem.Severity;
   const indent = " ".repeat("critical  ".length);
   return [
-    `${label.padEnd(indent.length)}${headline}, began ${age} ago`,
+    `${label.padEnd(indent.length)}${headline}${began}`,
     ...details.map((line) => `${indent}${line}`),
   ];
 }

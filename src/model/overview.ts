@@ -85,6 +85,7 @@ export type ProblemCode =
   | "update-rolled-back"
   | "rollback-paused"
   | "job-failed"
+  | "route-broken"
   | "route-closed"
   | "route-conflict"
   | "policy-unenforced"
@@ -141,6 +142,8 @@ export interface ClusterProblem {
   readonly Check?: string;
   /** The Kubernetes object as `Kind namespace/name`, if the problem is about one. */
   readonly Resource?: string;
+  /** The Compose project, stack or Kubernetes namespace of the service. */
+  readonly Namespace?: string;
   /** The volume, for `backup-missed`. */
   readonly Volume?: string;
   /** The receiver of notifications, for `receiver-failing`. */

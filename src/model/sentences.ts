@@ -83,6 +83,8 @@ export const COMPOSED_SENTENCES = {
   "node-state-active": "The node is ready and takes tasks",
   "node-tasks": ["{n} task is here", "{n} tasks are here"],
   "capability-missing": "{what} are unavailable ({text})",
+  "fix-no-leader":
+    "Start or reconnect servers until a majority of the voters can reach each other. Until then, the cluster accepts no writes and replaces no tasks",
   "fix-node-down": "Bring {node} back or, if it is gone for good, run: {command}",
 } as const;
 
@@ -237,6 +239,7 @@ export const RECOGNIZED_SENTENCES = {
   "certificate-no-secret":
     "Secret {name} does not exist, so HTTPS uses a self-signed certificate. Create the secret, or turn on ACME",
   "acme-failed": "{name}: The order failed: {text}",
+  "route-backend-missing": "The backend {name} of {address} does not exist",
   "acme-refused": "{name}: The CA refuses this name, so give the route a TLS secret: {text}",
   "acme-validation":
     "{name}: Validation failed. The name must resolve to the nodes, and port 80 must be open: {text}",

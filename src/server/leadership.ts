@@ -1,24 +1,31 @@
 import type { LeadershipStatus, RaftNode } from "../cluster/raft/index.ts";
+import type { Clock } from "../lib/platform/index.ts";
 
 /** Caches Raft's view of the leader, which every call needs. */
 export class LeadershipTracker implements Disposable {
   #view: LeadershipStatus;
+  #leaderlessSince: number;
   readonly #waiters = new Set<() => void>();
   readonly #subscriptions: readonly Disposable[];
 
-  constructor(raft: RaftNode) {
+  constructor(raft: RaftNode, clock: Clock) {
     const { role, term, leader } = raft.status();
     this.#view = { role, term, leader };
+    this.#leaderlessSince = clock.wall();
+    const setView = (view: LeadershipStatus): void => {
+      if (this.#view.leader !== undefined) this.#leaderlessSince = clock.wall();
+      this.#view = view;
+    };
     this.#subscriptions = [
       raft.onLeadership((now) => {
-        this.#view = now;
+        setView(now);
         this.#wake();
       }),
       // A new server learns the leader's ID first. It learns the leader's address later, from the
       // Raft configuration.
       raft.onConfiguration(() => {
         const status = raft.status();
-        this.#view = { role: status.role, term: status.term, leader: status.leader };
+        setView({ role: status.role, term: status.term, leader: status.leader });
       }),
     ];
   }
@@ -29,6 +36,11 @@ export class LeadershipTracker implements Disposable {
 
   get view(): LeadershipStatus {
     return this.#view;
+  }
+
+  /** The Unix time in milliseconds since which this server knows no leader, if it knows none. */
+  get leaderlessSince(): number | undefined {
+    return this.#view.leader === undefined ? this.#leaderlessSince : undefined;
   }
 
   /** Calls `wake` once, at the next leadership change. */

@@ -137,7 +137,7 @@ async function inspectCluster(
     groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
   );
   const found = [
-    ...listQuorumProblems(quorum, nodes),
+    ...listQuorumProblems(context, quorum, nodes),
     ...(canReadOperator
       ? [
           ...listDiskProblems(context, canRead),
@@ -172,7 +172,10 @@ function* groupByCause(
     const group = effects.get(problem.CausedBy ?? "");
     if (group === undefined) {
       const reported = problemStarts.identify(problem, now);
-      if (!causes.has(reported.ID)) causes.set(reported.ID, reported);
+      // The runs of a CronJob share an ID. Report the most severe one, and then the latest.
+      const other = causes.get(reported.ID);
+      if (other === undefined || compareProblems(reported, other) < 0)
+        causes.set(reported.ID, reported);
     } else group.push(problem);
   }
   return [...causes.values()].map((cause) => {
@@ -216,6 +219,7 @@ function getQuorum({ raft, members }: ServerContext, canRead: CanRead): Overview
 }
 
 function listQuorumProblems(
+  context: ServerContext,
   quorum: OverviewQuorum,
   nodes: readonly OverviewNode[],
 ): ClusterProblem[] {
@@ -223,9 +227,18 @@ function listQuorumProblems(
     nodes.some((node) => node.Name === name && isAbsent(node));
   const unhealthy = quorum.Servers.filter(({ Name, Healthy }) => !Healthy && !isExplained(Name));
   return [
-    ...(quorum.Leader === "" ? [buildNodeProblem("no-leader", "")] : []),
+    ...(quorum.Leader === "" ? [buildNoLeaderProblem(context)] : []),
     ...unhealthy.map(({ Name }) => buildNodeProblem("server-unhealthy", Name)),
   ];
+}
+
+function buildNoLeaderProblem({ leadership }: ServerContext): ClusterProblem {
+  const Since = leadership.leaderlessSince;
+  return {
+    ...buildNodeProblem("no-leader", ""),
+    Remedies: [explain("fix-no-leader")],
+    ...(Since !== undefined && { Since }),
+  };
 }
 
 function listDiskProblems({ raft }: ServerContext, canRead: CanRead): readonly ClusterProblem[] {

@@ -168,7 +168,7 @@ function createContext({
   pools,
   logins,
 }: ServerOptions): ServerContext {
-  const leadership = new LeadershipTracker(raft);
+  const leadership = new LeadershipTracker(raft, platform.clock);
   const { clock } = platform;
   const inRaft = new RaftMemberList({
     raft,

@@ -14,6 +14,7 @@ const SUMMARIZED_TABLES = [
   "tasks",
   "resources",
   "routes",
+  "endpoints",
   "secrets",
   "certificates",
 ] as const;

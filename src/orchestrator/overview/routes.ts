@@ -1,4 +1,4 @@
-import { type ClusterProblem, iterateResources } from "../../model/index.ts";
+import { type ClusterProblem, explain, iterateResources } from "../../model/index.ts";
 import { NAMESPACE_HOSTS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import {
   getRouteTenant,
@@ -6,15 +6,17 @@ import {
   needsEnforcement,
   OPERATOR_TENANT,
   type RouteOptions,
+  type RouteRule,
   readPasswordFile,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { resolveBackend } from "../ingress-resolver.ts";
 import { HostIndex, toLabelRoute } from "../kubernetes/host-index.ts";
 import { describeHost, explainRefusedHosts } from "../kubernetes/ingress-hosts.ts";
 import type { IndexedRoute } from "../kubernetes/rule-index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 
-/** Returns the problems of closed and conflicting routes. Yields after each route and service. */
+/** Returns the problems of HTTP routes. Yields after each route and service. */
 export function* listRouteProblems(view: WorkloadStateView): Generator<void, ClusterProblem[]> {
   const hosts = new HostIndex();
   yield* hosts.update(undefined, view);
@@ -32,6 +34,10 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
       "route-closed",
       route.spec.Rules.flatMap(({ Options }) => findClosure(view, Options) ?? []),
     );
+    add(
+      "route-broken",
+      route.spec.Rules.flatMap((rule) => explainMissingBackend(view, rule) ?? []),
+    );
     add("route-conflict", listConflicts(hosts, route));
   };
   for (const [, route] of view.routes.entries()) {
@@ -44,6 +50,13 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
     yield;
   }
   return problems;
+}
+
+function explainMissingBackend(view: WorkloadStateView, rule: RouteRule): string | undefined {
+  const { Host, Path, Backend } = rule;
+  if (resolveBackend(view, Backend) !== undefined) return undefined;
+  const params = { name: `${Backend.Name}:${Backend.Port}`, address: `${Host || "*"}${Path}` };
+  return explain("route-backend-missing", params).Text;
 }
 
 /** Returns the ways in which other routes take requests from a route. */

@@ -3,6 +3,7 @@ import {
   isTaskNodeUnreachable,
   isTaskReady,
   type ServiceRow,
+  STACK_NAMESPACE_LABEL,
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -77,6 +78,7 @@ export function buildServiceProblem(
   code: ProblemCode,
   { task, ...details }: Partial<ClusterProblem> & { readonly task?: TaskRow },
 ): ClusterProblem {
+  const Namespace = service.spec.Namespace ?? service.spec.Labels[STACK_NAMESPACE_LABEL];
   return {
     Code: code,
     Severity: ready === 0 && desired > 0 ? "critical" : "warning",
@@ -84,6 +86,7 @@ export function buildServiceProblem(
     Node: getNodeName(task && view.nodes.get(task.nodeId)),
     Message: "",
     Count: 1,
+    ...(Namespace && { Namespace }),
     ...(task && { TaskID: task.id }),
     ...(service.job === undefined && { Ready: ready, Desired: desired }),
     ...details,

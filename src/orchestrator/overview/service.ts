@@ -1,13 +1,11 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import { type ClusterProblem, getProblemId, type Rollout } from "../../model/index.ts";
 import {
-  findLatestFailure,
   findRolloutFailure,
   getExpectedWait,
   isOneOff,
   isTaskNodeUnreachable,
   isTaskReady,
-  listTaskFailures,
   NODE_SHUTDOWN_REASON,
   type NodeRow,
   type ServiceCondition,
@@ -24,7 +22,8 @@ import {
   needsScheduling,
   shouldTaskRun,
 } from "../plan/index.ts";
-import { getFailureDetails, listTaskFailureProblems } from "./failures.ts";
+import { listTaskFailureProblems } from "./failures.ts";
+import { listJobFailures } from "./jobs.ts";
 import {
   BRIEF_WAIT_MS,
   RECENT_ROLLBACK_WINDOW_MS,
@@ -83,9 +82,9 @@ function getNormalCondition(state: ServiceState, rollout: Rollout | undefined): 
 
 /** Returns a service's problems. A symptom is reported only if no specific cause is known. */
 function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
-  if (state.service.spec.Suspended === true) return [];
-  const failedJob = findFailedJob(state);
-  const failures = failedJob === undefined ? listTaskFailureProblems(state) : [failedJob];
+  const jobFailures = state.service.job && listJobFailures(state);
+  if (state.service.spec.Suspended === true) return jobFailures ?? [];
+  const failures = jobFailures ?? listTaskFailureProblems(state);
   const blocked = findDependencyProblem(state) ?? findUnschedulable(state);
   const known = [blocked, findLostReplicas(state), ...failures].filter(
     (each) => each !== undefined,
@@ -179,24 +178,6 @@ function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
     Message: Reason.Text,
     Reason,
     ...(CausedBy !== undefined && { CausedBy }),
-  });
-}
-
-function findFailedJob(state: ServiceState): ClusterProblem | undefined {
-  const { job } = state.service;
-  if (job === undefined) return undefined;
-  const slots = state.slots.map((slot) => slot.filter(state.isCurrent));
-  const failures = slots
-    .filter((slot) => job.failedAt !== undefined || hasSlotExhaustedRestarts(slot))
-    .filter((slot) => !slot.some(({ status }) => status.state === "complete"))
-    .flatMap((slot) => slot.flatMap(listTaskFailures));
-  const latest = findLatestFailure(failures);
-  if (latest === undefined && job.failedAt === undefined) return undefined;
-  const code = latest?.cause === "out-of-memory" ? "out-of-memory" : "job-failed";
-  return buildServiceProblem(state, code, {
-    ...(latest && getFailureDetails(latest)),
-    Severity: "critical",
-    Count: Math.max(1, failures.length),
   });
 }
 

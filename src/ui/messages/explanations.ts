@@ -142,6 +142,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "node-state-active": { ru: "Узел готов и принимает задачи", zh: "节点已就绪并接受任务" },
   "node-tasks": { ru: "задач на нём: {n}", zh: "此处有 {n} 个任务" },
   "capability-missing": { ru: "недоступны {what} ({text})", zh: "{what}不可用（{text}）" },
+  "fix-no-leader": {
+    ru: "Запустите серверы или восстановите связь между большинством голосующих. До тех пор кластер не принимает записи и не заменяет задачи",
+    zh: "请启动或重新连接服务器，使多数投票成员能够互相通信。在此之前，集群不接受写入，也不替换任务",
+  },
   "fix-node-down": {
     ru: "Верните {node} в работу или, если он утрачен, выполните: {command}",
     zh: "请恢复 {node}；如果它已永久下线，请运行：{command}",
@@ -377,6 +381,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "acme-failed": {
     ru: "{name}: не удалось заказать сертификат: {text}",
     zh: "{name}：申请证书失败：{text}",
+  },
+  "route-backend-missing": {
+    ru: "Бэкенд {name} для {address} не существует",
+    zh: "{address} 的后端 {name} 不存在",
   },
   "acme-refused": {
     ru: "{name}: УЦ отклоняет это имя, укажите TLS-секрет в маршруте: {text}",

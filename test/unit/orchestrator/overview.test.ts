@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { ClusterProblem } from "../../../src/model/index.ts";
+import { type ClusterProblem, getProblemId } from "../../../src/model/index.ts";
 import type { ContainerStatus, TaskStatus } from "../../../src/model/workload/index.ts";
 import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.ts";
 import {
@@ -9,7 +9,7 @@ import {
 } from "../../../src/orchestrator/overview/limits.ts";
 import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
-import { buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
+import { buildTemplate, buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";
 import {
@@ -60,6 +60,11 @@ async function report(
 function container(fields: Partial<ContainerStatus>): Pick<TaskStatus, "containers"> {
   const base = { name: "main", containerId: "c", started: true, ready: true, restarts: 0 };
   return { containers: [{ ...base, state: "running", ...fields }] };
+}
+
+function buildJob(image: string, spec: object = {}): object {
+  const pod = buildTemplate(image, { restartPolicy: "Never" });
+  return { spec: { backoffLimit: 0, template: pod, ...spec } };
 }
 
 describe("the workload summary", () => {
@@ -258,6 +263,50 @@ describe("the workload summary", () => {
     await deploy("web:2");
     assert.equal(findProblem(swarm, "update-stalled").Resource, "Deployment default/web");
     await deploy("web:3");
+    assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("reports a Kubernetes Job that fails or exceeds its deadline, but not a suspended one", async () => {
+    await using swarm = await KubeSwarm.start({ behaviour: CRASHING });
+    swarm.apply("Job", "bad", buildJob("crash"));
+    swarm.apply("Job", "late", buildJob("app:1", { activeDeadlineSeconds: 1 }));
+    swarm.apply("Job", "held", buildJob("crash", { suspend: true }));
+    await swarm.run(3_000);
+    const { problems } = summarize(swarm, RECENT_FAILURE_WINDOW_MS);
+    assert.deepEqual(
+      problems.map((one) => `${one.Namespace} ${one.Service} ${one.Code}: ${one.Message}`).sort(),
+      [
+        "default bad job-failed: task: non-zero exit (1)",
+        "default late job-failed: The job ran longer than activeDeadlineSeconds",
+      ],
+    );
+  });
+
+  it("reports the failed runs of a CronJob as one problem until a run succeeds", async () => {
+    let outcome: "failed" | "complete" = "failed";
+    await using swarm = await KubeSwarm.start({ behaviour: { ends: () => outcome } });
+    const spec = { schedule: "* * * * *", jobTemplate: buildJob("app:1") };
+    swarm.apply("CronJob", "dump", { spec });
+    const runNext = async (): Promise<readonly string[]> => {
+      swarm.clock.advanceTo(swarm.clock.wall() + 60_000);
+      await swarm.run(2_000);
+      return summarize(swarm).problems.map(getProblemId);
+    };
+    assert.deepEqual(await runNext(), ["CronJob/default/dump/failing"]);
+    assert.deepEqual(await runNext(), ["CronJob/default/dump/failing"]);
+    outcome = "complete";
+    assert.deepEqual(await runNext(), []);
+    assert.equal(swarm.names("Job").length, 2);
+  });
+
+  it("reports an Ingress until its backend exists", async () => {
+    await using swarm = await KubeSwarm.start();
+    const defaultBackend = { service: { name: "web", port: { number: 80 } } };
+    swarm.apply("Ingress", "site", { spec: { defaultBackend } });
+    await swarm.run(500);
+    assert.match(findProblem(swarm, "route-broken").Message, /web.default:80/);
+    swarm.apply("Service", "web", { spec: { selector: { app: "web" }, ports: [{ port: 80 }] } });
+    await swarm.run(500);
     assert.deepEqual(listCodes(swarm), []);
   });
 

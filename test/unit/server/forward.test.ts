@@ -28,7 +28,7 @@ class Follower {
       onConfiguration: () => ({ [Symbol.dispose]: () => undefined }),
     } as unknown as RaftNode;
     this.forwarder = new LeaderForwarder({
-      leadership: new LeadershipTracker(raft),
+      leadership: new LeadershipTracker(raft, this.clock),
       deadlines: new DeadlineScheduler(this.clock),
       clock: this.clock,
       random: { int: () => 0, bytes: (count) => new Uint8Array(count) },

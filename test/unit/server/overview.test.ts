@@ -34,11 +34,12 @@ describe("the overview of a cluster without the orchestrator", () => {
     );
 
     await cluster.stop(followers[0] ?? assert.fail("no follower"));
-    const lost = await until("the leader has stepped down", async () => {
-      const overview = await readOverview(leader);
-      return overview.Quorum.Leader === "" ? overview : undefined;
-    });
+    await until("the leader has stepped down", () => leader.raft.status().leader === undefined);
+    const noticedAt = realClock.wall() + 5;
+    await until("time has passed", () => realClock.wall() > noticedAt + 5);
+    const lost = await readOverview(leader);
     assert.equal(lost.Problems[0]?.Code, "no-leader");
+    assert.ok(lost.Problems[0].Since <= noticedAt, "the problem dates from the loss");
     assert.equal(lost.Nodes.length, 2);
   });
 

@@ -7,7 +7,11 @@ export const KV_MESSAGES = {
     ru: "Поиск в этой папке и ниже",
     zh: "搜索此文件夹及其子文件夹",
   },
-  noKeys: { en: "There are no keys here yet.", ru: "Ключей здесь пока нет.", zh: "这里还没有键。" },
+  noKeys: {
+    en: "There are no keys here that you may read.",
+    ru: "Здесь нет доступных вам ключей.",
+    zh: "这里没有您可读取的键。",
+  },
   folder: { en: "Folder", ru: "Папка", zh: "文件夹" },
   newKey: { en: "New key", ru: "Новый ключ", zh: "新键" },
   newKeyHint: {

@@ -104,20 +104,19 @@ export class NoticePlanner {
       // The receiver hears of a known problem again only if a warning has become critical.
       const isKnown = notice !== undefined && notice.phase !== "ending";
       if (isKnown && notice.problem.severity === "critical") continue;
-      const lastedMs = isKnown || severity === "critical" ? criticalMs : activeMs;
+      const mustBeCritical = isKnown || severity === "critical";
+      const isCritical = sighting.problem.severity === "critical";
+      if (mustBeCritical && !isCritical) continue;
+      const lastedMs = mustBeCritical ? criticalMs : activeMs;
       // A problem that is nearly due joins the message, since it may have the same cause.
       if (lastedMs < delayMs / 2) continue;
-      if (silences.some((match) => matchesProblem(match, sighting.problem))) continue;
-      const isCritical = criticalMs > 0 || sighting.problem.severity === "critical";
+      if (silences.some((match) => matchesProblem(match, sighting))) continue;
       if (notice === undefined) {
         if (count >= MAX_NOTICES_PER_RECEIVER / (isCritical ? 1 : 2)) continue;
         count += 1;
       }
       isAnyDue ||= lastedMs >= delayMs;
-      changes.push({
-        phase: "starting",
-        problem: { ...sighting.problem, severity: isCritical ? "critical" : "warning" },
-      });
+      changes.push({ phase: "starting", problem: sighting.problem });
     }
     return isAnyDue ? changes : [];
   }

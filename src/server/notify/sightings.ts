@@ -12,16 +12,21 @@ export interface Sighting {
   readonly problem: NotifiedProblem;
   /** If false, the problem is no reason for a message, but it has not ended either. */
   readonly isActive: boolean;
+  /** The names besides the subject by which a silence matches the problem. */
+  readonly aliases?: readonly string[];
 }
 
 /**
- * Converts the overview's problems to sightings. A problem that has recovered is inactive, and so
- * is one that is listed as the effect of another.
+ * Converts the overview's problems to sightings. A problem that has recovered has ended, as it has
+ * for `kvorum status`. One that is listed as the effect of another is inactive.
  */
 export function* listSightings(problems: readonly ReportedProblem[]): Generator<void, Sighting[]> {
   const sightings: Sighting[] = [];
   for (const problem of problems) {
-    sightings.push({ problem: toNotifiedProblem(problem), isActive: problem.Recovered !== true });
+    if (problem.Recovered !== true) {
+      const aliases = listAliases(problem);
+      sightings.push({ problem: toNotifiedProblem(problem), isActive: true, aliases });
+    }
     for (const effect of problem.Effects ?? []) {
       const reported = { ...effect, ID: getProblemId(effect), Since: problem.Since };
       sightings.push({ problem: toNotifiedProblem(reported), isActive: false });
@@ -29,6 +34,11 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
     yield;
   }
   return sightings;
+}
+
+function listAliases({ Service, Namespace = "", Resource = "" }: ReportedProblem): string[] {
+  const [, ...namespaceAndName] = Resource.split(/[ /]/);
+  return [Service, Namespace, ...namespaceAndName].filter((name) => name !== "");
 }
 
 export function toNotifiedProblem(problem: ReportedProblem): NotifiedProblem {

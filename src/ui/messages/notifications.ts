@@ -61,9 +61,9 @@ export const NOTIFICATION_MESSAGES = {
   addSilence: { en: "Add silence", ru: "Добавить паузу", zh: "添加静默" },
   endSilence: { en: "End now", ru: "Завершить", zh: "立即结束" },
   silenceMatch: {
-    en: "Service, node or volume, or “all”",
-    ru: "Сервис, узел, том или «all»",
-    zh: "服务、节点、卷或“all”",
+    en: "Service, project, namespace, node or volume, or “all”",
+    ru: "Сервис, проект, пространство имён, узел, том или «all»",
+    zh: "服务、项目、命名空间、节点、卷或“all”",
   },
   silenceDuration: { en: "Duration", ru: "Длительность", zh: "时长" },
   silencedUntil: { en: "Until", ru: "До", zh: "截至" },

@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Clock, Logger } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { ReceiverRow, ReceiverSpec } from "../../../../src/model/index.ts";
+import { runAllSteps } from "../../../../src/lib/util/steps.ts";
+import type { ReceiverRow, ReceiverSpec, ReportedProblem } from "../../../../src/model/index.ts";
 import { Courier } from "../../../../src/server/notify/courier.ts";
 import { MAX_NOTICES_PER_RECEIVER } from "../../../../src/server/notify/limits.ts";
 import type { Notice } from "../../../../src/server/notify/planner.ts";
-import type { Sighting } from "../../../../src/server/notify/sightings.ts";
+import { listSightings, type Sighting } from "../../../../src/server/notify/sightings.ts";
 import { isSilenceActive, matchesProblem } from "../../../../src/server/notify/silences.ts";
 
 const START = Date.UTC(2030, 0);
@@ -83,6 +84,14 @@ function sight(subject: string, severity: "critical" | "warning" = "critical"): 
 }
 const WEB = sight("web");
 
+function sightFailure(fields: Partial<ReportedProblem> = {}): readonly Sighting[] {
+  const facts = { ID: WEB.problem.id, Since: START, Service: "web", Node: "", Message: "" };
+  const steps = listSightings([
+    { ...facts, Code: "task-failed", Severity: "critical", Count: 1, ...fields },
+  ]);
+  return runAllSteps(steps);
+}
+
 describe("the messages to a receiver", () => {
   it("report a problem once after the delay, and its end once after another delay", async () => {
     const bench = new Bench();
@@ -131,6 +140,21 @@ describe("the messages to a receiver", () => {
     bench.spec = { ...bench.spec, severity: "critical" };
     await bench.run(200, [WEB, sight("db", "warning")]);
     assert.deepEqual(bench.messages, ["60 +web"]);
+  });
+
+  it("report the end of a failure that the overview still lists as recovered", async () => {
+    const bench = new Bench();
+    await bench.run(100, sightFailure());
+    await bench.run(100, sightFailure({ Recovered: true }));
+    assert.deepEqual(bench.messages, ["60 +web", "155 -web"]);
+  });
+
+  it("do not call a problem critical when it has become a warning", async () => {
+    const bench = new Bench();
+    await bench.run(40, [WEB]);
+    await bench.run(200, [sight("web", "warning"), sight("db")]);
+    assert.deepEqual(bench.messages, ["60 +web", "120 +db"]);
+    assert.equal(bench.notices.get(WEB.problem.id)?.problem.severity, "warning");
   });
 
   it("neither start nor end a problem that is inactive", async () => {
@@ -241,8 +265,17 @@ describe("a silence", () => {
     const patterns = "all web service service/web service/web/failing we service/we node".split(
       " ",
     );
-    const matching = patterns.filter((match) => matchesProblem(match, WEB.problem));
+    const matching = patterns.filter((match) => matchesProblem(match, WEB));
     assert.deepEqual(matching, patterns.slice(0, 5));
+  });
+
+  it("matches a project, and the namespace, name and service of a Kubernetes object", () => {
+    const listMatches = (fields: Partial<ReportedProblem>): string[] =>
+      ["shop", "dump", "web", "sho"].filter((match) =>
+        sightFailure(fields).some((sighting) => matchesProblem(match, sighting)),
+      );
+    assert.deepEqual(listMatches({ Namespace: "shop" }), ["shop", "web"]);
+    assert.deepEqual(listMatches({ Resource: "CronJob shop/dump" }), ["shop", "dump", "web"]);
   });
 
   it("does not apply if a wrong clock has dated it in the future", () => {

@@ -233,7 +233,8 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
 describe("a rolling upgrade", { concurrency: true }, () => {
   for (const build of OLD_BUILDS) {
     it(`from ${build} keeps the cluster available whether the leader runs the old or the new version`, {
-      timeout: 340_000,
+      // On a new machine, this includes building the earlier release.
+      timeout: 540_000,
     }, async (t) => {
       const old = await oldProgram(t, build);
       if (old === undefined) return;

@@ -20,6 +20,9 @@ const MISSING = "consul 1.8.7, to compare CLI output (scripts/peers)";
 const isAgentIndependent = (line: readonly string[]): boolean =>
   line.includes("-http-addr=127.0.0.1:1") || line.includes("validate");
 
+/** The line that Kvorum adds after Consul's error for a refused connection. */
+const NO_AGENT_ADVICE = /^No agent is running at .*\n/m;
+
 for (const { agent, program, lines } of [
   { agent: "Consul", program: consul, lines: CONVERSATION },
   {
@@ -72,7 +75,8 @@ for (const { agent, program, lines } of [
           line.map((word) => substitutePlaceholders(word, { name, address, directory }));
         const theirs = await runConsul(words("P1"), env);
         const ours = await kvorum(words("P2"), { env });
-        assert.deepEqual(normalizeOutcome(ours), normalizeOutcome(theirs));
+        const withoutAdvice = { ...ours, err: ours.err.replace(NO_AGENT_ADVICE, "") };
+        assert.deepEqual(normalizeOutcome(withoutAdvice), normalizeOutcome(theirs));
       });
     }
   });
@@ -80,6 +84,9 @@ for (const { agent, program, lines } of [
 
 /** Maps each command to the flag that Consul added to it after 1.8.7. */
 const LATER_FLAGS: Readonly<Record<string, string>> = { watch: "  -filter=<string>" };
+
+/** Kvorum's own flags, which none of these commands has in Consul. */
+const OWN_FLAGS = ["  -context=<name>", "  -format=<string>"];
 
 describe("command help compared with Consul's", () => {
   const commands =
@@ -92,7 +99,8 @@ describe("command help compared with Consul's", () => {
         code,
         ...out
           .split("\n")
-          .filter((line) => line.startsWith("  -") && line !== LATER_FLAGS[command]),
+          .filter((line) => line.startsWith("  -") && line !== LATER_FLAGS[command])
+          .filter((line) => !OWN_FLAGS.includes(line)),
       ];
       assert.deepEqual(extractFlags(await kvorum(argv)), extractFlags(await runConsul(argv, {})));
     });

@@ -37,8 +37,6 @@ function listKindWarnings(object: AnyKubeObject): readonly string[] {
       return listAutoscalerWarnings(object);
     case "Ingress":
       return listIngressWarnings(object);
-    case "Namespace":
-      return listPodSecurityWarnings(object);
     case "NetworkPolicy":
       return isPolicyEnforced(object) ? [] : [explainInactivePolicy(object)];
     case "PersistentVolumeClaim":
@@ -52,16 +50,6 @@ function listKindWarnings(object: AnyKubeObject): readonly string[] {
     default:
       return [];
   }
-}
-
-function listPodSecurityWarnings({ metadata }: AnyKubeObject): readonly string[] {
-  return ["enforce", "audit", "warn"]
-    .map((mode) => `pod-security.kubernetes.io/${mode}`)
-    .filter((label) => (metadata.labels?.[label] ?? "privileged") !== "privileged")
-    .map(
-      (label) =>
-        `metadata.labels[${label}]: Kvorum does not check Pod Security Standards, so this label has no effect; restrict pods with the ACL rule "host" or an admission webhook`,
-    );
 }
 
 function listAccessWarnings(service: Service): readonly string[] {

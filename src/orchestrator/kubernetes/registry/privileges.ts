@@ -19,6 +19,7 @@ import {
 import { findEscalation } from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
+import { LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
 import { isPortOpen } from "./allocate.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
 
@@ -43,6 +44,8 @@ export function findMissingPrivilege(
   if (isOperator) return undefined;
   if (getAssignedHosts(object) !== getAssignedHosts(before))
     return `changing ${NAMESPACE_HOSTS_ANNOTATION} requires ${OPERATOR_RULE}`;
+  if (object.kind === "Namespace" && relaxesPolicy(object, before))
+    return `lowering or removing ${LABEL_PREFIX}enforce, or changing its version, requires ${OPERATOR_RULE}`;
   const label = object.kind === "Namespace" ? findSelectedLabel(view, object, before) : undefined;
   if (label !== undefined)
     return `changing the label ${label} requires ${OPERATOR_RULE}, because a NetworkPolicy of another namespace selects by it`;

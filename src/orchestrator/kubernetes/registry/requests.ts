@@ -21,6 +21,7 @@ import { listMatchingWebhooks } from "../webhooks/matching.ts";
 import { type RegistryContext, reportFailure } from "./context.ts";
 import { writeCustomObject } from "./custom-objects.ts";
 import { commitDeletion, type DeleteRequest } from "./delete.ts";
+import { listPodSecurityWarnings } from "./pod-security.ts";
 import { ObjectCodec } from "./review-codec.ts";
 import { checkPreconditions, planWrite, type WriteRequest, writeBuiltInObject } from "./write.ts";
 
@@ -53,6 +54,8 @@ export async function writeObject(
   const isExtension = EXTENSION_KINDS.includes(target.kind);
   if ((isExtension || isCustomKind(target.kind)) && context.logVersion() < EXTENSIONS_LOG_VERSION)
     throw createUpgradeRequiredError(target.kind);
+  const view = context.view();
+  const row = getResource(view.resources, target.kind, target.namespace, target.name);
   let warnings: string[] = [];
   const result = await reportFailure(async () => {
     const codec = new ObjectCodec(
@@ -60,8 +63,6 @@ export async function writeObject(
       target,
       String(getNestedField(request.object, "apiVersion")),
     );
-    const view = context.view();
-    const row = getResource(view.resources, target.kind, target.namespace, target.name);
     const before = row && (await codec.convert(row.object));
     const admission = new Admission(context, {
       ...target,
@@ -93,6 +94,8 @@ export async function writeObject(
       await admission.validate(planWrite(context, context.view(), admitted, privileges).object);
     return writeBuiltInObject(context, admitted, privileges);
   });
+  if (result.kind === "stored" && !status && !scale)
+    warnings.push(...listPodSecurityWarnings(view, result.object, row?.object));
   return warnings.length === 0 ? result : { ...result, warnings };
 }
 

@@ -38,6 +38,7 @@ import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
 import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
+import { findPodSecurityDenial, withPodSecurityMark } from "./pod-security.ts";
 import {
   bumpGenerationIfSpecChanged,
   markPolicyEnforced,
@@ -85,10 +86,12 @@ export function planWrite(
       : prepared;
   const errors = validateObject(allocated, before);
   if (errors.length > 0) throw createInvalidObjectError(target, errors);
-  const denial = findMissingPrivilege(view, allocated, before, privileges);
+  const denial =
+    findMissingPrivilege(view, allocated, before, privileges) ??
+    findPodSecurityDenial(view, allocated, before);
   if (denial !== undefined) throw createForbiddenError(target, denial);
   const marked = markPolicyEnforced(context, withNameSuffixMark(allocated, before, privileges));
-  const object = bumpGenerationIfSpecChanged(marked, before);
+  const object = bumpGenerationIfSpecChanged(withPodSecurityMark(context, marked), before);
   const definition = asDefinition(object);
   const now = context.platform.clock.wall();
   return planUpdate(

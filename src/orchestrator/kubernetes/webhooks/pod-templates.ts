@@ -15,6 +15,8 @@ import {
   normalizeObject,
 } from "../../../model/kubernetes/schema/index.ts";
 import { toControllerReference, withMetadata } from "../objects.ts";
+import type { PodSecurityPolicy } from "../pod-security/policy.ts";
+import { describeViolations } from "../pod-security/standards.ts";
 import { Admission } from "./admission.ts";
 import { CONTROLLER_USER, type Review, type ReviewQueue } from "./review-queue.ts";
 
@@ -23,9 +25,12 @@ interface TemplateRequest {
   readonly workload: KubeObject;
   readonly template: PodTemplateSpec;
   readonly generateName: string;
-  /** Changes when the template or a webhook does, which makes an earlier result useless. */
+  readonly policy: PodSecurityPolicy | undefined;
+  /** Changes with the template, the policy or a webhook, which makes an earlier result useless. */
   readonly key: string;
 }
+
+type PolicyRequest = Pick<TemplateRequest, "template" | "generateName" | "policy">;
 
 /** The template with the patches of webhooks, or `undefined` if none changed it. */
 export type MutatedTemplate = PodTemplateSpec | undefined;
@@ -48,8 +53,24 @@ export function reviewTemplate(
     user: CONTROLLER_USER,
     codec: { show: async (pod) => ({ ...pod }), restore: async (patched) => decodePod(patched) },
   });
-  if (!admission.hasWebhooks) return { kind: "admitted" };
+  if (!admission.hasWebhooks) return reviewWithoutWebhooks(request);
   return queue.review(id, request.key, now, () => admitPod(admission, request));
+}
+
+/** Checks a template that no webhook can change against the Pod Security policy. */
+export function reviewWithoutWebhooks(request: PolicyRequest): Review<MutatedTemplate> {
+  const refusal = findPolicyError(request.template.spec, request)?.message;
+  if (refusal === undefined) return { kind: "admitted" };
+  return { kind: "waiting", retryAt: Number.POSITIVE_INFINITY, refusal };
+}
+
+function findPolicyError(
+  spec: PodSpec,
+  { policy, generateName }: PolicyRequest,
+): Error | undefined {
+  const violations = describeViolations(spec, policy);
+  if (violations === undefined) return undefined;
+  return createForbiddenError({ kind: "Pod", name: generateName }, `violates ${violations}`);
 }
 
 async function admitPod(admission: Admission, request: TemplateRequest): Promise<MutatedTemplate> {
@@ -66,6 +87,8 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
   const mutated = decodePod(await admission.mutate(pod));
   const isChanged = !deepEqual(mutated, pod);
   if (isChanged) await checkMutation(pod, mutated);
+  const error = findPolicyError(mutated.spec, request);
+  if (error !== undefined) throw error;
   await admission.validate(mutated);
   return isChanged ? { metadata: mutated.metadata, spec: mutated.spec } : undefined;
 }

@@ -117,7 +117,8 @@ describe("custom resources", () => {
     const ownerReferences: object[] = [];
     for (const name of ["deleted", "kept"]) {
       const uid = getNestedField(await createOwned(path, name), "metadata.uid");
-      ownerReferences.push({ apiVersion: "example.com/v1", kind: "Parent", name, uid });
+      const owner = { apiVersion: "example.com/v1", kind: "Parent", name, uid };
+      ownerReferences.push({ ...owner, blockOwnerDeletion: true });
     }
     await api.create(`${CORE}/configmaps`, { metadata: { name: "shared", ownerReferences } });
     await api.send("DELETE", `${path}/deleted`, { propagationPolicy: "Foreground" });
@@ -325,16 +326,38 @@ describe("admission webhooks", () => {
     await api.send("DELETE", `${MUTATING}/test`);
     await until("the pod exists", async () => (await listItems(path)).length === 1);
   });
-});
 
-describe("a namespace", () => {
-  it("causes a warning if its labels ask for Pod Security admission", async () => {
-    const getWarnings = async (level: string): Promise<string> => {
-      const metadata = { name: "strict", labels: { "pod-security.kubernetes.io/enforce": level } };
-      return (await api.create("/api/v1/namespaces?dryRun=All", { metadata })).warnings;
-    };
-    assert.match(await getWarnings("restricted"), /does not check Pod Security Standards/);
-    assert.equal(await getWarnings("privileged"), "");
+  it("run before Pod Security admission checks a pod or a template", async () => {
+    const namespace = "/api/v1/namespaces/strict";
+    const labels = { "pod-security.kubernetes.io/enforce": "baseline" };
+    await api.create("/api/v1/namespaces", { metadata: { name: "strict", labels } });
+    const confine = hooks.serve(() =>
+      allowWithPatch({ op: "add", path: "/spec/hostPID", value: false }),
+    );
+    await configure(MUTATING, buildWebhook(confine, ["pods"]));
+    for (const [name, fields, status] of [
+      ["fixed", { hostPID: true }, 201],
+      ["held", { hostIPC: true }, 403],
+    ] as const) {
+      const spec = buildPodSpec({}, fields);
+      const pod = await api.send("POST", `${namespace}/pods?dryRun=All`, {
+        metadata: { name },
+        spec,
+      });
+      assert.equal(pod.status, status);
+      const reply = await api.create(
+        "/apis/apps/v1/namespaces/strict/deployments",
+        buildDeployment(name, spec),
+      );
+      assert.match(reply.warnings, /would violate PodSecurity/);
+    }
+    await until("the refusal is reported", async () =>
+      JSON.stringify(await listItems(`${namespace}/events`)).includes("hostIPC must not be true"),
+    );
+    const countPods = async () => (await listItems(`${namespace}/pods`)).length;
+    await until("the fixed pod exists", async () => (await countPods()) === 1);
+    await api.patch(namespace, { metadata: { labels: null } });
+    await until("both pods exist", async () => (await countPods()) === 2);
   });
 });
 

@@ -14,6 +14,7 @@ import {
   validateSecret,
 } from "./data.ts";
 import { validateDefinition, validateWebhookConfiguration } from "./extensions.ts";
+import { validateNamespace } from "./namespace.ts";
 import { validateNetworkPolicy } from "./network-policy.ts";
 import { validateIngress, validateService } from "./networking.ts";
 import { validatePod } from "./pod.ts";
@@ -56,6 +57,7 @@ const VALIDATORS: { readonly [K in Kind]?: Validator<KubeObjectOfKind<K>> } = {
   IngressClass: withImmutable("spec.controller"),
   Job: validateJob,
   MutatingWebhookConfiguration: validateWebhookConfiguration,
+  Namespace: validateNamespace,
   NetworkPolicy: validateNetworkPolicy,
   PersistentVolume: validatePersistentVolume,
   PersistentVolumeClaim: validateClaim,

@@ -1,0 +1,132 @@
+// Pod Security admission for the writes of clients. `../admitted-templates.ts` checks the pods that
+// controllers create.
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getResource, listResources } from "../../../model/index.ts";
+import {
+  type AnyKubeObject,
+  findPodSpec,
+  type KubeObject,
+  listContainers,
+  type Pod,
+  type PodSpec,
+} from "../../../model/kubernetes/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { withAnnotation } from "../objects.ts";
+import {
+  ENFORCED_ANNOTATION,
+  findEnforcedPolicy,
+  formatPolicy,
+  LABEL_PREFIX,
+  readPolicy,
+} from "../pod-security/policy.ts";
+import { describeViolations, formatOffenders } from "../pod-security/standards.ts";
+import type { RegistryContext } from "./context.ts";
+
+const POD_SECURITY_LOG_VERSION = 5;
+/** Limits how long a change of level occupies the leader's event loop. */
+const MAX_CHECKED_PODS = 300;
+
+/**
+ * Marks a namespace whose `enforce` label restricts pods, unless a server that would ignore the
+ * label could become leader. Removes the mark from any other namespace.
+ */
+export function withPodSecurityMark(
+  context: RegistryContext,
+  object: AnyKubeObject,
+): AnyKubeObject {
+  if (object.kind !== "Namespace") return object;
+  if (readPolicy(object, "enforce") && context.logVersion() >= POD_SECURITY_LOG_VERSION)
+    return withAnnotation(object, ENFORCED_ANNOTATION, "true");
+  const { annotations: all = {}, ...metadata } = object.metadata;
+  const { [ENFORCED_ANNOTATION]: mark, ...annotations } = all;
+  if (mark === undefined) return object;
+  const hasOthers = Object.keys(annotations).length > 0;
+  return { ...object, metadata: { ...metadata, ...(hasOthers && { annotations }) } };
+}
+
+/** Returns why the namespace refuses a Pod, or `undefined`. Other kinds are never refused. */
+export function findPodSecurityDenial(
+  view: WorkloadStateView,
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): string | undefined {
+  const spec = object.kind === "Pod" ? findSpecToCheck(object, before) : undefined;
+  if (spec === undefined) return undefined;
+  const violations = describeViolations(spec, findEnforcedPolicy(findNamespace(view, object)));
+  return violations && `violates ${violations}`;
+}
+
+/** Returns the warnings for an accepted write of a pod, workload or namespace. */
+export function listPodSecurityWarnings(
+  view: WorkloadStateView,
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): readonly string[] {
+  if (object.kind === "Namespace")
+    return [
+      ...listInactiveWarnings(object),
+      ...listAuditWarnings(object),
+      ...listExistingPodWarnings(view, object, before),
+    ];
+  const spec = findSpecToCheck(object, before);
+  const namespace = spec && findNamespace(view, object);
+  if (spec === undefined || namespace === undefined) return [];
+  const violations = (["enforce", "warn"] as const)
+    .flatMap((mode) => describeViolations(spec, readPolicy(namespace, mode)) ?? [])
+    .map((text) => `would violate ${text}`);
+  return [...listInactiveWarnings(namespace), ...new Set(violations)];
+}
+
+/** Returns an object's pod spec, except for an update of a Pod that starts no new container. */
+function findSpecToCheck(
+  object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): PodSpec | undefined {
+  if (object.kind !== "Pod" || before?.kind !== "Pod") return findPodSpec(object)?.spec;
+  const listImages = ({ spec }: Pod) => listContainers(spec).map(({ image }) => image);
+  return deepEqual(listImages(object), listImages(before)) ? undefined : object.spec;
+}
+
+function findNamespace(view: WorkloadStateView, { metadata }: KubeObject): KubeObject | undefined {
+  return getResource(view.resources, "Namespace", "", metadata.namespace ?? "")?.object;
+}
+
+function listInactiveWarnings(namespace: KubeObject): readonly string[] {
+  if (!readPolicy(namespace, "enforce") || findEnforcedPolicy(namespace)) return [];
+  const { name } = namespace.metadata;
+  return [
+    `The label ${LABEL_PREFIX}enforce of namespace ${name} was stored before all servers were upgraded, so pods are not restricted. To enforce it after the upgrade, run: kubectl annotate namespace ${name} ${ENFORCED_ANNOTATION}=true`,
+  ];
+}
+
+function listAuditWarnings(namespace: KubeObject): readonly string[] {
+  if (readPolicy(namespace, "audit") === undefined) return [];
+  return [
+    `metadata.labels[${LABEL_PREFIX}audit]: Kvorum does not audit pods, so this label has no effect`,
+  ];
+}
+
+function listExistingPodWarnings(
+  view: WorkloadStateView,
+  namespace: KubeObject,
+  before: KubeObject | undefined,
+): readonly string[] {
+  const policy = findEnforcedPolicy(namespace);
+  if (policy === undefined || deepEqual(policy, findEnforcedPolicy(before))) return [];
+  const { name } = namespace.metadata;
+  const pods = listResources(view.resources, "Pod", name);
+  const offenders = pods
+    .slice(0, MAX_CHECKED_PODS)
+    .filter(({ object }) => describeViolations(object.spec, policy) !== undefined)
+    .map(({ object }) => object.metadata.name);
+  const warnings: string[] = [];
+  if (offenders.length > 0)
+    warnings.push(
+      `existing pods in namespace "${name}" violate the new PodSecurity enforce level "${formatPolicy(policy)}": ${formatOffenders(offenders)}`,
+    );
+  if (pods.length > MAX_CHECKED_PODS)
+    warnings.push(
+      `the new PodSecurity enforce level was checked against only ${MAX_CHECKED_PODS} of ${pods.length} existing pods`,
+    );
+  return warnings;
+}

@@ -86,24 +86,34 @@ function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
     });
   } else if (states.length > 0 && !isKept && admitDeletion(pass, object)) {
     const waits =
-      states.includes("waiting") && !isTerminating(object) && hasDependents(pass, object);
+      states.includes("waiting") &&
+      !isTerminating(object) &&
+      hasDependents(pass, object, "allDependents");
     pass.delete(waits ? withForegroundDeletion(object) : object);
   }
 }
 
-/** Completes an orphan or foreground deletion once no object refers to the deleted one. */
+/**
+ * Completes an orphan deletion once no object refers to the deleted one, and a foreground deletion
+ * once no reference has `blockOwnerDeletion`.
+ */
 function finalize(pass: ReconcileContext, object: AnyKubeObject): void {
   if (!isTerminating(object)) return;
   const { finalizers = [] } = object.metadata;
   const propagates = finalizers.some((name) => PROPAGATION_FINALIZERS.includes(name));
-  if (propagates && hasDependents(pass, object)) return;
+  const awaited = finalizers.includes("orphan") ? "allDependents" : "blockingDependents";
+  if (propagates && hasDependents(pass, object, awaited)) return;
   const finalized = PROPAGATION_FINALIZERS.reduce(withoutFinalizer, object);
   pass.put(finalized);
   pass.delete(finalized);
 }
 
-function hasDependents(pass: ReconcileContext, { metadata }: AnyKubeObject): boolean {
-  const key = INDEXES.allDependents(metadata.uid);
+function hasDependents(
+  pass: ReconcileContext,
+  { metadata }: AnyKubeObject,
+  index: "allDependents" | "blockingDependents",
+): boolean {
+  const key = INDEXES[index](metadata.uid);
   for (const id of pass.index.members.get(key)) {
     const [kind, namespace] = id.split("/");
     if (kind === "Node" || (metadata.namespace ?? namespace) !== namespace) continue;

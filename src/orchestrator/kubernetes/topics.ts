@@ -38,6 +38,8 @@ export const INDEXES = {
     `dependents:${kind}/${namespace}/${ownerUid}`,
   /** The dependents of any kind, in any namespace. */
   allDependents: (ownerUid: string): string => `owned-by:${ownerUid}`,
+  /** The dependents for which a foreground deletion of the owner waits. */
+  blockingDependents: (ownerUid: string): string => `blocking:${ownerUid}`,
   podsByClaim: (namespace: string, claimName: string): IndexKey<"Pod"> =>
     `claim-users:${namespace}/${claimName}`,
   volumesByClaim: (claimUid: string): IndexKey<"PersistentVolume"> => `bound:${claimUid}`,
@@ -87,9 +89,10 @@ export const TOPICS = {
 /** Returns the keys of the indexes that contain an object. They never depend on its status. */
 export function listIndexKeys(object: AnyKubeObject): readonly string[] {
   const { namespace = "", ownerReferences = [] } = object.metadata;
-  const owners = ownerReferences.flatMap(({ uid }) => [
+  const owners = ownerReferences.flatMap(({ uid, blockOwnerDeletion }) => [
     INDEXES.dependents(object.kind, namespace, uid),
     INDEXES.allDependents(uid),
+    ...(blockOwnerDeletion === true ? [INDEXES.blockingDependents(uid)] : []),
   ]);
   return [...owners, ...listKindSpecificKeys(object, namespace)];
 }

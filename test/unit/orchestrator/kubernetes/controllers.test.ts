@@ -319,3 +319,23 @@ describe("objects that depend on nodes and ports", () => {
     assert.equal(swarm.get("DaemonSet", "agent")?.status?.desiredNumberScheduled, 1);
   });
 });
+
+describe("a foreground deletion", () => {
+  it("deletes all dependents, but waits only while one has blockOwnerDeletion", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Secret", "owner", {}, { uid: "owner" });
+    const applyDependent = (name: string, fields: object): void => {
+      const owner = { apiVersion: "v1", kind: "Secret", name: "owner", uid: "owner", ...fields };
+      swarm.apply("Secret", name, {}, { ownerReferences: [owner], finalizers: ["a/hold"] });
+    };
+    applyDependent("blocking", { blockOwnerDeletion: true });
+    applyDependent("plain", {});
+    swarm.delete("Secret", "owner", ["foregroundDeletion"]);
+    await swarm.run(500);
+    assert.deepEqual(swarm.names("Secret"), ["blocking", "owner", "plain"]);
+    applyDependent("blocking", { blockOwnerDeletion: false });
+    await swarm.run(500);
+    assert.deepEqual(swarm.names("Secret"), ["blocking", "plain"]);
+    assert(swarm.list("Secret").every(({ metadata }) => metadata.deletionTimestamp));
+  });
+});

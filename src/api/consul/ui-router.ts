@@ -25,7 +25,7 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
   if (!config.ui) {
     route("/", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "Consul Agent"));
     for (const path of ["/ui", "/ui/{*view}"])
-      route(path, (ctx) => setResponse(ctx, 404, PLAIN_TEXT, UI_DISABLED_MESSAGE));
+      route(path, explainDisabledUi);
     return router;
   }
   const base = config.uiContentPath;
@@ -45,6 +45,12 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
     setResponse(ctx, 200, PAGE_HEADERS, renderUiPage(config, ctx.url.replace(/[?#].*/s, ""))),
   );
   return router;
+}
+
+/** Names the setting to browsers and curl. API clients send no `Accept`, and get Consul's 404. */
+function explainDisabledUi(ctx: Context): void {
+  if (ctx.get("Accept") === "") setResponse(ctx, 404);
+  else setResponse(ctx, 404, PLAIN_TEXT, UI_DISABLED_MESSAGE);
 }
 
 async function serveAsset(ctx: Context, name: string): Promise<void> {

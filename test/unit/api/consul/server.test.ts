@@ -360,6 +360,12 @@ describe("agent/monitor", () => {
 });
 
 describe("paths outside the API", () => {
+  it("name the UI's setting only if the request has an Accept header", async () => {
+    const { port } = await start();
+    assert.equal(getResponseBody(await get(port, "/ui/")), "");
+    assert.match(await (await fetch(`http://127.0.0.1:${port}/ui/`)).text(), /ui = true/);
+  });
+
   it("respond with 404, or serve the UI if it is enabled", async () => {
     const { port } = await start();
     assert.deepEqual(

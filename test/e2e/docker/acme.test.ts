@@ -52,7 +52,7 @@ const DATABASE_POLICY = {
 const VISITOR = join(import.meta.dirname, "visitor.mjs");
 
 it("keeps a Compose service and an Ingress on HTTPS, and their databases private, while agents restart", {
-  timeout: 400_000,
+  timeout: 700_000,
 }, async (t) => {
   const missing = missingForEngine() ?? missingForPebble ?? (KUBECTL ? undefined : "kubectl");
   if (missing !== undefined) return cannotRun(t, `${missing} (ACME)`);

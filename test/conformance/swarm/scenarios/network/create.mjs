@@ -14,10 +14,11 @@ export default {
     make("next", "", "the following /24: 10.0.2.0/24, gateway 10.0.2.1"),
     make("subnet", "--subnet 10.51.0.0/16", "its gateway is 10.51.0.1"),
     make("full", "--subnet 10.52.0.0/16 --gateway 10.52.0.254 --ip-range 10.52.8.0/24"),
+    // The docker CLI sends several subnets in a random order.
     make(
       "two",
       "--subnet 10.53.0.0/24 --subnet 10.54.0.0/24 --gateway 10.53.0.9 --gateway 10.54.0.9",
-    ),
+    ).map((step) => (step.until ? { ...step, sort: "Config" } : step)),
     make("aux", "--subnet 10.55.0.0/24 --aux-address router=10.55.0.7", "the gateway is 10.55.0.1"),
     make("open", "--attachable"),
     make("inside", "--internal"),

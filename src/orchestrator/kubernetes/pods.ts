@@ -70,9 +70,14 @@ export function* syncPods(
   const live: TaskRow[] = [];
   for (const task of tasks) {
     yield;
-    if (!isLive(task) && !isFinishedJobTask(task)) continue;
     const name = getInstanceName(task) ?? task.id;
     let pod = pass.getSpec("Pod", name);
+    if (!isLive(task) && !isFinishedJobTask(task)) {
+      // A pod that the workload's status no longer counts must already be terminating.
+      if (pod !== undefined && isRunBy(pod, task) && !pass.deferIfFull(tasks.length))
+        reconcileDerivedPod(pass, pod);
+      continue;
+    }
     if (pod === undefined) {
       if (pass.deferIfFull(tasks.length)) continue;
       const origin = getOrigin(task);
@@ -80,7 +85,7 @@ export function* syncPods(
       pod = createPod(pass, task, name, origin);
     }
     // The previous pod with this name may still be terminating.
-    if (!isPodOfTask(pod, task) || isTerminating(pod)) continue;
+    if (!isRunBy(pod, task)) continue;
     // Do not wait for the pod's own pass, or the workload's status would be ahead of its pods.
     if (!isPodStatusCurrent(pass, pod, task) && !pass.deferIfFull(tasks.length))
       pod = updatePod(pass, pod, task);
@@ -90,6 +95,11 @@ export function* syncPods(
     if (isLive(task)) live.push(task);
   }
   return live;
+}
+
+/** Reports whether a pod belongs to a task and is not terminating. */
+function isRunBy(pod: Pod, task: TaskRow): boolean {
+  return isPodOfTask(pod, task) && !isTerminating(pod);
 }
 
 /**

@@ -36,6 +36,36 @@ describe("Deployments", () => {
     ]);
   });
 
+  it("reports a finished rollout only once its old pods are terminating", async () => {
+    await using swarm = await KubeSwarm.start();
+    // With this many, a Deployment and its pods are reconciled in different batches.
+    const names = Array.from({ length: 60 }, (_, at) => `web${at}`);
+    const isRolledOut = (name: string): boolean => {
+      const status = swarm.get("Deployment", name)?.status;
+      return (
+        status?.observedGeneration === 2 && status.replicas === 1 && status.updatedReplicas === 1
+      );
+    };
+    const early = new Set<string>();
+    swarm.overrides = {
+      async write(...args) {
+        const result = await swarm.context.write(...args);
+        for (const { metadata, spec } of swarm.list("Pod")) {
+          const isOld = spec.containers[0]?.image === "web:1" && !metadata.deletionTimestamp;
+          if (isOld && isRolledOut(metadata.name.split("-")[0] ?? "")) early.add(metadata.name);
+        }
+        return result;
+      },
+    };
+    swarm.restartControllers();
+    for (const image of ["web:1", "web:2"]) {
+      for (const name of names) swarm.apply("Deployment", name, buildWorkload(image));
+      await swarm.run(3000);
+    }
+    assert.ok(names.every(isRolledOut));
+    assert.deepEqual([...early], []);
+  });
+
   it("writes nothing once the state has converged, even after a leader change", async () => {
     await using swarm = await KubeSwarm.start();
     swarm.apply("Deployment", "web", buildWorkload("web:1"));

@@ -1,7 +1,7 @@
-import { streamPages, TimeSlicer } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, streamPages, TimeSlicer } from "../../lib/platform/index.ts";
 import { collectPages, mapPages } from "../../lib/util/page-stream.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
-import type { ResourceDeleteOptions } from "../../model/index.ts";
+import { getResourceId, type ResourceDeleteOptions } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import {
   createBadRequestError,
@@ -29,16 +29,36 @@ interface Deletion {
 }
 
 const DELETE_OPTIONS = "io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions";
+const MAX_POD_REMOVAL_WAIT_MS = 5_000;
+const POD_REMOVAL_POLL_MS = 20;
 
 /** Returns the object if it is still terminating, and a `Status` if it is gone. */
 export async function deleteObject(request: ApiRequest): Promise<object> {
   const { client, target, view } = request;
   const options = await readDeletion(request);
   const { object, isRemoved } = await client.delete({ target, ...options, evict: false });
+  if (!options.dryRun) await waitForFinishedPodRemoval(request, object);
   if (!isRemoved) return view.present(await convertDeleted(request, object));
   const { group, plural } = getResourceInfo(target.kind);
   const details = { name: target.name, group, kind: plural, uid: object.metadata.uid };
   return buildSuccessStatus({ details });
+}
+
+/**
+ * Waits until the controller has removed a finished standalone pod. Kubernetes removes one at once,
+ * so scripts reuse its name right after `kubectl run --rm`. Does nothing for other objects.
+ */
+async function waitForFinishedPodRemoval(
+  { clock, getLocalRows }: ApiRequest,
+  object: VersionedObject,
+): Promise<void> {
+  const { uid, finalizers, ownerReferences } = object.metadata;
+  if (object.kind !== "Pod" || finalizers?.length || ownerReferences?.length) return;
+  if (object.status?.phase !== "Succeeded" && object.status?.phase !== "Failed") return;
+  const deadline = clock.now() + MAX_POD_REMOVAL_WAIT_MS;
+  const id = getResourceId(object);
+  while (getLocalRows().get(id)?.object.metadata.uid === uid && clock.now() < deadline)
+    await sleepUnlessAborted(clock, POD_REMOVAL_POLL_MS);
 }
 
 export async function deleteCollection(request: ApiRequest): Promise<undefined> {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { WorkQueue } from "../../../../src/orchestrator/kubernetes/work-queue.ts";
 import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
@@ -36,34 +37,23 @@ describe("Deployments", () => {
     ]);
   });
 
-  it("reports a finished rollout only once its old pods are terminating", async () => {
+  it("reports a finished rollout only once its old pods are terminating", async (t) => {
     await using swarm = await KubeSwarm.start();
-    // With this many, a Deployment and its pods are reconciled in different batches.
-    const names = Array.from({ length: 60 }, (_, at) => `web${at}`);
-    const isRolledOut = (name: string): boolean => {
-      const status = swarm.get("Deployment", name)?.status;
-      return (
-        status?.observedGeneration === 2 && status.replicas === 1 && status.updatedReplicas === 1
-      );
-    };
-    const early = new Set<string>();
-    swarm.overrides = {
-      async write(...args) {
-        const result = await swarm.context.write(...args);
-        for (const { metadata, spec } of swarm.list("Pod")) {
-          const isOld = spec.containers[0]?.image === "web:1" && !metadata.deletionTimestamp;
-          if (isOld && isRolledOut(metadata.name.split("-")[0] ?? "")) early.add(metadata.name);
-        }
-        return result;
-      },
-    };
-    swarm.restartControllers();
-    for (const image of ["web:1", "web:2"]) {
-      for (const name of names) swarm.apply("Deployment", name, buildWorkload(image));
-      await swarm.run(3000);
-    }
-    assert.ok(names.every(isRolledOut));
-    assert.deepEqual([...early], []);
+    swarm.apply("Deployment", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    // On a busy leader, a pod's own pass can come long after that of its Deployment.
+    const { add } = WorkQueue.prototype;
+    t.mock.method(WorkQueue.prototype, "add", function (this: WorkQueue, id: string) {
+      if (!id.startsWith("Pod/")) add.call(this, id);
+    });
+    swarm.apply("Deployment", "web", buildWorkload("web:2"));
+    await swarm.run(3000);
+    assert.equal(listReasons(swarm.get("Deployment", "web"))?.[1], "NewReplicaSetAvailable");
+    const live = swarm.list("Pod").filter(({ metadata }) => !metadata.deletionTimestamp);
+    assert.deepEqual(
+      live.map(({ spec }) => spec.containers[0]?.image),
+      ["web:2"],
+    );
   });
 
   it("writes nothing once the state has converged, even after a leader change", async () => {

@@ -63,7 +63,8 @@ export class IsolationCluster implements AsyncDisposable {
   /** A machine without an agent, which serves HTTP on port 80. */
   readonly outside: Host = this.#createHost(3, "agent");
 
-  async start(): Promise<void> {
+  /** `podRange` limits the addresses of pods to a part of 10.244.0.0/16. */
+  async start(podRange?: string): Promise<void> {
     const { manager, worker, outside } = this;
     const image = join(this.#directory, "busybox.tar");
     await Promise.all([
@@ -84,6 +85,11 @@ export class IsolationCluster implements AsyncDisposable {
     const token = await manager.docker("swarm", "join-token", "-q", "worker");
     const flags = ["--listen-addr", worker.address, "--token", token];
     await worker.docker("swarm", "join", ...flags, `${manager.address}:2377`);
+    if (podRange !== undefined)
+      await manager.docker(
+        ...["network", "create", "--driver=overlay", "--attachable", "--subnet=10.244.0.0/16"],
+        ...[`--ip-range=${podRange}`, "kubernetes"],
+      );
     const kubeconfig = await until("a kubeconfig", () => this.kvorum("kubeconfig"));
     writeFileSync(join(this.#directory, "kubeconfig"), kubeconfig, { mode: 0o600 });
   }

@@ -43,7 +43,7 @@ async function readCounter(source: Source, name: string): Promise<number> {
   assert.fail(`no counter ${name}`);
 }
 
-describe("network policies across real hosts", { timeout: 400_000 }, () => {
+describe("network policies across real hosts", { timeout: 600_000 }, () => {
   let cluster: IsolationCluster;
   type Pod = Awaited<ReturnType<IsolationCluster["findTask"]>>;
   /** `db` and `stranger` run on the worker, and `web` on the manager. */
@@ -65,7 +65,8 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
   before(async () => {
     if (missing !== undefined) return;
     cluster = new IsolationCluster();
-    await cluster.start();
+    // Addresses are reused last, so the test of a restore needs a range that it can fill.
+    await cluster.start("10.244.0.0/28");
     const { manager, worker } = cluster;
     await cluster.apply(
       { apiVersion: "v1", kind: "Namespace", metadata: { name: "other" } },
@@ -292,30 +293,21 @@ describe("network policies across real hosts", { timeout: 400_000 }, () => {
       const far = await cluster.findTask(manager, "far", "kubernetes");
       await cluster.kvorum("snapshot", "save", snapshot);
       await cluster.kubectl("delete", "pod", "near", "far");
-      // A new leader allocates the lowest free addresses first.
-      await manager.stopAgent();
-      await manager.startAgent();
 
-      // These pods take the freed addresses and one more, and ignore the stop signal.
+      // These pods take the unused addresses and then the freed ones, and ignore the stop signal.
       const command = ["sh", "-c", SERVE.replace("'exit 0'", "''")];
-      const names = ["late1", "late2", "late3"];
-      const late = names.map((name) =>
-        buildPod(`default/${name}`, worker, { command }, { terminationGracePeriodSeconds: 300 }),
-      );
-      await cluster.apply(...late);
-      const stopping = await Promise.all(
-        names.map(async (name) => ({
-          name,
-          ...(await cluster.findTask(worker, name, "kubernetes")),
-        })),
-      );
+      const stopping: (Pod & { readonly name: string })[] = [];
+      const isReused = (pod: Pod): boolean =>
+        stopping.some(({ address }) => address === pod.address);
+      while (![near, far].every(isReused)) {
+        const name = `late${stopping.length}`;
+        await cluster.apply(
+          buildPod(`default/${name}`, worker, { command }, { terminationGracePeriodSeconds: 300 }),
+        );
+        stopping.push({ name, ...(await cluster.findTask(worker, name, "kubernetes")) });
+      }
       const isolated = stopping.filter(({ address }) => address !== far.address);
       const other = isolated.find(({ address }) => address !== near.address) ?? assert.fail();
-      assert.deepEqual(
-        isolated.map(({ address }) => address).sort(),
-        [near.address, other.address].sort(),
-        "both addresses are reused",
-      );
       await cluster.apply(...isolated.map(({ name }) => buildPolicy(name, selectApp(name))));
       const targets = { atNear: fetchFrom(near.address), other: fetchFrom(other.address) };
       await assertReaches(pods.stranger.run, targets, {

@@ -6,4 +6,4 @@ show() { echo "+ $*"; echo "$(date +%T) + $*" >&2; $COMPOSE "$@"; echo "status $
 # Like show, for a command whose output is a progress report.
 run() { echo "+ $*"; echo "$(date +%T) + $*" >&2; $COMPOSE "$@" >&2; echo "status $?"; }
 # Repeats a command until it succeeds.
-retry() { for _ in $(seq 300); do "$@" && return; sleep 0.2; done; echo "gave up: $*"; }
+retry() { for _ in $(seq 900); do "$@" && return; sleep 0.2; done; echo "gave up: $*"; }

@@ -32,7 +32,7 @@ describe("the event and notification pages of the web UI", { timeout: 300_000 },
     );
 
     await click(page, "Add silence");
-    await dialog.getByLabel("Service, node or volume").fill("service/web");
+    await dialog.getByLabel("node or volume").fill("service/web");
     await click(dialog, "Add silence");
     await page.getByRole("rowheader", { name: "service/web" }).waitFor();
     await assertAccessible(page);

@@ -205,8 +205,8 @@ export class RoutingTablePublisher {
   }
 
   /**
-   * Waits until every ready node has applied the store's current state, or for about `waitMs`.
-   * This includes nodes that have not polled lately, because they may be starting their proxy.
+   * Waits until every node that is not down has applied the current state, or for about `waitMs`.
+   * This includes nodes that have not polled lately, because a proxy serves through a restart.
    */
   async waitForNodes(waitMs: number): Promise<void> {
     await this.#waitForFirstPolls(waitMs);
@@ -215,7 +215,7 @@ export class RoutingTablePublisher {
     const isApplied = (): boolean =>
       [...this.#context.view().nodes.entries()].every(
         ([id, { status }]) =>
-          status.state !== "ready" || (this.#subscribers.get(id)?.version ?? -1) >= version,
+          status.state === "down" || (this.#subscribers.get(id)?.version ?? -1) >= version,
       );
     await this.#waitUntil(isApplied, { waitMs, waiters: this.#tasks });
   }

@@ -9,6 +9,7 @@ import {
   RESTART_GRACE_LABEL,
 } from "../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
 import { ApiSwarm } from "./control/support.ts";
 
 const GRACE = { Labels: { [RESTART_GRACE_LABEL]: "4s" } };
@@ -94,6 +95,23 @@ for (const [name, stop] of Object.entries(STOPS)) {
 }
 
 describe("the restart grace period", () => {
+  it("delays an ACME validation until the node's proxy has the challenge", async () => {
+    await using swarm = await startCluster();
+    await announceStop(swarm);
+    await swarm.run(200);
+    const publisher = new RoutingTablePublisher(swarm.context);
+    let isDone = false;
+    void publisher.waitForNodes(60_000).then(() => (isDone = true));
+    for (const nodeId of ["n2", "n1"]) {
+      assert.equal(isDone, false);
+      const request = { nodeId, busy: [], waitMs: 0 };
+      const { seen } = await publisher.changes({ ...request, seen: "" });
+      await publisher.changes({ ...request, seen });
+      await swarm.run(100);
+    }
+    assert.equal(isDone, true);
+  });
+
   it("ends when the agent rejoins, even if gossip never detected that the agent had stopped", async () => {
     await using swarm = await startCluster();
     await announceStop(swarm);

@@ -24,8 +24,7 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
     void router.register(path, METHODS, handler);
   if (!config.ui) {
     route("/", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "Consul Agent"));
-    for (const path of ["/ui", "/ui/{*view}"])
-      route(path, explainDisabledUi);
+    for (const path of ["/ui", "/ui/{*view}"]) route(path, explainDisabledUi);
     return router;
   }
   const base = config.uiContentPath;

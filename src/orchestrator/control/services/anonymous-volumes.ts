@@ -1,5 +1,6 @@
 import {
   ANONYMOUS_VOLUMES_LABEL,
+  getDriverCapability,
   getVolumeLocalName,
   hasComposeStorage,
   listAdoptedVolumes,
@@ -44,7 +45,7 @@ export function warnAboutAnonymousVolumes(tx: Transaction, service: ServiceRow):
   if (!hasComposeStorage(service)) return [];
   const nodes = tx.view
     .tasksOfService(service.id)
-    .filter(({ status }) => status.state === "running")
+    .filter((task) => task.status.state === "running" && getDriverCapability(task) === "containers")
     .flatMap(({ nodeId }) => tx.view.nodes.get(nodeId) ?? []);
   const old = nodes.find(({ description }) => description?.ReportsVolumes !== true);
   const effect = "new tasks do not get the data in anonymous volumes, such as an image's VOLUME";

@@ -260,7 +260,7 @@ export class ReadRouter {
     return readLargeList(large, this.#deps.state, this.#deps.streams);
   }
 
-  /** Returns true if the read is a list that does not block, and this tick has no time for it. */
+  /** Returns true for a non-blocking list read if this event-loop tick's list budget is spent. */
   #mustDefer(method: ReadMethodName, { minIndex }: ReadOptions): boolean {
     return minIndex === 0 && isPagedMethod(method) && !getListBudget(this.#deps.clock).hasTime();
   }

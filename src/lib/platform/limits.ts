@@ -142,7 +142,7 @@ export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;
 
 /** Maximum time that long work runs per event-loop tick. Requests and heartbeats wait meanwhile. */
 export const TIME_SLICE_MS = 5;
-/** Time after a tick's first list from which further lists wait for the next tick. */
+/** Time budget for small list reads in one event-loop tick. Further reads are deferred. */
 export const LIST_BUDGET_MS = 10;
 /**
  * While clients' writes are in progress, long work pauses for this multiple of the time that it has

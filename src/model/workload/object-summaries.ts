@@ -6,7 +6,7 @@ import type { RouteOptions } from "./route-options.ts";
 
 export type ObjectSummary = SharedObjectSummary | RouteSummary | KindSummary;
 
-/** The first names of a list of any length. */
+/** A truncated list of names, with the total count. */
 export interface NameSample {
   readonly Names: readonly string[];
   readonly Total: number;

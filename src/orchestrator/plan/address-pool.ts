@@ -11,7 +11,7 @@ import type { NetworkIpam } from "../../model/workload/index.ts";
 const MAX_RELEASED_ADDRESSES = 4096;
 /** How far into its range a pool may resume. Larger IPv6 offsets would lose precision. */
 const MAX_RESUME_OFFSET = 2 ** 24;
-/** The fractional parts of its multiples are far apart for similar factors. */
+/** Multiplier for Fibonacci hashing, which maps similar seeds to distant offsets. */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
 /**

@@ -144,7 +144,7 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
       await assert.rejects(send(server, `GET /v1/engine/${type}s/blue`), /404/);
     });
 
-  it("refuse and record a removal by a read-only token", async (t) => {
+  it("deny a removal with a read-only token, and write an audit entry", async (t) => {
     await send(server, "POST /v1/engine/secrets/create", { Name: "kept", Data: btoa("x") });
     const reader = await createToken("reader", 'operator = "read"');
     const page = await open(t, "secrets/kept", reader.SecretID);

@@ -2,7 +2,7 @@
 import type { KubeObject } from "../../../model/kubernetes/index.ts";
 
 export const LABEL_PREFIX = "pod-security.kubernetes.io/";
-/** Earlier releases ignored the `enforce` label, so it applies only together with this mark. */
+/** Earlier releases ignored the `enforce` label, so it applies only with this annotation. */
 export const ENFORCED_ANNOTATION = "kvorum.io/pod-security-enforced";
 /** Ordered from the most permissive level to the strictest. */
 export const LEVELS = ["privileged", "baseline", "restricted"] as const;

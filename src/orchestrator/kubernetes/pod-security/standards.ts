@@ -189,7 +189,7 @@ function matchContexts(
   );
 }
 
-/** Tests each security context separately, so a pod's setting counts even if it is overridden. */
+/** Checks the pod's security context and each container's, without merging them. */
 function matchPodOrContainers(
   isOffender: (context: CommonSecurityContext) => boolean,
 ): OffenderFinder {

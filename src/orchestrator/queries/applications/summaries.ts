@@ -1,4 +1,4 @@
-// Lists and describes applications. Their conditions come from those of their services.
+// Lists and describes applications. An application has its least healthy service's condition.
 import { iterateResources } from "../../../model/index.ts";
 import {
   type ApplicationDetails,
@@ -91,7 +91,7 @@ function* groupServices(
   for (const [, row] of view.services.entries()) {
     for (const id of listApplicationIds(view, row.spec)) {
       const rows = groups.get(id) ?? [];
-      // The result of `compose run` says nothing about the project.
+      // Skip `compose run` jobs, so that a failed one does not mark the project as failing.
       if (!isOneOff(row.spec)) rows.push(row);
       groups.set(id, rows);
     }

@@ -126,7 +126,7 @@ function Removal({ row }: { readonly row: SharedObjectSummary }) {
   if (Owner.FrontEnd === "kubernetes") return <small>{t("objectNeedsKubectl")}</small>;
   if (isUsed(row)) return <small>{t("objectIsInUse")}</small>;
   const remove = async (): Promise<void> => {
-    // The ID protects a newer object of the same name.
+    // Delete by ID, in case the object was recreated with the same name.
     await sendJson("DELETE", `v1/engine/${Type}/${ID}`);
     navigate(buildHref(Type));
   };

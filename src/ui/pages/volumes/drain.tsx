@@ -8,7 +8,7 @@ import { Checkbox, MAX_ROWS } from "../resources/parts.tsx";
 import type { VolumeListRow } from "./list.tsx";
 import { TransferProgress } from "./transfers.tsx";
 
-/** Each progress bar polls the agent. The node's list of volumes shows the other moves. */
+/** Maximum number of progress bars in the dialog, because each one polls the agent. */
 const MAX_SHOWN_VOLUMES = 8;
 
 /** Offers to drain a node with or without its volumes, and follows their moves. */

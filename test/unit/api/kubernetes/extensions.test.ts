@@ -112,7 +112,7 @@ describe("custom resources", () => {
     assert.equal((await listItems(getPath("leafs"))).length, 1);
   });
 
-  it("finish a foreground deletion if another owner keeps their dependent", async () => {
+  it("complete a foreground deletion when a dependent has another owner", async () => {
     const path = getPath(await define("Parent"));
     const ownerReferences: object[] = [];
     for (const name of ["deleted", "kept"]) {

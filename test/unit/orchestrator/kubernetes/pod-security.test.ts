@@ -170,7 +170,7 @@ describe("Pod Security admission", () => {
     assert.match(await tryPod(swarm, ROOT_POD), /^403.*restricted:latest/);
   });
 
-  it("lets a tenant raise the level, but not relax it or remove the mark", async () => {
+  it("lets a tenant raise the level, but not lower it or turn off enforcement", async () => {
     await using swarm = await KubeSwarm.start();
     const edit = (labels: object) => setLabels(swarm, labels, { isOperator: false });
     for (const level of ["baseline", "restricted", "restricted"])

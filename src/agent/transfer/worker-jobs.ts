@@ -126,7 +126,7 @@ export class WorkerJobRunner {
     emit({ totalBytes });
     const link = await this.#accept();
     const packer = this.#track(new TreePacker(tree));
-    await link.sendArchive(packer.pack(), { totalBytes }, () => {
+    await link.sendArchive(packer.pack({ isMarked: !isCopy }), { totalBytes }, () => {
       if (isCopy && packer.sawChanges)
         throw new KvorumError("conflict", "another program is writing to the volume");
       const warnings = packer.warnings.list();

@@ -90,7 +90,7 @@ export class TreeExtractor {
   /** Resolves once everything is on disk. After a failure, the caller must discard the tree. */
   async extract(archive: AsyncIterable<Uint8Array>): Promise<void> {
     this.#open.push({ path: "", attributes: statAttributes(this.#tree, "") });
-    for await (const { entry, data } of readArchive(archive)) {
+    for await (const { entry, data } of readArchive(archive, this.warnings)) {
       await this.#extractEntry({ ...entry, ...this.#owner, path: normalizePath(entry.path) }, data);
       this.entries += 1;
       await this.#countWritten(HOLE_BYTES);

@@ -10,7 +10,9 @@ export const MAX_METADATA_BYTES = 8 * 1024 * 1024;
  * file in full, and the reader rejects such a file.
  */
 export const MAX_EXTENTS = 1_000_000;
-/** Trailing zeros up to this size are always accepted. tar adds up to 10 KiB by default. */
+/** The record to which tar pads an archive by default. */
+export const DEFAULT_RECORD_BYTES = 10 * 1024;
+/** Trailing zeros up to this size are accepted even if no record size explains them. */
 export const MAX_PLAIN_PADDING_BYTES = 64 * 1024;
 /** The largest record to which an archive may be padded, that of `tar -b 8192`. */
 export const MAX_RECORD_BYTES = 4 * 1024 * 1024;

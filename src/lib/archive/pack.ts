@@ -11,7 +11,7 @@ import {
 } from "./entry.ts";
 import type { FileCalls } from "./file-calls.ts";
 import { CHUNK_BYTES, HOLE_BYTES, MAX_EXTENTS } from "./limits.ts";
-import { encodeHeader } from "./tar-header.ts";
+import { EXPORT_MARKS, encodeHeader } from "./tar-header.ts";
 import { listEntries, type Tree, unlessGone } from "./tree.ts";
 
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
@@ -35,11 +35,11 @@ export class TreePacker {
     this.#rename = rename;
   }
 
-  /** Yields the archive in chunks of about `CHUNK_BYTES`. */
-  *pack(): Generator<Buffer> {
+  /** Yields the archive in chunks of about `CHUNK_BYTES`. `isMarked` adds `EXPORT_MARKS`. */
+  *pack({ isMarked = false }: { readonly isMarked?: boolean } = {}): Generator<Buffer> {
     let pieces: Buffer[] = [];
     let length = 0;
-    for (const piece of this.#generatePieces()) {
+    for (const piece of this.#generatePieces(isMarked)) {
       pieces.push(piece);
       length += piece.length;
       if (length < CHUNK_BYTES) continue;
@@ -49,11 +49,17 @@ export class TreePacker {
     yield Buffer.concat([...pieces, Buffer.alloc(2 * BLOCK_BYTES)]);
   }
 
-  *#generatePieces(): Generator<Buffer> {
+  *#generatePieces(isMarked: boolean): Generator<Buffer> {
     const skip = (path: string): void => this.warnings.add(path, "is a device and was skipped");
+    let root: Entry | undefined;
     for (const { entry, stats } of listEntries(this.#tree, skip))
-      if (entry.size === 0) yield this.#encodeHeader(entry);
+      if (isMarked && entry.path === "") {
+        root = entry;
+        yield this.#encodeHeader(root, EXPORT_MARKS.start);
+      } else if (entry.size === 0) yield this.#encodeHeader(entry);
       else yield* this.#packFile(entry, stats);
+    // Some readers reject a comment that no entry follows, so the root is stored a second time.
+    if (root !== undefined) yield this.#encodeHeader(root, EXPORT_MARKS.end);
   }
 
   *#packFile(entry: Entry, stats: BigIntStats): Generator<Buffer> {
@@ -86,9 +92,9 @@ export class TreePacker {
     if (nlink > 1n) yield this.#encodeHeader({ ...entry, size: 0 });
   }
 
-  #encodeHeader(entry: Entry): Buffer {
+  #encodeHeader(entry: Entry, comment?: string): Buffer {
     const target = entry.type === "link" ? this.#rename(entry.target) : entry.target;
-    return encodeHeader({ ...entry, path: this.#rename(entry.path), target });
+    return encodeHeader({ ...entry, path: this.#rename(entry.path), target }, comment);
   }
 
   #reportChange({ path }: Entry): void {

@@ -21,12 +21,17 @@ export type Field = readonly [offset: number, length: number];
 export const POSIX_MAGIC = "ustar\x0000";
 export const XATTR_PREFIX = "SCHILY.xattr.";
 export const NS_PER_SECOND = 1_000_000_000n;
+/**
+ * The pax comments on the first and last entry of an export. tar's own end marker consists of zeros,
+ * so it cannot be told from the unwritten part of a file. Other programs ignore comments.
+ */
+export const EXPORT_MARKS = { start: "start of kvorum export", end: "end of kvorum export" } as const;
 
 const TYPE_FLAGS = { file: "0", link: "1", symlink: "2", device: "3", directory: "5", fifo: "6" };
 
 /** Returns all bytes that precede an entry's data. */
-export function encodeHeader(entry: Entry): Buffer {
-  const records = new Map<string, string>();
+export function encodeHeader(entry: Entry, comment?: string): Buffer {
+  const records = new Map<string, string>(comment === undefined ? [] : [["comment", comment]]);
   const block = Buffer.alloc(BLOCK_BYTES);
   const putText = (field: Field, key: string, text: string): void => {
     if (text.length > field[1]) records.set(key, text);

@@ -9,9 +9,11 @@ import {
   getPadding,
   InvalidArchiveError,
   quotePath,
+  type WarningList,
 } from "./entry.ts";
 import {
   CHUNK_BYTES,
+  DEFAULT_RECORD_BYTES,
   MAX_EXTENTS,
   MAX_METADATA_BYTES,
   MAX_PLAIN_PADDING_BYTES,
@@ -19,6 +21,7 @@ import {
 } from "./limits.ts";
 import {
   computeChecksum,
+  EXPORT_MARKS,
   FIELDS,
   type Field,
   NS_PER_SECOND,
@@ -53,9 +56,11 @@ interface ArchiveMember {
 /**
  * Parses an archive in the V7, ustar, GNU or pax format, which may be compressed with gzip. Throws
  * `InvalidArchiveError` if it is damaged or lacks the end marker. Does not validate paths.
+ * Adds to `warnings` if the zeros at its end can be either padding or missing data.
  */
 export async function* readArchive(
   chunks: AsyncIterable<Uint8Array>,
+  warnings?: WarningList,
 ): AsyncGenerator<ArchiveMember> {
   let totalBytes = 0;
   const counted = (async function* () {
@@ -66,6 +71,8 @@ export async function* readArchive(
   })();
   const data = new ByteReader(counted, createTruncatedError);
   let records = new Map<string, string>();
+  let lastPath = "";
+  let awaitsEndMark = false;
   for (;;) {
     const block = await data.read(BLOCK_BYTES);
     if (block.every((byte) => byte === 0)) break;
@@ -80,6 +87,9 @@ export async function* readArchive(
       continue;
     }
     const entry = await readEntry(block, records, data);
+    if (records.get("comment") === EXPORT_MARKS.start) awaitsEndMark = true;
+    if (records.get("comment") === EXPORT_MARKS.end) awaitsEndMark = false;
+    lastPath = entry.path;
     records = new Map();
     yield { entry, data };
     const size = flag === "D" ? readNumber(block, FIELDS.size) : countStoredBytes(entry.extents);
@@ -95,6 +105,21 @@ export async function* readArchive(
     throw new InvalidArchiveError(
       `${zeroBytes} zero bytes follow its end, as in an unfinished copy; copy or pack it again`,
     );
+  if (awaitsEndMark || records.size > 0)
+    throw new InvalidArchiveError(
+      "its last entry is missing, as in an unfinished copy; copy or pack it again",
+    );
+  if (!isDefaultPadding(zeroBytes, totalBytes))
+    warnings?.add(
+      lastPath,
+      `is followed by ${zeroBytes} zero bytes; unless tar -b added them, the archive is incomplete`,
+    );
+}
+
+/** Returns whether the zeros after the first end block are those that tar writes by default. */
+function isDefaultPadding(zeroBytes: number, totalBytes: number): boolean {
+  const recordBytes = totalBytes % DEFAULT_RECORD_BYTES === 0 ? DEFAULT_RECORD_BYTES : BLOCK_BYTES;
+  return zeroBytes <= recordBytes;
 }
 
 /**

@@ -172,6 +172,37 @@ describe("extraction", () => {
       await assert.rejects(extract(scratch.createTree(`t${at}`), input), /unfinished copy/);
   });
 
+  it("rejects an export with a zeroed tail of any length", async () => {
+    using scratch = new Scratch();
+    const source = scratch.createTree("source", "seq 300 > a; seq 300 > b");
+    const whole = Buffer.concat([...new TreePacker(source).pack({ isMarked: true })]);
+    // The last 1,536 bytes are the root's second header and tar's end marker.
+    for (let end = 256; end <= whole.length - 1536; end += 256) {
+      const input = Buffer.from(whole).fill(0, end);
+      await assert.rejects(extract(scratch.createTree(`t${end}`), input), /invalid archive/);
+    }
+  });
+
+  it("extracts the same tree from an export as GNU tar does, without warnings", async () => {
+    using scratch = new Scratch();
+    const source = scratch.createSample();
+    const whole = Buffer.concat([...new TreePacker(source).pack({ isMarked: true })]);
+    writeFileSync(`${scratch.path}/export.tar`, whole);
+    const [ours, theirs] = [scratch.createTree("ours"), scratch.createTree("theirs")];
+    assert.deepEqual((await extract(ours, whole)).warnings.list(), []);
+    assert.equal(runIn(theirs, "tar -xpf ../export.tar 2>&1").toString(), "");
+    for (const tree of [ours, theirs]) assert.equal(describeTree(tree), describeTree(source));
+  });
+
+  it("warns if GNU tar's archive has more zeros than its default padding", async () => {
+    using scratch = new Scratch();
+    const source = scratch.createTree("source", "seq 300 > a; seq 3000 > b");
+    const whole = runIn(source, "tar -cf - a b");
+    assert.deepEqual((await extract(scratch.createTree("whole"), whole)).warnings.list(), []);
+    const { warnings } = await extract(scratch.createTree("part"), whole.fill(0, 1024));
+    assert.match(warnings.list().join(), /"a" is followed by \d+ zero bytes/);
+  });
+
   it("accepts the padding of large records", async () => {
     using scratch = new Scratch();
     const source = scratch.createTree("source", "seq 30000 > a");

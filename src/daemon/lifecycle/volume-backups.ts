@@ -23,7 +23,7 @@ export function startVolumeBackups(
   const { engine } = runner;
   if (engine === undefined) return undefined;
   const { config } = agent;
-  const commands = new ContainerCommandRunner(engine);
+  const commands = new ContainerCommandRunner(engine, { includesExitCode: true });
   return new VolumeBackupRunner(scope, {
     nodeId,
     nodeName: agent.name,

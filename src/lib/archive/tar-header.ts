@@ -25,7 +25,10 @@ export const NS_PER_SECOND = 1_000_000_000n;
  * The pax comments on the first and last entry of an export. tar's own end marker consists of zeros,
  * so it cannot be told from the unwritten part of a file. Other programs ignore comments.
  */
-export const EXPORT_MARKS = { start: "start of kvorum export", end: "end of kvorum export" } as const;
+export const EXPORT_MARKS = {
+  start: "start of kvorum export",
+  end: "end of kvorum export",
+} as const;
 
 const TYPE_FLAGS = { file: "0", link: "1", symlink: "2", device: "3", directory: "5", fifo: "6" };
 

@@ -26,7 +26,11 @@ export interface VolumeContext {
 
 /** The volume objects that a task uses, or the reason why it cannot use them yet. */
 export type VolumeClaims =
-  | { readonly error: string; readonly isNodeConflict?: true }
+  | {
+      readonly error: string;
+      /** Set if the reason is that these volumes are on different nodes. */
+      readonly conflicting?: readonly VolumeRow[];
+    }
   | {
       readonly volumes: readonly { readonly name: string; readonly row: VolumeRow }[];
       /** The node to which the volumes are bound, or `undefined` if none of them is bound yet. */
@@ -47,7 +51,10 @@ export function resolveVolumeClaims(
     volumes.push({ name, row });
     if (row.binding === undefined || row.binding.nodeId === "") continue;
     if (dataNode !== undefined && !isSameMachine(dataNode, row.binding))
-      return { error: describeVolumeNodeConflict(dataNode, row.binding), isNodeConflict: true };
+      return {
+        error: describeVolumeNodeConflict(dataNode, row.binding),
+        conflicting: volumes.map((one) => one.row),
+      };
     dataNode = row.binding;
   }
   return { volumes, dataNode };

@@ -65,10 +65,6 @@ interface Finding {
   readonly holders: readonly DataHolder[];
 }
 
-const NODE_CONFLICT_REMEDIES = [
-  "Bring the volumes to one node with: kvorum volume move",
-  "If one of the nodes is lost, run: kvorum volume restore --node NODE VOLUME",
-];
 const ANYWHERE: DataLocation = { kind: "none", excluded: new Set() };
 
 /** Returns the node that holds a task's data, if any, or the reason why no node can run the task. */
@@ -83,8 +79,8 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
   if (!usesVolumes(service, task)) return ANYWHERE;
   const claims = resolveVolumeClaims(task, volumes.find);
   if ("error" in claims)
-    return claims.isNodeConflict
-      ? block(claims.error, ...NODE_CONFLICT_REMEDIES)
+    return claims.conflicting !== undefined
+      ? block(claims.error, ...listConflictRemedies(claims.conflicting))
       : block(claims.error, `Create the volume, or use another one: ${claims.error}`);
   const rows = claims.volumes.map(({ row }) => row);
   const held = rows.find((row) => isVolumeHeld(row, context.now));
@@ -99,7 +95,7 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
       task.nodeId === ""
         ? describeVolumeNodeConflict(own, dataNode)
         : `its volumes are on node ${dataNode.hostname}`,
-      ...NODE_CONFLICT_REMEDIES,
+      ...listConflictRemedies(rows),
     );
   const bound = own ?? dataNode;
   if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
@@ -296,7 +292,7 @@ function chooseHolder(
   if (expected !== undefined && elsewhere !== undefined)
     return block(
       `its data is on different nodes: ${elsewhere.name} is on ${listHostnames(elsewhere.holders)}, and the rest on ${expected.hostname}`,
-      "Bring the volumes to one node with: kvorum volume move",
+      `Bring the volumes to one node with: kvorum volume move ${elsewhere.name} ${expected.hostname}`,
       `To start it without the data of ${elsewhere.name}, run: kvorum volume adopt --empty --node ${expected.hostname} ${elsewhere.name}`,
     );
   if (bound !== undefined) return bound;
@@ -432,10 +428,21 @@ function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacl
       ({ localName }) =>
         `To use the data of another claim that had this name, run: kvorum volume adopt --from ${localName} ${reference}`,
     ),
-    "Bring the data back with kvorum volume restore or kvorum volume import",
+    `Bring the data back with: kvorum volume restore ${reference}`,
+    `If you have an archive of the data, run: kvorum volume import ${reference} FILE`,
     `If another node has the data, run: kvorum volume adopt --node NODE ${reference}`,
     `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${reference}`,
   );
+}
+
+function listConflictRemedies(rows: readonly VolumeRow[]): readonly string[] {
+  const places = rows.flatMap((row) =>
+    row.binding?.nodeId ? [`${formatVolumeReference(row)} is on ${row.binding.hostname}`] : [],
+  );
+  return [
+    `Bring the volumes to one node (${places.join(", ")}) with: kvorum volume move VOLUME NODE`,
+    "If one of the nodes is lost, run: kvorum volume restore --node NODE VOLUME",
+  ];
 }
 
 function describeHold(row: VolumeRow): DataObstacle {

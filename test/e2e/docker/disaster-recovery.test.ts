@@ -193,7 +193,10 @@ describe("a Compose project and a StatefulSet", { timeout: 900_000 }, () => {
     writeFileSync(join(cluster.directory, "notes.json"), JSON.stringify(STATEFUL_SET));
     await site.kubectl("apply -f notes.json");
     await site.inPod("echo started");
-    await assert.rejects(cluster.shell(`kvorum volume backup ${CLAIM}`), /hook failed: cat: /);
+    await assert.rejects(
+      cluster.shell(`kvorum volume backup ${CLAIM}`),
+      /hook failed: exit code 1: cat: /,
+    );
     assert.match(await site.read("/v1/internal/ui/overview"), /"backup-missed"/);
     const metrics = await site.read("/v1/agent/metrics?format=prometheus");
     assert.match(metrics, /^consul_volume_backup_missed\{volume="default\/data-notes-0"\} 1$/m);

@@ -94,7 +94,10 @@ describe("volume objects", () => {
     swarm.addService("both", withVolumes("a", "b"));
     await swarm.run(200);
     assert.match(explain(swarm, "both"), /its volumes are on different nodes/);
-    assert.match(explain(swarm, "both"), /volume move.*volume restore --node/s);
+    assert.match(
+      explain(swarm, "both"),
+      /a is on .*, b is on .*volume move.*volume restore --node/s,
+    );
   });
 });
 

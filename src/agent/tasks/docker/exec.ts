@@ -8,13 +8,19 @@ import { wrapDockerErrors } from "./errors.ts";
 /** Runs the commands of probes and hooks in containers. */
 export class ContainerCommandRunner {
   readonly #engine: DockerClient;
+  readonly #includesExitCode: boolean;
   /**
    * Execs that timed out, by container and command. The engine cannot kill an exec, so a command is
    * not started again until its previous exec has finished.
    */
   readonly #timedOut = new Map<string, string>();
 
-  constructor(engine: DockerClient) {
+  /** Without `includesExitCode`, a failure states the exit code only if there is no output. */
+  constructor(
+    engine: DockerClient,
+    { includesExitCode = false }: { readonly includesExitCode?: boolean } = {},
+  ) {
+    this.#includesExitCode = includesExitCode;
     this.#engine = engine;
   }
 
@@ -69,7 +75,9 @@ export class ContainerCommandRunner {
     const { ExitCode } = await engine.object({ method: "GET", path: `/exec/${id}/json`, signal });
     if (ExitCode === 0) return undefined;
     const output = stripFrameHeaders(response.body).subarray(-HEALTH_CHECK_OUTPUT_MAX_BYTES);
-    return output.toString("utf8").trim() || `exit code ${ExitCode}`;
+    const text = output.toString("utf8").trim();
+    if (text === "") return `exit code ${ExitCode}`;
+    return this.#includesExitCode ? `exit code ${ExitCode}: ${text}` : text;
   }
 
   async #isRunning(id: string): Promise<boolean> {

@@ -103,9 +103,7 @@ export class ReadRouter {
   ): Promise<MethodResponse<M>> {
     this.#deps.metrics.query.add(1);
     const call = this.#prepareRead(method, request, onCancel, forwarded);
-    const response = this.#mustDefer(method, call.options)
-      ? deferListStep(this.#deps.clock, () => this.#route(call))
-      : this.#route(call);
+    const response = this.#mustDefer(method) ? this.#routeLater(call) : this.#route(call);
     // The cast is safe because the value comes from this method's own handler.
     return response as Promise<MethodResponse<M>>;
   }
@@ -125,7 +123,7 @@ export class ReadRouter {
     if (
       consistency === "consistent" ||
       (consistency === "stale" ? !this.#freshEnough(options) : !this.#holdsLease()) ||
-      this.#mustDefer(method, options)
+      this.#mustDefer(method)
     )
       return undefined;
     const call = this.#prepareRead(method, request, onCancel, false);
@@ -260,9 +258,18 @@ export class ReadRouter {
     return readLargeList(large, this.#deps.state, this.#deps.streams);
   }
 
-  /** Returns true for a non-blocking list read if this event-loop tick's list budget is spent. */
-  #mustDefer(method: ReadMethodName, { minIndex }: ReadOptions): boolean {
-    return minIndex === 0 && isPagedMethod(method) && !getListBudget(this.#deps.clock).hasTime();
+  /** Returns true for a list read if this event-loop tick's list budget is spent. */
+  #mustDefer(method: ReadMethodName): boolean {
+    return isPagedMethod(method) && !getListBudget(this.#deps.clock).hasTime();
+  }
+
+  /** Routes a read in a later tick. A blocking query that is canceled meanwhile does not wait. */
+  #routeLater<M extends ReadMethodName>(
+    call: RoutedRead<M>,
+  ): Promise<ReadResponse<ReadMethodValue<M>>> {
+    const { fire, onCancel } = new CallCancellation();
+    call.onCancel?.(fire);
+    return deferListStep(this.#deps.clock, () => this.#route({ ...call, onCancel }));
   }
 
   /** Returns true if this server is the leader and holds the lease. */
@@ -335,8 +342,7 @@ export class ReadRouter {
     const consistent = options.consistency === "consistent";
     await this.confirmLeadership(consistent);
     // Reads that were forwarded or confirmed together all continue here in one tick.
-    if (this.#mustDefer(call.method, options))
-      await deferListStep(this.#deps.clock, () => undefined);
+    if (this.#mustDefer(call.method)) await deferListStep(this.#deps.clock, () => undefined);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
     if (result === undefined) {
       result = await this.#wait(call, options, onCancel, "leadership").promise();

@@ -84,6 +84,7 @@ export class IncomingCalls {
     this.#cancels.set(id, noop);
     const onCancel = (cancel: () => void): void => {
       if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
+      else cancel(); // The caller gave up before the handler started to wait.
     };
     if (isPagedMethod(method)) {
       const { options } = decoded as { readonly options: { acceptsPages?: boolean } };

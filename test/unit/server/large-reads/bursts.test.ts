@@ -44,19 +44,19 @@ describe("a burst of lists that are too small to be streamed", () => {
   async function list(
     server: "leader" | "follower",
     prefix: string,
-    consistency: ReadOptions["consistency"] = "default",
+    overrides?: Partial<ReadOptions>,
   ) {
     const { backend } = server === "leader" ? cluster.servers.leader : cluster.follower;
-    const options = { ...READ, token: ROOT, consistency };
+    const options = { ...READ, token: ROOT, ...overrides };
     return (await backend.call("KV.List", { prefix: prefix as ByteString, options })).value;
   }
 
   async function listAll(
     server: "leader" | "follower",
-    consistency?: ReadOptions["consistency"],
+    overrides?: Partial<ReadOptions>,
   ): Promise<void> {
     const firstKeys = Array.from({ length: LISTS }, (_, at) => keyName(at * KEYS_PER_LIST));
-    const lists = firstKeys.map((key) => list(server, key.slice(0, "k/000".length), consistency));
+    const lists = firstKeys.map((key) => list(server, key.slice(0, "k/000".length), overrides));
     assert.deepEqual(
       (await Promise.all(lists)).map((rows) => [rows[0]?.key, rows.length]),
       firstKeys.map((key) => [key, KEYS_PER_LIST]),
@@ -73,8 +73,15 @@ describe("a burst of lists that are too small to be streamed", () => {
   ] as const)
     it(`is ${step} over several ticks`, async (t) => {
       using counter = slowDown(t, target, method);
-      await listAll(server, consistency);
+      await listAll(server, { consistency });
       assert.ok(counter.total >= LISTS);
+      assert.ok(counter.maxPerTurn <= LISTS / 3, `${counter.maxPerTurn} lists in one turn`);
+    });
+
+  for (const server of ["leader", "follower"] as const)
+    it(`is read over several ticks when blocking queries reconnect to a ${server}`, async (t) => {
+      using counter = slowDown(t, KvReader.prototype, "list");
+      await listAll(server, { minIndex: 1 });
       assert.ok(counter.maxPerTurn <= LISTS / 3, `${counter.maxPerTurn} lists in one turn`);
     });
 

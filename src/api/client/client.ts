@@ -2,7 +2,7 @@ import { Agent, type ClientRequest, type IncomingMessage, request } from "node:h
 import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { waitForDrain } from "../../lib/util/drain.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
@@ -132,6 +132,7 @@ export class Client implements Disposable {
     const { endpoint } = this;
     const path = endpoint.basePath + url;
     return new Promise((resolve, reject) => {
+      validateBody(options.body);
       const proxy = this.#agent instanceof HttpConnectionPool ? this.#agent.proxy : undefined;
       const sent: ClientRequest = request({
         method,
@@ -249,6 +250,14 @@ function buildSignalOption({ timeoutMs, signal }: CallOptions): { readonly signa
   ];
   if (signals.length === 0) return {};
   return { signal: AbortSignal.any(signals) };
+}
+
+/** Throws `BadRequestError` if a caller without type checks passed a number or a plain object. */
+function validateBody(body: unknown): void {
+  const boxed: object = Object(body);
+  if (body === undefined || Symbol.iterator in boxed || Symbol.asyncIterator in boxed) return;
+  const type = body === null ? "null" : typeof body;
+  throw new BadRequestError(`The value must be a string or bytes, not ${type}. Use JSON.stringify`);
 }
 
 async function sendBody(sent: ClientRequest, body: CallOptions["body"]): Promise<void> {

@@ -1,5 +1,5 @@
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
-import type { CallOptions, Client } from "./client.ts";
+import { type CallOptions, type Client, createStatusError } from "./client.ts";
 import { StatusError } from "./errors.ts";
 
 export interface SessionRequest {
@@ -36,8 +36,7 @@ export async function renewSession(
 ): Promise<boolean> {
   const response = await client.call("PUT", `/v1/session/renew/${id}`, options);
   if (response.status === 404) return false;
-  if (response.status !== 200)
-    throw new StatusError(response.status, response.body.toString("utf8"));
+  if (response.status !== 200) throw createStatusError(response);
   return true;
 }
 

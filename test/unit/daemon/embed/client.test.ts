@@ -51,6 +51,13 @@ describe("the typed client", () => {
     assert.equal((await client.agent.members())[0]?.Name, agent.name);
   });
 
+  it("refuses a value that is neither a string nor bytes, and keeps the key", async () => {
+    await client.kv.put("typed", "kept");
+    for (const value of [1, { a: 1 }, null])
+      await assert.rejects(client.kv.put("typed", value as never), { code: "bad-request" });
+    assert.equal((await client.kv.get("typed")).value?.value.toString(), "kept");
+  });
+
   it("reports an ended session as a value", async () => {
     const id = await until("the node is registered", () => client.sessions.create({ TTL: "1h" }));
     assert.equal(await client.sessions.renew(id), true);

@@ -13,10 +13,12 @@ import {
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
+  differsOnlyInFiles,
   getServiceView,
   type NamespaceContents,
   type RunStateChange,
   type ServiceRow,
+  type ServiceSpec,
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
@@ -32,7 +34,7 @@ import {
 } from "./project.ts";
 import { republishFiles, warnAboutEditedFiles } from "./publish-files.ts";
 import { isTaskRunning, type Selection, selectServices, waitForTasks } from "./selection.ts";
-import { waitForServices } from "./wait.ts";
+import { checkDependencies, waitForServices } from "./wait.ts";
 import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
 const TIMEOUT_FLAG: DockerFlag = {
@@ -73,7 +75,12 @@ export const composeStartCommand: DockerCommand = {
       );
     const services = addRelated(selection, dependsOn);
     const stopped = services.filter((row) => needsStart(row, selection.contents));
-    for (const row of stopped) await deployEditedFiles(call, selection, row);
+    for (const [row, spec] of await publishEditedFiles(call, selection, stopped)) {
+      // Replicas that still run keep serving, and get the edit in a rolling update.
+      if (!row.spec.Suspended && hasStopped(row, selection.contents.tasks))
+        await stopAndDeploy(call, selection.name, new Map([[row, spec]]));
+      else await deploySpecs(call, selection.name, [spec]);
+    }
     const code = await startServices(call, selection.name, services, "start");
     return code || checkCopiedFiles(call, stopped, selection.project, "deployed");
   },
@@ -81,7 +88,7 @@ export const composeStartCommand: DockerCommand = {
 
 export const composeRestartCommand: DockerCommand = {
   usage: "compose restart [OPTIONS] [SERVICE...]",
-  help: "Restart services\n\nAll replicas restart at once, keep their files, and ignore changes to the Compose files. A service with an edited copy of a project file is updated instead, and loses its files outside volumes.",
+  help: "Restart services\n\nAll replicas restart at once, keep their files, and ignore changes to the Compose files. They see edits to mounted project files.",
   flags: [
     ...PROJECT_FLAGS,
     DRY_RUN_FLAG,
@@ -212,68 +219,93 @@ async function stopServices(
 }
 
 /**
- * Restarts services, and returns the exit code. A service whose copied project files were edited is
- * updated instead, because a restart in docker compose shows such edits.
+ * Restarts services, and returns the exit code. The replicas get the edits to their copied project
+ * files, because a restart in docker compose shows such edits.
  */
 async function restartServices(
   call: DockerCommandContext,
   selection: Selection,
   services: readonly ServiceRow[],
 ): Promise<number> {
-  const { name, contents } = selection;
-  const unchanged: ServiceRow[] = [];
-  for (const row of services) {
-    const { Suspended: _suspended, ...spec } = row.spec;
-    if (!(await deployEditedFiles(call, selection, { ...row, spec }))) {
-      checkRestartIsSafe(row, contents);
-      unchanged.push(row);
-      continue;
-    }
-    call.terminal.error(
-      `Warning: ${spec.Name} gets the edited files in new containers, without the old ones' files outside volumes`,
-    );
-    const code = await waitForServices(
-      call.api,
-      { ...call.terminal, print: () => undefined },
-      {
-        project: name,
-        before: contents,
-        services: [spec.Name],
-        goal: "ready",
-        timeoutMs: 0,
-        checksDependencies: true,
-      },
-    );
-    if (code !== 0) return code;
-    // A replaced task answers requests with the old files until it has drained.
-    await waitForTasks(call, name, [row], (tasks) => !tasks.some(isStopping));
+  const edits = await publishEditedFiles(call, selection, services);
+  for (const row of services) checkRestartIsSafe(row, selection.contents, edits.has(row));
+  if (edits.size > 0) {
+    // A new version waits for its dependencies, so a failed one would keep the service down.
+    const contents = await readNamespace(call.api, selection.name);
+    for (const row of edits.keys()) checkDependencies(row, contents);
+    await stopAndDeploy(call, selection.name, edits);
   }
-  return startServices(call, name, unchanged, "restart");
+  return startServices(call, selection.name, services, "restart");
 }
 
-/** Throws if a restart would replace working replicas with a version that has failed. */
-function checkRestartIsSafe(row: ServiceRow, { tasks }: NamespaceContents): void {
+/**
+ * Stops services and deploys their new specs. Only a stopped replica passes its files outside
+ * volumes on to the next one. If the deployment fails, starts the services again and rejects.
+ */
+async function stopAndDeploy(
+  call: DockerCommandContext,
+  project: string,
+  edits: ReadonlyMap<ServiceRow, ServiceSpec>,
+): Promise<void> {
+  const { api, terminal } = call;
+  const services = [...edits.keys()];
+  const specs = [...edits.values()].map((spec) => ({ ...spec, Suspended: true }));
+  await deploySpecs(call, project, specs, { dryRun: true });
+  await setRunState(api, services, "stop", getGraceMs(call));
+  try {
+    await deploySpecs(call, project, specs);
+  } catch (error) {
+    await setRunState(api, services, "start").catch((cause: unknown) => {
+      crashOnBug(cause);
+      terminal.error("Warning: the services may be stopped; run kvorum compose start");
+    });
+    throw error;
+  }
+}
+
+/**
+ * Throws if a restart would replace working replicas with a version that has failed. An edit
+ * supersedes a version that changed only the copied files.
+ */
+function checkRestartIsSafe(
+  row: ServiceRow,
+  { tasks }: NamespaceContents,
+  isEdited: boolean,
+): void {
   const { Name } = row.spec;
-  const isServing = tasks.some((task) => task.serviceId === row.id && isTaskRunning(task));
-  if (isServing && getServiceProgress(row, tasks).hasFailedUpdate)
+  const isAtRisk = tasks
+    .filter((task) => task.serviceId === row.id && isTaskRunning(task))
+    .some(({ spec }) => !(isEdited && differsOnlyInFiles(spec, getServiceView(row.spec).taskSpec)));
+  if (isAtRisk && getServiceProgress(row, tasks).hasFailedUpdate)
     throw new BadRequestError(
       `Cannot restart ${Name}: its last update failed, and a restart would replace the running replicas with that version; fix it and run kvorum compose up -d, or run kvorum service rollback ${Name}`,
     );
 }
 
-/** Deploys a service's spec with its edited project files. Returns false if there are none. */
-async function deployEditedFiles(
+/** Uploads edited project files, and returns the new spec of each service that has copies of them. */
+async function publishEditedFiles(
   call: DockerCommandContext,
-  { name, project }: Selection,
-  row: ServiceRow,
-): Promise<boolean> {
-  const { api, flags, terminal } = call;
-  if (project === undefined || flags.bool("dry-run")) return false;
-  const spec = await republishFiles(call, row, project.directory);
-  if (spec === undefined) return false;
-  const request = { namespace: name, owner: getProjectOwner(name), services: [spec] };
-  printChanges({ ...terminal, print: terminal.error }, await sendApplyRequest(api, request));
-  return true;
+  { project }: Selection,
+  services: readonly ServiceRow[],
+): Promise<ReadonlyMap<ServiceRow, ServiceSpec>> {
+  const edits = new Map<ServiceRow, ServiceSpec>();
+  if (project === undefined || call.flags.bool("dry-run")) return edits;
+  for (const row of services) {
+    const spec = await republishFiles(call, row, project.directory);
+    if (spec !== undefined) edits.set(row, spec);
+  }
+  return edits;
+}
+
+async function deploySpecs(
+  { api, terminal }: DockerCommandContext,
+  project: string,
+  services: readonly ServiceSpec[],
+  { dryRun = false } = {},
+): Promise<void> {
+  const request = { namespace: project, owner: getProjectOwner(project), services, dryRun };
+  const result = await sendApplyRequest(api, request);
+  if (!dryRun) printChanges({ ...terminal, print: terminal.error }, result);
 }
 
 /**

@@ -8,7 +8,7 @@ import {
   type ServiceProgress,
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import {
   getServiceOptions,
   getVolumeLocalName,
@@ -40,8 +40,6 @@ interface WaitOptions {
   readonly timeoutMs: number;
   /** Set if the command starts replicas without updating them, so their version may be old. */
   readonly keepsVersions?: boolean;
-  /** Set if the command updates the services without starting their dependencies. */
-  readonly checksDependencies?: boolean;
 }
 
 export interface ServiceState extends ServiceProgress {
@@ -121,7 +119,6 @@ export async function waitForServices(
   const printedProgress = new Set<string>();
   const start = realClock.now();
   let lastActive = start;
-  let lastUnheld = start;
   for (;;) {
     const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
     const contents = await pollNamespace(api, terminal, project, leftMs);
@@ -156,14 +153,6 @@ export async function waitForServices(
     const waiting = states.filter((each) => !hasReachedGoal(each, goal));
     if (waiting.length === 0) return 0;
     const now = realClock.now();
-    const [hold] = options.checksDependencies
-      ? waiting.flatMap(({ row }) => describeHeldUpdate(row, contents) ?? [])
-      : [];
-    if (hold === undefined) lastUnheld = now;
-    else if (now - lastUnheld >= BLOCKED_GRACE_MS) {
-      terminal.error(hold);
-      return 1;
-    }
     if (!waiting.every((each) => isStalled(each, states))) lastActive = now;
     const hasTimedOut = timeoutMs > 0 && now - start >= timeoutMs;
     if (hasTimedOut || (goal === "started" && now - lastActive >= BLOCKED_GRACE_MS)) {
@@ -188,25 +177,19 @@ function describeState(
   return state === "ready" ? "is running" : state;
 }
 
-/** Explains why a service's update has not begun, if a dependency cannot recover by itself. */
-function describeHeldUpdate(
-  { id, spec, specIndex }: ServiceRow,
+/** Throws if a service's next version would wait for a dependency that cannot recover by itself. */
+export function checkDependencies(
+  { spec }: ServiceRow,
   { services, tasks }: NamespaceContents,
-): string | undefined {
-  const hasBegun = tasks.some(
-    (task) =>
-      task.serviceId === id &&
-      task.specIndex === specIndex &&
-      !["new", "pending"].includes(task.status.state),
-  );
-  if (hasBegun) return undefined;
+): void {
   for (const { Service } of spec.DependsOn?.filter(({ Optional }) => !Optional) ?? []) {
     const row = services.find((other) => other.spec.Name === Service);
     const obstacle = row === undefined ? "does not exist" : describeObstacle(row, tasks);
     if (obstacle !== undefined)
-      return `Service ${spec.Name} is not updated, because its dependency ${Service} ${obstacle}; run kvorum compose up -d`;
+      throw new BadRequestError(
+        `Service ${spec.Name} is not updated, because its dependency ${Service} ${obstacle}; run kvorum compose up -d`,
+      );
   }
-  return undefined;
 }
 
 /** Returns what keeps a dependency from meeting its condition, as the end of a sentence. */

@@ -118,9 +118,13 @@ function listUnusedObjects(
   const services = current.services.flatMap((row) => {
     const action = actions.get(`service ${row.spec.Name}`);
     if (action === "remove" || action === "replace") return [];
+    if (action !== "update") return [row];
     // After an update, the service can be rolled back to its current spec. Retain the secrets,
-    // configs and networks that this spec references.
-    return [action === "update" ? { ...row, previousSpec: row.spec } : row];
+    // configs and networks that this spec references. If it is healthy, no older one is needed.
+    const isHealthy =
+      row.updateStatus?.state === "completed" &&
+      row.spec.UpdateConfig?.FailureAction !== "continue";
+    return [{ ...row, previousSpec: row.spec, versions: isHealthy ? [] : row.versions }];
   });
   const { remove = [] } = planCleanup(name, { ...current, services });
   return remove.filter(({ kind, name }) => !actions.has(`${kind} ${name}`));

@@ -82,6 +82,8 @@ export interface ComposeUpOptions extends LifecycleOptions {
   /** If set, the named services get new anonymous volumes. The value must be a new one. */
   readonly volumeRenewal?: string | undefined;
   readonly removesOrphans?: boolean;
+  /** Set for `compose run`, whose single task loses nothing by being pinned to the local node. */
+  readonly isOneOff?: boolean;
 }
 
 export interface ComposePlan {
@@ -98,6 +100,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
   const { project } = workload;
   const { current, recreate = "changed" } = options;
   const diagnostics = new DiagnosticCollector();
+  const placementDiagnostics = options.isOneOff ? undefined : diagnostics;
   const rows = new Map(current.services.map((row) => [row.spec.Name, row]));
   const volumes = new Map<string, VolumeSpec>();
   const services = workload.services.map((translated): ServiceSpec => {
@@ -123,7 +126,7 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
         row,
         isTargeted(translated.key, options) ? options : { current },
       ),
-      ...buildLocalPlacement(workload, { ...translated, spec }, options, diagnostics),
+      ...buildLocalPlacement(workload, { ...translated, spec }, options, placementDiagnostics),
       ...omitEmpty({
         Volumes: own.map(({ Name }, index) => ({ Name: `volume-${index}`, Persistent: { Name } })),
       }),
@@ -315,7 +318,7 @@ function buildLocalPlacement(
   { project }: TranslatedProject,
   { key, service, spec, pinReason }: TranslatedService,
   { images, localNode, nodeCount = 1 }: ComposeUpOptions,
-  diagnostics: DiagnosticCollector,
+  diagnostics: DiagnosticCollector | undefined,
 ): Pick<TaskSpec, "Placement"> {
   if (localNode === undefined) return {};
   const { Placement = {}, ContainerSpec = {} } = spec.TaskTemplate;
@@ -325,12 +328,12 @@ function buildLocalPlacement(
   );
   const effect = `so placement constraints pin the service to ${localNode.name}`;
   if (images?.get(key)?.localId !== undefined)
-    diagnostics.warn(
+    diagnostics?.warn(
       getKeyLocation(service, "build"),
       `the image is in no registry, ${effect}; to spread it, upgrade all nodes and run up --force-recreate ${key}`,
     );
   else if (projectMount !== undefined && nodeCount > 1 && Constraints.length === 0)
-    diagnostics.warn(
+    diagnostics?.warn(
       getKeyLocation(service, "volumes"),
       `${projectMount.Source} is in the project's directory, ${effect}; ${pinReason ?? "use configs, or set constraints"}`,
     );
@@ -420,10 +423,10 @@ function warnAboutClientAddress(
 
 /**
  * Plans the removal of the secrets, configs and networks that the project no longer uses. Objects
- * that a service's previous spec refers to are retained, so that the service can be rolled back.
+ * that a rollback would need are retained.
  */
 export function planCleanup(name: string, current: NamespaceContents): ApplyRequest {
-  const specs = current.services.flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec]);
+  const specs = current.services.flatMap((row) => [row.spec, ...listRollbackSpecs(row)]);
   const tasks = specs.map(({ TaskTemplate }) => TaskTemplate);
   const labeled = new Set(
     specs.flatMap(({ Labels }) => ROUTE_SECRET_LABELS.map((label) => Labels[label])),
@@ -442,6 +445,16 @@ export function planCleanup(name: string, current: NamespaceContents): ApplyRequ
     ({ id, spec }) => !used.has(id) && !labeled.has(spec.Name),
   );
   return { namespace: name, owner: getProjectOwner(name), remove };
+}
+
+/**
+ * Returns the specs that a rollback can restore: the previous one and the last healthy one. An
+ * automatic rollback restores the oldest version if none was healthy.
+ */
+function listRollbackSpecs({ spec, previousSpec, versions }: ServiceRow): ServiceSpec[] {
+  const oldest = spec.UpdateConfig?.FailureAction === "rollback" ? versions.at(-1) : undefined;
+  const version = versions.find(({ unhealthy }) => unhealthy !== true) ?? oldest;
+  return [previousSpec, version?.spec].filter((each) => each !== undefined);
 }
 
 export interface ComposeDownOptions {

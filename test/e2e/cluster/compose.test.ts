@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type Agent, loadConfig, startAgent } from "../../../src/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
+import { until } from "../../support/until.ts";
 import { kvorum } from "../../unit/cli/support.ts";
 
 describe("kvorum compose", { timeout: 300_000 }, () => {
@@ -118,20 +119,28 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     await succeed(release(good)("down"));
   });
 
-  it("rolls out a changed secret, and retains only the previous version", async () => {
-    const compose = define("rotate", {
-      services: {
-        app: shell("cat $SECRETS_DIR/token >> rotate.log; exec sleep 1000", { secrets: ["token"] }),
-      },
-      secrets: { token: { file: "token.txt" } },
-    });
-    for (const value of ["one", "two", "three"]) {
+  it("rolls out a changed secret, and retains only the versions that a rollback needs", async () => {
+    const release = (value: string, monitor: string) => {
       writeFileSync(join(directory, "token.txt"), `${value}\n`);
-      await succeed(compose("up", "--wait"));
-    }
+      const script = "cat $SECRETS_DIR/token >> rotate.log; exec sleep 1000";
+      const app = shell(script, { secrets: ["token"], deploy: { update_config: { monitor } } });
+      return define("rotate", { services: { app }, secrets: { token: { file: "token.txt" } } });
+    };
+    const inspect = ["service", "inspect", "-f", "{{.UpdateStatus.State}}", "rotate_app"];
+    await succeed(release("one", "1ms")("up", "--wait"));
+    await succeed(release("two", "1ms")("up", "--wait"));
+    await until("the update ends", async () => (await run(...inspect)).out === "completed\n");
+    // This version is replaced within its monitor period, so a rollback skips it.
+    await succeed(release("three", "1h")("up", "--wait"));
     assert.equal((await listNames("secret", "rotate")).length, 2);
+    const compose = release("four", "1h");
+    await succeed(compose("up", "--wait"));
+    const refused = await run("service", "rollback", "-d", "--to", "1", "rotate_app");
+    assert.match(refused.err, /secret not found: rotate_token/);
+    await succeed(run("service", "rollback", "-d", "rotate_app"));
+    await until("the restored version runs", () => readLines("rotate.log").length === 5);
     await succeed(compose("down"));
-    assert.deepEqual(readLines("rotate.log"), ["one", "two", "three"]);
+    assert.deepEqual(readLines("rotate.log"), ["one", "two", "three", "four", "two"]);
     assert.deepEqual(await listNames("secret", "rotate"), []);
   });
 

@@ -121,8 +121,33 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
       await shell("kvorum compose exec -T app busybox true"),
       /an earlier copy of .*motd/,
     );
-    await shell("kvorum compose restart app");
-    assert.equal(await exec(host(2), "app", "cat /etc/motd"), "edited");
+    for (const number of [1, 2]) await exec(host(number), "app", `echo ${number} > /own`);
+    assert.doesNotMatch(await shell("kvorum compose restart app"), /Warning/);
+    for (const number of [1, 2])
+      assert.equal(await exec(host(number), "app", "cat /etc/motd /own"), `edited${number}`);
+    await shell("kvorum compose up --wait --wait-timeout 60 --scale app=2");
+    assert.equal(await exec(host(2), "app", "cat /own"), "2");
+  });
+
+  it("keeps the files of an exited container that is started after an edit", async (t) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    const command = ["sh", "-c", "cat /word >> /words; echo words=$$(cat /words)"];
+    const one = { build: "app", command, volumes: ["./word:/word:ro"] };
+    write("once.yaml", JSON.stringify({ name: "once", services: { one } }));
+    const compose = (line: string) => shell(`kvorum compose -f once.yaml ${line}`);
+    write("word", "a");
+    await compose("up -d");
+    await until("it has exited", async () => /Exited/.test(await compose("ps -a")), 60_000, 500);
+    write("word", "b");
+    await compose("start");
+    await until("it has both", async () => /words=ab/.test(await compose("logs")), 60_000, 500);
+    await compose("down");
+  });
+
+  it("runs a command beside a directory that it mounts, without a warning", async (t) => {
+    if (missing !== undefined) return cannotRun(t, missing);
+    const run = "kvorum compose run --rm -q -v ./out:/out app sh -c 'echo done > /out/file'";
+    assert.equal(await shell(`${run} < /dev/null; cat out/file`), "done\n");
   });
 
   it("rolls out a code change without losing a request", async (t) => {

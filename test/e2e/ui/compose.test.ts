@@ -185,6 +185,8 @@ describe("the routes that deploy a Compose file", { timeout: 300_000 }, () => {
       return objects.filter(({ kind }) => kind === "secret").map(({ action }) => action);
     };
     assert.deepEqual(await listSecretActions("deploy", "1"), ["create"]);
+    // A version without tasks counts as healthy, so a rollback would still need its secret.
+    await until("a task exists", async () => /"q_s-/.test(await agent.call("GET", "engine/tasks")));
     assert.deepEqual(await listSecretActions("deploy", "2"), ["create"]);
     assert.deepEqual(await listSecretActions("plan", "2"), ["unchanged"]);
     assert.deepEqual(await listSecretActions("plan", "3"), ["create", "remove"]);

@@ -35,7 +35,12 @@ function createService(id: string, fields: object = {}): object {
   const Mode = { Replicated: { Replicas: 1 } };
   const Labels = { [STACK_SERVICE_LABEL]: id };
   const spec = { Name: `shop_${id}`, Namespace: "shop", Labels, Owner, Mode };
-  return { id, specIndex: 2, spec: { ...spec, TaskTemplate: { ForceUpdate: 0 }, ...fields } };
+  return {
+    id,
+    specIndex: 2,
+    versions: [],
+    spec: { ...spec, TaskTemplate: { ForceUpdate: 0 }, ...fields },
+  };
 }
 
 function createTask(serviceId: string, fields: object = {}): object {
@@ -50,6 +55,7 @@ function createTask(serviceId: string, fields: object = {}): object {
  */
 async function compose(args: string, project: object, missing = /^$/) {
   const applied: string[] = [];
+  const actions: string[] = [];
   const answers: Readonly<Record<string, object>> = {
     "/v1/workload/namespace/shop": {
       networks: [],
@@ -68,6 +74,8 @@ async function compose(args: string, project: object, missing = /^$/) {
     const { url = "" } = request;
     const body = await text(request);
     if (url.endsWith("/apply")) applied.push(body);
+    if (url.endsWith("/apply") && !JSON.parse(body).dryRun) actions.push("apply");
+    if (url.endsWith("/run-state")) actions.push(JSON.parse(body).action);
     if (missing.test(url)) response.writeHead(404).end();
     else if (url.endsWith("/streams")) response.writeHead(400).end("unknown action");
     else response.end(JSON.stringify(answers[url] ?? {}));
@@ -77,22 +85,42 @@ async function compose(args: string, project: object, missing = /^$/) {
   const outcome = await kvorum(["compose", "-f", file, ...args.split(" ")], { env });
   agent.closeAllConnections();
   agent.close();
-  return { ...outcome, applied };
+  return { ...outcome, applied, actions };
 }
 
 describe("a service with an edited project file", () => {
   it("makes restart fail with the reason if a failed dependency holds the update", async () => {
     const DependsOn = [{ Service: "shop_db", Condition: "completed" }];
     const status = { state: "failed", error: "exit 4", containerId: "c" };
-    const { code, err } = await compose("restart app", {
+    const { code, err, actions } = await compose("restart app", {
       services: [createService("app", { TaskTemplate: OUTDATED, DependsOn }), createService("db")],
       tasks: [
         createTask("app", { specIndex: 1 }),
         createTask("db", { status, desiredState: "shutdown", reason: { by: "policy" } }),
       ],
     });
-    assert.equal(code, 1);
+    assert.deepEqual([code, actions], [1, []]);
     assert.match(err, /shop_app is not updated, because its dependency shop_db has failed: exit 4/);
+  });
+
+  const app = createService("app", { TaskTemplate: OUTDATED });
+  const running = { services: [app], tasks: [createTask("app")] };
+
+  it("is stopped while restart deploys the edit", async () => {
+    const { code, actions } = await compose("restart app", running);
+    assert.deepEqual([code, actions], [0, ["stop", "apply", "restart"]]);
+  });
+
+  it("keeps running if the agent refuses the edit", async () => {
+    const { code, actions } = await compose("restart app", running, /apply/);
+    assert.deepEqual([code, actions], [1, []]);
+  });
+
+  it("keeps running if an update of more than its files has failed", async () => {
+    const services = [{ ...app, specIndex: 3, updateStatus: { state: "paused", message: "" } }];
+    const { code, err, actions } = await compose("restart app", { ...running, services });
+    assert.deepEqual([code, actions], [1, []]);
+    assert.match(err, /its last update failed/);
   });
 
   it("gets the edit when it is started", async () => {
@@ -171,6 +199,12 @@ it("compose up reports a sidecar as degraded if its owner has more replicas", as
   const awaited = await compose("up --wait db", project);
   assert.match(awaited.err, /Service shop_app is not ready/);
   assert.deepEqual([detached.code, awaited.code], [0, 1]);
+});
+
+it("compose run reports an invalid flag without a file and line", async () => {
+  const { code, err } = await compose("run -v a:b:c:d app", { services: [], tasks: [] });
+  assert.equal(code, 1);
+  assert.match(err, /^compose run: services.app.volumes/);
 });
 
 it("compose names the missing permission if it cannot find the agent's engine", async () => {

@@ -1,13 +1,17 @@
 // Expresses the flags of `compose run` as an override file, so that they have the same syntax and
 // the same checks as the keys of a Compose file.
 import { resolve } from "node:path";
-import { type ComposeProject, loadComposeProject } from "../../../api/compose/index.ts";
+import {
+  ComposeError,
+  type ComposeProject,
+  loadComposeProject,
+} from "../../../api/compose/index.ts";
 import { splitShellWords } from "../../../lib/util/shell-words.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { resolveVariables } from "../task-session.ts";
 import { createFileSystemLoaderHost, getProjectOptions } from "./project.ts";
 
-/** The name that errors give to the override file. */
+/** The path under which the loader reads the override file. */
 const OVERRIDE_PATH = "/flags of compose run";
 
 /** Loads the project in which the service `key` has the command and flags of `compose run`. */
@@ -29,6 +33,16 @@ export async function loadProjectWithOverrides(
       profiles: call.flags.strings("profile"),
       services: [key],
     },
+  ).catch(rethrowAsFlagError);
+}
+
+/** Removes the override file's lines from an error, because the user has never seen that file. */
+function rethrowAsFlagError(error: unknown): never {
+  if (!(error instanceof ComposeError)) throw error;
+  throw new ComposeError(
+    error.diagnostics.map((each) =>
+      each.file.endsWith(OVERRIDE_PATH.slice(1)) ? { ...each, file: "compose run", line: 0 } : each,
+    ),
   );
 }
 

@@ -159,7 +159,9 @@ async function createJob(
 ): Promise<ApplyRequest> {
   const { api, flags } = call;
   const deployment = toDeploymentCall(call, [key], "no-deps");
-  const { request: whole, workload } = await planDeployment(deployment, project);
+  const { request: whole, workload } = await planDeployment(deployment, project, {
+    isOneOff: true,
+  });
   const service = whole.services?.find(({ Labels }) => Labels[STACK_SERVICE_LABEL] === key);
   assert(service !== undefined, "the plan contains the named service");
   const name = flags.has("name")

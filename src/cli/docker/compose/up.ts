@@ -204,6 +204,7 @@ interface Deployment {
 export async function planDeployment(
   call: DockerCommandContext,
   project: ComposeProject,
+  { isOneOff = false }: { readonly isOneOff?: boolean } = {},
 ): Promise<Deployment> {
   const { api, flags, terminal, args } = call;
   const isDryRun = flags.bool("dry-run");
@@ -271,6 +272,7 @@ export async function planDeployment(
     images,
     localNode: { id, name: nodes.find((node) => node.id === id)?.hostname || id },
     nodeCount,
+    isOneOff,
     volumeRenewal: flags.bool("renew-anon-volumes") ? realClock.wall().toString(36) : undefined,
     removesOrphans:
       flags.bool("remove-orphans") ||

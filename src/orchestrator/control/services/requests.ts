@@ -20,7 +20,7 @@ import { findService, isCurrentVersion } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { retainAutoscaledReplicas } from "./autoscaling.ts";
 import { checkIngressNetworkExists } from "./cluster-checks.ts";
-import { resolveNetworks } from "./dependencies.ts";
+import { checkReferencedObjectsExist, resolveNetworks } from "./dependencies.ts";
 import {
   applyServiceUpdate,
   checkServiceReferences,
@@ -75,6 +75,8 @@ export function updateService(
     if (restored === undefined)
       throw createPreconditionError(`service ${row.id} does not have a ${wanted}`);
     checkIngressNetworkExists(view, restored.spec);
+    // `compose up` removes the secrets and configs of old versions. Swarm does not check this.
+    if (row.spec.Owner?.FrontEnd === "compose") checkReferencedObjectsExist(view, restored.spec);
     return { ...restored, spec: retainAutoscaledReplicas(restored.spec, row.spec).spec };
   });
   return { warnings };

@@ -53,7 +53,7 @@ describe("translation", () => {
     const { remove } = planCleanup("shop", {
       ...EMPTY,
       secrets,
-      services: [{ spec } as ServiceRow],
+      services: [{ ...({ spec } as ServiceRow), versions: [] }],
     });
     assert.deepEqual(
       remove?.map(({ name }) => name),

@@ -113,8 +113,13 @@ export function interpolateYamlDocument(value: YamlValue, scope: VariableScope):
         .map(([key, entry]) => [key, interpolateYamlDocument(entry, scope)] as const);
       return { ...value, entries: new Map(entries) };
     }
-    case "list":
-      return { ...value, items: value.items.map((item) => interpolateYamlDocument(item, scope)) };
+    case "list": {
+      // An item whose expansion failed is dropped, or it would also be reported as empty.
+      const items = value.items
+        .map((item) => interpolateYamlDocument(item, scope))
+        .filter(({ kind }, index) => kind === value.items[index]?.kind);
+      return { ...value, items };
+    }
     case "text": {
       const text = scope.diagnostics.attempt(() => interpolate(value.text, value.at, scope));
       return text === undefined ? { at: value.at, kind: "empty" } : { ...value, text };

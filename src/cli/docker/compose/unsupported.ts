@@ -35,8 +35,8 @@ const UNSUPPORTED_FLAGS: Readonly<Record<string, Readonly<Record<string, string>
   ),
   "compose config": fromKeys(
     [
-      ...["--environment", "--hash", "--lock-image-digests", "--models", "--no-consistency"],
-      ...["--no-env-resolution", "--no-normalize", "--no-path-resolution"],
+      ...["--hash", "--lock-image-digests", "--models", "--no-consistency"],
+      ...["--no-env-resolution", "--no-interpolate", "--no-normalize", "--no-path-resolution"],
       ...["--resolve-image-digests", "--variables"],
     ],
     CONFIG_WITH_DOCKER,

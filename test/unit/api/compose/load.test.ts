@@ -300,3 +300,8 @@ describe("errors", () => {
     it(`include the source location for ${title}`, async () =>
       assert.match(await getErrors(readCompose(file)), expected));
 });
+
+it("reports a missing required variable in a list as one error", async () => {
+  const message = /^compose.yaml:4: .*U is required: name one$/;
+  await assert.rejects(readCompose(app(`labels: ["a=\${U:?name one}"]`)), { message });
+});

@@ -186,7 +186,9 @@ describe("the routes that deploy a Compose file", { timeout: 300_000 }, () => {
     };
     assert.deepEqual(await listSecretActions("deploy", "1"), ["create"]);
     // A version without tasks counts as healthy, so a rollback would still need its secret.
-    await until("a task exists", async () => /"q_s-/.test(await agent.call("GET", "engine/tasks")));
+    await until("a task exists", async () =>
+      /"q_s-/.test(await agent.call("GET", "engine/tasks", undefined, ROOT)),
+    );
     assert.deepEqual(await listSecretActions("deploy", "2"), ["create"]);
     assert.deepEqual(await listSecretActions("plan", "2"), ["unchanged"]);
     assert.deepEqual(await listSecretActions("plan", "3"), ["create", "remove"]);

@@ -108,6 +108,7 @@ import type {
   TaskRow,
 } from "./workload/rows.ts";
 import { volumeInventorySchema } from "./workload/schemas/objects.ts";
+import type { StaleNodesResponse } from "./workload/stale-nodes.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
 import type { RoutingTableUpdate } from "./workload/traffic.ts";
 import { TRANSFER_METHODS } from "./workload/volume-transfers.ts";
@@ -586,6 +587,11 @@ export const RPC_METHODS = {
       isolated: optional(list(stringSchema)),
     },
     declareResponseType<PolicyUpdate>(),
+  ),
+  /** Lists the nodes whose routes or policies may still name a task that is gone. */
+  "Swarm.StaleNodes": defineWriteMethod(
+    { nodeId: stringSchema, awaited: list(stringSchema) },
+    declareResponseType<StaleNodesResponse>(),
   ),
   /**
    * Drains all traffic from a task on this node. Returns false if some node may still send traffic

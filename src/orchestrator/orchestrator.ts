@@ -27,6 +27,7 @@ import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
 import { RoutingTablePublisher } from "./routing-publisher.ts";
 import { SpareCopyPlanner } from "./spare-copies.ts";
+import { StaleNodeFinder } from "./stale-nodes.ts";
 import { startAcme } from "./start-acme.ts";
 import { openLocalStream } from "./streams/local.ts";
 import { StreamRelay } from "./streams/relay.ts";
@@ -45,6 +46,12 @@ export type EngineAdapterFactory = (
 
 export interface OrchestratorOptions extends ClusterOptions {
   readonly acme?: AcmeSettings;
+}
+
+/** Returns a component that the leader creates anew for each term. */
+function requireStarted<Component>(component: Component | undefined): Component {
+  assert(component !== undefined, "a ready leader has started its components");
+  return component;
 }
 
 function rejectEngineRequest(): never {
@@ -87,6 +94,7 @@ export function createOrchestrator(
     taskCounts: new ServiceTaskCounter(),
   };
   let policies: NetworkPolicyPublisher | undefined;
+  let staleNodes: StaleNodeFinder | undefined;
   let summaries: WorkloadSummaryCache | undefined;
   /**
    * The latest leadership term in which this server became ready. The server is ready once it has
@@ -144,10 +152,8 @@ export function createOrchestrator(
     nameAttached: onceReady((request) => attachments.name(request)),
     detach: onceReady((request) => attachments.detach(request)),
     traffic: (request) => traffic.changes(request),
-    policies: onceReady((request) => {
-      assert(policies !== undefined, "a ready leader has a publisher");
-      return policies.changes(request);
-    }),
+    policies: onceReady((request) => requireStarted(policies).changes(request)),
+    listStaleNodes: onceReady((request) => requireStarted(staleNodes).list(request)),
     retire: (request) => traffic.retire(request),
     async start(term: Scope) {
       traffic.open();
@@ -158,6 +164,7 @@ export function createOrchestrator(
       if (term.closed) return;
       readyTerm = term;
       policies = new NetworkPolicyPublisher(context, term);
+      staleNodes = new StaleNodeFinder(context, [traffic, policies], term.signal);
       syncNodeRoles(context, term);
       watchCaRotation(context, term);
       deleteOrphanedVolumes(context, term);

@@ -13,9 +13,20 @@ export class RoutingChangeLog {
   #version = 1;
   /** The newest version whose changes have been discarded from the history. */
   #trimmedVersion = 0;
+  #lastRemoval = 1;
 
   get version(): number {
     return this.#version;
+  }
+
+  /** The last version that may have removed an address or a port. The first version counts too. */
+  get lastRemoval(): number {
+    return this.#lastRemoval;
+  }
+
+  /** Records that a change that was just added may remove an address or a port. */
+  markRemoval(): void {
+    this.#lastRemoval = this.#version + 1;
   }
 
   /** Records a change for the next version. */

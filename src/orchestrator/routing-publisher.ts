@@ -18,6 +18,7 @@ import {
   ROUTING_WATCHER_IDLE_TIMEOUT_MS,
 } from "./limits.ts";
 import { VersionedRoutingTable } from "./routing-table.ts";
+import type { RemovalCheck } from "./stale-nodes.ts";
 
 /** The routing state of a node that load-balances traffic. */
 interface Subscriber {
@@ -41,6 +42,8 @@ export class RoutingTablePublisher {
   /** The digest of the node address list at the time that polling nodes were last notified. */
   #announcedDigest = "";
   readonly #subscribers = new Map<string, Subscriber>();
+  /** The last version that each node has applied in this term, even if it no longer polls. */
+  readonly #applied = new Map<string, number>();
   /**
    * Wake-up callbacks for nodes waiting for changes, and for tasks waiting for acknowledgements.
    */
@@ -88,6 +91,7 @@ export class RoutingTablePublisher {
     this.#term += 1;
     for (const { gone } of this.#subscribers.values()) gone?.[Symbol.dispose]();
     this.#subscribers.clear();
+    this.#applied.clear();
     wake(this.#nodes);
     wake(this.#tasks);
   }
@@ -144,6 +148,7 @@ export class RoutingTablePublisher {
     this.#subscribers.set(nodeId, subscriber);
     subscriber.gone?.[Symbol.dispose]();
     subscriber.version = known;
+    if (!this.#closed && this.#context.view().nodes.get(nodeId)) this.#applied.set(nodeId, known);
     subscriber.busy = new Set(busy);
     this.#setPortErrors(subscriber, closed);
     subscriber.waiting += 1;
@@ -218,6 +223,13 @@ export class RoutingTablePublisher {
           status.state === "down" || (this.#subscribers.get(id)?.version ?? -1) >= version,
       );
     await this.#waitUntil(isApplied, { waitMs, waiters: this.#tasks });
+  }
+
+  /** Returns a check of whether a node has stopped routing to the tasks that are gone by now. */
+  async createRemovalCheck(): Promise<RemovalCheck> {
+    await this.#refresh();
+    const { lastRemoval } = this.#table;
+    return ({ id }) => (this.#applied.get(id) ?? 0) >= lastRemoval;
   }
 
   async #waitForFirstPolls(waitMs: number): Promise<void> {

@@ -86,6 +86,11 @@ export class VersionedRoutingTable {
     return this.#history.version;
   }
 
+  /** The last version that may have removed a task. */
+  get lastRemoval(): number {
+    return this.#history.lastRemoval;
+  }
+
   /** Applies the changes since the previous view in one step. */
   applyView(view: WorkloadStateView): void {
     for (const _ of this.applyViewInSteps(view));
@@ -181,6 +186,7 @@ export class VersionedRoutingTable {
     this.#selectors.setSelector(id, undefined);
     this.#entries.delete(id);
     this.#history.add(id, undefined);
+    this.#history.markRemoval();
   }
 
   *#applyTaskChanges(before: WorkloadStateView, view: WorkloadStateView): Generator<void, void> {
@@ -317,8 +323,10 @@ export class VersionedRoutingTable {
     const entry = this.#entries.get(id);
     if (deepEqual(entry?.head, head)) return;
     this.#history.add(id, undefined);
-    if (head === undefined) this.#entries.delete(id);
-    else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
+    if (head === undefined) {
+      this.#entries.delete(id);
+      this.#history.markRemoval();
+    } else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
     else {
       const created = createEntry(head, []);
       for (const task of view.tasksOfService(id)) {
@@ -383,6 +391,7 @@ export class VersionedRoutingTable {
     for (const id of [...changed, ...switched]) {
       entry.service = undefined;
       this.#history.add(entryId, id);
+      if (before !== undefined || id !== taskId) this.#history.markRemoval();
     }
   }
 

@@ -30,6 +30,8 @@ import type {
   RoutingTableUpdate,
   RoutingUpdateRequest,
   ServiceCondition,
+  StaleNodesRequest,
+  StaleNodesResponse,
   StreamFrame,
   StreamRequest,
   StreamSendResult,
@@ -152,6 +154,8 @@ export interface OrchestratorService {
   traffic(request: RoutingUpdateRequest): Promise<RoutingTableUpdate>;
   /** Long-polls for changes to the network policies and to the pods that they can select. */
   policies(request: PolicyUpdateRequest): Promise<PolicyUpdate>;
+  /** Lists the nodes whose routes or policies may still name a task that is gone. */
+  listStaleNodes(request: StaleNodesRequest): Promise<StaleNodesResponse>;
   /**
    * Drains traffic from a task. Resolves with `true` when no node routes to it, or `false` after
    * `waitMs`.

@@ -1,4 +1,5 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { raceWithAbortSignal } from "../../lib/util/abort.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
@@ -51,6 +52,8 @@ export interface TaskControllerOptions {
   readonly host?: Pick<HostShutdownTracker, "assertRunning" | "explain">;
   /** Resolves once all removed tasks that had the same slot as this task have stopped. */
   waitForSlot?(signal: AbortSignal): Promise<void>;
+  /** Resolves once no traffic for an earlier task can reach these addresses or a free port. */
+  readonly admit?: ((addresses: readonly string[]) => Promise<void>) | undefined;
   /** Called on every status change. */
   onStatus(status: TaskStatus): void;
 }
@@ -205,11 +208,15 @@ export class TaskController {
   }
 
   async #executeStep(kind: DriverStep, signal: AbortSignal): Promise<void> {
-    const { driver, host } = this.#options;
+    const { driver, host, admit } = this.#options;
     const work = this.#work;
     switch (kind) {
       case "prepare":
         host?.assertRunning();
+        if (admit !== undefined) {
+          const addresses = work.task.networks.flatMap((network) => network.addresses);
+          await raceWithAbortSignal(admit(addresses), signal);
+        }
         for (const name of listDeliveries(work.task.spec)) await this.#fetch(name, signal);
         await driver.prepare(work, signal);
         this.#isInherited = false;
@@ -217,6 +224,7 @@ export class TaskController {
         return;
       case "start": {
         await this.#options.waitForSlot?.(signal);
+        if (admit !== undefined) await raceWithAbortSignal(admit([]), signal);
         host?.assertRunning();
         this.#mayHaveStarted = true;
         const info = await driver.start(work, signal, (started, failure) =>

@@ -102,7 +102,7 @@ export interface TaskRunnerOptions {
   readonly deliveries?: TaskDeliveries | undefined;
   /** Omits a volume from the node's inventory. */
   readonly isVolumeHidden?: ((localName: string) => boolean) | undefined;
-  readonly onPorts?: TaskManagerOptions["onPorts"];
+  readonly networkHooks?: Pick<TaskManagerOptions, "onPorts" | "admit">;
   /** Defaults to the probe for this machine. */
   readonly hostProbe?: HostProbe | undefined;
   /** Options for process tasks, or `undefined` to disable them. */
@@ -243,7 +243,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     reporter,
     inventory,
     deliveries,
-    onPorts: options.onPorts,
+    ...options.networkHooks,
     drivers: [containers, processes].filter((driver) => driver !== undefined),
     getDriver,
     ...createTaskServices(scope, options, { taskFiles, containers, getDriver }),

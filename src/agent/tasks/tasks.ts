@@ -10,6 +10,7 @@ import {
   type NodeAssignments,
   type TaskRow,
   type TaskStatus,
+  type TaskWithPorts,
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import { TaskController, type TaskControllerOptions } from "./controller.ts";
@@ -62,7 +63,8 @@ export interface TaskManagerOptions {
    * Receives the tasks that have ports and have not ended, whenever they may have changed. The
    * assignments cannot serve for this, because the servers do not echo a node's status reports.
    */
-  readonly onPorts?: ((tasks: readonly Pick<TaskRow, "ports" | "status">[]) => void) | undefined;
+  readonly onPorts?: ((tasks: readonly TaskWithPorts[]) => void) | undefined;
+  readonly admit?: TaskControllerOptions["admit"];
 }
 
 interface Running {
@@ -289,7 +291,7 @@ export class TaskManager {
     this.#options.onPorts?.(
       [...assigned, ...this.#removing.values()]
         .filter(({ work, status }) => hasPorts(work) && !isTerminalTaskState(status.state))
-        .map(({ work, status }) => ({ ports: work.task.ports, status })),
+        .map(({ work, status }) => ({ ...work.task, status })),
     );
   }
 
@@ -367,6 +369,7 @@ export class TaskManager {
       host,
       deliveries,
       driver: this.#options.createLifecycle(work),
+      admit: this.#options.admit,
       waitForSlot: (signal) => this.#waitForSlot(task, isRestored, signal),
       onStatus: ({ ports }) => {
         if (this.#hasAssignments && hasPorts(work) && ports.length > 0) this.#announcePorts();

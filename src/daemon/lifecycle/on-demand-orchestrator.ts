@@ -113,6 +113,7 @@ export function createOnDemandOrchestrator(
     detach: async (request) => (await get()).detach(request),
     traffic: async (request) => (await get()).traffic(request),
     policies: async (request) => (await get()).policies(request),
+    listStaleNodes: async (request) => (await get()).listStaleNodes(request),
     retire: async (request) => (await get()).retire(request),
     transfers: {
       "Transfer.Start": async (request) => (await get()).transfers["Transfer.Start"](request),

@@ -1,5 +1,6 @@
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { isDeliveryVolume } from "../../agent/delivery/index.ts";
+import { StaleNodeFence } from "../../agent/network/fence/index.ts";
 import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
 import type { PortForwardingMode, TrafficRouter } from "../../agent/network/proxy/index.ts";
 import { startTaskRunner, type TaskRunner } from "../../agent/tasks/index.ts";
@@ -14,6 +15,7 @@ import { type Logger, type RealPlatform, sleepUnlessAborted } from "../../lib/pl
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { stripPrefixLength } from "../../lib/util/subnet.ts";
 import type { NodeDescription, TaskRow } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { getTaskDirectory } from "./activation.ts";
@@ -26,6 +28,7 @@ import { startKubeletOnDemand } from "./on-demand-kubelet.ts";
 import { TaskServiceRegistrar } from "./registrations.ts";
 import { TaskStreamAcceptor } from "./stream-acceptor.ts";
 import { TaskDockerSocketServer } from "./task-socket.ts";
+import { getPublishedPortOptions } from "./traffic.ts";
 import { startVolumeTransfers } from "./volume-transfers.ts";
 
 export interface RunTasksOptions {
@@ -100,7 +103,8 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
     .catch(crashOnBug);
   const registrations = new TaskServiceRegistrar(agent, { clock: platform.clock, logger });
-  const nameServers = await followNetworks(scope, options);
+  const fence = await openFence(scope, options, directory);
+  const nameServers = await followNetworks(scope, options, fence);
   const socket = new TaskDockerSocketServer(scope, {
     ...options,
     directory,
@@ -160,7 +164,13 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       },
     },
     registrations,
-    onPorts: (tasks) => traffic.guardTaskPorts(tasks),
+    networkHooks: {
+      onPorts: (tasks) => {
+        traffic.guardTaskPorts(tasks);
+        fence?.setTasks(tasks);
+      },
+      admit: fence && ((addresses) => fence.admit(addresses)),
+    },
     tls: () => undefined,
     engine: engineAddress,
     deliveries,
@@ -216,11 +226,29 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       overlay?.withdrawAttachable();
       await kubelet.removeLogs().catch(crashOnBug);
       await runner.removeAll();
+      await fence?.clear();
       await registrations.keepOnly(new Set());
       await deliveries.removeFiles().catch(crashOnBug);
       await platform.files.remove(directory);
     },
   };
+}
+
+/** Opens the fence against stale nodes, unless the agent leaves the host's firewall alone. */
+async function openFence(
+  scope: Scope,
+  { agent, nodeId, platform, logger, overlay }: RunTasksOptions,
+  directory: string,
+): Promise<StaleNodeFence | undefined> {
+  if (getPublishedPortOptions(agent.config).firewall === undefined) return undefined;
+  return StaleNodeFence.open(scope, {
+    ...platform,
+    logger,
+    file: join(directory, "fence.json"),
+    namespace: overlay && basename(overlay.namespace),
+    fetch: async (awaited) =>
+      agent.ownBackend.call("Swarm.StaleNodes", { nodeId, awaited, options: WRITE }),
+  });
 }
 
 /**
@@ -230,6 +258,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
 async function followNetworks(
   scope: Scope,
   options: RunTasksOptions,
+  fence: StaleNodeFence | undefined,
 ): Promise<readonly string[] | undefined> {
   const { agent, nodeId, platform, engine, overlay, traffic } = options;
   const { config, ownBackend: backend } = agent;
@@ -239,10 +268,21 @@ async function followNetworks(
     networks: async (minIndex, signal) => {
       const response = await fetchNodeNetworks(backend, { nodeId, minIndex, signal });
       traffic.names.networks = response.value.networks.map(({ network }) => network);
+      await fence?.setNetworks(response.value);
       return response;
     },
-    attach: async (networkId, address) =>
-      (await backend.call("Swarm.Attach", { nodeId, networkId, address, options: WRITE })).address,
+    attach: async (networkId, address) => {
+      const request = { nodeId, networkId, address, options: WRITE };
+      const attached = await backend.call("Swarm.Attach", request);
+      try {
+        await fence?.admit([attached.address]);
+      } catch (error) {
+        const release = { ...request, address: stripPrefixLength(attached.address) };
+        await backend.call("Swarm.Detach", release);
+        throw error;
+      }
+      return attached.address;
+    },
     attachNode: async (networkId) =>
       backend.call("Swarm.Attach", {
         nodeId,

@@ -58,6 +58,7 @@ export { serviceSpecSchema } from "./schemas/service.ts";
 export * from "./service-options.ts";
 export * from "./slot-storage.ts";
 export type * from "./spec.ts";
+export * from "./stale-nodes.ts";
 export * from "./streams.ts";
 export * from "./task-failures.ts";
 export * from "./task-features.ts";

@@ -2,12 +2,16 @@ import { TimeSlicer } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
+  ENDPOINT_NETWORK,
   generateSwarmId,
+  type NodeRow,
   type PolicyUpdate,
   type PolicyUpdateRequest,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
+import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
+import type { RemovalCheck } from "../stale-nodes.ts";
 import { NetworkPolicyTable } from "./table.ts";
 
 /** Serves network policies and the pods that they can select to nodes, for one leadership term. */
@@ -17,6 +21,8 @@ export class NetworkPolicyPublisher {
   readonly #table = new NetworkPolicyTable();
   /** Distinguishes this term's versions from those of other terms. */
   #epochId: string | undefined;
+  /** The last version that each node has applied. */
+  readonly #applied = new Map<string, number>();
   /** The polls that are waiting for a change. */
   readonly #polls = new Set<InterruptibleSleeper>();
   /** The table update in progress. The table must not be used until it has finished. */
@@ -31,10 +37,15 @@ export class NetworkPolicyPublisher {
    * Returns the changes since a version, waiting up to `waitMs` for one. The result reflects every
    * write that preceded the call. Rejects with code `unavailable` when the term ends.
    */
-  async changes({ since, waitMs, isolated = [] }: PolicyUpdateRequest): Promise<PolicyUpdate> {
+  async changes(
+    request: PolicyUpdateRequest & { readonly nodeId?: string },
+  ): Promise<PolicyUpdate> {
+    const { nodeId = "", since, waitMs, isolated = [] } = request;
     this.#epochId ??= this.#start();
     const [epochId, version] = since.split("/");
     const known = epochId === this.#epochId ? Number(version) : 0;
+    // A node starts a long poll only after it has written its rules.
+    if (waitMs > 0 && this.#context.view().nodes.get(nodeId)) this.#applied.set(nodeId, known);
     await this.#refresh();
     if (known === this.#table.version && waitMs > 0 && !this.#term.closed) {
       const poll = new InterruptibleSleeper(this.#context.platform.clock);
@@ -54,6 +65,24 @@ export class NetworkPolicyPublisher {
       ...this.#table.since(known),
       ...(gone.length > 0 && { gone }),
     };
+  }
+
+  /** Returns a check of whether a node's rules have stopped admitting the pods gone by now. */
+  async createRemovalCheck(): Promise<RemovalCheck> {
+    if (this.#context.view().idOf("networks", ENDPOINT_NETWORK) === undefined) return () => true;
+    this.#epochId ??= this.#start();
+    await this.#refresh();
+    const { lastRemoval, hasPolicies } = this.#table;
+    return (node) =>
+      !hasPolicies || (this.#applied.get(node.id) ?? 0) >= lastRemoval || !this.#isolatesPods(node);
+  }
+
+  #isolatesPods(node: NodeRow): boolean {
+    if (findMissingCapability(node, POLICY_REQUIREMENTS) !== undefined) return false;
+    const view = this.#context.view();
+    for (const task of view.tasksOfNode(node.id))
+      if (!isTaskTerminal(task) && view.isSelectedByPolicy(task)) return true;
+    return false;
   }
 
   /** Starts to follow the store, which a cluster without pods never needs. Returns a new epoch. */

@@ -27,6 +27,15 @@ export class NetworkPolicyTable {
     return this.#history.version;
   }
 
+  /** The last version that may have removed a task. */
+  get lastRemoval(): number {
+    return this.#history.lastRemoval;
+  }
+
+  get hasPolicies(): boolean {
+    return this.#policyIds.size > 0;
+  }
+
   /** The store index that the table reflects. */
   get index(): number {
     return this.#view?.index ?? -1;
@@ -94,6 +103,7 @@ export class NetworkPolicyTable {
     if (entry === undefined) this.#entries.delete(id);
     else this.#entries.set(id, entry);
     this.#history.add(id, undefined);
+    if (entry === undefined) this.#history.markRemoval();
   }
 }
 

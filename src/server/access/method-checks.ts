@@ -297,6 +297,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Delivery.Offer": { authorize: checkKnownNode },
   "Delivery.Keep": { authorize: checkKnownNode },
   "Swarm.Traffic": { authorize: checkKnownNode },
+  "Swarm.StaleNodes": { authorize: checkKnownNode },
   "Swarm.Policies": {
     authorize: (requester, { nodeId }) => checkSwarmNode(requester, nodeId, "write"),
   },

@@ -203,6 +203,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Swarm.Detach": (deps, request) => requireOrchestrator(deps).detach(request),
   "Swarm.Traffic": (deps, request) => requireOrchestrator(deps).traffic(request),
   "Swarm.Policies": (deps, request) => requireOrchestrator(deps).policies(request),
+  "Swarm.StaleNodes": (deps, request) => requireOrchestrator(deps).listStaleNodes(request),
   "Swarm.Retire": (deps, request) => requireOrchestrator(deps).retire(request),
   "Stream.Open": (deps, { request, options }) =>
     requireOrchestrator(deps).streams.open(request, {

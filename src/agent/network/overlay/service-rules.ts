@@ -6,6 +6,7 @@ import type {
   TaskRoutingInfo,
 } from "../../../model/workload/index.ts";
 import { API_RELAY_PORT } from "../../../model/workload/index.ts";
+import { isFenceChain } from "../fence/index.ts";
 import type {
   IptablesChains,
   IptablesHook,
@@ -59,7 +60,7 @@ const HOOKS: readonly IptablesHook[] = [
 ];
 
 export function isServiceChain(chain: string): boolean {
-  return chain.startsWith("KVORUM-") && !isPolicyChain(chain);
+  return chain.startsWith("KVORUM-") && !isPolicyChain(chain) && !isFenceChain(chain);
 }
 
 /** Returns a rule set that keeps the chains in `actual` and adds any missing base chains. */

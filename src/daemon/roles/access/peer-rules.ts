@@ -160,6 +160,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "Swarm.RenewToken": ownNode,
   "Swarm.TellLogs": ownNode,
   "Swarm.Traffic": ownNode,
+  "Swarm.StaleNodes": ownNode,
   "Swarm.Policies": ownNode,
   "Swarm.Attach": ownNode,
   "Swarm.NameAttached": ownNode,

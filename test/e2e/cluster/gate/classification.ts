@@ -133,6 +133,7 @@ const METHODS = {
     Backup.Begin; Backup.Renew; Backup.Finish;
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
+    Swarm.StaleNodes;
     Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill; Kubelet.Pods; Kubelet.Authorize;
     Kubernetes.TaskTokens;
   `,

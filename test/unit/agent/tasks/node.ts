@@ -49,10 +49,12 @@ export class TestNode implements AsyncDisposable {
         },
         retire: async ({ id }) => void this.retired.push(id),
       },
-      onPorts: (tasks) => {
-        this.openPorts = tasks.flatMap(({ status }) =>
-          status.ports.map((port) => port.PublishedPort),
-        );
+      networkHooks: {
+        onPorts: (tasks) => {
+          this.openPorts = tasks.flatMap(({ status }) =>
+            status.ports.map((port) => port.PublishedPort),
+          );
+        },
       },
       engine: options.engine,
       hostProbe: options.hostProbe,

@@ -253,6 +253,7 @@ const DEFAULTS: Required<Script> = {
   "Stream.Close": () => undefined,
   "Swarm.Traffic": () => ({ seen: "", whole: true, services: [], removed: [] }),
   "Swarm.Policies": () => ({ version: "", index: 0, isComplete: true, entries: [], removed: [] }),
+  "Swarm.StaleNodes": () => ({ nodes: [], inUse: [] }),
   "Swarm.Retire": () => true,
   "Swarm.Admit": () => {
     throw new KvorumError("permission-denied", "no route asks this");

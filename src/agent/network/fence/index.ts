@@ -1,0 +1,2 @@
+export { StaleNodeFence } from "./fence.ts";
+export { isFenceChain } from "./rules.ts";

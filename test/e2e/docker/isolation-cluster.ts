@@ -104,10 +104,10 @@ export class IsolationCluster implements AsyncDisposable {
     return this.manager.command(KUBECTL ?? "", ...files, ...args);
   }
 
-  async apply(...items: readonly object[]): Promise<void> {
+  async apply(...items: readonly object[]): Promise<string> {
     const file = join(this.#directory, "objects.json");
     writeFileSync(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
-    await until("the objects are stored", () =>
+    return until("the objects are stored", () =>
       this.kubectl("apply", "--validate=false", "-f", file),
     );
   }

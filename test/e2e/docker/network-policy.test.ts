@@ -152,8 +152,11 @@ describe("network policies across real hosts", { timeout: 600_000 }, () => {
   });
 
   clusterTest("admit only the selected pods on a named port, also through a Service", async () => {
-    const ingress = [{ from: [selectApp("web")], ports: [{ port: "sql" }] }];
-    await cluster.apply(buildPolicy("db", { ...selectApp("db"), ingress }));
+    const ingress = [{ from: [selectApp("web")], ports: [{ port: "sql", protocol: "TCP" }] }];
+    const policy = buildPolicy("db", { ...selectApp("db"), ingress });
+    await cluster.apply(policy);
+    // Without the protocol, kubectl would see the default as a change of an atomic list.
+    assert.match(await cluster.apply(policy), /unchanged/);
     await Promise.all([checkDb("web", "80 service"), checkDb("stranger", ""), checkEntrances("")]);
     await assertReaches(pods.db.run, dbPorts, { from: "db", expected: "80 81 90 service" });
   });

@@ -470,7 +470,7 @@ function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: strin
   return {
     id,
     name: Name,
-    labels: {},
+    labels: spec.Labels,
     ports: Ports.flatMap(({ Protocol, Port, Published = [] }) =>
       Published.map((PublishedPort) => ({ Protocol, TargetPort: Port, PublishedPort })),
     ),

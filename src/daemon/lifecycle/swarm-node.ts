@@ -114,6 +114,7 @@ export class SwarmNode implements AsyncDisposable {
       proxy: isStandalone ? openProxyProcess(proxyConfig, platform, logger) : undefined,
       virtualAddresses,
       hostLinks: overlay?.hostLinks,
+      locatePods: () => overlay?.locatePods(),
       overlayNetwork: overlay?.network,
       ...getPublishedPortOptions(this.agent.config),
     });

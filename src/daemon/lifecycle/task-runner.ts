@@ -301,6 +301,7 @@ async function followNetworks(
       nodeId,
       engine: scope.use(new DockerClient(parseDockerHost(engine), platform.clock)),
       nameServers: nameServers ?? [],
+      traffic,
       fetch: async (request) =>
         backend.call("Swarm.Policies", { ...request, nodeId, options: WRITE }),
     });

@@ -6,7 +6,11 @@ import {
   type ServiceAccess,
   type ServicePort,
 } from "../../model/kubernetes/index.ts";
-import type { EndpointPort, ServiceEndpointSpec } from "../../model/workload/index.ts";
+import {
+  type EndpointPort,
+  SERVICE_OPTION_LABELS,
+  type ServiceEndpointSpec,
+} from "../../model/workload/index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 import { API_SERVICE_ID, syncApiService } from "./api-service.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
@@ -52,9 +56,11 @@ export function getEndpointName(namespace: string, serviceName: string): string 
 function translateService(pass: ReconcileContext, service: Service): ServiceEndpointSpec {
   const { selector, clusterIP, externalName, ports = [], ...spec } = service.spec;
   const access = readServiceAccess(service);
+  const { publishLocally } = SERVICE_OPTION_LABELS;
+  const keepsClient = service.metadata.annotations?.[publishLocally] === "true";
   return {
     Name: getEndpointName(pass.namespace, service.metadata.name),
-    Labels: {},
+    Labels: keepsClient ? { [publishLocally]: "true" } : {},
     Namespace: pass.namespace,
     Owner: toObjectOwner(service),
     Ports: ports.map((port) => translatePort(service, port, access)),

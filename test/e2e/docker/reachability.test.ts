@@ -242,6 +242,28 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
     });
   });
 
+  clusterTest(
+    "keeps the client's address for an annotated Service, within its ranges",
+    async () => {
+      const { manager, worker, outside } = cluster;
+      await cluster.apply(
+        buildService("default/direct", {
+          ...{ type: "LoadBalancer", externalTrafficPolicy: "Local", selector: { app: "app" } },
+          ports: [{ port: 9004, targetPort: 81 }],
+          loadBalancerSourceRanges: [`${outside.address}/32`],
+        }),
+      );
+      await cluster.kubectl("annotate", "service", "direct", "kvorum.publish.local=true");
+      const direct = fetchFrom(`${manager.address}:9004`);
+      await until("the pod sees the client", async () => {
+        await getSource("outsider")(`timeout 2 ${direct}`);
+        return (await getSource("pod")("netstat -tn")).includes(`${outside.address}:`);
+      });
+      const otherClient: Source = (script) => worker.command("sh", "-c", script);
+      await assertReaches(otherClient, { direct }, { from: "worker", expected: "" });
+    },
+  );
+
   clusterTest("stays the same after a restart of the engine", async () => {
     await cluster.manager.stopEngine();
     await cluster.manager.startEngine();

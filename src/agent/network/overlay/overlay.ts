@@ -280,6 +280,11 @@ export class OverlayNetworkManager {
     await this.#policies.admit(task);
   }
 
+  /** Reads the pods' gateway addresses in the background, and passes them to the router. */
+  locatePods(): void {
+    this.#policies?.locatePods();
+  }
+
   /** Whether any container on this node is attached to an overlay network. */
   get hasContainers(): boolean {
     return this.#localNetworks().length > 0;

@@ -42,6 +42,11 @@ export interface PolicySource {
   readonly engine: DockerClient;
   /** The node's name servers, which pods use for names outside the cluster. */
   readonly nameServers: readonly string[];
+  /** Forwards published ports to the pods' addresses on the gateway bridge. */
+  readonly traffic: {
+    readonly needsPodGateways: boolean;
+    setPodGateways(pods: GatewayState["pods"]): Promise<void>;
+  };
   fetch(request: PolicyUpdateRequest): Promise<PolicyUpdate>;
 }
 
@@ -121,6 +126,7 @@ export class NetworkPolicyEnforcer {
   watch(): void {
     if (this.#isWatching || this.#scope.closed) return;
     this.#isWatching = true;
+    this.locatePods();
     this.#scope.spawn("network policies", (signal) => this.#watch(signal));
   }
 
@@ -177,6 +183,16 @@ export class NetworkPolicyEnforcer {
   /** Removes the rules for a detached container, before the engine reuses its gateway address. */
   async leave(): Promise<void> {
     if (this.#isolations.length > 0) await this.#rules.request();
+    await this.#announceGateways();
+  }
+
+  /** Reads the pods' gateway addresses in the background, and passes them to the router. */
+  locatePods(): void {
+    void this.#locator.request();
+  }
+
+  #announceGateways(): Promise<void> {
+    return this.#source.traffic.setPodGateways(this.#gateway.getState()?.pods ?? new Map());
   }
 
   /** Whether the leader lists any entries, which it does only while a policy exists. */
@@ -297,9 +313,10 @@ export class NetworkPolicyEnforcer {
   }
 
   async #locate(): Promise<boolean> {
-    if (this.#isolations.length === 0) return false;
+    if (this.#isolations.length === 0 && !this.#source.traffic.needsPodGateways) return false;
     await this.#gateway.refresh(this.#source.engine);
     await this.#rules.request();
+    await this.#announceGateways();
     const starting = this.#gateway.getState()?.starting ?? [];
     if ([...starting].some((address) => this.#isIsolated(address))) {
       await sleepUnlessAborted(this.#options.clock, GATEWAY_POLL_INTERVAL_MS, this.#scope.signal);

@@ -1,5 +1,5 @@
 import { formatAddress, type HostPort, parseAddress } from "../../../lib/platform/index.ts";
-import type { IptablesHook, IptablesRuleSet } from "../host/index.ts";
+import { canonicalizeCidr, type IptablesHook, type IptablesRuleSet } from "../host/index.ts";
 import type { ProxyBackend } from "./balancer.ts";
 
 /** A published port and its backends. */
@@ -12,6 +12,10 @@ export interface KernelRoute {
    * masquerading, and tasks see the client's real address.
    */
   readonly isLocal: boolean;
+  /** Whether the backends are the containers' own ports, which the engine does not publish. */
+  readonly isDirect?: boolean;
+  /** The networks whose clients are forwarded. The proxy gets the others, and refuses them. */
+  readonly allow?: readonly string[] | undefined;
   /** Maximum time to wait for the connections of a removed task to finish. */
   readonly drainMs: number;
 }
@@ -138,7 +142,7 @@ export function resolveContainerBackends(
   const resolve = (route: KernelRoute): KernelRoute => ({
     ...route,
     backends: route.backends.map((backend) =>
-      backend.isLocal
+      backend.isLocal && !route.isDirect
         ? { ...backend, ...containers.get(`${backend.port}/${route.protocol}`) }
         : backend,
     ),
@@ -159,7 +163,7 @@ export function buildPublishedPortRules(
   // Skip DNAT for traffic from local containers, so that the agent proxies it. A bridge does not
   // send a packet back out of the port on which the packet arrived.
   const dispatch = ["-i docker+ -j RETURN"];
-  for (const [name, { protocol, port, backends, isLocal }] of ports) {
+  for (const [name, { protocol, port, backends, isLocal, allow }] of ports) {
     const targets = backends.filter((backend) => hasIpVersion(backend, version));
     // Responses of local tasks pass this node anyway, so they can see the client's address. Clients
     // on the engine's bridges stay masqueraded, because the engine isolates its bridges.
@@ -169,17 +173,16 @@ export function buildPublishedPortRules(
       ...(keepsClient ? [`! -i br-+ -j CONNMARK --set-xmark ${CONNECTION_MARKS.local}`] : []),
       ...buildRoundRobinRules(protocol, targets),
     ]);
-    dispatch.push(`-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);
+    for (const source of matchSources(allow, version))
+      dispatch.push(`${source}-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);
   }
   nat.set(PUBLISHED_PORT_CHAINS.destination, dispatch);
   nat.set(PUBLISHED_PORT_CHAINS.source, [
     `-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j MASQUERADE`,
   ]);
+  // The engine's rules accept only the ports that it publishes, and so no direct route.
   const filter = new Map([
-    [
-      PUBLISHED_PORT_CHAINS.forward,
-      [`-m connmark --mark ${CONNECTION_MARKS.masqueraded} -j ACCEPT`],
-    ],
+    [PUBLISHED_PORT_CHAINS.forward, [`-m connmark --mark ${CONNECTION_MARKS.any} -j ACCEPT`]],
   ]);
   // When a task refuses a connection, conntrack deletes its entry. Drop the rejection packet, so
   // that the client retransmits its SYN and is routed to the next task.
@@ -191,6 +194,18 @@ export function buildPublishedPortRules(
     chains: { nat, filter, mangle: new Map([[PUBLISHED_PORT_CHAINS.retry, retry]]) },
     hooks: HOOKS,
   };
+}
+
+/** Returns the start of a rule for each allowed network of one IP version. */
+function matchSources(
+  allow: KernelRoute["allow"],
+  version: IpFamily["version"],
+): readonly string[] {
+  if (allow === undefined) return [""];
+  return allow
+    .flatMap((network) => canonicalizeCidr(network) ?? [])
+    .filter((cidr) => cidr.includes(":") === (version === 6))
+    .map((cidr) => (cidr.endsWith("/0") ? "" : `-s ${cidr} `));
 }
 
 function buildRoundRobinRules(

@@ -31,6 +31,8 @@ interface PortAssignment {
   readonly serviceId: string;
   readonly isEndpoint: boolean;
   readonly isLocal: boolean;
+  /** Whether the port is an endpoint's, and asks for the kernel to forward it to local pods. */
+  readonly isDirect: boolean;
   readonly drainMs: number;
   /** Whether the port belongs to the agent, so that it must stay closed. */
   readonly isReserved: boolean;
@@ -48,6 +50,11 @@ export class PublishedPortPlanner {
 
   constructor(options: PublishedPortPlannerOptions) {
     this.#options = options;
+  }
+
+  /** Whether `listKernelRoutes` has a use for the pods' addresses on the gateway bridge. */
+  get needsPodGateways(): boolean {
+    return [...this.#assignments.values()].some(({ isDirect }) => isDirect);
   }
 
   /** Returns the ports that the proxy must open, by key. */
@@ -134,6 +141,7 @@ export class PublishedPortPlanner {
         serviceId: service.id,
         isEndpoint,
         isLocal: local,
+        isDirect: isEndpoint && local && isPublishedLocally(labels),
         drainMs: getDrainTimeoutMs(labels),
         isReserved: this.#isReserved(port, isEndpoint),
         published: {
@@ -153,15 +161,21 @@ export class PublishedPortPlanner {
 
   /**
    * Returns the routes that the kernel can forward. Ports that use the PROXY protocol are excluded,
-   * because the proxy must send the header. Endpoint ports and ports bound to a single address are
-   * also excluded, because the iptables rules cannot express them.
+   * because the proxy must send the header. So are ports bound to a single address, and endpoint
+   * ports that are not direct. `podGateways` maps pod addresses to those on the gateway bridge.
    */
-  listKernelRoutes(only: "all" | "local", results: ProxyStatus["ports"]): readonly KernelRoute[] {
+  listKernelRoutes(
+    only: "all" | "local",
+    results: ProxyStatus["ports"],
+    podGateways: ReadonlyMap<string, string>,
+  ): readonly KernelRoute[] {
     const routes: KernelRoute[] = [];
-    for (const [key, { config, published, isLocal, isEndpoint, drainMs }] of this.#assignments) {
+    for (const [key, assignment] of this.#assignments) {
+      const { config, published, isLocal, isEndpoint, isDirect, drainMs } = assignment;
       const { protocol, port, backends, proxyProtocol } = published;
       if ((only === "local" && !isLocal) || results[key] !== "" || proxyProtocol !== undefined)
         continue;
+      if (isDirect) routes.push(...toDirectRoutes(assignment, podGateways));
       if (isEndpoint || getListenHost(config) !== undefined) continue;
       routes.push({ protocol, port, backends, isLocal, drainMs });
     }
@@ -212,6 +226,23 @@ export class PublishedPortPlanner {
     const { hosts, nodeAddress } = this.#options;
     return isEndpoint && nodeAddress !== undefined ? [...hosts, nodeAddress] : hosts;
   }
+}
+
+/**
+ * Returns the route to the pods' addresses on the gateway bridge, through which their replies to an
+ * outside client leave. Returns none if the proxy must serve the port.
+ */
+function toDirectRoutes(
+  { published, drainMs }: PortAssignment,
+  podGateways: ReadonlyMap<string, string>,
+): readonly KernelRoute[] {
+  const { protocol, port, allow, isSticky } = published;
+  const backends = published.backends.flatMap((backend) => {
+    const host = podGateways.get(backend.host);
+    return host === undefined ? [] : [{ ...backend, host }];
+  });
+  if (backends.length === 0 || (isSticky && backends.length > 1)) return [];
+  return [{ protocol, port, backends, allow, drainMs, isLocal: true, isDirect: true }];
 }
 
 function listRequestedPorts({ ports, endpoint }: ServiceRoutingInfo): readonly RequestedPort[] {

@@ -75,6 +75,8 @@ export interface TrafficRouterOptions {
   /** Virtual IPs for this node's containers, or `undefined` if they are not available. */
   readonly virtualAddresses?: VirtualIpBalancer | undefined;
   readonly hostLinks?: HostOverlayConnector | undefined;
+  /** Asks for a call of `setPodGateways`. */
+  readonly locatePods?: () => void;
   /** Listens in the overlay namespace. If it is absent, pods cannot reach the Kubernetes API. */
   readonly overlayNetwork?: Network | undefined;
   /** If absent, this node serves no HTTP routes. */
@@ -118,6 +120,7 @@ export class TrafficRouter implements AsyncDisposable {
   #generation = 0;
   /** The proxy's last report on the published ports, or `undefined` until a table is applied. */
   #portResults: ProxyStatus["ports"] | undefined;
+  #podGateways: ReadonlyMap<string, string> = new Map();
   #isLeaving = false;
   #disposing: Promise<void> | undefined;
 
@@ -165,6 +168,18 @@ export class TrafficRouter implements AsyncDisposable {
     runInBackground(this.#guard.setTasks(tasks), this.#logError);
     // Fetch the nodes' addresses now, so that they are known when the first task opens its port.
     if (this.#guard.digest !== digest) this.#restartPoll();
+  }
+
+  get needsPodGateways(): boolean {
+    return this.#ports.needsPodGateways;
+  }
+
+  /** Sets the local pods' addresses on the gateway bridge, and updates the kernel's rules. */
+  async setPodGateways(pods: ReadonlyMap<string, string>): Promise<void> {
+    if (deepEqual([...pods], [...this.#podGateways])) return;
+    this.#podGateways = pods;
+    if (this.#portResults !== undefined && this.needsPodGateways)
+      await this.#updateKernelRoutes(this.#portResults);
   }
 
   /** Resolves service names for this node's containers. */
@@ -315,6 +330,7 @@ export class TrafficRouter implements AsyncDisposable {
     this.#apiRelay?.setRoute(api?.apiServers && { address: api.address, servers: api.apiServers });
     this.#ingress.setConfig(changes);
     this.#ports.update(changes, nodeId, this.#ingress.ports);
+    if (this.needsPodGateways) this.#options.locatePods?.();
     const networks = new Set([...this.endpointNames.networkIds, ...this.#ingress.networkIds]);
     if (hostLinks !== undefined) runInBackground(hostLinks.setNetworks(networks), this.#logError);
   }
@@ -374,7 +390,9 @@ export class TrafficRouter implements AsyncDisposable {
   /** Lets the kernel forward the ports that the proxy has opened. */
   async #updateKernelRoutes(results: ProxyStatus["ports"]): Promise<void> {
     this.#portResults = results;
-    await this.#pathSelector?.update((only) => this.#ports.listKernelRoutes(only, results));
+    await this.#pathSelector?.update((only) =>
+      this.#ports.listKernelRoutes(only, results, this.#podGateways),
+    );
   }
 }
 

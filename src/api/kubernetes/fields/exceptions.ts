@@ -60,7 +60,7 @@ export const FIELD_CHECKS: Readonly<Record<string, FieldCheck>> = {
   "ResourceRequirements.requests": checkResources(false),
   "ServiceSpec.externalTrafficPolicy": (policy) =>
     policy === "Local"
-      ? "pods see their node's address as the client; use hostPort to keep the client's"
+      ? "pods see their node's address as the client, unless the Service has the annotation kvorum.publish.local=true"
       : undefined,
   "ServiceSpec.ipFamilyPolicy": inertIf((policy) => policy === "RequireDualStack"),
   // The check of the whole list reports weights that differ.

@@ -57,6 +57,7 @@ import {
 import { type ClusterAddressAllocator, ContainerAddressTracker } from "./local-addresses.ts";
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
 import { OverlayNetworkStore } from "./network-store.ts";
+import { HANDSHAKE_HANDLERS } from "./plugin/handshake.ts";
 import { createIpamDriver } from "./plugin/ipam-driver.ts";
 import { createNetworkDriver, type NetworkDriverBackend } from "./plugin/network-driver.ts";
 import { buildPluginError, servePlugin } from "./plugin/server.ts";
@@ -66,13 +67,14 @@ import { isWireGuardKey, WireGuardTunnel } from "./tunnel.ts";
 import { IptablesVirtualIpBalancer } from "./virtual-ips.ts";
 
 const SOCKET_DIRECTORY = "/run/docker/plugins";
-const ACTIVATED = { Implements: ["NetworkDriver", "IpamDriver"] };
 /**
  * Plugin responses that a standby server returns while the agent is down. Without a response,
  * Docker Engine retries each call for 15 s, which would delay stopping a container by 45 s.
  */
 const OFFLINE_RESPONSES = {
-  responses: { "/Plugin.Activate": JSON.stringify(ACTIVATED) },
+  responses: Object.fromEntries(
+    Object.entries(HANDSHAKE_HANDLERS).map(([name, get]) => [`/${name}`, JSON.stringify(get())]),
+  ),
   fallback: JSON.stringify(buildPluginError("the Kvorum agent of this node is not running")),
 };
 
@@ -223,7 +225,7 @@ export class OverlayNetworkManager {
       scope.use(part);
     await files.makeDirectory(options.socketDirectory ?? SOCKET_DIRECTORY);
     const calls = {
-      "Plugin.Activate": () => ACTIVATED,
+      ...HANDSHAKE_HANDLERS,
       ...createNetworkDriver({
         created: (id, network) => overlay.#known.add(id, network),
         deleted: (id) => overlay.#known.remove(id),

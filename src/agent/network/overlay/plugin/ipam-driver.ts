@@ -4,10 +4,6 @@ import { getStringField } from "./network-driver.ts";
 import type { PluginHandlers } from "./server.ts";
 
 const GATEWAY = "com.docker.network.gateway";
-const SPACES = {
-  LocalDefaultAddressSpace: "kvorum-local",
-  GlobalDefaultAddressSpace: "kvorum-global",
-};
 
 /**
  * Allocates addresses for standalone containers. Networks are identified by their cluster-wide IDs.
@@ -28,11 +24,6 @@ export function createIpamDriver(source: IpamBackend): PluginHandlers {
   /** Gateway addresses, which all nodes share. */
   const gateways = new Set<string>();
   return {
-    "IpamDriver.GetCapabilities": () => ({
-      RequiresMACAddress: false,
-      RequiresRequestReplay: false,
-    }),
-    "IpamDriver.GetDefaultAddressSpaces": () => SPACES,
     "IpamDriver.RequestPool": (request) => {
       const options = asJsonObject(request["Options"]);
       const pool = getStringField(request, "Pool");

@@ -33,7 +33,6 @@ export function createNetworkDriver(host: NetworkDriverBackend): PluginHandlers 
   /** Addresses of containers that are about to join, by endpoint. */
   const endpoints = new Map<string, readonly string[]>();
   return {
-    "NetworkDriver.GetCapabilities": () => ({ Scope: "local", ConnectivityScope: "global" }),
     "NetworkDriver.CreateNetwork": async (request) => {
       await host.created(getStringField(request, "NetworkID"), parseEngineNetwork(request));
       return {};

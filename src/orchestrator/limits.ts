@@ -73,6 +73,8 @@ export const ROUTING_WATCHER_IDLE_TIMEOUT_MS = 10_000;
  * nodes respond within milliseconds.
  */
 export const ROUTING_ACK_TIMEOUT_MS = 2_000;
+/** Time allowed for a proxy's attempts to connect one client, each of which takes up to 1.5 s. */
+export const ROUTING_CONNECT_ATTEMPTS_MS = 10_000;
 /**
  * Number of routing changes retained, at a few hundred bytes each. A node that is further behind
  * gets a full snapshot.

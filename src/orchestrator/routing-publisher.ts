@@ -14,6 +14,7 @@ import type { WorkloadStateView } from "../server/state/index.ts";
 import { closeRoutesWithOptions } from "./legacy-routes.ts";
 import {
   ROUTING_ACK_TIMEOUT_MS,
+  ROUTING_CONNECT_ATTEMPTS_MS,
   ROUTING_FIRST_POLL_GRACE_MS,
   ROUTING_WATCHER_IDLE_TIMEOUT_MS,
 } from "./limits.ts";
@@ -24,6 +25,8 @@ import type { RemovalCheck } from "./stale-nodes.ts";
 interface Subscriber {
   version: number;
   busy: ReadonlySet<string>;
+  /** The time at which `busy` last stopped being empty. */
+  busySince: number;
   /** Error messages by published port, for ports that the node failed to open. */
   closed: Readonly<Record<string, string>>;
   /** Number of long polls in progress. */
@@ -141,14 +144,18 @@ export class RoutingTablePublisher {
     const subscriber = this.#subscribers.get(nodeId) ?? {
       version: 0,
       busy: new Set(),
+      busySince: 0,
       closed: {},
       waiting: 0,
       gone: undefined,
     };
     this.#subscribers.set(nodeId, subscriber);
     subscriber.gone?.[Symbol.dispose]();
-    subscriber.version = known;
     if (!this.#closed && this.#context.view().nodes.get(nodeId)) this.#applied.set(nodeId, known);
+    // A restarted agent has no table yet, and so lists all of its proxy's tasks.
+    if (subscriber.busy.size === 0 || subscriber.version === 0)
+      subscriber.busySince = this.#context.platform.clock.now();
+    subscriber.version = known;
     subscriber.busy = new Set(busy);
     this.#setPortErrors(subscriber, closed);
     subscriber.waiting += 1;
@@ -229,7 +236,15 @@ export class RoutingTablePublisher {
   async createRemovalCheck(): Promise<RemovalCheck> {
     await this.#refresh();
     const { lastRemoval } = this.#table;
-    return ({ id }) => (this.#applied.get(id) ?? 0) >= lastRemoval;
+    return ({ id }, wasStale) =>
+      (this.#applied.get(id) ?? 0) >= lastRemoval && !(wasStale && this.#mayBeConnecting(id));
+  }
+
+  /** Reports whether a node may still repeat an attempt to connect to a task that it has removed. */
+  #mayBeConnecting(nodeId: string): boolean {
+    const { busy, busySince = 0 } = this.#subscribers.get(nodeId) ?? {};
+    const busyMs = this.#context.platform.clock.now() - busySince;
+    return busy !== undefined && busy.size > 0 && busyMs < ROUTING_CONNECT_ATTEMPTS_MS;
   }
 
   async #waitForFirstPolls(waitMs: number): Promise<void> {

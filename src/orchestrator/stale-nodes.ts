@@ -17,8 +17,11 @@ const RECOVERY_CHECK_INTERVAL_MS = 250;
 /** Duration of a long poll. With a search, it stays below the timeout of a call to the leader. */
 const RECOVERY_WAIT_MS = 6_000;
 
-/** Reports whether a node has applied the removals that preceded the creation of this function. */
-export type RemovalCheck = (node: NodeRow) => boolean;
+/**
+ * Reports whether a node has applied the removals that preceded the creation of this function.
+ * `wasStale` is true if the previous search listed the node.
+ */
+export type RemovalCheck = (node: NodeRow, wasStale: boolean) => boolean;
 
 interface Publisher {
   createRemovalCheck(): Promise<RemovalCheck>;
@@ -63,13 +66,13 @@ export class StaleNodeFinder {
     this.#queued = undefined;
     const { clock } = this.#context.platform;
     const checks = await Promise.all(this.#publishers.map((one) => one.createRemovalCheck()));
-    const isCurrent: RemovalCheck = (node) => checks.every((check) => check(node));
+    const isCurrent: RemovalCheck = (...args) => checks.every((check) => check(...args));
     const isExpected = ({ id, status }: NodeRow): boolean =>
       status.state !== "down" && !this.#isOverdue(id);
     const end = clock.now() + ROUTING_ACK_TIMEOUT_MS;
     let stale = [...this.#context.view().nodes.entries()].map(([, node]) => node);
     for (;;) {
-      stale = stale.filter((node) => !isCurrent(node));
+      stale = stale.filter((node) => !isCurrent(node, this.#overdue.has(node.id)));
       if (!stale.some(isExpected) || clock.now() >= end) break;
       await this.#sleep(ACK_CHECK_INTERVAL_MS);
     }
@@ -82,7 +85,7 @@ export class StaleNodeFinder {
 
   #isOverdue(nodeId: string): boolean {
     const node = this.#context.view().nodes.get(nodeId);
-    return node !== undefined && this.#overdue.get(nodeId)?.(node) === false;
+    return node !== undefined && this.#overdue.get(nodeId)?.(node, true) === false;
   }
 
   async #sleep(ms: number): Promise<void> {

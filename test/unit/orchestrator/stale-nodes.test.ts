@@ -32,8 +32,8 @@ describe("StaleNodeFinder", () => {
     await swarm.run(2_000);
     const routes = new RoutingTablePublisher(swarm.context);
     const finder = new StaleNodeFinder(swarm.context, [routes], term.signal);
-    const confirm = async (): Promise<void> => {
-      const request = { nodeId: "n1", seen: "", busy: [], waitMs: 0 };
+    const confirm = async (...busy: readonly string[]): Promise<void> => {
+      const request = { nodeId: "n1", seen: "", busy, waitMs: 0 };
       await routes.changes({ ...request, seen: (await routes.changes(request)).seen });
     };
     const scale = async (Replicas: number): Promise<void> => {
@@ -47,6 +47,8 @@ describe("StaleNodeFinder", () => {
     await scale(2);
     assert.deepEqual(await listStale(swarm, finder), ["n1"]);
     assert.deepEqual(await listStale(swarm, finder, 100), ["n1"]);
+    await confirm("gone");
+    assert.deepEqual(await listStale(swarm, finder, 100), ["n1"], "it may still be connecting");
     await confirm();
     assert.deepEqual(await listStale(swarm, finder, 100), []);
   });

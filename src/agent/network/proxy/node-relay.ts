@@ -86,8 +86,9 @@ class TcpRelay implements ProxiedConnection {
     to: HostPort,
     { first, counts }: { readonly first: Buffer | undefined; readonly counts: RelayByteCounter },
   ): Promise<boolean> {
-    this.#lastActivityAt = this.#clock.now(); // count the relay as busy while it connects
+    this.#awaitingResponse = true; // count the relay as busy while it connects
     const task = await this.#connect(to);
+    this.#awaitingResponse = false;
     if (task === undefined || this.#client.destroyed) {
       task?.destroy();
       return false;

@@ -137,6 +137,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
   it("rejects requests with an unknown node ID and requests to retire another node's task", async () => {
     for (const method of [
       "Swarm.Traffic",
+      "Swarm.StaleNodes",
       "Swarm.Retire",
       "Swarm.TellLogs",
       "Stream.Accept",

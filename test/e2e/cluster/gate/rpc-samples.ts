@@ -39,7 +39,7 @@ export function buildRpcSample(
     ...fillFields("", "since"),
     ...fillFields(false, "connect onlyPassing descending localOnly begin values"),
     ...fillFields(0, "limit relayFactor waitMs"),
-    ...fillFields([], "tags pieces busy names servers kinds"),
+    ...fillFields([], "tags pieces busy awaited names servers kinds"),
     ...fillFields({}, "nodeMeta meta"),
     id: method.startsWith("Session") ? ids.session : ids.query,
     nodeId: ids.node,

@@ -32,6 +32,13 @@ pid_of() { running "$1" | jq .PID; }
 container_of() { running "$1" | jq -r .ContainerID; }
 log_of() { cat "/var/lib/kvorum/tasks/processes/$(tasks "$1" | jq -r '.[0].ID')/output"; }
 agent_pid() { systemctl show --property=MainPID --value kvorum; }
+proxy_pid() { pgrep -n -u kvorum -f '^kvorum: proxy'; }
+# Requests a URL until stop_requests, which succeeds if there were responses and all were 200.
+start_requests() {
+  while :; do curl -m 30 -s -o /dev/null -w '%{http_code}\n' "$1"; sleep 0.3; done > $state/requests &
+  requester=$!
+}
+stop_requests() { kill $requester; sort $state/requests | uniq -c; [ "$(sort -u $state/requests)" = 200 ]; }
 journal_since() { journalctl -q -u kvorum --since "@$1" "${@:2}"; }
 
 upgrade() {
@@ -42,9 +49,15 @@ upgrade() {
   kvorum init | grep -o 'KVORUM_HTTP_TOKEN=[^ ]*' | sed 's/^/export /' > $state/env
   . $state/env
   create old-process process sleep 1d
-  create old-container --stop-grace-period 1s busybox sleep 1d
+  create old-container --stop-grace-period 1s -p 8081:80 busybox httpd -f -h /etc
   eventually "the old release runs tasks" 'running old-process && running old-container'
-  local process container
+  eventually "the old release publishes a port" 'curl -m 5 -sf http://127.0.0.1:8081/hostname'
+  local process container proxy program=/usr/lib/kvorum/dist/proxy.mjs
+  # Releases before 0.3.0 have no proxy process.
+  if proxy=$(proxy_pid); then
+    cp $program $state/old-proxy
+    start_requests http://127.0.0.1:8081/hostname
+  fi
   process=$(pid_of old-process) container=$(container_of old-container)
 
   # docker0 is up now, so the agent has two private addresses to choose from.
@@ -53,6 +66,12 @@ upgrade() {
   eventually "the old process is adopted" 'ls /var/lib/kvorum/tasks/processes/*/stop'
   eventually "no task was restarted" '[ "$(pid_of old-process)" = $process ] && [ "$(container_of old-container)" = $container ]'
   check "the agent and the old process have moved to the slice" '[ "$(cat /proc/$process/cgroup /proc/$(agent_pid)/cgroup | grep -c system-kvorum.slice)" = 2 ]'
+  if [ -n "$proxy" ]; then
+    cmp -s $program $state/old-proxy || eventually "a changed proxy is replaced" '! kill -0 $proxy && proxy_pid'
+    check "no request failed during the upgrade" stop_requests
+  fi
+  check "the UI is served" 'curl -sf http://127.0.0.1:8500/ui/ | grep -qi "<html"'
+  check "the UI listens only on loopback" '[ "$(ss -Hltn sport = 8500 | tr -s " " | cut -d" " -f4)" = 127.0.0.1:8500 ]'
   kvorum service rm old-process old-container > /dev/null
   eventually "the adopted process can be stopped" '! kill -0 $process'
 }
@@ -92,8 +111,12 @@ features() {
   rm /etc/kvorum/wrong.hcl
   eventually "errors have their journal priority" 'journal_since $since -p err | grep "Cannot reload"'
 
-  proxy=$(pgrep -u kvorum -f '^kvorum: proxy')
+  proxy=$(proxy_pid)
   check "the proxy has no administrative capability" 'grep -q "CapEff:.0000000000000400" /proc/$proxy/status'
+  start_requests http://127.0.0.1:8080/password
+  since=$(date +%s)
+  kill -KILL "$agent"
+  eventually "a crashed agent is restarted and adopts the proxy" 'journal_since $since | grep "running proxy: pid=$proxy" && running web'
   printf 'engine_api = "unix:///run/kvorum/docker.sock"\npublish_path = "kernel"\n' >> /etc/kvorum/check.hcl
   since=$(date +%s)
   systemctl stop kvorum
@@ -104,20 +127,23 @@ features() {
   systemctl start kvorum
   eventually "a restart keeps processes" '[ "$(pid_of limited)" = $process ] && kill -0 $process'
   eventually "the new agent adopts the proxy" 'journal_since $since | grep "running proxy: pid=$proxy"'
+  check "no request failed during the crash and the restart" stop_requests
   check "systemd sees no leftover processes" '! journal_since $since | grep -iE "left-over|remains running"'
   check "the banner shows the settings in effect" 'journal_since $since | grep -q "Gossip: true, TLS-Outgoing: true"'
   eventually "the Engine API listens in the runtime directory" 'test -S /run/kvorum/docker.sock'
   eventually "the kernel forwards the published port" 'iptables-save -t nat | grep KVORUM-PORT && [ "$(curl -m 5 -s "http://$(hostname -I | cut -d" " -f1):8080/password")" = hunter2 ]'
+  date +%s > $state/finished
   sync
 }
 
 rebooted() {
   check "a task got its own signal and grace period" '[ -e $state/stopped ]'
   check "tasks stopped before the network" 'journalctl -q -b -1 | grep -E "Stopped (kvorum-tasks|target network)" | head -1 | grep -q kvorum-tasks'
-  check "no unit failed at shutdown" '! journalctl -q -b -1 -u kvorum -u kvorum-tasks | grep "Failed with result"'
+  check "no unit failed at shutdown" '! journalctl -q -b -1 --since "@$(cat $state/finished)" -u kvorum -u kvorum-tasks | grep "Failed with result"'
   check "Docker did not wait for the network plugin" '! journalctl -q -b -u docker | grep "Unable to locate plugin"'
   eventually "the container is back" '[ "$(curl -m 5 -s http://127.0.0.1:8080/password)" = hunter2 ]'
   eventually "the process is back, once in the catalog" 'kill -0 "$(pid_of limited)" && [ "$(api health/service/limited?passing | jq length)" = 1 ]'
+  check "the reboot is not reported as a task failure" 'kvorum status > $state/status; [ -s $state/status ] && ! grep -E "(web|limited|slow).*(fail|exit)" $state/status'
 }
 
 removal() {

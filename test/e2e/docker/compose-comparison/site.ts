@@ -32,7 +32,8 @@ export class Site implements AsyncDisposable {
   constructor(options: HostOptions, adminAddress: string, composeProgram?: string) {
     this.host = new Host({
       ...options,
-      engineCommand: [engineProgram()],
+      // The project sends no traffic, and firewall rules slow down each start of the engine.
+      engineCommand: [engineProgram(), "--iptables=false", "--ip6tables=false"],
       agentFlags: [
         `-hcl=${FAST_ELECTION_HCL}`,
         `-hcl=http_config { allow_admin_from = ["${adminAddress}/32"] }`,

@@ -85,6 +85,25 @@ describe("Service.SetRunState", () => {
     );
   });
 
+  for (const [action, count] of [
+    ["restart", 2],
+    ["start", 0],
+  ] as const)
+    it(`runs ${count} replicas after ${action} while a dependency is stopped`, async () => {
+      await using swarm = await startSwarm();
+      const { spec } = listRows(swarm.view.services)[0] ?? assert.fail();
+      await swarm.deploy("db", { project: "shop" });
+      const DependsOn = [{ Service: "db", Condition: "started" }] as const;
+      await swarm.control("Workload.Apply", { apply: { services: [{ ...spec, DependsOn }] } });
+      await swarm.run(1000);
+      await swarm.control("Service.SetRunState", {
+        change: { serviceIds: ["db"], action: "stop" },
+      });
+      await change(swarm, "stop");
+      await change(swarm, action);
+      assert.equal(listRunning(swarm).filter(({ resumes }) => resumes).length, count);
+    });
+
   it("leaves running replicas alone on start", async () => {
     await using swarm = await startSwarm();
     const before = listRunning(swarm);

@@ -1,9 +1,11 @@
-import type {
-  ControlRequest,
-  JobRun,
-  RunStateChange,
-  ServiceRow,
-  TaskRow,
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  type ControlRequest,
+  getServiceView,
+  type JobRun,
+  type RunStateChange,
+  type ServiceRow,
+  type TaskRow,
 } from "../../../model/workload/index.ts";
 import {
   getJobSchedule,
@@ -58,7 +60,20 @@ export function setRunState(
         isResumable: true,
         reason,
       });
+    // As in docker compose, a restart does not wait for dependencies, even after a stop.
+    if (action === "restart")
+      for (const task of listStoppedTasks(service, tasks))
+        tx.put("tasks", { ...omitStoreMetadata(task), reason });
   }
+}
+
+/** Returns the last task of each slot of a stopped service, if it has the current spec. */
+function listStoppedTasks({ spec }: ServiceRow, tasks: readonly TaskRow[]): readonly TaskRow[] {
+  const { isSuspended, taskSpec } = getServiceView(spec);
+  return [...groupBySlot(isSuspended ? tasks : []).values()]
+    .flatMap((slot) => slot.slice(0, 1))
+    .filter(({ isResumable, desiredState }) => isResumable && desiredState === "shutdown")
+    .filter((task) => deepEqual(task.spec, taskSpec));
 }
 
 /** Returns the tasks of a slot that an action stops, or that would keep the slot from refilling. */

@@ -53,6 +53,8 @@ export interface ObjectWritePrivileges {
   readonly user?: { readonly username: string; readonly groups: readonly string[] };
 }
 
+export type ObjectDeletePrivileges = Pick<ObjectWritePrivileges, "isOperator" | "user">;
+
 /** The result of a write. `index` is the object's new `resourceVersion`. */
 export type ResourceWriteResult =
   | {

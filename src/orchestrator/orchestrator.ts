@@ -181,9 +181,9 @@ export function createOrchestrator(
       const { writeObject } = await import("./kubernetes/registry/index.ts");
       return writeObject(kubernetes, request, privileges);
     },
-    async deleteObject(request, user) {
+    async deleteObject(request, privileges) {
       const { deleteObject } = await import("./kubernetes/registry/index.ts");
-      return deleteObject(kubernetes, request, user);
+      return deleteObject(kubernetes, request, privileges);
     },
     async convertObjects(request) {
       const { convertCustomObjects } = await import("./kubernetes/registry/index.ts");

@@ -6,6 +6,7 @@ import type {
   MethodRequest,
   MethodResponse,
   NamedCondition,
+  ObjectDeletePrivileges,
   ObjectWritePrivileges,
   OverviewNode,
   ResourceWriteResult,
@@ -87,7 +88,7 @@ export interface OrchestratorService {
   ): Promise<ResourceWriteResult>;
   deleteObject(
     request: MethodRequest<"Kubernetes.Delete">,
-    user?: ObjectWritePrivileges["user"],
+    privileges: ObjectDeletePrivileges,
   ): Promise<ResourceWriteResult>;
   convertObjects(
     request: MethodRequest<"Kubernetes.Convert">,

@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { KubernetesApiServer } from "../../src/api/kubernetes/index.ts";
 import type { RunningServer } from "../../src/daemon/roles/index.ts";
 import { createCa, issueCertificate } from "../../src/lib/pki/index.ts";
-import { createRealPlatform } from "../../src/lib/platform/index.ts";
+import { type AuditRecord, createRealPlatform } from "../../src/lib/platform/index.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
 import { getNestedField } from "../../src/model/kubernetes/schema/index.ts";
 
@@ -47,6 +47,7 @@ export function buildDeployment(name: string, podSpec = buildPodSpec(), spec: ob
 /** The Kubernetes API of an in-process server, with a client for it. */
 export class TestApi implements AsyncDisposable {
   token = ADMIN_TOKEN;
+  readonly auditRecords: AuditRecord[] = [];
   readonly #scope = new Scope();
   #agent = new Agent();
   #host = "127.0.0.1";
@@ -75,6 +76,7 @@ export class TestApi implements AsyncDisposable {
       clock,
       random,
       logger: log.logger,
+      audit: (record) => api.auditRecords.push(record),
       getLocalRows: () => node.state.resources.rows,
       authority: await node.loadKubernetesAuthority(),
       getAdminToken: () => (aclToken === undefined ? ADMIN_TOKEN : undefined),

@@ -2,6 +2,7 @@ import Koa, { type Context } from "koa";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { serveAccessApi } from "./access-review.ts";
+import { RequestAudit } from "./audit.ts";
 import { admitRequest } from "./authenticate.ts";
 import { convertCustomObjects } from "./custom/conversion.ts";
 import { listDeprecationWarnings } from "./custom/resources.ts";
@@ -34,6 +35,7 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map<string, Handler>([
   ["collection POST", createObject],
   ["collection DELETE", deleteCollection],
   ["object DELETE", deleteObject],
+  ["finalize PUT", replaceObject],
   ["eviction POST", evictPod],
   ...["object", "status", "scale"].flatMap(
     (path) =>
@@ -55,8 +57,9 @@ export function createApp(options: KubernetesApiOptions): Koa {
   app.on("error", (error) => logger.debug("Connection failed", { error: getErrorMessage(error) }));
   return app.use(async (http) => {
     const warnings: string[] = [];
+    const audit = new RequestAudit(options, http.req, http.path);
     try {
-      const body = await handle(http, { options, watches, metrics, warnings });
+      const body = await handle(http, { options, watches, metrics, warnings, audit });
       markActivity("route", http.path);
       if (body !== undefined) setBody(http, body);
     } catch (error) {
@@ -68,6 +71,7 @@ export function createApp(options: KubernetesApiOptions): Koa {
       // Discards the rest of the body, so that the client gets to read the response.
       http.req.resume();
     }
+    audit.finish(http.status);
     metrics.countRequest(http);
     if (warnings.length > 0) http.set("Warning", formatWarnings(warnings));
   });
@@ -89,13 +93,14 @@ interface HandlerDeps {
   readonly options: KubernetesApiOptions;
   readonly watches: WatchServer;
   readonly metrics: ServerMetrics;
+  readonly audit: RequestAudit;
   readonly warnings: string[];
 }
 
 /** Returns the response body, or `undefined` if the handler has streamed the response itself. */
 async function handle(
   http: Context,
-  { options, watches, metrics, warnings }: HandlerDeps,
+  { options, watches, metrics, warnings, audit }: HandlerDeps,
 ): Promise<unknown> {
   const { method, path } = http;
   if (method === "GET" && HEALTH_PATH.test(path)) return "ok";
@@ -127,7 +132,7 @@ async function handle(
     return getPodStreamServer(options).serve(stream, http.res);
   }
   const { clock, random, getLocalRows } = options;
-  const request = { ...route, http, query, client, warnings, clock, random, getLocalRows };
+  const request = { ...route, http, query, client, warnings, audit, clock, random, getLocalRows };
   if (method === "GET" && parseBoolQueryParam(query, "watch")) return watches.serve(request);
   const pathKind = route.subresource ?? (route.target.name === "" ? "collection" : "object");
   const handler = HANDLERS.get(`${pathKind} ${method}`);

@@ -1,7 +1,7 @@
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { AccessAttributes, UserInfo } from "../../server/service-accounts/index.ts";
 import { parseBoolQueryParam } from "./request.ts";
-import { createPathNotFoundError, decodeSegment } from "./route.ts";
+import { createPathNotFoundError, decodeSegment, isInsideNamespace } from "./route.ts";
 
 const RESOURCE_PATH = /^\/(?:api\/[^/]+|apis\/([^/]+)\/[^/]+)\/(.+?)\/?$/s;
 const VERBS: Readonly<Record<string, string>> = {
@@ -27,7 +27,7 @@ export function getAccessAttributes(
   const segments = rest.split("/").map(decodeSegment);
   if (segments.includes("")) throw createPathNotFoundError();
   const namespace = segments[0] === "namespaces" ? (segments[1] ?? "") : "";
-  const isContent = namespace !== "" && segments.length > 2 && segments[2] !== "status";
+  const isContent = isInsideNamespace(segments);
   const [resource = "", name = "", subresource = ""] = segments.slice(isContent ? 2 : 0);
   const object = { group, resource, subresource, namespace, name };
   const verb = VERBS[method] ?? method.toLowerCase();

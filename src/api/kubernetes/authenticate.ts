@@ -48,7 +48,7 @@ export async function admitRequest(
   exchange: Exchange,
 ): Promise<AdmittedRequest> {
   const { authority, backend, getAdminToken } = options;
-  const bearer = /^Bearer +(\S+)$/i.exec(message.headers.authorization ?? "")?.[1];
+  const bearer = getBearerToken(message);
   if (bearer === undefined || bearer === ANONYMOUS_SECRET) throw createUnauthorizedError();
   const isAccount = authority.key?.verify(bearer) !== undefined;
   const aclToken = isAccount || getAdminToken() !== undefined ? "" : bearer;
@@ -70,6 +70,10 @@ export async function admitRequest(
   destroyWhenDenied(options, exchange, () => decide() instanceof StatusError);
   const client = new ResourceClient(backend, authority.delegate(caller.user, attributes));
   return { caller, attributes, client };
+}
+
+export function getBearerToken(message: IncomingMessage): string | undefined {
+  return /^Bearer +(\S+)$/i.exec(message.headers.authorization ?? "")?.[1];
 }
 
 /**

@@ -67,6 +67,7 @@ const SUBRESOURCES: Readonly<Record<Subresource, object>> = {
   scale: { verbs: EDIT_VERBS, group: "autoscaling", version: "v1", kind: "Scale" },
   eviction: { verbs: ["create"], group: "policy", version: "v1", kind: "Eviction" },
   token: { verbs: ["create"], group: "authentication.k8s.io", version: "v1", kind: "TokenRequest" },
+  finalize: { verbs: ["update"] },
   log: { verbs: ["get"] },
   exec: { verbs: ["create", "get"], kind: "PodExecOptions" },
   attach: { verbs: ["create", "get"], kind: "PodAttachOptions" },

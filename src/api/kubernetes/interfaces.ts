@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
+import type { Clock, Logger, Platform, RandomSource } from "../../lib/platform/index.ts";
 import type { TreeView } from "../../lib/util/cow-tree.ts";
 import type { ResourceRow, RpcBackend } from "../../model/index.ts";
 import type { Pod } from "../../model/kubernetes/index.ts";
@@ -11,6 +11,7 @@ export interface KubernetesApiOptions {
   readonly clock: Clock;
   readonly random: RandomSource;
   readonly logger: Logger;
+  readonly audit?: Platform["audit"];
   /**
    * Returns the bearer token that grants full access, or `undefined` if clients must present ACL
    * tokens.

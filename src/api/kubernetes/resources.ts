@@ -38,7 +38,7 @@ export interface CustomVersion {
   readonly version: DefinitionVersion;
 }
 
-export type Subresource = "status" | "scale" | "eviction" | "token" | PodStreamName;
+export type Subresource = "status" | "scale" | "eviction" | "token" | "finalize" | PodStreamName;
 
 export const POD_STREAM_SUBRESOURCES: readonly PodStreamName[] = [
   "log",
@@ -96,6 +96,7 @@ function listSubresources(kind: BuiltInKind): readonly Subresource[] {
   return [
     ...(hasStatus ? (["status"] as const) : []),
     ...(SCALABLE_KINDS.includes(kind) ? (["scale"] as const) : []),
+    ...(kind === "Namespace" ? (["finalize"] as const) : []),
     ...(kind === "ServiceAccount" ? (["token"] as const) : []),
     ...(kind === "Pod" ? (["eviction", ...POD_STREAM_SUBRESOURCES] as const) : []),
   ];

@@ -4,7 +4,7 @@ import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import { findCustomResource } from "./custom/resources.ts";
 import { SERVED_RESOURCES, type ServedResource, type Subresource } from "./resources.ts";
-import { type ResourceView, SCALE_VIEW } from "./views.ts";
+import { FINALIZE_VIEW, type ResourceView, SCALE_VIEW } from "./views.ts";
 
 /** The collection, object or subresource that a URL path names. */
 export interface ResourceRoute {
@@ -23,8 +23,7 @@ const RESOURCE_PATH = /^\/(?:api\/(v1)|apis\/([^/]+\/[^/]+))((?:\/[^/]+){1,5})\/
 export function parseRoute(path: string, rows?: TreeView<ResourceRow>): ResourceRoute {
   const [, core, grouped, rest = ""] = RESOURCE_PATH.exec(path) ?? [];
   const segments = rest.split("/").slice(1).map(decodeSegment);
-  const isNamespaced =
-    segments[0] === "namespaces" && segments.length > 2 && segments[2] !== "status";
+  const isNamespaced = isInsideNamespace(segments);
   const namespace = isNamespaced ? (segments[1] ?? "") : "";
   const [plural = "", name = "", child, excess] = segments.slice(isNamespaced ? 2 : 0);
   const resource =
@@ -40,8 +39,20 @@ export function parseRoute(path: string, rows?: TreeView<ResourceRow>): Resource
     ? isNamespaced || name === ""
     : !isNamespaced;
   if (!hasValidScope) throw createPathNotFoundError();
-  const view = subresource === "scale" ? (resource.scaleView ?? SCALE_VIEW) : resource.view;
+  const view = selectView(resource, subresource);
   return { target: { kind: resource.kind, namespace, name }, resource, subresource, view };
+}
+
+/** Reports whether path segments name the contents of a namespace, and not its subresource. */
+export function isInsideNamespace([first, , third]: readonly string[]): boolean {
+  return (
+    first === "namespaces" && third !== undefined && third !== "status" && third !== "finalize"
+  );
+}
+
+function selectView(resource: ServedResource, subresource: Subresource | undefined): ResourceView {
+  if (subresource === "finalize") return FINALIZE_VIEW;
+  return subresource === "scale" ? (resource.scaleView ?? SCALE_VIEW) : resource.view;
 }
 
 /** Throws for a write to a kind that never has objects. A deletion gets 404, as Helm expects. */

@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
 import { paceHttpsHandshakes } from "../../lib/platform/index.ts";
 import { createApp } from "./app.ts";
+import { RequestAudit } from "./audit.ts";
 import { admitRequest } from "./authenticate.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import { HANDSHAKE_TIMEOUT_MS, MAX_CONNECTIONS, REQUEST_TIMEOUT_MS } from "./limits.ts";
@@ -68,14 +69,18 @@ export class KubernetesApiServer implements AsyncDisposable {
 
   async #upgrade(message: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
     socket.on("error", () => socket.destroy());
+    const [path = "", search] = (message.url ?? "").split(/\?(.*)/s);
+    const audit = new RequestAudit(this.#options, message, path);
     try {
-      const [path = "", search] = (message.url ?? "").split(/\?(.*)/s);
       const query = new URLSearchParams(search);
       const { client } = await admitRequest(this.#options, { message, path, query }, socket);
       const stream = await authorizePodStream(client, parseRoute(path), { message, query });
+      // Record the stream before it starts, because it may last for days.
+      audit.finish(101);
       await getPodStreamServer(this.#options).upgrade(stream, socket, head);
     } catch (error) {
       const status = toFailureStatus(error, this.#options.logger);
+      audit.finish(status.code);
       const body = JSON.stringify(status);
       const lines = [
         `HTTP/1.1 ${status.code} ${STATUS_CODES[status.code]}`,

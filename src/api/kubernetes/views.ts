@@ -1,4 +1,8 @@
-import { formatSelector, type LabelSelector } from "../../model/kubernetes/index.ts";
+import {
+  formatSelector,
+  type LabelSelector,
+  NAMESPACE_FINALIZED_ANNOTATION,
+} from "../../model/kubernetes/index.ts";
 import {
   getNestedField,
   getSchemaForKind,
@@ -60,6 +64,31 @@ export const SCALE_VIEW: ResourceView = {
       replicas: getNestedField(scale, "spec.replicas") ?? 0,
     },
   }),
+};
+
+/**
+ * Writes the finalizers of a namespace. If none is left, Kubernetes removes a terminating namespace
+ * and strands its contents. Kvorum marks it instead, so that the controllers remove them first.
+ */
+export const FINALIZE_VIEW: ResourceView = {
+  ...createPassThroughView("v1", "Namespace"),
+  store(shown, live) {
+    const listFinalizers = (object: unknown) =>
+      toArrayOrEmpty(getNestedField(object, "spec.finalizers"));
+    const metadata = toObjectOrEmpty(live?.["metadata"]);
+    const { deletionTimestamp } = metadata;
+    // A controller that removes only its own finalizer does not force the deletion.
+    const isForced =
+      deletionTimestamp !== undefined &&
+      listFinalizers(shown).length === 0 &&
+      listFinalizers(live).every((name) => name === "kubernetes");
+    const annotations = {
+      ...toObjectOrEmpty(metadata["annotations"]),
+      ...(isForced && { [NAMESPACE_FINALIZED_ANNOTATION]: deletionTimestamp }),
+    };
+    const finalizers = getNestedField(shown, "metadata.finalizers");
+    return { ...live, metadata: { ...metadata, annotations, finalizers }, spec: shown["spec"] };
+  },
 };
 
 /**

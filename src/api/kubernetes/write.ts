@@ -62,6 +62,7 @@ export async function createObject(request: ApiRequest): Promise<object> {
   if (getNestedField(input, "metadata.resourceVersion") !== undefined)
     throw createBadRequestError("resourceVersion should not be set on objects to be created");
   const name = String(getNestedField(input, "metadata.name") ?? generateName(request, input));
+  request.audit.object = name;
   const named = { ...input, metadata: { ...toObjectOrEmpty(input["metadata"]), name } };
   const object = await inputQueue.run(convertInput(request, named, undefined));
   return store({ ...request, target: { ...target, name } }, object, undefined);

@@ -36,7 +36,7 @@ const SERVICE_NAMES = [
  */
 export class KubernetesListener implements AsyncDisposable {
   readonly #agent: RunningServer;
-  readonly #platform: Pick<Platform, "clock" | "random">;
+  readonly #platform: Pick<Platform, "audit" | "clock" | "random">;
   readonly #logger: Logger;
   readonly #queue = new SerialQueue(MAX_QUEUED_LISTENER_RESYNCS);
   readonly #subscription: Disposable;
@@ -47,7 +47,10 @@ export class KubernetesListener implements AsyncDisposable {
   #issued: { readonly certificate: string; readonly issuer: string } | undefined;
   #adminToken = "";
 
-  constructor(agent: RunningServer, platform: Pick<Platform, "clock" | "random" | "log">) {
+  constructor(
+    agent: RunningServer,
+    platform: Pick<Platform, "audit" | "clock" | "random" | "log">,
+  ) {
     this.#agent = agent;
     this.#platform = platform;
     this.#logger = platform.log.logger.named("kubernetes");
@@ -151,6 +154,7 @@ export class KubernetesListener implements AsyncDisposable {
       clock,
       random,
       logger: this.#logger,
+      audit: this.#platform.audit,
       getLocalRows: () => this.#agent.state.resources.rows,
       podStreams: new TaskPodStreams({ backend, clock, logger: this.#logger }),
       authority: await this.#agent.loadKubernetesAuthority(),

@@ -100,7 +100,7 @@ export function createOnDemandOrchestrator(
       return (await get()).control(method, request, checkHost);
     },
     writeObject: async (request, privileges) => (await load()).writeObject(request, privileges),
-    deleteObject: async (request, user) => (await load()).deleteObject(request, user),
+    deleteObject: async (request, privileges) => (await load()).deleteObject(request, privileges),
     convertObjects: async (request) => (await load()).convertObjects(request),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,

@@ -367,6 +367,11 @@ export interface OsSignalSource {
 export interface AuditRecord {
   /** The token's accessor ID, which is not secret. Empty if ACLs are disabled. */
   readonly accessorId: string;
+  /** The caller of the Kubernetes API, and the user that it asked to act as. */
+  readonly user?: string | undefined;
+  readonly impersonatedUser?: string | undefined;
+  /** The name of the affected object, which the path of a creation or a path with an ID lacks. */
+  readonly object?: string | undefined;
   readonly method: string;
   /** The request path without the query string, which can contain tokens. */
   readonly path: string;

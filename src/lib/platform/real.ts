@@ -191,6 +191,9 @@ const lazyGrpcClient: GrpcClient = {
   },
 };
 
+/** The name in a refused request has not been validated. */
+const MAX_AUDITED_NAME_LENGTH = 256;
+
 /** Formats a record as one JSON object, with the field names of Consul Enterprise's audit log. */
 function formatAuditRecord(record: AuditRecord, at: number): string {
   const time = new Date(at).toISOString();
@@ -202,10 +205,15 @@ function formatAuditRecord(record: AuditRecord, at: number): string {
       version: "1",
       type: "HTTPEvent",
       timestamp: time,
-      auth: { accessor_id: record.accessorId },
+      auth: {
+        accessor_id: record.accessorId,
+        user: record.user,
+        impersonated_user: record.impersonatedUser,
+      },
       request: {
         operation: record.method,
         endpoint: record.path,
+        object: record.object?.slice(0, MAX_AUDITED_NAME_LENGTH),
         remote_addr: record.from,
         user_agent: record.userAgent,
         host: record.host,

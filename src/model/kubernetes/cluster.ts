@@ -9,6 +9,14 @@ import type {
 } from "./meta.ts";
 import type { NfsVolumeSource, NodeSelector, ResourceList, ResourceRequirements } from "./pod.ts";
 
+/** Keeps a deleted claim while a pod uses it. */
+export const CLAIM_FINALIZER = "kubernetes.io/pvc-protection";
+/**
+ * Marks a terminating namespace that no longer waits for the finalizers of its contents. The value
+ * is its deletion timestamp, so that a copy of the annotation has no effect.
+ */
+export const NAMESPACE_FINALIZED_ANNOTATION = "kvorum.io/finalized";
+
 export interface Namespace extends KubeObject<"Namespace"> {
   readonly spec?: { readonly finalizers?: readonly string[] };
   readonly status?: {
@@ -103,6 +111,7 @@ export interface PersistentVolume extends KubeObject<"PersistentVolume"> {
   };
   readonly status?: {
     readonly phase?: "Pending" | "Available" | "Bound" | "Released" | "Failed";
+    readonly message?: string;
     readonly reason?: string;
   };
 }

@@ -81,6 +81,10 @@ export interface DaemonSet extends KubeObject<"DaemonSet"> {
   };
 }
 
+/** The reasons of the events from which the overview learns how a deleted Job ended. */
+export const JOB_SUCCEEDED_REASON = "CompletionsReached";
+export const FAILED_JOB_DELETED_REASON = "FailedJobDeleted";
+
 /** Keeps a deleted StatefulSet until its claims follow the retention policy that it ended with. */
 export const CLAIM_RETENTION_FINALIZER = "kvorum.io/claim-retention";
 

@@ -1,8 +1,7 @@
-import { listResources } from "../../model/index.ts";
+import { getResourceId, listResources } from "../../model/index.ts";
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import { recordWarning } from "./events.ts";
 import { hashValue, isTerminating } from "./objects.ts";
-import { isDeploymentRevision } from "./orphans.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { ObjectCodec } from "./registry/review-codec.ts";
 import { INDEXES } from "./topics.ts";
@@ -10,14 +9,21 @@ import { Admission } from "./webhooks/admission.ts";
 import { CONFIGURATION_KINDS } from "./webhooks/matching.ts";
 import { CONTROLLER_USER } from "./webhooks/review-queue.ts";
 
+/** Deletes an object once the admission webhooks allow it. Returns false until then. */
+export function deleteIfAdmitted(pass: ReconcileContext, object: AnyKubeObject): boolean {
+  const isAdmitted = admitDeletion(pass, object);
+  if (isAdmitted) pass.delete(object);
+  return isAdmitted;
+}
+
 /**
- * Asks the admission webhooks whether the garbage collector may delete the object of a pass.
+ * Asks the admission webhooks whether a controller may delete an object.
  * Returns false while they are being called or refuse.
  */
 export function admitDeletion(pass: ReconcileContext, object: AnyKubeObject): boolean {
   const { kind, apiVersion, metadata } = object;
-  // Pods and revisions mirror tasks, which stop with their workload. Events expire anyway.
-  if (kind === "Pod" || kind === "Event" || isDeploymentRevision(object)) return true;
+  // Events expire anyway, and a refusal would create another one.
+  if (kind === "Event") return true;
   const rows = CONFIGURATION_KINDS.flatMap((each) => listResources(pass.view.resources, each));
   if (rows.length === 0 || isTerminating(object)) return true;
   const { deletions } = pass.reviews;
@@ -36,8 +42,10 @@ export function admitDeletion(pass: ReconcileContext, object: AnyKubeObject): bo
   // The key omits the status, whose frequent updates could restart the review forever.
   const { uid, generation, labels, annotations } = metadata;
   const key = hashValue([uid, generation, labels, annotations, rows.map((row) => row.modifyIndex)]);
-  const review = deletions.review(pass.id, key, pass.now, () => admission.confirm(undefined));
+  const id = getResourceId(object);
+  const review = deletions.review(id, key, pass.now, () => admission.confirm(undefined));
   if (review.kind === "admitted") return true;
+  deletions.addWaiter(id, pass.id);
   for (const each of CONFIGURATION_KINDS) pass.subscribe(INDEXES.kind(each, ""));
   pass.scheduleAt(review.retryAt);
   if (review.refusal !== undefined) recordWarning(pass, object, "FailedDelete", review.refusal);

@@ -1,7 +1,7 @@
 import { buildResourceId, listResources } from "../../model/index.ts";
 import type { KubeObject, PodTemplateSpec } from "../../model/kubernetes/index.ts";
 import type { TaskSpec } from "../../model/workload/index.ts";
-import { recordWarning } from "./events.ts";
+import { recordCreationFailure } from "./events.ts";
 import { findEnforcedPolicy, formatPolicy } from "./pod-security/policy.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES, TOPICS } from "./topics.ts";
@@ -32,7 +32,7 @@ export function admitTemplate(
   pass.subscribe(TOPICS.spec(buildResourceId("Namespace", "", pass.namespace)));
   pass.scheduleAt(review.retryAt);
   if (review.refusal !== undefined)
-    recordWarning(pass, workload, "FailedCreate", `Error creating: ${review.refusal}`);
+    recordCreationFailure(pass, workload, `Error creating: ${review.refusal}`);
   return undefined;
 }
 

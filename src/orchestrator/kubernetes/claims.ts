@@ -1,5 +1,6 @@
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
+  CLAIM_FINALIZER,
   DEFAULT_CLASS_ANNOTATION,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -28,8 +29,6 @@ import type { Steps } from "./steps.ts";
 import { INDEXES, TOPICS } from "./topics.ts";
 import { translateNodeSelector } from "./translate/placement.ts";
 import { findVolume } from "./volume-matching.ts";
-
-const CLAIM_FINALIZER = "kubernetes.io/pvc-protection";
 
 export function findDefaultStorageClassName(pass: ReconcileContext): string | undefined {
   return [...pass.list(INDEXES.kind("StorageClass", ""))].find(

@@ -2,9 +2,11 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
 import { type CronJob, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
+import { deleteIfAdmitted } from "./admitted-deletions.ts";
 import { getNextDueTime } from "./cron-schedule.ts";
 import { recordEvent } from "./events.ts";
-import { findJobOutcome } from "./jobs.ts";
+import { isNamespaceTerminating } from "./garbage.ts";
+import { deleteFinishedJob, findJobOutcome } from "./jobs.ts";
 import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
 import { toControllerReference } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -27,11 +29,15 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
   const listByOutcome = (type: string | undefined): Job[] =>
     jobs.filter((job) => findJobOutcome(job)?.type === type);
   const succeeded = listByOutcome("Complete");
-  for (const job of succeeded.slice(spec.successfulJobsHistoryLimit)) pass.delete(job);
-  for (const job of listByOutcome("Failed").slice(spec.failedJobsHistoryLimit)) pass.delete(job);
+  for (const job of succeeded.slice(spec.successfulJobsHistoryLimit)) deleteIfAdmitted(pass, job);
+  // With a history, a newer failed Job remains to report the failure.
+  const deleteFailed = spec.failedJobsHistoryLimit === 0 ? deleteFinishedJob : deleteIfAdmitted;
+  for (const job of listByOutcome("Failed").slice(spec.failedJobsHistoryLimit))
+    deleteFailed(pass, job);
 
-  const active = listByOutcome(undefined).filter((job) => isScheduledRun(job, cronJob));
-  const dueAt = spec.suspend ? undefined : findDueTime(pass, cronJob);
+  let active = listByOutcome(undefined).filter((job) => isScheduledRun(job, cronJob));
+  const dueAt =
+    spec.suspend || isNamespaceTerminating(pass) ? undefined : findDueTime(pass, cronJob);
   const starts =
     dueAt !== undefined && (spec.concurrencyPolicy !== "Forbid" || active.length === 0);
   // The name is derived from the due time, so a new leader cannot start the same run again.
@@ -40,8 +46,10 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
     dueAt !== undefined &&
     (jobs.some((job) => job.metadata.name === name) || pass.get("Job", name) !== undefined);
   if (starts && !hasStarted) {
-    if (spec.concurrencyPolicy === "Replace") for (const job of active.splice(0)) pass.delete(job);
-    createJob(pass, cronJob, { name, dueAt });
+    if (spec.concurrencyPolicy === "Replace")
+      active = active.filter((job) => !deleteIfAdmitted(pass, job));
+    if (spec.concurrencyPolicy !== "Replace" || active.length === 0)
+      createJob(pass, cronJob, { name, dueAt });
   }
   // Record the run only once its Job is stored, or a run that the quota refuses would be lost.
   const lastScheduleTime = hasStarted ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;

@@ -8,6 +8,7 @@ import {
   type ReplicaSet,
 } from "../../model/kubernetes/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
+import { deleteIfAdmitted } from "./admitted-deletions.ts";
 import { recordEvent } from "./events.ts";
 import {
   findCondition,
@@ -21,7 +22,11 @@ import {
 } from "./objects.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { buildReplicaStatus, POD_TEMPLATE_HASH_LABEL } from "./replica-sets.ts";
+import {
+  buildReplicaStatus,
+  listReplicaFailures,
+  POD_TEMPLATE_HASH_LABEL,
+} from "./replica-sets.ts";
 import type { Steps } from "./steps.ts";
 import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";
@@ -69,11 +74,13 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     const set = olderByHash.get(getTaskRevision(task.spec) ?? "") ?? current;
     return { controller: set, template: set.spec.template };
   });
-  updateSet(pass, current, live, spec.replicas);
+  const failures = listReplicaFailures(pass);
+  updateSet(pass, current, live, { replicas: spec.replicas, failures });
   for (const [age, set] of older.entries()) {
     const remaining = filterByRevision(live, getHash(set)).length;
-    if (age >= spec.revisionHistoryLimit && remaining === 0) pass.delete(set);
-    else updateSet(pass, set, live, remaining);
+    const isExpired = age >= spec.revisionHistoryLimit && remaining === 0;
+    if (!isExpired || !deleteIfAdmitted(pass, set))
+      updateSet(pass, set, live, { replicas: remaining, failures: [] });
     yield;
   }
 
@@ -97,6 +104,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
   const conditions = [
     buildAvailability(counts.availableReplicas >= spec.replicas - tolerated),
     buildProgress(pass, deployment, status, { name: current.metadata.name, isNewRevision }),
+    ...failures,
   ];
   pass.put({
     ...withAnnotation(deployment, REVISION_ANNOTATION, number),
@@ -170,9 +178,9 @@ function updateSet(
   pass: ReconcileContext,
   set: ReplicaSet,
   live: readonly TaskRow[],
-  replicas: number,
+  { replicas, failures }: { readonly replicas: number; readonly failures: readonly Condition[] },
 ): void {
-  const status = buildReplicaStatus(pass, set, filterByRevision(live, getHash(set)));
+  const status = buildReplicaStatus(pass, set, filterByRevision(live, getHash(set)), failures);
   pass.put({ ...set, spec: { ...set.spec, replicas }, status });
 }
 

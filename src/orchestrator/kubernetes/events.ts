@@ -59,6 +59,16 @@ export function recordWarning(
   if (pass.countEvents() < MAX_EVENTS_PER_NAMESPACE) recordEvent(pass, involvedObject, report);
 }
 
+/** Reports that the pods of a workload were refused, in an event and for its status. */
+export function recordCreationFailure(
+  pass: ReconcileContext,
+  workload: KubeObject,
+  message: string,
+): void {
+  pass.creationFailure = message;
+  recordWarning(pass, workload, "FailedCreate", message);
+}
+
 /** Deletes expired events, and the oldest ones if the namespace has too many. */
 export function expireEvents(pass: ReconcileContext): void {
   const events = pass.index.getEvents(pass.namespace);

@@ -1,21 +1,28 @@
 import { findDefinition } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  CLAIM_FINALIZER,
+  CLAIM_RETENTION_FINALIZER,
   findPodSpec,
   getResourceInfo,
   isCustomKind,
   isResourceKind,
   type Kind,
+  NAMESPACE_FINALIZED_ANNOTATION,
   type OwnerReference,
   splitApiVersion,
 } from "../../model/kubernetes/index.ts";
 import { admitDeletion } from "./admitted-deletions.ts";
-import { isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
+import { findController, isTerminating, withMetadata, withoutFinalizer } from "./objects.ts";
 import { isDeploymentRevision } from "./orphans.ts";
+import { hasOperatorPolicy } from "./pod-security/policy.ts";
+import { isControllerCreatedPod } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
 
 export const PROPAGATION_FINALIZERS = ["orphan", "foregroundDeletion"];
+const OWN_FINALIZERS = [...PROPAGATION_FINALIZERS, CLAIM_FINALIZER, CLAIM_RETENTION_FINALIZER];
+const GENERATED_KINDS: readonly Kind[] = ["ControllerRevision", "Endpoints", "EndpointSlice"];
 
 /**
  * Deletes the object if its owners are gone or its namespace or definition is terminating, and
@@ -26,13 +33,19 @@ export function collectGarbage(pass: ReconcileContext): void {
   // A Node exists as long as its member does, whatever its owners are.
   if (kind === undefined || kind === "Node") return;
   if (isNamespaceTerminating(pass) && isStillGuarding(pass)) return;
-  for (const step of [followDefinition, followNamespace, followOwners, finalize]) {
+  for (const step of [
+    followDefinition,
+    followNamespace,
+    followOwners,
+    dropForeignFinalizers,
+    finalize,
+  ]) {
     const object = pass.batch.get(pass.id);
     if (object !== undefined) step(pass, object);
   }
 }
 
-function isNamespaceTerminating(pass: ReconcileContext): boolean {
+export function isNamespaceTerminating(pass: ReconcileContext): boolean {
   // No subscription is needed: when a namespace starts terminating, its contents are queued.
   const namespace = pass.peek("Namespace", pass.namespace);
   return namespace !== undefined && isTerminating(namespace);
@@ -59,20 +72,43 @@ function followDefinition(pass: ReconcileContext, object: AnyKubeObject): void {
   const definition = findDefinition(pass.view.resources, object.kind);
   // Without a definition, no client can reach the object to remove its finalizers.
   if (definition === undefined) pass.remove(object);
+  // Kubernetes does not ask webhooks here either.
   else if (isTerminating(definition)) pass.delete(object);
 }
 
 function followNamespace(pass: ReconcileContext, object: AnyKubeObject): void {
   if (object.kind === "Namespace" || !isNamespaceTerminating(pass)) return;
-  // If a webhook kept a workload or Service, it would recreate its pods or endpoints forever.
-  const createsObjects = object.kind === "Service" || findPodSpec(object) !== undefined;
-  if (createsObjects || admitDeletion(pass, object)) pass.delete(object);
+  if (!isMaintainedByController(pass, object) && mayCollect(pass, object)) pass.delete(object);
+}
+
+/** Reports whether a workload or Service, which a webhook may keep, would recreate the object. */
+function isMaintainedByController(pass: ReconcileContext, object: AnyKubeObject): boolean {
+  const reference = findController(object);
+  if (reference === undefined || !(mirrorsTasks(object) || GENERATED_KINDS.includes(object.kind)))
+    return false;
+  const kind = findOwnerKind(pass, reference);
+  const owner: AnyKubeObject | undefined = kind && pass.getSpec(kind, reference.name);
+  if (owner?.metadata.uid !== reference.uid || isTerminating(owner)) return false;
+  return kind === "Service" || (kind !== "Pod" && findPodSpec(owner) !== undefined);
+}
+
+/** Reports whether an object only describes the tasks of a workload, which stop with it. */
+function mirrorsTasks(object: AnyKubeObject): boolean {
+  return object.kind === "Pod" ? isControllerCreatedPod(object) : isDeploymentRevision(object);
+}
+
+function mayCollect(pass: ReconcileContext, object: AnyKubeObject): boolean {
+  return mirrorsTasks(object) || admitDeletion(pass, object);
 }
 
 function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
   const { ownerReferences: references = [], ...metadata } = object.metadata;
   const states = references.map((reference) => getOwnerState(pass, object, reference));
-  const isKept = states.includes("present");
+  // A tenant can delete these kinds of owners, but not a namespace that an operator has restricted.
+  const isProtected =
+    hasOperatorPolicy(object) &&
+    references.some(({ kind }) => kind === "Namespace" || kind === "PersistentVolume");
+  const isKept = isProtected || states.includes("present");
   // An object that another owner keeps must not hold back a foreground deletion. Pods and
   // revisions keep their references, because their tasks belong to the workload.
   const dropsOthers = isKept && object.kind !== "Pod" && !isDeploymentRevision(object);
@@ -84,13 +120,26 @@ function followOwners(pass: ReconcileContext, object: AnyKubeObject): void {
       ...object,
       metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
     });
-  } else if (states.length > 0 && !isKept && admitDeletion(pass, object)) {
+  } else if (states.length > 0 && !isKept && mayCollect(pass, object)) {
     const waits =
       states.includes("waiting") &&
       !isTerminating(object) &&
       hasDependents(pass, object, "allDependents");
     pass.delete(waits ? withForegroundDeletion(object) : object);
   }
+}
+
+/** Stops waiting for other controllers once a client has finalized the terminating namespace. */
+function dropForeignFinalizers(pass: ReconcileContext, object: AnyKubeObject): void {
+  if (object.kind === "Namespace" || !isTerminating(object) || !isNamespaceTerminating(pass))
+    return;
+  const foreign =
+    object.metadata.finalizers?.filter((name) => !OWN_FINALIZERS.includes(name)) ?? [];
+  if (foreign.length === 0) return;
+  const { annotations, deletionTimestamp } =
+    pass.getSpec("Namespace", pass.namespace)?.metadata ?? {};
+  if (annotations?.[NAMESPACE_FINALIZED_ANNOTATION] === deletionTimestamp)
+    pass.put(foreign.reduce(withoutFinalizer, object));
 }
 
 /**

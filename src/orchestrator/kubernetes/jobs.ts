@@ -2,7 +2,9 @@ import { getPeriodStart } from "../../lib/util/wall-time.ts";
 import { getResourceId } from "../../model/index.ts";
 import {
   type Condition,
+  FAILED_JOB_DELETED_REASON,
   formatTime,
+  JOB_SUCCEEDED_REASON,
   type Job,
   type PodTemplateSpec,
   parseTime,
@@ -14,9 +16,13 @@ import {
   type TaskSpec,
 } from "../../model/workload/index.ts";
 import { isTaskTerminal } from "../plan/index.ts";
+import { deleteIfAdmitted } from "./admitted-deletions.ts";
 import { recordEvent } from "./events.ts";
+import { EVENT_TTL_MS } from "./limits.ts";
 import {
   findCondition,
+  findController,
+  isTerminating,
   omitZeroCounters,
   setConditionTransitionTimes,
   toConditionStatus,
@@ -194,7 +200,7 @@ function decideOutcome(
     return {
       type: "Complete",
       status: "True",
-      reason: "CompletionsReached",
+      reason: JOB_SUCCEEDED_REASON,
       message: "All pods have succeeded",
     };
   if (run.hasFailed)
@@ -218,6 +224,22 @@ function expireJob(pass: ReconcileContext, job: Job): void {
   const expiresAt =
     getPeriodStart(parseTime(finishedAt), pass.now, pass.jumpedAt) + ttlSeconds * 1000;
   if (expiresAt <= pass.now && stored?.kind === "Job" && findJobOutcome(stored) !== undefined)
-    pass.delete(job);
+    deleteFinishedJob(pass, job);
   else pass.scheduleAt(expiresAt);
+}
+
+/** Deletes a finished Job. A recent failure leaves an event, which the overview reports. */
+export function deleteFinishedJob(pass: ReconcileContext, job: Job): void {
+  if (isTerminating(job) || !deleteIfAdmitted(pass, job)) return;
+  const { type, message = "", lastTransitionTime = "" } = findJobOutcome(job) ?? {};
+  const failedAt = parseTime(lastTransitionTime);
+  if (type !== "Failed" || pass.now - failedAt >= EVENT_TTL_MS) return;
+  const owner = findController(job);
+  const cronJob = owner?.kind === "CronJob" ? pass.peek("CronJob", owner.name) : undefined;
+  if (parseTime(cronJob?.status?.lastSuccessfulTime ?? "") >= failedAt) return;
+  recordEvent(pass, cronJob ?? job, {
+    type: "Warning",
+    reason: FAILED_JOB_DELETED_REASON,
+    message,
+  });
 }

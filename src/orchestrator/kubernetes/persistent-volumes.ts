@@ -1,5 +1,6 @@
 import { buildResourceId } from "../../model/index.ts";
 import type { PersistentVolume } from "../../model/kubernetes/index.ts";
+import { admitDeletion } from "./admitted-deletions.ts";
 import { buildLabels, holdsDataOf, isRetained, retainsData, updateRow } from "./claim-data.ts";
 import { isDeletedExternally } from "./external-provisioners.ts";
 import { isTerminating, withFinalizer, withoutFinalizer } from "./objects.ts";
@@ -23,7 +24,8 @@ export function reconcilePersistentVolume(pass: ReconcileContext): void {
   const isReleased = claimRef?.uid !== undefined;
   const isInUse = isReleased && isClaimed(pass, volume);
   const isReclaimed = isReleased && policy === "Delete" && !isDeletedExternally(pass, volume);
-  const isEnding = !isInUse && (isTerminating(volume) || isReclaimed);
+  const isEnding =
+    !isInUse && (isTerminating(volume) || (isReclaimed && admitDeletion(pass, volume)));
   let isSettled = true;
   for (const row of rows) {
     const isOwn = holdsDataOf(row, volume);
@@ -36,7 +38,12 @@ export function reconcilePersistentVolume(pass: ReconcileContext): void {
     }
   }
   if (!isEnding) {
-    const status = { phase: isReleased ? "Released" : "Available" } as const;
+    // A volume has no namespace that could hold a `FailedDelete` event.
+    const message = isReclaimed && pass.reviews.deletions.findRefusal(pass.id);
+    const status = {
+      phase: isReleased ? "Released" : "Available",
+      ...(message && { message }),
+    } as const;
     pass.put({ ...withFinalizer(volume, VOLUME_FINALIZER), ...(!isInUse && { status }) });
   } else if (isSettled) {
     const finalized = withoutFinalizer(volume, VOLUME_FINALIZER);

@@ -51,6 +51,8 @@ export class ReconcileContext extends ObjectEditor {
   readonly topics = new Set<string>();
   /** Unix time in milliseconds at which the object needs another pass even without a change. */
   due = Number.POSITIVE_INFINITY;
+  /** Why the pods of the object's current template were refused in this pass, if they were. */
+  creationFailure: string | undefined;
   readonly #initialSize: number;
 
   constructor(batch: ChangeBatch, index: StoreIndex, reviews: ReviewQueues, id: string) {

@@ -1,11 +1,12 @@
 import type {
+  Condition,
   PodTemplateSpec,
   ReplicaSet,
   ReplicaStatus,
   ReplicationController,
 } from "../../model/kubernetes/index.ts";
 import { getTaskLabels, type TaskRow } from "../../model/workload/index.ts";
-import { omitZeroCounters } from "./objects.ts";
+import { omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
 import { countPods, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
@@ -34,7 +35,15 @@ export function* reconcileReplicaSet(
     },
   });
   const live = yield* syncPods(pass, tasks, () => ({ controller: set, template }));
-  pass.put({ ...set, status: buildReplicaStatus(pass, set, live) });
+  pass.put({ ...set, status: buildReplicaStatus(pass, set, live, listReplicaFailures(pass)) });
+}
+
+/** Returns the `ReplicaFailure` condition if `syncService` found the pods refused in this pass. */
+export function listReplicaFailures({
+  creationFailure: message,
+}: ReconcileContext): readonly Condition[] {
+  if (message === undefined) return [];
+  return [{ type: "ReplicaFailure", status: "True", reason: "FailedCreate", message }];
 }
 
 /**
@@ -50,8 +59,9 @@ function omitHashLabel(template: PodTemplateSpec): PodTemplateSpec {
 
 export function buildReplicaStatus(
   pass: ReconcileContext,
-  { metadata, spec }: ReplicaSet | ReplicationController,
+  { metadata, spec, status }: ReplicaSet | ReplicationController,
   live: readonly TaskRow[],
+  conditions: readonly Condition[],
 ): ReplicaStatus {
   const counts = countPods(pass, live, spec.minReadySeconds);
   const wanted = Object.entries(spec.template.metadata?.labels ?? {});
@@ -62,5 +72,8 @@ export function buildReplicaStatus(
     observedGeneration: metadata.generation ?? 0,
     ...omitZeroCounters({ ...counts, fullyLabeledReplicas: fullyLabeled.length }),
     replicas: counts.replicas,
+    ...(conditions.length > 0 && {
+      conditions: setConditionTransitionTimes(conditions, status?.conditions, pass.now),
+    }),
   };
 }

@@ -6,6 +6,7 @@ import {
   toObjectOrEmpty,
 } from "../../model/kubernetes/schema/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
+import { deleteIfAdmitted } from "./admitted-deletions.ts";
 import { hashValue, toControllerReference } from "./objects.ts";
 import { filterByRevision } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -50,7 +51,7 @@ export function* recordRevision(
       live,
       getOwnEntry(revision.metadata.labels, REVISION_LABEL) ?? "",
     );
-    if (users.length === 0) pass.delete(revision);
+    if (users.length === 0) deleteIfAdmitted(pass, revision);
     yield;
   }
 }

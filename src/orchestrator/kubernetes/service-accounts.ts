@@ -11,6 +11,7 @@ import {
   isSecretTokenOf,
   issueSecretToken,
 } from "../../server/service-accounts/index.ts";
+import { deleteIfAdmitted } from "./admitted-deletions.ts";
 import { recordWarning } from "./events.ts";
 import { isTerminating, withAnnotation } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -44,7 +45,10 @@ export function syncTokenSecret(pass: ReconcileContext, secret: Secret): void {
   const stored = Buffer.from(getOwnEntry(secret.data, "token") ?? "", "base64").toString();
   const isOwn = isSecretTokenOf(key, stored, secret);
   const isForAccount = getOwnEntry(annotations, UID_ANNOTATION) === account?.metadata.uid;
-  if (isOwn && (account === undefined || !isForAccount)) return pass.delete(secret);
+  if (isOwn && (account === undefined || !isForAccount)) {
+    deleteIfAdmitted(pass, secret);
+    return;
+  }
   if (account === undefined || !pass.isStored(account) || (stored !== "" && !isForAccount)) return;
   // After a restore into another cluster, the stored token has the signature of another key.
   const token = isOwn ? stored : issueSecretToken(key, account, name);

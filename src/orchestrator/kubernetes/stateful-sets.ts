@@ -2,6 +2,7 @@ import type { PodTemplateSpec, StatefulSet } from "../../model/kubernetes/index.
 import { getReplicaOrdinal, type TaskSpec } from "../../model/workload/index.ts";
 import { findStatefulSet } from "./claim-retention.ts";
 import { findDefaultStorageClassName } from "./claims.ts";
+import { isNamespaceTerminating } from "./garbage.ts";
 import { isTerminating, omitZeroCounters, toControllerReference } from "./objects.ts";
 import { findPodTask } from "./pod-tasks.ts";
 import { countPods, filterByRevision, isLive, syncPods } from "./pods.ts";
@@ -116,7 +117,7 @@ export function* createPodClaims(pass: ReconcileContext): Steps {
   const task = pod && findPodTask(pass, pod);
   if (pod === undefined || isTerminating(pod) || task === undefined || !isLive(task)) return;
   const set = findStatefulSet(pass, pod);
-  if (set === undefined || isTerminating(set)) return;
+  if (set === undefined || isTerminating(set) || isNamespaceTerminating(pass)) return;
   const { volumeClaimTemplates: templates = [], selector, replicas } = set.spec;
   const { whenDeleted, whenScaled } = set.spec.persistentVolumeClaimRetentionPolicy;
   const ordinal = getReplicaOrdinal(task);

@@ -14,7 +14,7 @@ import {
 } from "../../model/workload/index.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
 import { admitTemplate } from "./admitted-templates.ts";
-import { recordEvent, recordWarning } from "./events.ts";
+import { recordCreationFailure, recordEvent } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
 import { hashValue, toObjectOwner } from "./objects.ts";
 import { findOrphanedService, findService } from "./orphans.ts";
@@ -63,7 +63,7 @@ export function* syncService(
   if (spec === undefined || deepEqual(row?.spec, spec)) return tasks;
   const problem = findFatalProblem(pass, spec);
   if (problem !== undefined) {
-    recordWarning(pass, workload.object, "FailedCreate", problem);
+    recordCreationFailure(pass, workload.object, problem);
     return tasks;
   }
   yield;

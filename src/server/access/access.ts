@@ -6,6 +6,7 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  type ObjectDeletePrivileges,
   type ObjectWritePrivileges,
   type TxnResponse,
 } from "../../model/index.ts";
@@ -193,9 +194,11 @@ export class AclEnforcer {
     return { ...privileges, user: delegation.user };
   }
 
-  /** Returns the service account or impersonated user behind a token, if it stands for one. */
-  identify(token: string): ObjectWritePrivileges["user"] {
-    return decodeDelegation(this.#state, token)?.user;
+  getDeletePrivileges(token: string): ObjectDeletePrivileges {
+    const delegation = decodeDelegation(this.#state, token);
+    if (delegation === undefined) return getObjectWritePrivileges(this.tokens.authorizer(token));
+    const { isOperator } = getObjectWritePrivileges(createDelegatedAuthorizer(delegation));
+    return { isOperator, user: delegation.user };
   }
 
   #createRequester(token: string): AuthorizationContext {

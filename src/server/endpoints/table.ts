@@ -256,7 +256,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Kubernetes.Delete": (deps, request) =>
     requireOrchestrator(deps).deleteObject(
       request,
-      deps.context.access.identify(request.options.token),
+      deps.context.access.getDeletePrivileges(request.options.token),
     ),
   "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
   "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),

@@ -4,6 +4,8 @@ import type { KubeObject } from "../../../model/kubernetes/index.ts";
 export const LABEL_PREFIX = "pod-security.kubernetes.io/";
 /** Earlier releases ignored the `enforce` label, so it applies only with this annotation. */
 export const ENFORCED_ANNOTATION = "kvorum.io/pod-security-enforced";
+/** Marks a namespace whose `enforce` label a tenant has added, so that tenants may delete it. */
+export const SELF_IMPOSED_ANNOTATION = "kvorum.io/pod-security-self-imposed";
 /** Ordered from the most permissive level to the strictest. */
 export const LEVELS = ["privileged", "baseline", "restricted"] as const;
 export const VERSION_PATTERN = /^(?:latest|v1\.(0|[1-9]\d*))$/;
@@ -37,6 +39,15 @@ export function findEnforcedPolicy(
 ): PodSecurityPolicy | undefined {
   const isMarked = namespace?.metadata.annotations?.[ENFORCED_ANNOTATION] === "true";
   return isMarked ? readPolicy(namespace, "enforce") : undefined;
+}
+
+/** Reports whether an object is a namespace whose policy a tenant could shed by recreating it. */
+export function hasOperatorPolicy(object: KubeObject | undefined): boolean {
+  return (
+    object?.kind === "Namespace" &&
+    findEnforcedPolicy(object) !== undefined &&
+    object.metadata.annotations?.[SELF_IMPOSED_ANNOTATION] === undefined
+  );
 }
 
 /**

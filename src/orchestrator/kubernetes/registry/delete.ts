@@ -5,6 +5,7 @@ import {
   getResource,
   listResources,
   type MethodRequest,
+  type ObjectDeletePrivileges,
   type ResourceDeleteOptions,
   type ResourceRow,
   type ResourceWriteResult,
@@ -28,6 +29,7 @@ import type { WorkloadChange } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { PERMANENT_NAMESPACES } from "../objects.ts";
 import { planAndCommitWrite, type RegistryContext } from "./context.ts";
+import { findDeletionDenial } from "./privileges.ts";
 
 export type DeleteRequest = Omit<MethodRequest<"Kubernetes.Delete">, "options">;
 
@@ -46,12 +48,15 @@ const MAX_GRACE_SECONDS = 10 * 365 * 86_400;
 export function commitDeletion(
   context: RegistryContext,
   request: DeleteRequest,
+  { isOperator }: ObjectDeletePrivileges,
 ): Promise<ResourceWriteResult> {
   const { target, deletion, evict } = request;
   return planAndCommitWrite(context, request, (view) => {
     const row = getResource(view.resources, target.kind, target.namespace, target.name);
     if (row === undefined) throw createNotFoundError(target);
     checkPreconditions(request, row);
+    const denial = isOperator ? undefined : findDeletionDenial(row.object);
+    if (denial !== undefined) throw createForbiddenError(target, denial);
     const seen = row.modifyIndex;
     const object = markTerminating(row.object, deletion, context.platform.clock.wall());
     if (canDeleteImmediately(object))

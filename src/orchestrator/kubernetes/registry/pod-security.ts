@@ -18,6 +18,7 @@ import {
   formatPolicy,
   LABEL_PREFIX,
   readPolicy,
+  SELF_IMPOSED_ANNOTATION,
 } from "../pod-security/policy.ts";
 import { describeViolations, formatOffenders } from "../pod-security/standards.ts";
 import type { RegistryContext } from "./context.ts";
@@ -33,12 +34,37 @@ const MAX_CHECKED_PODS = 300;
 export function withPodSecurityMark(
   context: RegistryContext,
   object: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+  { isOperator }: { readonly isOperator: boolean },
 ): AnyKubeObject {
   if (object.kind !== "Namespace") return object;
-  if (readPolicy(object, "enforce") && context.logVersion() >= POD_SECURITY_LOG_VERSION)
-    return withAnnotation(object, ENFORCED_ANNOTATION, "true");
+  const hasPolicy = readPolicy(object, "enforce") !== undefined;
+  const isEnforced = hasPolicy && context.logVersion() >= POD_SECURITY_LOG_VERSION;
+  const marked = withMark(object, ENFORCED_ANNOTATION, isEnforced);
+  return withMark(
+    marked,
+    SELF_IMPOSED_ANNOTATION,
+    hasPolicy && isSelfImposed(object, before, isOperator),
+  );
+}
+
+/** Reports whether a policy is a tenant's own. An operator's change to it makes it the operator's. */
+function isSelfImposed(
+  namespace: KubeObject,
+  before: KubeObject | undefined,
+  isOperator: boolean,
+): boolean {
+  const isMarked = (object: KubeObject | undefined): boolean =>
+    object?.metadata.annotations?.[SELF_IMPOSED_ANNOTATION] !== undefined;
+  const previous = readPolicy(before, "enforce");
+  if (!isOperator) return previous === undefined || isMarked(before);
+  return isMarked(namespace) && deepEqual(previous, readPolicy(namespace, "enforce"));
+}
+
+function withMark(object: AnyKubeObject, key: string, isSet: boolean): AnyKubeObject {
+  if (isSet) return withAnnotation(object, key, "true");
   const { annotations: all = {}, ...metadata } = object.metadata;
-  const { [ENFORCED_ANNOTATION]: mark, ...annotations } = all;
+  const { [key]: mark, ...annotations } = all;
   if (mark === undefined) return object;
   const hasOthers = Object.keys(annotations).length > 0;
   return { ...object, metadata: { ...metadata, ...(hasOthers && { annotations }) } };

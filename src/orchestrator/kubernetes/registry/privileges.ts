@@ -8,6 +8,7 @@ import {
   getWorkloadServiceName,
   listContainers,
   NAME_SUFFIX_ANNOTATION,
+  NAMESPACE_FINALIZED_ANNOTATION,
   NAMESPACE_HOSTS_ANNOTATION,
   toLabelRequirements,
 } from "../../../model/kubernetes/index.ts";
@@ -19,7 +20,7 @@ import {
 import { findEscalation } from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
-import { LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
+import { hasOperatorPolicy, LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
 import { isPortOpen } from "./allocate.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
 
@@ -42,13 +43,9 @@ export function findMissingPrivilege(
   const setting = allowsHost ? undefined : findNewHostAccess(object, before);
   if (setting !== undefined) return `${setting} requires ${HOST_RULE}`;
   if (isOperator) return undefined;
-  if (getAssignedHosts(object) !== getAssignedHosts(before))
-    return `changing ${NAMESPACE_HOSTS_ANNOTATION} requires ${OPERATOR_RULE}`;
-  if (object.kind === "Namespace" && relaxesPolicy(object, before))
-    return `lowering or removing ${LABEL_PREFIX}enforce, or changing its version, requires ${OPERATOR_RULE}`;
-  const label = object.kind === "Namespace" ? findSelectedLabel(view, object, before) : undefined;
-  if (label !== undefined)
-    return `changing the label ${label} requires ${OPERATOR_RULE}, because a NetworkPolicy of another namespace selects by it`;
+  const denial =
+    object.kind === "Namespace" ? findNamespaceDenial(view, object, before) : undefined;
+  if (denial !== undefined) return denial;
   return allowsHost ? undefined : findNewNodePort(view, object, before);
 }
 
@@ -86,9 +83,29 @@ function findNewHostAccess(
   return isEdited ? findHostAccessSetting(spec) : undefined;
 }
 
-function getAssignedHosts(object: AnyKubeObject | undefined): string | undefined {
-  if (object?.kind !== "Namespace") return undefined;
-  return object.metadata.annotations?.[NAMESPACE_HOSTS_ANNOTATION];
+/** Returns why a tenant may not delete an object in its namespace, or `undefined`. */
+export function findDeletionDenial(object: AnyKubeObject): string | undefined {
+  if (!hasOperatorPolicy(object)) return undefined;
+  return `deleting a namespace with an operator's ${LABEL_PREFIX}enforce label requires ${OPERATOR_RULE}, because it could be recreated without the label`;
+}
+
+function findNamespaceDenial(
+  view: WorkloadStateView,
+  namespace: AnyKubeObject,
+  before: AnyKubeObject | undefined,
+): string | undefined {
+  const { annotations, ownerReferences } = namespace.metadata;
+  for (const key of [NAMESPACE_HOSTS_ANNOTATION, NAMESPACE_FINALIZED_ANNOTATION])
+    if (annotations?.[key] !== before?.metadata.annotations?.[key])
+      return `changing ${key} requires ${OPERATOR_RULE}`;
+  if (relaxesPolicy(namespace, before))
+    return `lowering or removing ${LABEL_PREFIX}enforce, or changing its version, requires ${OPERATOR_RULE}`;
+  // The garbage collector would delete a namespace whose owner does not exist.
+  if (hasOperatorPolicy(before) && !deepEqual(ownerReferences, before?.metadata.ownerReferences))
+    return `changing the owners of a namespace with ${LABEL_PREFIX}enforce requires ${OPERATOR_RULE}`;
+  const label = findSelectedLabel(view, namespace, before);
+  if (label === undefined) return undefined;
+  return `changing the label ${label} requires ${OPERATOR_RULE}, because a NetworkPolicy of another namespace selects by it`;
 }
 
 /** Returns a changed label of a namespace by which another namespace admits or blocks traffic. */

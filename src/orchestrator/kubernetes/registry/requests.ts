@@ -1,6 +1,7 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   getResource,
+  type ObjectDeletePrivileges,
   type ObjectWritePrivileges,
   type ResourceWriteResult,
 } from "../../../model/index.ts";
@@ -16,7 +17,7 @@ import {
 import { createForbiddenError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
 import { hasApiAccess } from "../translate/api-access.ts";
-import { Admission, type ReviewCodec, type UserInfo } from "../webhooks/admission.ts";
+import { Admission, type ReviewCodec } from "../webhooks/admission.ts";
 import { listMatchingWebhooks } from "../webhooks/matching.ts";
 import { type RegistryContext, reportFailure } from "./context.ts";
 import { writeCustomObject } from "./custom-objects.ts";
@@ -114,7 +115,7 @@ function withTokenMount(view: WorkloadStateView, object: AnyKubeObject): AnyKube
 export async function deleteObject(
   context: RegistryContext,
   request: DeleteRequest,
-  user?: UserInfo,
+  privileges: ObjectDeletePrivileges,
 ): Promise<ResourceWriteResult> {
   const { target, evict, dryRun } = request;
   const object = getResource(
@@ -123,7 +124,7 @@ export async function deleteObject(
     target.namespace,
     target.name,
   )?.object;
-  if (object === undefined) return commitDeletion(context, request);
+  if (object === undefined) return commitDeletion(context, request, privileges);
   let warnings: string[] = [];
   const result = await reportFailure(async () => {
     const codec = new ObjectCodec(context, target, object.apiVersion);
@@ -136,13 +137,14 @@ export async function deleteObject(
         } as const)
       : ({ operation: "DELETE", before: object, codec } as const);
     const { apiVersions } = codec;
+    const { user } = privileges;
     const admission = new Admission(context, { ...target, ...subject, apiVersions, dryRun, user });
     warnings = admission.warnings;
-    if (!admission.hasWebhooks) return commitDeletion(context, request);
+    if (!admission.hasWebhooks) return commitDeletion(context, request, privileges);
     await admission.confirm(evict ? object : undefined);
     // The webhooks have not seen an object that has taken the name meanwhile.
     const deletion = { uid: object.metadata.uid, ...request.deletion };
-    return commitDeletion(context, { ...request, deletion });
+    return commitDeletion(context, { ...request, deletion }, privileges);
   });
   return warnings.length === 0 ? result : { ...result, warnings };
 }

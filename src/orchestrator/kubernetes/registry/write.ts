@@ -91,7 +91,10 @@ export function planWrite(
     findPodSecurityDenial(view, allocated, before);
   if (denial !== undefined) throw createForbiddenError(target, denial);
   const marked = markPolicyEnforced(context, withNameSuffixMark(allocated, before, privileges));
-  const object = bumpGenerationIfSpecChanged(withPodSecurityMark(context, marked), before);
+  const object = bumpGenerationIfSpecChanged(
+    withPodSecurityMark(context, marked, before, privileges),
+    before,
+  );
   const definition = asDefinition(object);
   const now = context.platform.clock.wall();
   return planUpdate(

@@ -21,7 +21,7 @@ import { generateUuid } from "../../../server/index.ts";
 import { callWebhook, WebhookCallError, type WebhookContext } from "./client.ts";
 import { listMatchingWebhooks, type MatchedWebhook, type RuleSubject } from "./matching.ts";
 
-export interface UserInfo {
+interface UserInfo {
   readonly username: string;
   readonly groups: readonly string[];
 }

@@ -19,6 +19,8 @@ interface Entry<T> {
   readonly key: string;
   readonly failures: number;
   readonly run: () => Promise<T>;
+  /** The other objects whose passes have asked for the outcome. */
+  readonly waiters: Set<string>;
   review: Review<T>;
 }
 
@@ -51,11 +53,17 @@ export class ReviewQueue<T> implements Disposable {
     if (entry?.review.kind === "admitted") return entry.review;
     const refusal = entry?.review.refusal;
     const review = { kind: "waiting", retryAt: Number.POSITIVE_INFINITY, refusal } as const;
-    const queued = { key, failures: (entry?.failures ?? -1) + 1, run, review };
+    const waiters = stored?.waiters ?? new Set<string>();
+    const queued = { key, failures: (entry?.failures ?? -1) + 1, run, review, waiters };
     this.#entries.set(id, queued);
     this.#pending.set(id, queued);
     this.#startPending();
     return review;
+  }
+
+  /** Also queues `waiter` when the current review of the object `id` ends. */
+  addWaiter(id: string, waiter: string): void {
+    if (waiter !== id) this.#entries.get(id)?.waiters.add(waiter);
   }
 
   findRefusal(id: string): string | undefined {
@@ -85,7 +93,7 @@ export class ReviewQueue<T> implements Disposable {
     const finish = (outcome: Review<T>): void => {
       entry.review = outcome;
       this.#running -= 1;
-      this.#enqueue(id);
+      for (const waiter of [id, ...entry.waiters]) this.#enqueue(waiter);
       this.#startPending();
     };
     this.#running += 1;

@@ -64,6 +64,10 @@ const getPath = (plural: string, version = "v1", namespace = "default"): string 
   `/apis/example.com/${version}/namespaces/${namespace}/${plural}`;
 const waitUntilGone = (path: string) =>
   until(`${path} is gone`, async () => (await api.send("GET", path)).status === 404);
+const waitForText = (path: string, text: string) =>
+  until(`${path} shows ${text}`, async () =>
+    JSON.stringify((await api.send("GET", path)).body).includes(text),
+  );
 const listItems = async (path: string) => toArrayOrEmpty((await api.send("GET", path)).at("items"));
 
 /** Creates an object that belongs to `owner`. */
@@ -253,10 +257,6 @@ describe("admission webhooks", () => {
     const namespace = "/api/v1/namespaces/guarded";
     const maps = `${namespace}/configmaps`;
     const vaults = getPath(await define("Vault"), "v1", "guarded");
-    const waitForText = (path: string, text: string) =>
-      until(`${path} shows ${text}`, async () =>
-        JSON.stringify((await api.send("GET", path)).body).includes(text),
-      );
     await api.create("/api/v1/namespaces", { metadata: { name: "guarded" } });
     await createOwned(vaults, "precious", await createOwned(maps, "owner"));
     await api.create(maps, { metadata: { name: "precious" } });
@@ -280,6 +280,98 @@ describe("admission webhooks", () => {
     await api.patch(`${maps}/held`, { metadata: { finalizers: null } });
     await api.send("DELETE", `${VALIDATING}/test`);
     await waitUntilGone(namespace);
+  });
+
+  const refuseDeletions = (...resources: readonly string[]) => {
+    const rules = [{ operations: ["DELETE"], apiGroups: ["*"], apiVersions: ["*"], resources }];
+    return configure(
+      VALIDATING,
+      buildWebhook(
+        hooks.serve(() => ({ allowed: false })),
+        [],
+        { rules },
+      ),
+    );
+  };
+
+  it("protect the workloads, pods and Services of a deleted namespace, even if it is finalized", async () => {
+    const namespace = "/api/v1/namespaces/kept";
+    await api.create("/api/v1/namespaces", { metadata: { name: "kept" } });
+    await api.create("/apis/apps/v1/namespaces/kept/deployments", buildDeployment("web"));
+    await api.create(`${namespace}/pods`, { metadata: { name: "alone" }, spec: buildPodSpec() });
+    await api.create(`${namespace}/services`, {
+      metadata: { name: "web" },
+      spec: { selector: { app: "web" }, ports: [{ port: 80 }] },
+    });
+    await api.create(`${namespace}/configmaps`, {
+      metadata: { name: "held", finalizers: ["example.com/hold"] },
+    });
+    const listUids = async () =>
+      [
+        ...(await listItems(`${namespace}/pods`)),
+        ...(await listItems(`${namespace}/endpoints`)),
+      ].map((each) => getNestedField(each, "metadata.uid"));
+    await until("the pods and endpoints exist", async () => (await listUids()).length === 3);
+    const uids = await listUids();
+    await refuseDeletions("deployments", "pods", "services");
+    await api.send("DELETE", namespace);
+    for (const plural of ["deployments", "pods", "services"])
+      await waitForText(namespace, `${plural}: admission webhook`);
+    await api.send("PUT", `${namespace}/finalize`, {
+      metadata: { name: "kept" },
+      spec: { finalizers: [] },
+    });
+    await waitUntilGone(`${namespace}/configmaps/held`);
+    assert.deepEqual(await listUids(), uids);
+    await api.send("DELETE", `${VALIDATING}/test`);
+    await waitUntilGone(namespace);
+  });
+
+  it("protect a released volume, an expired Job and an old revision", async () => {
+    await refuseDeletions("persistentvolumes", "jobs", "replicasets");
+    const volumes = "/api/v1/persistentvolumes";
+    await api.create(volumes, {
+      metadata: { name: "released" },
+      spec: {
+        capacity: { storage: "1Gi" },
+        accessModes: ["ReadWriteOnce"],
+        hostPath: { path: "/srv/data" },
+        persistentVolumeReclaimPolicy: "Delete",
+        claimRef: { namespace: "default", name: "gone", uid: "gone" },
+      },
+    });
+    const jobs = "/apis/batch/v1/namespaces/default/jobs";
+    const template = { spec: buildPodSpec({}, { restartPolicy: "Never" }) };
+    await api.create(jobs, {
+      metadata: { name: "expired" },
+      spec: { template, completions: 0, ttlSecondsAfterFinished: 0 },
+    });
+    const sets = `${APPS}/replicasets?labelSelector=app=pruned`;
+    await api.create(
+      `${APPS}/deployments`,
+      buildDeployment("pruned", buildPodSpec(), { replicas: 0, revisionHistoryLimit: 0 }),
+    );
+    await waitForText(sets, "pruned-");
+    await api.patch(`${APPS}/deployments/pruned`, {
+      spec: { template: { spec: buildPodSpec({ image: "busybox:2" }) } },
+    });
+    await waitForText(`${volumes}/released`, "denied the request");
+    for (const name of ["expired", "pruned-"])
+      await waitForText(`${CORE}/events?fieldSelector=reason=FailedDelete`, name);
+    assert.equal((await listItems(sets)).length, 2);
+    await api.patch(
+      `${VALIDATING}/test`,
+      [
+        {
+          op: "replace",
+          path: "/webhooks/0/clientConfig",
+          value: hooks.serve(() => ({ allowed: true })),
+        },
+      ],
+      "json-patch+json",
+    );
+    for (const path of [`${volumes}/released`, `${jobs}/expired`]) await waitUntilGone(path);
+    await until("the old revision is gone", async () => (await listItems(sets)).length === 1);
   });
 
   it("inject a container into a workload's pods with one call per revision", async () => {
@@ -358,6 +450,29 @@ describe("admission webhooks", () => {
     await until("the fixed pod exists", async () => (await countPods()) === 1);
     await api.patch(namespace, { metadata: { labels: null } });
     await until("both pods exist", async () => (await countPods()) === 2);
+  });
+});
+
+describe("the audit log", () => {
+  it("names the caller and object of writes and denied reads, but omits other reads", async () => {
+    api.auditRecords.length = 0;
+    const path = `${CORE}/secrets`;
+    await api.create(path, { metadata: { name: "audited" } });
+    await api.send("GET", path);
+    await api.send("GET", path, undefined, { "impersonate-user": "eve" });
+    await api.send("GET", path, undefined, { authorization: "Bearer wrong" });
+    assert.deepEqual(
+      api.auditRecords.map((each) => [
+        each.status,
+        each.user,
+        each.object ?? each.impersonatedUser,
+      ]),
+      [
+        [201, "kvorum:admin", "audited"],
+        [403, "kvorum:admin", "eve"],
+        [401, undefined, undefined],
+      ],
+    );
   });
 });
 

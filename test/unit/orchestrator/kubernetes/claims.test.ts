@@ -37,12 +37,16 @@ function editVolume(swarm: KubeSwarm, name: string, fields: object): void {
 
 /** Deletes the StatefulSet through the API's own code, before any controller can run. */
 function deleteSet(swarm: KubeSwarm, propagationPolicy: "Background" | "Foreground") {
-  return deleteObject(swarm.context, {
-    target: { kind: "StatefulSet", namespace: "default", name: "db" },
-    deletion: { propagationPolicy },
-    evict: false,
-    dryRun: false,
-  });
+  return deleteObject(
+    swarm.context,
+    {
+      target: { kind: "StatefulSet", namespace: "default", name: "db" },
+      deletion: { propagationPolicy },
+      evict: false,
+      dryRun: false,
+    },
+    { isOperator: true },
+  );
 }
 
 describe("the claims of a StatefulSet", () => {

@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getResource } from "../../../../src/model/index.ts";
 import type { BuiltInKind } from "../../../../src/model/kubernetes/index.ts";
-import { writeObject } from "../../../../src/orchestrator/kubernetes/registry/requests.ts";
+import {
+  deleteObject,
+  writeObject,
+} from "../../../../src/orchestrator/kubernetes/registry/requests.ts";
 import { buildWorkload, KubeSwarm } from "./support.ts";
 
 const ENFORCE = "pod-security.kubernetes.io/enforce";
@@ -17,9 +20,9 @@ async function write(
   swarm: KubeSwarm,
   kind: BuiltInKind,
   object: object,
-  { isOperator = true, dryRun = false, logVersion = 5 } = {},
+  { isOperator = true, dryRun = false, logVersion = 5, team = "default" } = {},
 ): Promise<string> {
-  const [namespace, name] = kind === "Namespace" ? ["", "default"] : ["default", "web"];
+  const [namespace, name] = kind === "Namespace" ? ["", team] : ["default", "web"];
   const seen = getResource(swarm.view.resources, kind, namespace, name)?.modifyIndex ?? 0;
   const result = await writeObject(
     { ...swarm.context, logVersion: () => logVersion },
@@ -135,11 +138,17 @@ describe("Pod Security admission", () => {
     assert.match(await write(swarm, "Deployment", buildWorkload("web:2")), /^would violate/);
     await swarm.run(2000);
     assert.deepEqual(listImages(), ["web:1"]);
+    const listFailing = () =>
+      [...swarm.list("Deployment"), ...swarm.list("ReplicaSet")]
+        .filter(({ status }) => status?.conditions?.some(({ type }) => type === "ReplicaFailure"))
+        .map(({ kind }) => kind);
+    assert.deepEqual(listFailing(), ["Deployment", "ReplicaSet"]);
     const event = swarm.list("Event").find(({ reason }) => reason === "FailedCreate");
     assert.match(event?.message ?? "", /is forbidden: violates PodSecurity "restricted:latest"/);
     await setLabels(swarm, { [ENFORCE]: "baseline" });
     await swarm.run(3000);
     assert.deepEqual(listImages(), ["web:2"]);
+    assert.deepEqual(listFailing(), []);
   });
 
   it("only warns about a label from before the upgrade until the namespace is written", async () => {
@@ -168,6 +177,33 @@ describe("Pod Security admission", () => {
     swarm.apply("Namespace", "default", {}, { labels: { [ENFORCE]: "strict" } });
     assert.equal(await setLabels(swarm, { [ENFORCE]: "strict", team: "a" }), "");
     assert.match(await tryPod(swarm, ROOT_POD), /^403.*restricted:latest/);
+  });
+
+  it("lets a tenant delete its namespace only while the policy is its own", async () => {
+    await using swarm = await KubeSwarm.start();
+    const tenant = { team: "shop", isOperator: false };
+    const target = { kind: "Namespace", namespace: "", name: "shop" } as const;
+    const request = { target, deletion: {}, evict: false, dryRun: true };
+    const mayDelete = async (isOperator = false) =>
+      (await deleteObject(swarm.context, request, { isOperator })).kind !== "failed";
+    await setLabels(swarm, { [ENFORCE]: "baseline" }, tenant);
+    assert.equal(await mayDelete(), true);
+    const metadata = {
+      ...swarm.get("Namespace", "shop")?.metadata,
+      labels: { [ENFORCE]: "restricted" },
+    };
+    await write(swarm, "Namespace", { metadata }, { team: "shop" });
+    // The metadata still has the annotation of the tenant's own policy.
+    await write(swarm, "Namespace", { metadata }, tenant);
+    assert.deepEqual([await mayDelete(), await mayDelete(true)], [false, true]);
+    const ownerReferences = [{ apiVersion: "v1", kind: "Namespace", name: "gone", uid: "gone" }];
+    assert.match(
+      await write(swarm, "Namespace", { metadata: { ...metadata, ownerReferences } }, tenant),
+      /^403.*owners/,
+    );
+    swarm.apply("Namespace", "shop", {}, { ownerReferences });
+    await swarm.run(500);
+    assert.equal(swarm.get("Namespace", "shop")?.status?.phase, "Active");
   });
 
   it("lets a tenant raise the level, but not lower it or turn off enforcement", async () => {

@@ -14,6 +14,8 @@ const READ_METHODS = ["GET", "HEAD", "OPTIONS"];
  * as writes, because the request that opened the stream already was.
  */
 const STREAM_DATA_PATH = "/v1/workload/stream/";
+/** A permission check is sent with POST, but changes nothing. */
+const AUTHORIZE_PATH = "/v1/internal/acl/authorize";
 
 /** Records a completed API request in the metrics, the audit log and the debug log. */
 export function recordRequest(
@@ -41,12 +43,16 @@ export function recordRequest(
 function writeAuditRecord(call: HttpApiRequest, status: number, context: RouteContext): void {
   const { audit: write } = context.platform;
   if (write === undefined) return;
-  const isRoutine = READ_METHODS.includes(call.method) || call.path.startsWith(STREAM_DATA_PATH);
+  const isRoutine =
+    READ_METHODS.includes(call.method) ||
+    call.path.startsWith(STREAM_DATA_PATH) ||
+    call.path === AUTHORIZE_PATH;
   if (isRoutine && status !== 403) return;
   const { remoteAddress, remotePort } = call.source;
   const record = {
     method: call.method,
     path: redactUrlTokens(byteStringToUtf8(call.path), status < 400),
+    object: call.auditedName,
     from: remoteAddress === undefined ? "" : formatAddress(remoteAddress, remotePort),
     userAgent: call.header("user-agent"),
     host: call.header("host"),

@@ -43,6 +43,8 @@ export class HttpApiRequest {
   readonly query: QueryParams;
   /** The buffered body, if the route accepts one. */
   body: Buffer = NO_BODY;
+  /** The name of the affected object, for the audit log. */
+  auditedName: string | undefined;
   readonly source: RequestTransportInfo;
 
   constructor(

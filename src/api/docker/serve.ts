@@ -12,7 +12,7 @@ import {
 } from "../../lib/util/json.ts";
 import { parseJson, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { streamResponseBody } from "../../model/index.ts";
-import type { EngineResponse } from "../../model/workload/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { waitForIndex } from "./blocking-query.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import {
@@ -48,7 +48,7 @@ import {
   sendEngineResponse,
 } from "./response.ts";
 import { isContainerStartRequest, startContainer } from "./start-container.ts";
-import { isOlderApiVersion } from "./swarm/index.ts";
+import { findAuditedName, isOlderApiVersion } from "./swarm/index.ts";
 import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
 import { type EngineRequestTarget, parseEngineRequestTarget } from "./target.ts";
 import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
@@ -78,6 +78,7 @@ export async function serveEngineRequest(
   const method = request.method ?? "GET";
   const info = (await context.engine?.getServerInfo()) ?? FALLBACK_SERVER_INFO;
   const sendOptions = { serverInfo: info, version: target.version };
+  const audited: AgentRequest["audited"] = {};
   try {
     await authorizeEngineCaller(context, request);
     markActivity("route", target.path);
@@ -87,7 +88,7 @@ export async function serveEngineRequest(
       const versionError = checkApiVersion(target, info);
       const result =
         versionError ??
-        (await handleInAgent(context, { ...target, serverInfo: info, request, response }));
+        (await handleInAgent(context, { ...target, serverInfo: info, request, response, audited }));
       markActivity("route", target.path);
       const list = result && streamResponseBody(result);
       const { clock } = context.platform;
@@ -123,13 +124,18 @@ export async function serveEngineRequest(
     else sendEngineResponse(response, toEngineErrorResponse(error), sendOptions);
   }
   if (asGet(method) !== "GET" || response.statusCode === 403)
-    await audit(context, request, { method, path: target.path, status: response.statusCode });
+    await audit(context, request, {
+      ...audited,
+      method,
+      path: target.path,
+      status: response.statusCode,
+    });
 }
 
 async function audit(
   { platform, port }: EngineApiContext,
   { headers, socket }: IncomingMessage,
-  what: Pick<AuditRecord, "method" | "path" | "status">,
+  what: Pick<AuditRecord, "method" | "path" | "object" | "status">,
 ): Promise<void> {
   if (platform.audit === undefined) return;
   const from =
@@ -185,6 +191,8 @@ async function handleEngineRequest(
 
 interface AgentRequest extends EngineRequestTarget {
   readonly serverInfo: ApiServerInfo;
+  /** Receives the name of the affected object. */
+  readonly audited: { object?: string | undefined };
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }
@@ -192,7 +200,7 @@ interface AgentRequest extends EngineRequestTarget {
 /** Handles a request in the agent. Returns `undefined` if the response has already been sent. */
 async function handleInAgent(
   context: EngineApiContext,
-  { request, response, serverInfo: info, ...target }: AgentRequest,
+  { request, response, audited, serverInfo: info, ...target }: AgentRequest,
 ): Promise<EngineResponse | undefined> {
   const { path, query } = target;
   const method = asGet(request.method ?? "GET");
@@ -225,7 +233,7 @@ async function handleInAgent(
     await context.port.checkSwarm?.("membership");
   if (method === "GET" && getNotManagerReason(context.port.state()) === undefined)
     await waitForIndex(context.port, response, { path, query });
-  return handleClusterRequest(context.port, {
+  const forwarded: EngineRequest = {
     method,
     path,
     query,
@@ -234,7 +242,10 @@ async function handleInAgent(
     ...(method === "GET" && { acceptsBytes: true }),
     node: context.port.state().nodeId,
     registryAuth: String(request.headers["x-registry-auth"] ?? ""),
-  });
+  };
+  const send = async (each: EngineRequest) => handleClusterRequest(context.port, each);
+  if (context.platform.audit !== undefined) audited.object = await findAuditedName(forwarded, send);
+  return send(forwarded);
 }
 
 /** Returns an error response if the client's API version is unsupported, otherwise `undefined`. */

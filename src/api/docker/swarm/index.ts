@@ -1,4 +1,5 @@
 export { isOlderApiVersion } from "./api-version.ts";
+export { findAuditedName } from "./audited-name.ts";
 export { createEngineAdapter, sendSwarmRequest } from "./dispatch.ts";
 export { listNetworks } from "./networks/read.ts";
 export { listUnknownSwarmSpecFields } from "./swarm-spec.ts";

@@ -120,13 +120,16 @@ async function handleEngineRequest(
             })
           ).meta,
         );
-  const { sendSwarmRequest } = await import("../../../docker/swarm/index.ts");
-  const response = await sendSwarmRequest(
-    context.backend,
-    request,
-    parseWriteOptions(call, context),
-    context.platform.clock,
-  );
+  const { findAuditedName, sendSwarmRequest } = await import("../../../docker/swarm/index.ts");
+  const send = (each: EngineRequest): Promise<EngineResponse> =>
+    sendSwarmRequest(
+      context.backend,
+      each,
+      parseWriteOptions(call, context),
+      context.platform.clock,
+    );
+  if (context.platform.audit !== undefined) call.auditedName = await findAuditedName(request, send);
+  const response = await send(request);
   return toRouteResponse((await swarm?.refine?.(request, response)) ?? response, headers);
 }
 

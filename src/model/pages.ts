@@ -2,6 +2,7 @@ import { collectPages, mapPages, type PageStream, prependPages } from "../lib/ut
 import type { AclQueryResult } from "./acl-calls.ts";
 import type { CatalogNodeDetails } from "./discovery.ts";
 import type { MethodName, MethodResponse } from "./methods.ts";
+import type { ApplicationDetails } from "./workload/applications.ts";
 import { NAMESPACE_TABLES, type NamespaceContents } from "./workload/apply.ts";
 import type { EngineResponse } from "./workload/calls.ts";
 import type { WorkloadQueryValue } from "./workload/queries.ts";
@@ -16,7 +17,11 @@ export type MethodPage<M extends MethodName> =
         ? Page
         : M extends "Swarm.Request"
           ? Uint8Array
-          : M extends "Volume.List" | "Backup.Status" | "Workload.Summarize"
+          : M extends
+                | "Volume.List"
+                | "Backup.Status"
+                | "Workload.Summarize"
+                | `Application.${"List" | "Describe"}`
             ? WorkloadQueryValue<M>
             : never;
 
@@ -107,6 +112,14 @@ const FORMATS = {
   "Volume.List": listIn("volumes"),
   "Backup.Status": LIST,
   "Workload.Summarize": LIST,
+  "Application.List": LIST,
+  "Application.Describe": {
+    countRows: ({ Services, Objects }) => Services.length + Objects.length,
+    join: (pages): ApplicationDetails => ({
+      ...listIn("Services").join(pages),
+      Objects: concatRows(pages.map(({ Objects }) => Objects)),
+    }),
+  },
   "Workload.List": {
     countRows: (page) => Object.values(page).reduce((sum, rows) => sum + rows.length, 0),
     join: (pages) => {

@@ -18,6 +18,8 @@ export interface ApplicationSummary {
   /** The numbers of ready and desired tasks, without those of jobs. */
   readonly Running: number;
   readonly Desired: number;
+  /** True for a Helm release with a service, or a listed object, outside its namespace. */
+  readonly ExceedsNamespace?: boolean;
 }
 
 /** The JSON of `GET /v1/workload/application/ID`. */
@@ -56,3 +58,8 @@ export type ApplicationObject = {
       readonly Uid: string;
     }
 );
+
+/** Returns the Kubernetes namespace in an application's ID. Projects and stacks have none. */
+export function getApplicationNamespace(id: string): string | undefined {
+  return /^(?:helm|namespace)\/([^/]+)/.exec(id)?.[1];
+}

@@ -1,5 +1,5 @@
 export { isProcessImage } from "../../lib/util/process-image.ts";
-export type * from "./applications.ts";
+export * from "./applications.ts";
 export * from "./apply.ts";
 export {
   applyAssignmentChanges,

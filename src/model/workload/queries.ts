@@ -148,10 +148,13 @@ const yields = <T>() => declareResponseType<ControlResult<T>>();
  * Older servers reject these methods with `not-found`.
  */
 export const QUERY_METHODS = {
-  "Application.List": defineLeaderQueryMethod({}, yields<readonly ApplicationSummary[]>()),
+  "Application.List": defineLeaderQueryMethod(
+    {},
+    declareResponseType<PagedControlResult<readonly ApplicationSummary[]>>(),
+  ),
   "Application.Describe": defineLeaderQueryMethod(
     { target: stringSchema, includesObjects: optional(booleanSchema) },
-    yields<ApplicationDetails>(),
+    declareResponseType<PagedControlResult<ApplicationDetails>>(),
   ),
   "Service.Describe": defineLeaderQueryMethod(
     { target: stringSchema, includesSpec: optional(booleanSchema) },

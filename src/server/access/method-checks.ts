@@ -9,6 +9,7 @@ import {
   USER_EVENT_PREFIX,
 } from "../../model/index.ts";
 import { buildControlMethodTable, type EngineRequest } from "../../model/workload/index.ts";
+import { APPLICATION_ACL_CHECKS } from "./applications.ts";
 import {
   type AuthorizationContext,
   type MethodAclChecks,
@@ -234,8 +235,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Backup.Renew": { authorize: checkKnownNode },
   "Backup.Finish": { authorize: checkKnownNode },
   "Workload.List": operatorRead,
-  "Application.List": operatorRead,
-  "Application.Describe": operatorRead,
+  ...APPLICATION_ACL_CHECKS,
   "Service.Describe": operatorRead,
   "Service.CountReplicas": operatorRead,
   "Workload.Explain": operatorRead,

@@ -50,7 +50,13 @@ import { fetchRaftServerStates, traceEntry } from "./raft.ts";
 import { announceKubernetesServer, enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
-import { listBackupStatuses, listVolumes, summarizeObjects } from "./volume-lists.ts";
+import {
+  describeApplication,
+  listApplications,
+  listBackupStatuses,
+  listVolumes,
+  summarizeObjects,
+} from "./volume-lists.ts";
 
 /**
  * Methods that the receiving server handles without forwarding. `Query.Execute` is composed of
@@ -156,9 +162,12 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Backup.Status": (deps, request) =>
     listBackupStatuses({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
   "Application.List": (deps, request) =>
-    requireOrchestrator(deps).query("Application.List", request),
+    listApplications({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
   "Application.Describe": (deps, request) =>
-    requireOrchestrator(deps).query("Application.Describe", request),
+    describeApplication(
+      { orchestrator: requireOrchestrator(deps), streams: deps.streams },
+      request,
+    ),
   "Service.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Service.Describe", request),
   "Service.CountReplicas": (deps, request) =>

@@ -41,6 +41,34 @@ export async function summarizeObjects(
   return paginate(streams, "Workload.Summarize", result.value, (rows) => rows);
 }
 
+export async function listApplications(
+  { orchestrator, streams }: VolumeListSources,
+  request: MethodRequest<"Application.List">,
+): Promise<MethodResponse<"Application.List">> {
+  const result = await orchestrator.query("Application.List", request);
+  if ("error" in result || !acceptsPages(request)) return result;
+  return paginate(streams, "Application.List", result.value, (rows) => rows);
+}
+
+export async function describeApplication(
+  { orchestrator, streams }: VolumeListSources,
+  request: MethodRequest<"Application.Describe">,
+): Promise<MethodResponse<"Application.Describe">> {
+  const result = await orchestrator.query("Application.Describe", request);
+  if ("error" in result || !acceptsPages(request)) return result;
+  const { value } = result;
+  return paginate(
+    streams,
+    "Application.Describe",
+    [...value.Services, ...value.Objects],
+    (rows) => ({
+      ...value,
+      Services: rows.filter((row) => "Condition" in row),
+      Objects: rows.filter((row) => "Type" in row),
+    }),
+  );
+}
+
 function paginate<Row, Page>(
   streams: ReadStreamLimiter,
   method: string,

@@ -1,7 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   CONDITION_STATUSES,
-  type ControlResult,
   isUnknownMethodError,
   unwrapControlResult,
 } from "../../../model/workload/index.ts";
@@ -13,11 +12,11 @@ import { forEachRow, type UiListHandler } from "./row.ts";
 export const listApplicationRows: UiListHandler = async (call, context, add) => {
   const { value: isActive, meta } = await readWorkloadsActive(call, context);
   if (!isActive) return meta;
-  const options = parseWriteOptions(call, context);
-  const value = await queryApplications(async () =>
+  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
+  const result = await queryApplications(async () =>
     context.backend.call("Application.List", { options }),
   );
-  await forEachRow(context, { value }, (row) => {
+  await forEachRow(context, { value: unwrapControlResult(result), more: result.more }, (row) => {
     const { ID, Condition, Examples } = row;
     add({
       order: ID.split("/").reverse().join(" "),
@@ -29,14 +28,13 @@ export const listApplicationRows: UiListHandler = async (call, context, add) => 
   return meta;
 };
 
-/** Returns the value of a query about applications. Asks for an upgrade if the leader is older. */
-export async function queryApplications<T>(query: () => Promise<ControlResult<T>>): Promise<T> {
-  const result = await query().catch((error: unknown) => {
+/** Runs a query about applications. Asks for an upgrade if the leader is older. */
+export function queryApplications<T>(query: () => Promise<T>): Promise<T> {
+  return query().catch((error: unknown) => {
     if (!isUnknownMethodError(error)) throw error;
     throw new KvorumError(
       "unavailable",
       "Applications are available once the servers are upgraded",
     );
   });
-  return unwrapControlResult(result);
 }

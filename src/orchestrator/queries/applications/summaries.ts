@@ -1,9 +1,12 @@
 // Lists and describes applications. An application has its least healthy service's condition.
+
+import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
 import { iterateResources } from "../../../model/index.ts";
 import {
   type ApplicationDetails,
   type ApplicationService,
   type ApplicationSummary,
+  getApplicationNamespace,
   isOneOff,
   type ServiceCondition,
   type ServiceRoute,
@@ -60,14 +63,28 @@ export function* describeApplication(
   const routes = new Map<string, ServiceRoute>();
   for (const row of rows.slice(0, MAX_SERVICES_WITH_ROUTES))
     for (const route of yield* listRoutes(view, row)) routes.set(JSON.stringify(route), route);
+  const objects = includesObjects === true ? yield* listApplicationObjects(view, id) : [];
   return {
     ...summary,
+    ...markIfExceeding(
+      id,
+      objects.filter((object) => object.Type === "kubernetes"),
+    ),
     Index: view.index,
     Removable: !isPermanent(id),
     Services: services,
     Routes: [...routes.values()],
-    Objects: includesObjects === true ? yield* listApplicationObjects(view, id) : [],
+    Objects: objects,
   };
+}
+
+function markIfExceeding(
+  id: string,
+  members: readonly { readonly Namespace?: string }[],
+): Pick<ApplicationSummary, "ExceedsNamespace"> {
+  const own = getApplicationNamespace(id);
+  const exceeds = id.startsWith("helm/") && members.some(({ Namespace }) => Namespace !== own);
+  return exceeds ? { ExceedsNamespace: true } : {};
 }
 
 function isPermanent(id: string): boolean {
@@ -107,7 +124,7 @@ function* assess(
 ): Generator<void, { summary: ApplicationSummary; services: readonly ApplicationService[] }> {
   const services: ApplicationService[] = [];
   const tasks = { Running: 0, Desired: 0 };
-  for (const row of rows.toSorted((a, b) => (a.spec.Name < b.spec.Name ? -1 : 1))) {
+  for (const row of yield* sortInSteps(rows, (a, b) => compareStrings(a.spec.Name, b.spec.Name))) {
     const { state, condition } = assessService(view, row, now);
     if (row.job === undefined) tasks.Running += state.ready;
     tasks.Desired += state.desired;
@@ -121,6 +138,10 @@ function* assess(
     });
     yield;
   }
+  const mark = markIfExceeding(
+    id,
+    rows.map(({ spec }) => spec),
+  );
   const present = new Set(services.map((each) => each.Condition));
   const Condition = CONDITION_PRECEDENCE.find((each) => present.has(each)) ?? null;
   const Examples = services
@@ -128,7 +149,7 @@ function* assess(
     .slice(0, MAX_EXAMPLES)
     .map(({ Name }) => Name);
   return {
-    summary: { ID: id, Condition, ServiceCount: rows.length, Examples, ...tasks },
+    summary: { ID: id, Condition, ServiceCount: rows.length, Examples, ...tasks, ...mark },
     services,
   };
 }

@@ -16,6 +16,8 @@ export const VOLUME_METHODS = [
   "Volume.List",
   "Backup.Status",
   "Workload.Summarize",
+  "Application.List",
+  "Application.Describe",
 ] as const satisfies readonly PagedMethodName[];
 
 export type SampledMethod = Exclude<
@@ -214,8 +216,6 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Network.Describe",
     "Cluster.Inventory",
     "Project.List",
-    "Application.List",
-    "Application.Describe",
     "Usage.Nodes",
     "Usage.Services",
     "Usage.Tasks",

@@ -59,6 +59,18 @@ describe("a long list of volumes, read through a follower", () => {
       const row = buildClaim(at);
       objects.put("volumes", row);
       objects.put("configs", row);
+      for (const [kind, namespace] of [
+        ["Namespace", ""],
+        ["ConfigMap", "n0"],
+      ] as const) {
+        const metadata = { name: `n${at}`, namespace, uid: `${kind}${at}`, creationTimestamp: "" };
+        const { spec: _, ...stamps } = row;
+        objects.put("resources", {
+          ...stamps,
+          id: `${kind}/${namespace}/n${at}`,
+          object: { apiVersion: "v1", kind, metadata },
+        });
+      }
     }
   });
   after(() => scope[Symbol.asyncDispose]());
@@ -68,12 +80,17 @@ describe("a long list of volumes, read through a follower", () => {
     assert.deepEqual([toArrayOrEmpty(volumes).length, incompleteNodes], [CLAIMS, []]);
     assert.equal(toArrayOrEmpty(await get("backup/volumes")).length, CLAIMS);
     assert.equal(toArrayOrEmpty(await get("volume/info/team/c999")).length, 1);
+    const { Services, Objects } = (await get(
+      "workload/application/namespace/n0?objects",
+    )) as Record<string, unknown>;
+    assert.deepEqual([Services, toArrayOrEmpty(Objects).length], [[], CLAIMS + 1]);
   });
 
   for (const method of VOLUME_METHODS)
     it(`is sent by ${method} in pages`, async () => {
       const request = {
-        target: "",
+        target: method === "Application.Describe" ? "namespace/n0" : "",
+        includesObjects: true,
         type: "configs",
         name: "",
         options: { ...WRITE, acceptsPages: true },

@@ -1,9 +1,13 @@
+import { streamPages, TimeSlicer } from "../../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../../lib/util/errors.ts";
+import { splitRows } from "../../../../lib/util/page-stream.ts";
+import { gatherPages } from "../../../../model/index.ts";
 import {
   type ApplicationDetails,
   type ApplicationObject,
   unwrapControlResult,
 } from "../../../../model/workload/index.ts";
+import { ROWS_PER_LIST_PAGE } from "../../limits.ts";
 import { queryApplications } from "../../lists/applications.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -30,8 +34,12 @@ export const applicationRoutes: readonly Route[] = [
       200: "`Condition`, `Services`, `Routes`, `Objects` and `Index`",
       404: "The application does not exist",
     },
-    handle: async (call, context) =>
-      jsonResponse(JSON.stringify(await readApplication(call, context, call.query.has("objects")))),
+    async handle(call, context) {
+      const details = await readApplication(call, context, call.query.has("objects"));
+      if (details.Services.length + details.Objects.length <= ROWS_PER_LIST_PAGE)
+        return jsonResponse(JSON.stringify(details));
+      return jsonResponse(streamPages(context.platform.clock, encodeInChunks(details)));
+    },
   },
   {
     method: "DELETE",
@@ -53,13 +61,32 @@ export const applicationRoutes: readonly Route[] = [
   },
 ];
 
-function readApplication(
+/** Encodes a large application as JSON, one page of its lists at a time. */
+function* encodeInChunks({ Services, Objects, ...summary }: ApplicationDetails): Generator<Buffer> {
+  yield Buffer.from(JSON.stringify(summary).slice(0, -1));
+  for (const [name, rows] of Object.entries({ Services, Objects })) {
+    yield Buffer.from(`,"${name}":[`);
+    let separator = "";
+    for (const page of splitRows<object>(rows, ROWS_PER_LIST_PAGE)) {
+      yield Buffer.from(separator + JSON.stringify(page).slice(1, -1));
+      separator = ",";
+    }
+    yield Buffer.from("]");
+  }
+  yield Buffer.from("}");
+}
+
+async function readApplication(
   call: HttpApiRequest,
   context: RouteContext,
   includesObjects: boolean,
 ): Promise<ApplicationDetails> {
-  const request = { target: call.name, includesObjects, options: parseWriteOptions(call, context) };
-  return queryApplications(async () => context.backend.call("Application.Describe", request));
+  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
+  const request = { target: call.name, includesObjects, options };
+  const result = await queryApplications(async () =>
+    context.backend.call("Application.Describe", request),
+  );
+  return unwrapControlResult(await gatherPages("Application.Describe", result));
 }
 
 async function removeApplication(
@@ -108,7 +135,10 @@ async function deleteKubernetesObjects(
   objects: readonly ApplicationObject[],
   dryRun: boolean,
 ): Promise<void> {
+  const slices = new TimeSlicer(context.platform.clock);
   for (const object of objects) {
+    // A dry run commits nothing, so its calls do not yield.
+    await slices.next();
     if (object.Type !== "kubernetes") continue;
     const result = await context.backend.call("Kubernetes.Delete", {
       target: { kind: object.Kind, namespace: object.Namespace, name: object.Name },

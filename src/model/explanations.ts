@@ -51,6 +51,20 @@ export function recognizeExplanation(message: string): Explanation {
   return recognize(message, message.length > MAX_RECOGNIZED_LENGTH ? 0 : MAX_NESTING);
 }
 
+/** The outcome of a background job, whose messages are stored in English. */
+export interface ExplainedOutcome {
+  readonly error?: string | undefined;
+  readonly warnings?: readonly string[] | undefined;
+  /** The error and the warnings as codes with parameters. Absent if there are none. */
+  readonly explanations?: readonly Explanation[];
+}
+
+export function withExplanations<T extends ExplainedOutcome>(outcome: T): T & ExplainedOutcome {
+  const { error, warnings = [] } = outcome;
+  const explanations = (error ? [error, ...warnings] : warnings).map(recognizeExplanation);
+  return explanations.length === 0 ? outcome : { ...outcome, explanations };
+}
+
 function recognize(message: string, depth: number): Explanation {
   if (depth === 0) return { Code: "text", Text: message };
   return joinExplanations(splitClauses(message).map((clause) => recognizeClause(clause, depth)));

@@ -115,6 +115,8 @@ export interface SilenceStatus {
   readonly Match: string;
   readonly Until: number;
   readonly Comment: string;
+  /** True if a new silence names no problem and no object. Lists omit this. */
+  readonly Unmatched?: boolean;
 }
 
 /** The result of one attempt to send a message. */

@@ -117,6 +117,8 @@ export interface ClusterProblem {
   readonly Since?: number;
   /** True if the failure is only history, because all replicas have been ready again for a while. */
   readonly Recovered?: boolean;
+  /** True if the failed job no longer exists, and therefore has no page. */
+  readonly Deleted?: boolean;
   /** The ID of the problem that caused this one, such as that of a node that is down. */
   readonly CausedBy?: string;
   /** The most recently affected task, whose logs explain a failure. */

@@ -65,12 +65,21 @@ const STAGES: Readonly<Partial<Record<ProblemCode, ProblemCode>>> = {
  */
 export function getProblemId(problem: ClusterProblem): string {
   const { Code, Service, Node, Resource, Volume, Receiver } = problem;
-  const cause = FAILURE_CODES.has(Code) ? "failing" : (STAGES[Code] ?? Code);
+  const cause = getCause(Code);
   if (Receiver !== undefined) return `receiver/${Receiver}/${cause}`;
   if (Volume !== undefined) return `volume/${Volume}/${cause}`;
   if (Resource !== undefined) return `${Resource.replace(" ", "/")}/${cause}`;
   if (Service !== "") return `service/${Service}/${cause}`;
   return Node === "" ? `cluster/${cause}` : `node/${Node}/${cause}`;
+}
+
+/** Reports whether a text can be the last part of a problem's ID. */
+export function isProblemCause(text: string): boolean {
+  return Object.keys(TITLES).some((code) => getCause(code as ProblemCode) === text);
+}
+
+function getCause(code: ProblemCode): string {
+  return FAILURE_CODES.has(code) ? "failing" : (STAGES[code] ?? code);
 }
 
 /** A problem in English. It may contain text from workloads, so escape it for its destination. */
@@ -131,6 +140,7 @@ function listFacts(problem: ClusterProblem): readonly string[] {
 function getProblemPath(problem: ClusterProblem): string {
   const { Code, Service, Node, TaskID, Container, PreviousRun } = problem;
   if (problem.Volume !== undefined) return `volumes/${encodeURIComponent(problem.Volume)}`;
+  if (problem.Deleted === true) return "overview";
   if (/^(certificate|route)-/.test(Code)) return "routes";
   if (Service === "") {
     if (Node !== "") return `nodes/${encodeURIComponent(Node)}/health-checks`;

@@ -85,6 +85,8 @@ export const COMPOSED_SENTENCES = {
   "capability-missing": "{what} are unavailable ({text})",
   "fix-no-leader":
     "Start or reconnect servers until a majority of the voters can reach each other. Until then, the cluster accepts no writes and replaces no tasks",
+  "fix-deleted-job":
+    "The Job was deleted with its logs. To keep them, raise ttlSecondsAfterFinished or failedJobsHistoryLimit. To dismiss this problem, run: {command}",
   "fix-node-down": "Bring {node} back or, if it is gone for good, run: {command}",
 } as const;
 
@@ -260,6 +262,74 @@ export const RECOGNIZED_SENTENCES = {
   "rule-behind-older":
     "The rule for {rule} has no effect, nor have its restrictions, because the route {name} is older and has the same rule. Remove one of them",
   "policy-unenforced": "The node runs pods whose network policies it cannot enforce: {text}",
+  "acme-expired": "{name}: The certificate has expired. {text}",
+  "acme-due": "{name}: The new certificate is already due for renewal. Check the leader's clock",
+  "acme-order-limit":
+    "{name}: Waiting, because {what} has used its share of the CA's orders for three hours",
+  "acme-domain-limit":
+    "{name}: Waiting, because {what} has used its share of this week's certificates for {domain}",
+  "the-cluster": "the cluster",
+  "the-namespace": "namespace {name}",
+  "certificate-unreadable": "its certificate or key is invalid ({text})",
+
+  // Routes that conflict or are closed.
+  "unlisted-hosts": "requests for unlisted hosts",
+  "host-refused":
+    "This Ingress does not serve {what}, because a route outside this namespace does. To share, an operator can add {host} to the annotation {key} of namespace {name}",
+  "host-shared":
+    "An older Ingress also serves {what}, and this route's restrictions do not cover its paths. Delete it, or add {host} to the annotation {key} of its namespace",
+  "closed-old-nodes": "nodes that run an older release cannot enforce the route's options",
+  "upgrade-them": "upgrade them",
+  "closed-regex": "the path {path} is a regular expression",
+  "use-prefix": "use a prefix, or {pattern}",
+  "closed-rewrite": "rewrite-target {path} is not a path, or a prefix and the captured rest",
+  "closed-auth-pair": "the annotations auth-type and auth-secret must be set together",
+  "closed-auth-namespace": "auth-secret {secret} is not in namespace {name}",
+  "secret-absent": "secret {name} does not exist",
+  "secret-no-users": "secret {name} has no users in htpasswd format",
+  "secret-bad-hash": "user {n} of secret {name} has an unsupported password hash",
+  "use-bcrypt": "create it with htpasswd -B, at a cost of at most {n}",
+
+  // Kubernetes objects and receivers.
+  "policy-inactive":
+    "NetworkPolicy {name} was stored before all servers were upgraded, so traffic is not restricted. To enforce it, write it again or run: {command}",
+  "job-backoff-limit": "Pods have failed more often than backoffLimit allows",
+  "job-deadline": "The job ran longer than activeDeadlineSeconds",
+  "rollout-stalled": "ReplicaSet {name} has not progressed in time.",
+  "pods-refused": "Error creating: {text}",
+  "about-receiver": "Receiver {name}: {text}",
+
+  // The outcomes of backups and transfers.
+  "backup-check-hook":
+    "check that the node has the data and a running task for the hook, and see the node's log",
+  "backup-no-snapshot": "The repository has no snapshot of this cluster yet",
+  "backup-snapshot-interval": "the leader saves one every backup.interval.",
+  "backup-snapshot-directory":
+    "the leader saves one every backup.interval. If this persists, check that all nodes mount the same directory.",
+  "backup-started-over":
+    "This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: {text}",
+  "backup-earlier-volume":
+    "An earlier volume had this name. For its data, use --force and --backup: {text}",
+  "backup-other-volume":
+    "The volume has no backup of its own, so this is the backup of another volume that had its name ({text}).",
+  "backup-absent": "the repository has no backup of the volume",
+  "backup-no-data": "{node} has no data for the volume",
+  "backup-no-restic":
+    'restic is not in the agent\'s PATH: install it with "{command}", or from conda-forge',
+  "tasks-not-stopped": "the tasks did not stop",
+  "volume-used-by": "container {name} is using the volume",
+  "stop-it-first": "stop it first",
+  "move-skipped": "not moving {names}: {reason}",
+  "move-no-data": "the node does not have it",
+  "move-silent": "{node} does not respond",
+  "move-stalled": "{node} has made no progress for {n} minutes",
+  "move-node-removed": "the node was removed",
+  "move-volume-changed": "the volume was removed or adopted meanwhile",
+  "move-service-changed": "a service began to use another volume meanwhile",
+  "move-volume-used": "a task used the volume meanwhile",
+  "move-volume-written": "another program is writing to the volume",
+  "move-copy-differs": "the copy differs from the original",
+  "import-empty": "the archive has no files, so the volume is now empty",
 
   // Remedies.
   "fix-add-node": "Add a node: the cluster has none that could run it",

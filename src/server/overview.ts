@@ -100,14 +100,14 @@ export async function readClusterOverview(
   };
 }
 
-/** Returns all problems that this server sees, the most severe first. Applies no ACLs. */
+/** Returns all problems with all their effects, the most severe first. Applies no ACLs. */
 export async function listClusterProblems(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly ReportedProblem[]> {
   const summary = await orchestrator?.summarize();
   const { problems } = await inspectCluster(context, summary, FULL_VISIBILITY);
-  return problems.map(shortenProblem);
+  return problems.map(shortenMessage);
 }
 
 /** Adds the state of the servers and the catalog to the orchestrator's summary, if there is one. */

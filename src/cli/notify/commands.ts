@@ -147,8 +147,12 @@ silence is sent when it ends.`,
   async run({ args: [match = ""], api, flags, terminal }) {
     const body = { Duration: flags.string("for", "1h"), Comment: flags.string("comment") };
     const path = `/silence/${encodeURIComponent(match)}`;
-    const { Until } = await callNotify<SilenceStatus>(api, "PUT", path, body);
+    const { Until, Unmatched } = await callNotify<SilenceStatus>(api, "PUT", path, body);
     terminal.print(`Silenced ${match} until ${formatTime(Until)}`);
+    if (Unmatched === true)
+      terminal.error(
+        `Warning: no problem, service, node, volume or application matches ${JSON.stringify(match)} now. If it is mistyped, run: kvorum notify unsilence ${match}`,
+      );
     return 0;
   },
 };

@@ -51,6 +51,8 @@ export interface RouteSummary {
   };
   readonly BackendMissing: boolean;
   readonly Options: RouteOptions;
+  /** `Options.Closed` as a code with parameters. Older servers omit this. */
+  readonly Closure?: Explanation;
   /** Set if another route takes the rule's requests. */
   readonly Conflict?: Explanation;
   readonly Certificate?: CertificateSummary;

@@ -17,6 +17,7 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster, isTaskScheduled, isTaskTerminal, suggestRemedies } from "../plan/index.ts";
 import { summarizeBackups } from "./backups.ts";
 import { listCertificateProblems } from "./certificates.ts";
+import { listDeletedJobFailures } from "./deleted-jobs.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { MAX_PROBLEMS_WITH_REMEDIES } from "./limits.ts";
 import { getNodeCondition, getNodeName, isDraining, listNodeProblems } from "./node.ts";
@@ -30,6 +31,7 @@ export function* summarizeWorkloads(
 ): Generator<void, WorkloadSummary> {
   const problems = [
     ...(yield* listKubernetesProblems(view)),
+    ...(yield* listDeletedJobFailures(view)),
     ...(yield* listRouteProblems(view)),
     ...(yield* listCertificateProblems(view, now)),
   ];

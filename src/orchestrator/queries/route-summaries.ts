@@ -147,6 +147,7 @@ function describeRule(
     Backend: rule.Backend,
     BackendMissing,
     Options: { ...rule.Options, ...(Closed !== undefined && { Closed }) },
+    ...(Closed && { Closure: recognizeExplanation(Closed) }),
     ...(conflict && { Conflict: recognizeExplanation(conflict) }),
     ...(Certificate && { Certificate }),
     CertificateProblems: findings.map(({ Message }) => recognizeExplanation(Message)),

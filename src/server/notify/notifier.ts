@@ -1,3 +1,4 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type {
@@ -14,10 +15,12 @@ import type {
 import type { ServerContext } from "../context.ts";
 import type { NotificationOptions } from "../interfaces.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
+import { listClusterProblems } from "../overview.ts";
 import { notifyAsLeader } from "./leader.ts";
 import { MAX_RECEIVERS, MAX_SILENCES } from "./limits.ts";
 import { reportQuorumLoss } from "./quorum.ts";
 import { MessageSender } from "./sender.ts";
+import { hasSilenceTarget } from "./silence-targets.ts";
 import { isSilenceActive } from "./silences.ts";
 import { recordFailure, writeRows } from "./store.ts";
 import { validateReceiver, validateSilence } from "./validate.ts";
@@ -120,7 +123,14 @@ export class Notifier {
     );
     const change = { table: "silences", seen: undefined, put } as const;
     await writeRows(this.#context, [...deletions, change], "client");
-    return describeSilence({ ...put, updatedAt: now });
+    const problems = await listClusterProblems(this.#context, this.#orchestrator);
+    const hasTarget = await new TimeSlicer(platform.clock).drive(
+      hasSilenceTarget(id, state, problems),
+    );
+    return {
+      ...describeSilence({ ...put, updatedAt: now }),
+      ...(!hasTarget && { Unmatched: true }),
+    };
   }
 
   async deleteSilence({ match }: MethodRequest<"Notify.DeleteSilence">): Promise<void> {

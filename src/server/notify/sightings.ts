@@ -5,6 +5,7 @@ import {
   type NotifiedProblem,
   type ReportedProblem,
 } from "../../model/index.ts";
+import { MAX_PROBLEM_EFFECTS } from "../limits.ts";
 import { MAX_DETAILS_LENGTH, MAX_HEADLINE_LENGTH, MAX_SETTING_LENGTH } from "./limits.ts";
 
 /** A problem that one scan has found. */
@@ -30,6 +31,7 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
     for (const effect of problem.Effects ?? []) {
       const reported = { ...effect, ID: getProblemId(effect), Since: problem.Since };
       sightings.push({ problem: toNotifiedProblem(reported), isActive: false });
+      yield;
     }
     yield;
   }
@@ -42,7 +44,8 @@ function listAliases({ Service, Namespace = "", Resource = "" }: ReportedProblem
 }
 
 export function toNotifiedProblem(problem: ReportedProblem): NotifiedProblem {
-  const { subject, headline, details, path } = describeProblem(problem);
+  const Effects = problem.Effects?.slice(0, MAX_PROBLEM_EFFECTS) ?? [];
+  const { subject, headline, details, path } = describeProblem({ ...problem, Effects });
   const text = toPrintable(details.join("\n"), MAX_DETAILS_LENGTH);
   return {
     id: shortenId(problem.ID),

@@ -146,6 +146,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Запустите серверы или восстановите связь между большинством голосующих. До тех пор кластер не принимает записи и не заменяет задачи",
     zh: "请启动或重新连接服务器，使多数投票成员能够互相通信。在此之前，集群不接受写入，也不替换任务",
   },
+  "fix-deleted-job": {
+    ru: "Job удалён вместе с журналами. Чтобы сохранять их, увеличьте ttlSecondsAfterFinished или failedJobsHistoryLimit. Чтобы убрать эту проблему, выполните: {command}",
+    zh: "Job 及其日志已被删除。如需保留，请调大 ttlSecondsAfterFinished 或 failedJobsHistoryLimit。要清除此问题，请运行：{command}",
+  },
   "fix-node-down": {
     ru: "Верните {node} в работу или, если он утрачен, выполните: {command}",
     zh: "请恢复 {node}；如果它已永久下线，请运行：{command}",
@@ -429,6 +433,150 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "policy-unenforced": {
     ru: "На узле работают поды, чьи сетевые политики он не может применить: {text}",
     zh: "该节点运行的 Pod 的网络策略无法生效：{text}",
+  },
+  "acme-expired": {
+    ru: "{name}: срок сертификата истёк. {text}",
+    zh: "{name}：证书已过期。{text}",
+  },
+  "acme-due": {
+    ru: "{name}: новый сертификат уже пора продлевать. Проверьте часы лидера",
+    zh: "{name}：新证书已到续期时间。请检查领导者的时钟",
+  },
+  "acme-order-limit": {
+    ru: "{name}: ожидание, исчерпана трёхчасовая квота заказов у CA ({what})",
+    zh: "{name}：等待中，{what}已用完三小时内的 CA 订单配额",
+  },
+  "acme-domain-limit": {
+    ru: "{name}: ожидание, исчерпана недельная квота сертификатов для {domain} ({what})",
+    zh: "{name}：等待中，{what}已用完本周 {domain} 的证书配额",
+  },
+  "the-cluster": { ru: "кластер", zh: "集群" },
+  "the-namespace": { ru: "пространство имён {name}", zh: "命名空间 {name}" },
+  "certificate-unreadable": {
+    ru: "его сертификат или ключ недействителен ({text})",
+    zh: "其证书或密钥无效（{text}）",
+  },
+  "unlisted-hosts": { ru: "запросы к неуказанным хостам", zh: "未列出主机的请求" },
+  "host-refused": {
+    ru: "Этот Ingress не обслуживает {what}: это делает маршрут вне пространства имён. Для совместного использования оператор может добавить {host} в аннотацию {key} пространства имён {name}",
+    zh: "此 Ingress 不处理 {what}，因为命名空间之外的路由已在处理。如需共享，运维人员可将 {host} 添加到命名空间 {name} 的注解 {key}",
+  },
+  "host-shared": {
+    ru: "Более старый Ingress тоже обслуживает {what}, и ограничения этого маршрута на его пути не действуют. Удалите его или добавьте {host} в аннотацию {key} его пространства имён",
+    zh: "较早的 Ingress 也处理 {what}，且此路由的限制不涵盖其路径。请删除它，或将 {host} 添加到其命名空间的注解 {key}",
+  },
+  "closed-old-nodes": {
+    ru: "узлы со старой версией не могут применить параметры маршрута",
+    zh: "运行旧版本的节点无法执行此路由的选项",
+  },
+  "upgrade-them": { ru: "обновите их", zh: "请升级它们" },
+  "closed-regex": {
+    ru: "путь {path} является регулярным выражением",
+    zh: "路径 {path} 是正则表达式",
+  },
+  "use-prefix": { ru: "используйте префикс или {pattern}", zh: "请使用前缀或 {pattern}" },
+  "closed-rewrite": {
+    ru: "rewrite-target {path} не является ни путём, ни префиксом с захваченным остатком",
+    zh: "rewrite-target {path} 既不是路径，也不是前缀加捕获的剩余部分",
+  },
+  "closed-auth-pair": {
+    ru: "аннотации auth-type и auth-secret нужно задавать вместе",
+    zh: "注解 auth-type 和 auth-secret 必须同时设置",
+  },
+  "closed-auth-namespace": {
+    ru: "auth-secret {secret} находится вне пространства имён {name}",
+    zh: "auth-secret {secret} 不在命名空间 {name} 中",
+  },
+  "secret-absent": { ru: "секрет {name} не существует", zh: "密钥 {name} 不存在" },
+  "secret-no-users": {
+    ru: "в секрете {name} нет пользователей в формате htpasswd",
+    zh: "密钥 {name} 中没有 htpasswd 格式的用户",
+  },
+  "secret-bad-hash": {
+    ru: "у пользователя {n} в секрете {name} неподдерживаемый хеш пароля",
+    zh: "密钥 {name} 中第 {n} 个用户的密码哈希不受支持",
+  },
+  "use-bcrypt": {
+    ru: "создайте его командой htpasswd -B со стоимостью не выше {n}",
+    zh: "请用 htpasswd -B 生成，成本不超过 {n}",
+  },
+  "policy-inactive": {
+    ru: "NetworkPolicy {name} сохранена до обновления всех серверов, поэтому трафик не ограничен. Чтобы применить её, запишите её снова или выполните: {command}",
+    zh: "NetworkPolicy {name} 保存于所有服务器升级之前，因此流量不受限制。要使其生效，请重新写入或运行：{command}",
+  },
+  "job-backoff-limit": {
+    ru: "Поды завершались с ошибкой чаще, чем допускает backoffLimit",
+    zh: "Pod 失败次数超过了 backoffLimit",
+  },
+  "job-deadline": {
+    ru: "Задание работало дольше activeDeadlineSeconds",
+    zh: "作业运行时间超过了 activeDeadlineSeconds",
+  },
+  "rollout-stalled": {
+    ru: "Развёртывание ReplicaSet {name} не продвинулось в срок.",
+    zh: "ReplicaSet {name} 未能按时推进。",
+  },
+  "pods-refused": { ru: "Не удалось создать поды: {text}", zh: "无法创建 Pod：{text}" },
+  "about-receiver": { ru: "Получатель {name}: {text}", zh: "接收器 {name}：{text}" },
+  "backup-check-hook": {
+    ru: "проверьте, что на узле есть данные и работающая задача для хука, и посмотрите журнал узла",
+    zh: "请确认节点上有数据和可执行钩子的运行中任务，并查看节点日志",
+  },
+  "backup-no-snapshot": {
+    ru: "В репозитории ещё нет снимка этого кластера",
+    zh: "仓库中尚无此集群的快照",
+  },
+  "backup-snapshot-interval": {
+    ru: "лидер сохраняет его раз в backup.interval.",
+    zh: "领导者每隔 backup.interval 保存一次。",
+  },
+  "backup-snapshot-directory": {
+    ru: "лидер сохраняет его раз в backup.interval. Если это повторяется, проверьте, что все узлы монтируют один каталог.",
+    zh: "领导者每隔 backup.interval 保存一次。若持续如此，请确认所有节点挂载了同一目录。",
+  },
+  "backup-started-over": {
+    ru: "Это новейшая копия, но до неё том мог быть создан заново. Для прежних данных укажите --force и --backup: {text}",
+    zh: "这是最新备份，但卷在此之前可能已重建。如需更早的数据，请使用 --force 和 --backup：{text}",
+  },
+  "backup-earlier-volume": {
+    ru: "Это имя раньше носил другой том. Для его данных укажите --force и --backup: {text}",
+    zh: "之前有卷使用过此名称。如需其数据，请使用 --force 和 --backup：{text}",
+  },
+  "backup-other-volume": {
+    ru: "У тома нет своей копии, поэтому это копия другого тома с тем же именем ({text}).",
+    zh: "此卷没有自己的备份，这是另一个同名卷的备份（{text}）。",
+  },
+  "backup-absent": { ru: "в репозитории нет копии тома", zh: "仓库中没有此卷的备份" },
+  "backup-no-data": { ru: "на {node} нет данных тома", zh: "{node} 上没有此卷的数据" },
+  "backup-no-restic": {
+    ru: "restic нет в PATH агента: установите его командой «{command}» или из conda-forge",
+    zh: "代理的 PATH 中没有 restic：请用“{command}”或从 conda-forge 安装",
+  },
+  "tasks-not-stopped": { ru: "задачи не остановились", zh: "任务未停止" },
+  "volume-used-by": { ru: "том используется контейнером {name}", zh: "容器 {name} 正在使用此卷" },
+  "stop-it-first": { ru: "сначала остановите его", zh: "请先停止它" },
+  "move-skipped": { ru: "без переноса {names}: {reason}", zh: "不迁移 {names}：{reason}" },
+  "move-no-data": { ru: "его нет на узле", zh: "节点上没有它" },
+  "move-silent": { ru: "{node} не отвечает", zh: "{node} 没有响应" },
+  "move-stalled": { ru: "на {node} нет прогресса уже {n} мин", zh: "{node} 已有 {n} 分钟没有进展" },
+  "move-node-removed": { ru: "узел удалён", zh: "节点已被移除" },
+  "move-volume-changed": {
+    ru: "за это время том удалили или привязали заново",
+    zh: "卷在此期间已被删除或接管",
+  },
+  "move-service-changed": {
+    ru: "за это время сервис начал использовать другой том",
+    zh: "服务在此期间开始使用另一个卷",
+  },
+  "move-volume-used": {
+    ru: "за это время том использовала задача",
+    zh: "有任务在此期间使用了此卷",
+  },
+  "move-volume-written": { ru: "в том пишет другая программа", zh: "另一个程序正在写入此卷" },
+  "move-copy-differs": { ru: "копия отличается от оригинала", zh: "副本与原始数据不一致" },
+  "import-empty": {
+    ru: "в архиве нет файлов, поэтому том теперь пуст",
+    zh: "归档中没有文件，因此卷现在为空",
   },
   "fix-add-node": {
     ru: "Добавьте узел: в кластере нет ни одного подходящего",

@@ -14,6 +14,11 @@ export const KV_MESSAGES = {
   },
   folder: { en: "Folder", ru: "Папка", zh: "文件夹" },
   newKey: { en: "New key", ru: "Новый ключ", zh: "新键" },
+  folderIsReadOnly: {
+    en: "This folder is read-only for your token, except for names with their own rule",
+    ru: "Эта папка доступна вашему токену только для чтения, кроме имён с отдельным правилом",
+    zh: "此文件夹对你的令牌只读，另有规则的名称除外",
+  },
   newKeyHint: {
     en: "name, or name/ for a folder",
     ru: "имя, или имя/ для папки",

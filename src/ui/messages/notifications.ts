@@ -53,6 +53,11 @@ export const NOTIFICATION_MESSAGES = {
     zh: "它将不再收到消息，其 URL 和密钥将被删除。",
   },
   silences: { en: "Silences", ru: "Паузы уведомлений", zh: "静默" },
+  silenceUnmatched: {
+    en: "Nothing matches {name} now. If it is mistyped, end this silence.",
+    ru: "Сейчас ничто не соответствует {name}. Если это опечатка, завершите паузу.",
+    zh: "当前没有与 {name} 匹配的对象。如果输入有误，请结束此静默。",
+  },
   noSilences: {
     en: "Nothing is silenced. A silence holds back messages during planned work.",
     ru: "Пауз нет. Пауза задерживает сообщения на время плановых работ.",

@@ -82,6 +82,11 @@ export const WORK_MESSAGES = {
     ru: "Соединение с задачей потеряно.",
     zh: "与任务的连接已断开。",
   },
+  terminalNeedsWrite: {
+    en: "A terminal needs a token with write access.",
+    ru: "Для терминала нужен токен с правом записи.",
+    zh: "终端需要具有写权限的令牌。",
+  },
   terminalNoTask: {
     en: "A terminal needs a running task, and this service has none.",
     ru: "Для терминала нужна работающая задача, а у этого сервиса таких нет.",

@@ -299,6 +299,31 @@ describe("the workload summary", () => {
     assert.equal(swarm.names("Job").length, 2);
   });
 
+  it("reports failed Jobs that were deleted at once until a run succeeds", async () => {
+    let outcome: "failed" | "complete" = "failed";
+    await using swarm = await KubeSwarm.start({ behaviour: { ends: () => outcome } });
+    const expiring = buildJob("app:1", { ttlSecondsAfterFinished: 0 });
+    const schedule = "* * * * *";
+    swarm.apply("CronJob", "ttl", { spec: { schedule, jobTemplate: expiring } });
+    swarm.apply("CronJob", "limit", {
+      spec: { schedule, jobTemplate: buildJob("app:1"), failedJobsHistoryLimit: 0 },
+    });
+    const runAll = async (): Promise<readonly string[]> => {
+      swarm.clock.advanceTo(swarm.clock.wall() + 60_000);
+      swarm.apply("Job", "once", expiring);
+      await swarm.run(3_000);
+      return summarize(swarm).problems.map(getProblemId).sort();
+    };
+    assert.deepEqual(await runAll(), [
+      "CronJob/default/limit/failing",
+      "CronJob/default/ttl/failing",
+      "service/once/failing",
+    ]);
+    assert.deepEqual(swarm.names("Job"), []);
+    outcome = "complete";
+    assert.deepEqual(await runAll(), []);
+  });
+
   it("reports an Ingress until its backend exists", async () => {
     await using swarm = await KubeSwarm.start();
     const defaultBackend = { service: { name: "web", port: { number: 80 } } };

@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
-import { realClock } from "../../../src/lib/platform/index.ts";
+import { realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
 import type { ClusterOverview } from "../../../src/model/index.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
-import { readClusterOverview } from "../../../src/server/overview.ts";
+import { MAX_PROBLEM_EFFECTS } from "../../../src/server/limits.ts";
+import { listSightings } from "../../../src/server/notify/sightings.ts";
+import type { OrchestratorService } from "../../../src/server/orchestrator-service.ts";
+import { listClusterProblems, readClusterOverview } from "../../../src/server/overview.ts";
 import { ProblemStartTracker } from "../../../src/server/problem-starts.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import { until } from "../../support/until.ts";
@@ -70,5 +73,58 @@ describe("the overview of a cluster without the orchestrator", () => {
         ["disk-low", "s2", "critical"],
       ],
     );
+  });
+});
+
+describe("the notifier's view of the cluster", () => {
+  it("has every effect of a problem, so that none counts as resolved", async () => {
+    const cause = {
+      Code: "node-down",
+      Severity: "critical",
+      Service: "",
+      Node: "n1",
+      Message: "",
+      Count: 1,
+    };
+    const effects = Array.from({ length: MAX_PROBLEM_EFFECTS + 1 }, (_, at) => ({
+      ...cause,
+      Code: "replicas-missing",
+      Service: `web${at}`,
+      CausedBy: "node/n1/node-down",
+    }));
+    const context = {
+      platform: { clock: realClock },
+      problemStarts: new ProblemStartTracker(),
+      quota: { getStatus: () => ({ level: "ok" }) },
+      raft: {
+        status: () => ({ configuration: { servers: [] }, leader: { address: "s1" } }),
+        listLowDisks: () => [],
+      },
+      members: { servers: () => [] },
+      state: new StateStore({ pause: async () => undefined }),
+    } as unknown as ServerContext;
+    const orchestrator = {
+      summarize: async () => ({ nodes: [], problems: [cause, ...effects] }),
+    } as unknown as OrchestratorService;
+    const problems = await listClusterProblems(context, orchestrator);
+    const sightings = await new TimeSlicer(realClock).drive(listSightings(problems));
+    assert.equal(sightings.filter(({ isActive }) => !isActive).length, effects.length);
+  });
+
+  it("tells a mistyped silence from one for a healthy node", async () => {
+    await using cluster = await TestCluster.start(1);
+    const { leader } = cluster;
+    await until(
+      "the server is a node",
+      async () => (await readOverview(leader)).Totals.Nodes === 1,
+    );
+    const isUnmatched = async (match: string) => {
+      const request = { match, durationMs: 60_000, comment: "", options: WRITE };
+      return (await leader.backend.call("Notify.SetSilence", request)).Unmatched === true;
+    };
+    for (const match of ["all", "s1", "node/s1/node-down", "cluster/no-leader"])
+      assert.equal(await isUnmatched(match), false, match);
+    for (const match of ["s2", "S1", "node/s1/down", "service/s1", "s1/node-down"])
+      assert.equal(await isUnmatched(match), true, match);
   });
 });

@@ -37,6 +37,15 @@ describe("explanations", () => {
     );
   });
 
+  it("are recognized in the messages about routes and transfers", () => {
+    for (const text of [
+      "the path /a.* is a regular expression; use a prefix, or PREFIX(/|$)(.*)",
+      "a.io: Waiting, because namespace b has used its share of the CA's orders for three hours",
+      "not moving a, b: the node does not have it",
+    ])
+      assert.doesNotMatch(formatExplanation("ru", recognizeExplanation(text)), /[a-z]{3}/);
+  });
+
   it("are recognized in the stored messages of the scheduler and the autoscaler", () => {
     const translate = (text: string): string => formatExplanation("zh", recognizeExplanation(text));
     assert.equal(

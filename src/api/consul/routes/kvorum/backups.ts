@@ -1,9 +1,10 @@
 import { KvorumError } from "../../../../lib/util/errors.ts";
-import type { WriteOptions } from "../../../../model/index.ts";
+import { type WriteOptions, withExplanations } from "../../../../model/index.ts";
 import {
   type ControlRequest,
   listVolumeBackups,
   unwrapControlResult,
+  type VolumeBackupStatus,
 } from "../../../../model/workload/index.ts";
 import type { BackupStore } from "../../interfaces.ts";
 import { respondWithList } from "../../list-response.ts";
@@ -116,7 +117,10 @@ async function listStatuses(call: HttpApiRequest, context: RouteContext): Promis
   const target = call.query.get("volume");
   const result = await context.backend.call("Backup.Status", { target, options });
   const rows = { value: unwrapControlResult(result), more: result.more };
-  return respondWithList(context, rows, { writeRow: (status) => JSON.stringify(status) }, []);
+  // Only the page of one volume shows an outcome, and recognizing thousands would be slow.
+  const writeRow = ({ outcome, ...status }: VolumeBackupStatus): string =>
+    JSON.stringify({ ...status, outcome: outcome && target ? withExplanations(outcome) : outcome });
+  return respondWithList(context, rows, { writeRow }, []);
 }
 
 async function requestJob(

@@ -100,7 +100,7 @@ export const notificationRoutes: readonly Route[] = [
     description: "Hold back the notifications of some problems for a time",
     parameters: SILENCE,
     body: createJsonBodyRule("Duration, Comment"),
-    responses: { 200: "`Match`, `Until` and `Comment`" },
+    responses: { 200: "`Match`, `Until`, `Comment`, and `Unmatched` if nothing has that name" },
     handle(call, context) {
       const { Duration, Comment = "" } = parseFields(call, SILENCE_FIELDS);
       return forward(call, context, "Notify.SetSilence", {

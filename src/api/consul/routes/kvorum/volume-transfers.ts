@@ -3,7 +3,7 @@ import { sleepUnlessAborted, TimeSlicer } from "../../../../lib/platform/index.t
 import { assert, crashOnBug } from "../../../../lib/util/assert.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../../../lib/util/errors.ts";
 import { waitForAbort } from "../../../../lib/util/wait-for-abort.ts";
-import type { WriteOptions } from "../../../../model/index.ts";
+import { type WriteOptions, withExplanations } from "../../../../model/index.ts";
 import type {
   StartedTransfers,
   TransferRequest,
@@ -42,7 +42,11 @@ export const volumeTransferRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: STARTED, 409: REFUSED },
     handle: async (call, context) =>
-      jsonResponse(JSON.stringify(await start(call, context, { kind: "drain", node: call.name }))),
+      jsonResponse(
+        JSON.stringify(
+          withExplanations(await start(call, context, { kind: "drain", node: call.name })),
+        ),
+      ),
   },
   {
     method: "POST",
@@ -99,7 +103,7 @@ export const volumeTransferRoutes: readonly Route[] = [
     async handle(call, context) {
       const request = { volume: call.name, options: parseWriteOptions(call, context) };
       const { endpoint: _, ...status } = await context.backend.call("Transfer.Get", request);
-      return jsonResponse(JSON.stringify(status));
+      return jsonResponse(JSON.stringify(withExplanations(status)));
     },
   },
   {

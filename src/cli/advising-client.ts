@@ -13,6 +13,8 @@ const NO_TOKEN_ADVICE =
 
 /** A client that tells the terminal what the user could do about its last request. */
 export class AdvisingClient extends Client {
+  /** Whether the last response came from an agent whose ACLs deny by default or hid results. */
+  mayHideResults = false;
   readonly #terminal: Terminal;
 
   constructor(options: ClientOptions, terminal: Terminal) {
@@ -31,6 +33,7 @@ export class AdvisingClient extends Client {
       const isRestricted =
         getMissingPermission(headers) !== "" ||
         headers["x-consul-results-filtered-by-acls"] === "true";
+      this.mayHideResults = isRestricted || headers["x-consul-default-acl-policy"] === "deny";
       this.#terminal.advise?.(isRestricted && !this.options.token ? NO_TOKEN_ADVICE : undefined);
       return response;
     } catch (error) {

@@ -93,6 +93,10 @@ export const eventsCommand: Command = {
         const { body } = await client.ask("GET", JOURNAL_PATH, { query });
         const events = JSON.parse(body.toString("utf8")) as readonly ClusterEvent[];
         if (events.length === 0) await explainEmptyList(client, terminal);
+        if (events.length === 0 && query.service !== undefined)
+          terminal.error(
+            `No recent events for service ${query.service}. Run "kvorum service ls" to check the name.`,
+          );
         for (const event of events) print(event);
         return 0;
       },

@@ -1,9 +1,11 @@
 import type { Client } from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { isJsonObject } from "../lib/util/json.ts";
+import { AdvisingClient } from "./advising-client.ts";
 import type { Terminal } from "./command.ts";
 
 const TIMEOUT_MS = 2_000;
+const HINT = "ACLs may hide the results. Set KVORUM_HTTP_TOKEN to a token that can read them.";
 
 /**
  * Says on standard error that ACLs may be why a list is empty, if the token has a partial view. The
@@ -14,12 +16,28 @@ export async function explainEmptyList(client: Client, terminal: Terminal): Prom
     const overview = await client.json("GET", "/v1/internal/ui/overview", {
       timeoutMs: TIMEOUT_MS,
     });
-    if (isJsonObject(overview) && overview["Partial"] === true)
-      terminal.error(
-        "ACLs may hide the results. Set KVORUM_HTTP_TOKEN to a token that can read them.",
-      );
+    if (isJsonObject(overview) && overview["Partial"] === true) terminal.error(HINT);
   } catch (error) {
     // The hint is optional, and Consul's agents do not have this route.
     if (!(error instanceof KvorumError)) throw error;
+  }
+}
+
+/** Gives the same hint for an empty list of keys, if the token may not read the prefix itself. */
+export async function explainEmptyPrefix(
+  client: Client,
+  terminal: Terminal,
+  prefix: string,
+): Promise<void> {
+  if (!(client instanceof AdvisingClient && client.mayHideResults)) return;
+  try {
+    const { body } = await client.ask("POST", "/v1/internal/acl/authorize", {
+      body: JSON.stringify([{ Resource: "key", Segment: prefix, Access: "read" }]),
+      timeoutMs: TIMEOUT_MS,
+    });
+    if (JSON.parse(body.toString())?.[0]?.Allow === false) terminal.error(HINT);
+  } catch (error) {
+    // The hint is optional.
+    if (!(error instanceof KvorumError || error instanceof SyntaxError)) throw error;
   }
 }

@@ -3,6 +3,7 @@ import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
+import { explainEmptyPrefix } from "../hidden-by-acls.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import { printJson } from "./acl/format.ts";
 
@@ -46,17 +47,11 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
       { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         const kv = new KvClient(client);
-        if (flags.bool("keys")) {
-          const listed: string[] = [];
-          for await (const names of kv.streamKeys(key, flags.string("separator", "/")))
-            for (const name of names)
-              if (isJson) listed.push(name);
-              else terminal.print(name);
-          if (isJson) printJson(listed, terminal);
-          return 0;
-        }
-        if (flags.bool("recurse")) {
-          await printAll(kv.streamList(key), flags, terminal);
+        if (many) {
+          const count = flags.bool("keys")
+            ? await printKeys(kv.streamKeys(key, flags.string("separator", "/")), isJson, terminal)
+            : await printAll(kv.streamList(key), flags, terminal);
+          if (count === 0) await explainEmptyPrefix(client, terminal, key);
           return 0;
         }
         const { value: pair } = await kv.get(key);
@@ -73,20 +68,41 @@ function printOne(pair: KvPair, flags: FlagSet, terminal: Terminal): void {
   else printValue("", pair, flags, terminal);
 }
 
+/** Prints key names, and returns their number. */
+async function printKeys(
+  batches: AsyncIterable<readonly string[]>,
+  isJson: boolean,
+  terminal: Terminal,
+): Promise<number> {
+  const listed: string[] = [];
+  let count = 0;
+  for await (const names of batches) {
+    count += names.length;
+    for (const name of names)
+      if (isJson) listed.push(name);
+      else terminal.print(name);
+  }
+  if (isJson) printJson(listed, terminal);
+  return count;
+}
+
+/** Prints keys with their values, and returns their number. */
 async function printAll(
   batches: AsyncIterable<readonly KvPair[]>,
   flags: FlagSet,
   terminal: Terminal,
-): Promise<void> {
+): Promise<number> {
   let count = 0;
   for await (const pairs of batches)
     for (const pair of pairs) {
       if (!flags.bool("detailed")) printValue(`${pair.key}:`, pair, flags, terminal);
       else {
-        if (count++ > 0) terminal.print("");
+        if (count > 0) terminal.print("");
         printDetails(pair, flags, terminal);
       }
+      count += 1;
     }
+  return count;
 }
 
 /** Writes the value as raw bytes, because it may be binary. */

@@ -106,3 +106,18 @@ describe("events", () => {
     assert.match(err, /^ACLs may hide the results/);
   });
 });
+
+describe("kv get", () => {
+  it("explains an empty list only if the token may not read the prefix", async () => {
+    const headers = { "X-Consul-Default-Acl-Policy": "deny" };
+    const empty = { request: "GET /v1/kv/app?keys=&separator=%2F", status: 404, headers };
+    for (const Allow of [true, false]) {
+      const check = {
+        request: "POST /v1/internal/acl/authorize",
+        answer: JSON.stringify([{ Allow }]),
+      };
+      const { code, err } = await run(["kv", "get", "-keys", "app"], empty, check);
+      assert.deepEqual([code, err.startsWith("ACLs may hide")], [0, !Allow]);
+    }
+  });
+});

@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useMutation } from "./api.ts";
 import { ErrorMessage } from "./components.tsx";
+import { useCanWrite } from "./permissions.tsx";
 import { t } from "./text.ts";
 
 /** A modal dialog that is open for as long as it is rendered. Escape calls `onClose`. */
@@ -48,9 +49,10 @@ interface ActionProps {
   readonly children: ComponentChildren;
 }
 
-/** A button that asks for input or confirmation before it performs an action. */
+/** A button that asks for input or confirmation before an action. Read-only tokens get none. */
 export function ActionButton(props: ActionProps) {
   const [isOpen, setOpen] = useState(false);
+  if (!useCanWrite()) return null;
   return (
     <>
       <button type="button" class={props.tone} onClick={() => setOpen(true)}>

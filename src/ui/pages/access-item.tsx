@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { sendJson, setToken, useMutation } from "../api.ts";
 import { Breadcrumbs, ErrorMessage, LoadingBoundary, PageTitle } from "../components.tsx";
 import { useLiveQuery } from "../live.ts";
+import { IfWritable } from "../permissions.tsx";
 import { buildHref, navigate } from "../router.ts";
 import { t } from "../text.ts";
 import {
@@ -137,13 +138,17 @@ function Form({ area, isNew, item, policies, roles }: FormProps) {
       ) : null}
       <ErrorMessage text={error} />
       <p class="line">
-        <button type="submit" class="main">
-          {t("save")}
-        </button>
-        {isNew || isBuiltIn ? null : (
-          <button type="button" onClick={remove}>
-            {t("delete")}
+        <IfWritable rule={["acl"]}>
+          <button type="submit" class="main">
+            {t("save")}
           </button>
+        </IfWritable>
+        {isNew || isBuiltIn ? null : (
+          <IfWritable rule={["acl"]}>
+            <button type="button" onClick={remove}>
+              {t("delete")}
+            </button>
+          </IfWritable>
         )}
       </p>
     </form>

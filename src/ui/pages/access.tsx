@@ -1,6 +1,7 @@
 import { FilterInput, LoadingBoundary, PageTitle, Tabs } from "../components.tsx";
 import { type RowFormat, Rows } from "../list.tsx";
 import { useLiveQuery } from "../live.ts";
+import { IfWritable } from "../permissions.tsx";
 import { buildHref, useQueryParam } from "../router.ts";
 import { matchesFilter } from "../rules.ts";
 import { t } from "../text.ts";
@@ -53,9 +54,11 @@ export function AclResourceList({ area }: { readonly area: AclSection }) {
       <PageTitle
         count={live.value?.length}
         actions={
-          <a class="button main" href={buildHref("acls", area, "create")}>
-            {t("create")}
-          </a>
+          <IfWritable rule={["acl"]}>
+            <a class="button main" href={buildHref("acls", area, "create")}>
+              {t("create")}
+            </a>
+          </IfWritable>
         }
       >
         {t(area)}

@@ -8,6 +8,7 @@ import {
   Table,
 } from "../components.tsx";
 import { useLiveQuery } from "../live.ts";
+import { IfWritable } from "../permissions.tsx";
 import { buildHref } from "../router.ts";
 import { formatBytes, formatElapsed, formatNumber, type MessageKey, t } from "../text.ts";
 
@@ -168,9 +169,11 @@ function Servers({ servers }: { readonly servers: readonly Server[] }) {
               <td>{newest === LastIndex ? "–" : t("entries", { n: newest - LastIndex })}</td>
               <td>
                 {Role === "leader" || !Voter ? null : (
-                  <button type="button" onClick={() => transferLeadership(server)}>
-                    {t("letLead")}
-                  </button>
+                  <IfWritable>
+                    <button type="button" onClick={() => transferLeadership(server)}>
+                      {t("letLead")}
+                    </button>
+                  </IfWritable>
                 )}
               </td>
             </tr>
@@ -276,9 +279,11 @@ function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicio
               <td>{t(Tags["role"] === "consul" ? "server" : "client")}</td>
               <td>
                 {word === "failed" ? (
-                  <button type="button" onClick={() => forceLeave(Name)}>
-                    {t("forget")}
-                  </button>
+                  <IfWritable>
+                    <button type="button" onClick={() => forceLeave(Name)}>
+                      {t("forget")}
+                    </button>
+                  </IfWritable>
                 ) : null}
               </td>
             </tr>

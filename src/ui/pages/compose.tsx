@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { ResponseError, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, PageTitle } from "../components.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
+import { IfWritable } from "../permissions.tsx";
 import { useQueryParam } from "../router.ts";
 import { t } from "../text.ts";
 import { buildApplicationHref } from "./application/identity.ts";
@@ -174,9 +175,11 @@ function ResultView({ result, isBusy, onDeploy, onSelectLine }: ResultProps) {
         </a>
       ) : null}
       {state === "invalid" || isDeployed ? null : hasChanges ? (
-        <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
-          {t("composeDeploy")}
-        </button>
+        <IfWritable>
+          <button type="button" class="main" disabled={isBusy} onClick={onDeploy}>
+            {t("composeDeploy")}
+          </button>
+        </IfWritable>
       ) : (
         <p>{t("composeUpToDate")}</p>
       )}

@@ -5,6 +5,7 @@ import { DiffView } from "../editor/diff-view.tsx";
 import { CodeEditor, detectLanguage } from "../editor/editor.tsx";
 import { type JournalEvent, useJournalHistory } from "../journal.ts";
 import { useLiveQuery } from "../live.ts";
+import { IfWritable } from "../permissions.tsx";
 import { buildHref, navigate } from "../router.ts";
 import { decodeBase64, decodeTextValue } from "../rules.ts";
 import { formatBytes, formatTime, t } from "../text.ts";
@@ -111,37 +112,39 @@ function Value({ entry }: { readonly entry: Entry }) {
         />
       )}
       <ErrorMessage text={error} />
-      <p class="line">
-        {draft === undefined ? null : (
-          <button type="button" class="main" disabled={draft.text === text} onClick={save}>
-            {t("save")}
-          </button>
-        )}
-        {draft === undefined ? null : (
-          <button type="button" onClick={() => setDraft(undefined)}>
-            {t("cancel")}
-          </button>
-        )}
-        {text === undefined || draft !== undefined ? null : (
-          <button
-            type="button"
-            class="main"
-            onClick={() => setDraft({ text, index: entry.ModifyIndex })}
-          >
-            {t("edit")}
-          </button>
-        )}
-        {before === undefined || draft !== undefined ? null : (
-          <button type="button" onClick={() => undo(before)}>
-            {t("undo")}
-          </button>
-        )}
-        {draft === undefined ? (
-          <button type="button" onClick={() => run(() => remove(entry))}>
-            {t("delete")}
-          </button>
-        ) : null}
-      </p>
+      <IfWritable rule={["key", entry.Key]}>
+        <p class="line">
+          {draft === undefined ? null : (
+            <button type="button" class="main" disabled={draft.text === text} onClick={save}>
+              {t("save")}
+            </button>
+          )}
+          {draft === undefined ? null : (
+            <button type="button" onClick={() => setDraft(undefined)}>
+              {t("cancel")}
+            </button>
+          )}
+          {text === undefined || draft !== undefined ? null : (
+            <button
+              type="button"
+              class="main"
+              onClick={() => setDraft({ text, index: entry.ModifyIndex })}
+            >
+              {t("edit")}
+            </button>
+          )}
+          {before === undefined || draft !== undefined ? null : (
+            <button type="button" onClick={() => undo(before)}>
+              {t("undo")}
+            </button>
+          )}
+          {draft === undefined ? (
+            <button type="button" onClick={() => run(() => remove(entry))}>
+              {t("delete")}
+            </button>
+          ) : null}
+        </p>
+      </IfWritable>
       <PropertyList
         of={[
           [t("size"), formatBytes(decodeBase64(entry.Value ?? "").length)],
@@ -232,9 +235,11 @@ function Versions({
           </summary>
           <Change event={event} />
           {event.ValueBefore === undefined ? null : (
-            <button type="button" onClick={() => restore(event.ValueBefore ?? "")}>
-              {t("bringBack")}
-            </button>
+            <IfWritable rule={["key", name]}>
+              <button type="button" onClick={() => restore(event.ValueBefore ?? "")}>
+                {t("bringBack")}
+              </button>
+            </IfWritable>
           )}
         </details>
       ))}

@@ -2,6 +2,7 @@ import { fetchJson, useMutation } from "../api.ts";
 import { Breadcrumbs, ErrorMessage } from "../components.tsx";
 import { Icon } from "../icons.tsx";
 import { type ListDefinition, ListPage } from "../list.tsx";
+import { useCanWrite } from "../permissions.tsx";
 import { buildHref, navigate, useQueryParam } from "../router.ts";
 import { t } from "../text.ts";
 
@@ -80,6 +81,7 @@ export function KeyBreadcrumbs({ of }: { readonly of: string }) {
 /** Form for creating a key. It never overwrites an existing one. */
 function NewKey({ folder }: { readonly folder: string }) {
   const [run, error] = useMutation();
+  const canWrite = useCanWrite(["key", folder]);
   const create = (form: HTMLFormElement): void =>
     run(async () => {
       const fields = new FormData(form);
@@ -90,7 +92,7 @@ function NewKey({ folder }: { readonly folder: string }) {
       navigate(key.endsWith("/") ? buildKeyHref(key) : buildKeyHref(key, "edit"));
       return undefined;
     });
-  return (
+  const form = (
     <form
       class="fields apart"
       onSubmit={(event) => {
@@ -109,5 +111,13 @@ function NewKey({ folder }: { readonly folder: string }) {
       <button type="submit">{t("create")}</button>
       <ErrorMessage text={error} />
     </form>
+  );
+  if (canWrite !== false) return canWrite ? form : null;
+  // A rule for a longer prefix may still allow some names.
+  return (
+    <details>
+      <summary>{t("folderIsReadOnly")}</summary>
+      {form}
+    </details>
   );
 }

@@ -12,6 +12,7 @@ import {
 import { ConditionBadge } from "../condition.tsx";
 import { type ListDefinition, ListPage, ListSection, type RowFormat, Rows } from "../list.tsx";
 import { useLiveQuery } from "../live.ts";
+import { IfWritable } from "../permissions.tsx";
 import { buildHref } from "../router.ts";
 import {
   type CatalogNode,
@@ -248,14 +249,18 @@ function AvailabilityActions({
     <div class="actions line">
       <span>{t(isDown ? "nodeIsDown" : AVAILABILITY[Spec.Availability])}</span>
       {Spec.Availability === "active" ? null : (
-        <button type="button" onClick={() => set("active")}>
-          {t("activate")}
-        </button>
+        <IfWritable>
+          <button type="button" onClick={() => set("active")}>
+            {t("activate")}
+          </button>
+        </IfWritable>
       )}
       {Spec.Availability === "active" ? (
-        <button type="button" onClick={() => set("pause")}>
-          {t("pauseNode")}
-        </button>
+        <IfWritable>
+          <button type="button" onClick={() => set("pause")}>
+            {t("pauseNode")}
+          </button>
+        </IfWritable>
       ) : null}
       <DrainAction node={node} />
       <ErrorMessage text={error} />
@@ -280,9 +285,11 @@ function Sessions({ sessions }: { readonly sessions: readonly Session[] }) {
           <li key={session.ID}>
             <span title={session.ID}>{describeSession(session)}</span>
             {session.TTL === "" ? "" : `, TTL ${session.TTL}`}, {session.Behavior}{" "}
-            <button type="button" onClick={() => end(session)}>
-              {t("endSession")}
-            </button>
+            <IfWritable rule={["session", session.Node]}>
+              <button type="button" onClick={() => end(session)}>
+                {t("endSession")}
+              </button>
+            </IfWritable>
           </li>
         ))}
       </ul>

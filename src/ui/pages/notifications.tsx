@@ -16,6 +16,7 @@ import {
 } from "../components.tsx";
 import { ActionButton } from "../dialog.tsx";
 import { useLiveQuery } from "../live.ts";
+import { IfWritable } from "../permissions.tsx";
 import { buildHref } from "../router.ts";
 import { formatTime, t } from "../text.ts";
 
@@ -40,7 +41,7 @@ export function NotificationsPage() {
         {({ Receivers, Silences }) => (
           <>
             <ReceiverTable receivers={Receivers} />
-            <Section title={t("silences")} controls={<AddSilenceButton />}>
+            <Section title={t("silences")} controls={<AddSilenceButton silences={Silences} />}>
               <SilenceTable silences={Silences} />
             </Section>
           </>
@@ -86,9 +87,11 @@ function ReceiverTable({ receivers }: { readonly receivers: readonly ReceiverSta
               )}
             </td>
             <td>
-              <button type="button" onClick={() => run(() => test(name))}>
-                {t("sendTest")}
-              </button>
+              <IfWritable>
+                <button type="button" onClick={() => run(() => test(name))}>
+                  {t("sendTest")}
+                </button>
+              </IfWritable>
               <ActionButton
                 label={t("remove")}
                 title={t("confirmAction", { action: t("remove"), name })}
@@ -190,9 +193,11 @@ function SilenceTable({ silences }: { readonly silences: readonly SilenceStatus[
             <td>{formatTime(Until)}</td>
             <td class="reason">{Comment}</td>
             <td>
-              <button type="button" onClick={() => run(() => end(Match))}>
-                {t("endSilence")}
-              </button>
+              <IfWritable>
+                <button type="button" onClick={() => run(() => end(Match))}>
+                  {t("endSilence")}
+                </button>
+              </IfWritable>
             </td>
           </tr>
         ))}
@@ -202,26 +207,34 @@ function SilenceTable({ silences }: { readonly silences: readonly SilenceStatus[
   );
 }
 
-function AddSilenceButton() {
-  const save = (getField: (name: string) => string): Promise<unknown> =>
-    sendJson("PUT", buildPath("silence", getField("Match")), {
+function AddSilenceButton({ silences }: { readonly silences: readonly SilenceStatus[] }) {
+  const [added, setAdded] = useState<SilenceStatus>();
+  const save = async (getField: (name: string) => string): Promise<void> => {
+    const silence = await sendJson<SilenceStatus>("PUT", buildPath("silence", getField("Match")), {
       Duration: getField("Duration"),
       Comment: getField("Comment"),
     });
+    setAdded(silence);
+  };
   return (
-    <ActionButton label={t("addSilence")} title={t("addSilence")} onSubmit={save}>
-      <label>
-        {t("silenceMatch")}
-        <input name="Match" required />
-      </label>
-      <label>
-        {t("silenceDuration")}
-        <input name="Duration" required defaultValue="2h" />
-      </label>
-      <label>
-        {t("description")}
-        <input name="Comment" />
-      </label>
-    </ActionButton>
+    <>
+      {added?.Unmatched && silences.some(({ Match }) => Match === added.Match) ? (
+        <small role="alert">{t("silenceUnmatched", { name: added.Match })}</small>
+      ) : null}
+      <ActionButton label={t("addSilence")} title={t("addSilence")} onSubmit={save}>
+        <label>
+          {t("silenceMatch")}
+          <input name="Match" required />
+        </label>
+        <label>
+          {t("silenceDuration")}
+          <input name="Duration" required defaultValue="2h" />
+        </label>
+        <label>
+          {t("description")}
+          <input name="Comment" />
+        </label>
+      </ActionButton>
+    </>
   );
 }

@@ -4,6 +4,7 @@ import { StatusBadge } from "../components.tsx";
 import { ConditionBadge } from "../condition.tsx";
 import { Icon } from "../icons.tsx";
 import { type ListDefinition, ListPage } from "../list.tsx";
+import { IfWritable } from "../permissions.tsx";
 import { ReplicaCount } from "../replica-count.tsx";
 import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
 import { formatTags, type HealthStatus } from "../rules.ts";
@@ -66,9 +67,11 @@ export function ServicesPage() {
 
 export function DeployLink() {
   return (
-    <a class="button main" href={buildHref("compose")}>
-      <Icon name="plus" /> {t("composeTab")}
-    </a>
+    <IfWritable>
+      <a class="button main" href={buildHref("compose")}>
+        <Icon name="plus" /> {t("composeTab")}
+      </a>
+    </IfWritable>
   );
 }
 

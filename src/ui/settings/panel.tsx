@@ -6,6 +6,7 @@ import { fetchJson, useMutation } from "../api.ts";
 import { ErrorMessage, LoadingBoundary } from "../components.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
 import { useLiveQuery } from "../live.ts";
+import { IfWritable } from "../permissions.tsx";
 import { t } from "../text.ts";
 import { DraftEditor } from "./draft.tsx";
 import { hasPlaceholder, SecretMask } from "./secret-mask.ts";
@@ -67,9 +68,11 @@ export function SettingsPanel({ services, children }: SettingsPanelProps) {
         <>
           <p class="line">
             {current.some(({ spec }) => isEditable(spec)) ? (
-              <button type="button" class="main" onClick={startEditing}>
-                {t("edit")}
-              </button>
+              <IfWritable>
+                <button type="button" class="main" onClick={startEditing}>
+                  {t("edit")}
+                </button>
+              </IfWritable>
             ) : (
               t("editWithKubectl")
             )}

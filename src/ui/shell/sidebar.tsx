@@ -19,7 +19,7 @@ interface MenuEntry {
 }
 
 /** The pages of workloads that the token of a Kubernetes namespace can use. */
-const TENANT_PATHS = ["volumes", "routes", "secrets", "configs", "kubernetes"];
+const TENANT_PATHS = ["applications", "volumes", "routes", "secrets", "configs", "kubernetes"];
 
 const MENU: readonly (readonly MenuEntry[])[] = [
   [

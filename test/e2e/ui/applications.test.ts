@@ -131,9 +131,12 @@ describe("applications in the web UI", { timeout: 600_000 }, () => {
     );
     const page = await logIn(t, "applications/stack/mail/summary", SecretID);
     if (page === undefined) return;
-    await click(page, "Remove");
-    await click(page.getByRole("dialog"), "Remove");
-    await page.getByRole("alert").getByText("Permission denied").waitFor();
+    await page.getByRole("link", { name: /mail_smtp/ }).waitFor();
+    assert.equal(await page.getByRole("button", { name: /Remove|Restart|Stop/ }).count(), 0);
+    await assert.rejects(
+      agent.call("DELETE", "workload/application/stack/mail", undefined, SecretID),
+      /403/,
+    );
     assert.deepEqual(await listObjects("stack/mail"), ["mail_smtp"]);
     await assert.rejects(agent.call("GET", "internal/ui/list/applications"), /403/);
     await call("DELETE", "workload/application/stack/mail");
@@ -170,7 +173,30 @@ describe("applications in the web UI", { timeout: 600_000 }, () => {
     await page.getByRole("link", { name: /Running wiki/ }).click();
     await page.getByRole("link", { name: /Running .*pages/ }).waitFor();
     assert.deepEqual(await listObjects("helm/team/wiki"), ["pages", "sh.helm.release.v1.wiki.v1"]);
-    await confirm(page, "Restart");
+
+    const [reader, writer] = await Promise.all(
+      ["read", "write"].map(async (Name) => {
+        await call("PUT", "acl/policy", {
+          Name,
+          Rules: `kubernetes_namespace "team" { policy = "${Name}" }`,
+        });
+        return JSON.parse(await call("PUT", "acl/token", { Policies: [{ Name }] })).SecretID;
+      }),
+    );
+    const read = (path: string) => agent.call("GET", path, undefined, reader);
+    assert.deepEqual(
+      (await read("internal/ui/list/applications")).match(/(?<="ID": ?")[^"]+/g)?.sort(),
+      ["helm/team/wiki", "namespace/team"],
+    );
+    assert.doesNotMatch(await read("workload/application/helm/team/wiki?objects"), /sh\.helm/);
+    for (const id of ["namespace/default", "compose/team"])
+      await assert.rejects(read(`workload/application/${id}`), /403/);
+    const tenantPage = (await logIn(t, "applications", writer)) ?? assert.fail("no browser");
+    await tenantPage.getByRole("link", { name: /Running wiki/ }).click();
+    await tenantPage.getByRole("row", { name: /pages Deployment Running/ }).waitFor();
+    await assertAccessible(tenantPage);
+    await confirm(tenantPage, "Restart");
+
     await confirm(page, "Remove");
     assert.equal(await run(HELM, "list -q -n team"), "");
 

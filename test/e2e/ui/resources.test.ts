@@ -139,8 +139,8 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
       await click(page, "Remove");
       await page.getByRole("dialog", { name: `Remove the ${type} blue?` }).waitFor();
       await click(page, "Remove");
-      await waitForAudit("POST", `/v1/engine/${type}s/create`);
-      await waitForAudit("DELETE", id);
+      await waitForAudit("POST", `/v1/engine/${type}s/create`, '"object":"blue"');
+      await waitForAudit("DELETE", id, '"object":"blue"');
       await assert.rejects(send(server, `GET /v1/engine/${type}s/blue`), /404/);
     });
 
@@ -149,9 +149,10 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     const reader = await createToken("reader", 'operator = "read"');
     const page = await open(t, "secrets/kept", reader.SecretID);
     if (page === undefined) return;
-    await click(page, "Remove");
-    await click(page, "Remove");
-    await page.getByRole("alert").getByText("Permission denied").waitFor();
+    await Promise.all([page.waitForResponse(/acl\/authorize/), page.reload()]);
+    await assertAccessible(page);
+    assert.equal(await page.getByRole("button", { name: "Remove" }).count(), 0);
+    await server.api.request("DELETE", `/v1/engine/secrets/kept?token=${reader.SecretID}`);
     await waitForAudit("DELETE", "403", reader.AccessorID);
     await send(server, "GET /v1/engine/secrets/kept");
   });

@@ -1,13 +1,15 @@
-import { useRef } from "preact/hooks";
+import { useContext, useRef } from "preact/hooks";
 import type { ClusterProblem } from "../../../model/index.ts";
 import type { ApplicationDetails } from "../../../model/workload/index.ts";
 import { Breadcrumbs, LoadingBoundary, PageTitle, Tabs } from "../../components.tsx";
 import { ListSection } from "../../list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { LogViewer } from "../../logs/viewer.tsx";
+import { IfWritable, NamespaceContext } from "../../permissions.tsx";
 import { ReplicaCount } from "../../replica-count.tsx";
 import { buildHref } from "../../router.ts";
 import { SettingsEditor } from "../../settings/editor.tsx";
+import { SiteContext } from "../../site.ts";
 import { t } from "../../text.ts";
 import { useOverview } from "../overview/data.ts";
 import { ProblemList } from "../overview/problems.tsx";
@@ -18,6 +20,7 @@ import { ApplicationActions } from "./actions.tsx";
 import { buildApplicationPath, describeApplicationKind, parseApplicationId } from "./identity.ts";
 import { ApplicationBadge } from "./list.tsx";
 import { ObjectSection } from "./objects.tsx";
+import { WorkloadTable } from "./workloads.tsx";
 
 const POLL_INTERVAL_MS = 1_500;
 /** Logs and settings take a request for each service, so more services are not merged. */
@@ -47,8 +50,9 @@ export function ApplicationPage({ segments }: { readonly segments: readonly stri
   const lastKnown = useRef(live.value);
   lastKnown.current = live.value ?? lastKnown.current;
   const { current: known } = lastKnown;
+  const isTenant = useContext(SiteContext).value?.Tenant === true;
   return (
-    <>
+    <NamespaceContext.Provider value={parseApplicationId(id).namespace}>
       <Breadcrumbs of={[[t("applications"), buildHref("applications")]]} />
       <PageTitle actions={known && <ApplicationActions application={known} />}>
         {parseApplicationId(id).name || id}
@@ -61,15 +65,21 @@ export function ApplicationPage({ segments }: { readonly segments: readonly stri
               <span>{describeApplicationKind(id)}</span>
               <ReplicaCount running={application.Running} desired={application.Desired} />
             </p>
-            <Tabs
-              of={TABS.map(({ path, label }) => [`applications/${id}/${path}`, t(label)])}
-              at={`applications/${id}/${tab.path}`}
-            />
-            <tab.Content application={application} />
+            {isTenant ? (
+              <TenantSummary application={application} />
+            ) : (
+              <>
+                <Tabs
+                  of={TABS.map(({ path, label }) => [`applications/${id}/${path}`, t(label)])}
+                  at={`applications/${id}/${tab.path}`}
+                />
+                <tab.Content application={application} />
+              </>
+            )}
           </>
         )}
       </LoadingBoundary>
-    </>
+    </NamespaceContext.Provider>
   );
 }
 
@@ -83,6 +93,17 @@ function Summary({ application }: TabProps) {
         title={t("services")}
         href={buildHref("services")}
       />
+      <RouteTable routes={application.Routes} />
+      <ObjectSection id={application.ID} />
+    </>
+  );
+}
+
+/** Shows an application without the overview and the services, which need the `operator` rule. */
+function TenantSummary({ application }: TabProps) {
+  return (
+    <>
+      <WorkloadTable services={application.Services} />
       <RouteTable routes={application.Routes} />
       <ObjectSection id={application.ID} />
     </>
@@ -126,9 +147,11 @@ function Configuration({ application: { ID, Services } }: TabProps) {
     explainUnmergeable(Services.length) ?? (
       <SettingsEditor services={Services.map(({ Name }) => Name)}>
         {kind === "compose" ? (
-          <a class="button" href={`${buildHref("compose")}?${new URLSearchParams({ name })}`}>
-            {t("deployNewFile")}
-          </a>
+          <IfWritable>
+            <a class="button" href={`${buildHref("compose")}?${new URLSearchParams({ name })}`}>
+              {t("deployNewFile")}
+            </a>
+          </IfWritable>
         ) : null}
         {namespace === "" ? null : (
           <a href={`${buildHref("kubernetes")}?${new URLSearchParams({ namespace })}`}>

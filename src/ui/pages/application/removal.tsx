@@ -3,6 +3,7 @@ import type { ApplicationDetails } from "../../../model/workload/index.ts";
 import { fetchJson, ResponseError, sendJson, useMutation } from "../../api.ts";
 import { ErrorMessage } from "../../components.tsx";
 import { ActionDialog, Dialog } from "../../dialog.tsx";
+import { IfWritable } from "../../permissions.tsx";
 import { buildHref, navigate } from "../../router.ts";
 import { t } from "../../text.ts";
 import { buildApplicationPath, parseApplicationId } from "./identity.ts";
@@ -42,9 +43,11 @@ export function RemoveButton({ id }: { readonly id: string }) {
   };
   return (
     <>
-      <button type="button" class="danger" onClick={() => run(review)}>
-        {t("remove")}
-      </button>
+      <IfWritable>
+        <button type="button" class="danger" onClick={() => run(review)}>
+          {t("remove")}
+        </button>
+      </IfWritable>
       <ErrorMessage text={error} />
       {reviewed === undefined ? null : (
         <ActionDialog

@@ -105,7 +105,7 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
   if (Volume !== undefined) return <a href={buildHref("volumes", Volume)}>{Volume}</a>;
   if (/^(certificate|route)-/.test(Code))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
-  if (Resource !== undefined) return <b>{Resource}</b>;
+  if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? Service}</b>;
   if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
   if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;
   return <a href={buildHref("cluster")}>{t("cluster")}</a>;

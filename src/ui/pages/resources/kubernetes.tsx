@@ -12,6 +12,7 @@ import { CodeEditor } from "../../editor/editor.tsx";
 import { type ListDefinition, ListPage, useList } from "../../list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { useModule } from "../../on-demand.ts";
+import { IfWritable, NamespaceContext } from "../../permissions.tsx";
 import { buildHref, useQueryParam } from "../../router.ts";
 import { formatNumber, formatTime, t } from "../../text.ts";
 import { buildObjectHref, EmptyHint, MAX_ROWS } from "./parts.tsx";
@@ -161,9 +162,13 @@ export function KubernetesObjectPage({ path }: { readonly path: readonly string[
   ] as const;
   const isSecret = kind === "Secret" && live.value !== undefined;
   const button = (
-    <button type="button" onClick={toggle}>
-      {t(revealed ? "maskSecretValues" : "revealSecretValues")}
-    </button>
+    <NamespaceContext.Provider value={namespace}>
+      <IfWritable>
+        <button type="button" onClick={toggle}>
+          {t(revealed ? "maskSecretValues" : "revealSecretValues")}
+        </button>
+      </IfWritable>
+    </NamespaceContext.Provider>
   );
   return (
     <>

@@ -58,7 +58,8 @@ function formatAccess({ Options: { Closed, Allow, Deny, BasicAuth } }: RouteSumm
 /** Returns why a rule forwards no requests, if it does not. */
 function describeFailure(route: RouteSummary): string | undefined {
   const { Closed: reason } = route.Options;
-  if (reason !== undefined) return t("routeClosedBecause", { reason });
+  if (reason !== undefined)
+    return t("routeClosedBecause", { reason: explain(route.Closure, reason) });
   if (route.Conflict !== undefined) return explain(route.Conflict);
   return route.BackendMissing
     ? t("routeBackendMissing", { name: formatBackend(route) })

@@ -9,6 +9,7 @@ import type {
 import { fetchJson, sendJson, useMutation } from "../../api.ts";
 import { ErrorMessage } from "../../components.tsx";
 import { ActionButton } from "../../dialog.tsx";
+import { IfWritable, NamespaceContext } from "../../permissions.tsx";
 import { buildHref, navigate } from "../../router.ts";
 import { t } from "../../text.ts";
 
@@ -96,59 +97,65 @@ export function ServiceActions({
   };
   const isStopped = details.Suspended === true && !isKubernetes;
   return (
-    <div class="actions line bottom">
-      {details.Mode === "replicated" && why.autoscaling === undefined ? (
-        <ScaleForm details={details} run={run} />
-      ) : null}
-      {isStopped ? (
-        <button
-          type="button"
-          onClick={() => post("v1/workload/run-state", { serviceIds: [ID], action: "start" })}
-        >
-          {t("startService")}
-        </button>
-      ) : (
-        <ActionButton
-          label={t("restartService")}
-          title={t("restartTitle", { name })}
-          onSubmit={() => restartService(details)}
-        >
-          <p>{t("restartEffect")}</p>
-        </ActionButton>
-      )}
-      {why.awaitsPromotion === true && !isKubernetes ? (
-        <button type="button" onClick={() => post(`v1/engine/services/${ID}/promote`)}>
-          {t("promote")}
-        </button>
-      ) : null}
-      {details.Versions.length > 1 ? (
-        <ActionButton
-          label={t("rollBack")}
-          title={t("rollBackTitle", { name })}
-          onSubmit={() =>
-            isKubernetes ? changeRollout(owner, "undo") : rollBackService(details, "previous")
-          }
-        >
-          <p>{t("rollBackEffect")}</p>
-        </ActionButton>
-      ) : null}
-      {isKubernetes ? null : (
-        <ActionButton
-          label={t("remove")}
-          title={t("removeServiceTitle", { name })}
-          tone="danger"
-          onSubmit={remove}
-        >
-          <p>{t("removeServiceEffect")}</p>
-        </ActionButton>
-      )}
-      {owner.Name === "" ? null : (
-        <small>
-          {isKubernetes ? t("kubectlApplyUndoes") : t("redeployOverwrites", { name: owner.Name })}
-        </small>
-      )}
-      <ErrorMessage text={error} />
-    </div>
+    <NamespaceContext.Provider value={isKubernetes ? owner.Namespace : ""}>
+      <IfWritable>
+        <div class="actions line bottom">
+          {details.Mode === "replicated" && why.autoscaling === undefined ? (
+            <ScaleForm details={details} run={run} />
+          ) : null}
+          {isStopped ? (
+            <button
+              type="button"
+              onClick={() => post("v1/workload/run-state", { serviceIds: [ID], action: "start" })}
+            >
+              {t("startService")}
+            </button>
+          ) : (
+            <ActionButton
+              label={t("restartService")}
+              title={t("restartTitle", { name })}
+              onSubmit={() => restartService(details)}
+            >
+              <p>{t("restartEffect")}</p>
+            </ActionButton>
+          )}
+          {why.awaitsPromotion === true && !isKubernetes ? (
+            <button type="button" onClick={() => post(`v1/engine/services/${ID}/promote`)}>
+              {t("promote")}
+            </button>
+          ) : null}
+          {details.Versions.length > 1 ? (
+            <ActionButton
+              label={t("rollBack")}
+              title={t("rollBackTitle", { name })}
+              onSubmit={() =>
+                isKubernetes ? changeRollout(owner, "undo") : rollBackService(details, "previous")
+              }
+            >
+              <p>{t("rollBackEffect")}</p>
+            </ActionButton>
+          ) : null}
+          {isKubernetes ? null : (
+            <ActionButton
+              label={t("remove")}
+              title={t("removeServiceTitle", { name })}
+              tone="danger"
+              onSubmit={remove}
+            >
+              <p>{t("removeServiceEffect")}</p>
+            </ActionButton>
+          )}
+          {owner.Name === "" ? null : (
+            <small>
+              {isKubernetes
+                ? t("kubectlApplyUndoes")
+                : t("redeployOverwrites", { name: owner.Name })}
+            </small>
+          )}
+          <ErrorMessage text={error} />
+        </div>
+      </IfWritable>
+    </NamespaceContext.Provider>
   );
 }
 

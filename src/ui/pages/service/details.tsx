@@ -2,6 +2,7 @@ import type { ServiceDetails, ServiceRoute, ServiceVolume } from "../../../model
 import { useMutation } from "../../api.ts";
 import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
+import { IfWritable } from "../../permissions.tsx";
 import { ReplicaCount } from "../../replica-count.tsx";
 import { shortenImage } from "../../rules.ts";
 import { formatTime, type MessageKey, t } from "../../text.ts";
@@ -131,9 +132,11 @@ export function VersionTable({ details }: { readonly details: ServiceDetails }) 
             <td>{ReplacedAt === null ? <b>{t("currentVersion")}</b> : formatTime(ReplacedAt)}</td>
             <td>
               {ReplacedAt === null || isServiceReadOnly(details.Owner) ? null : (
-                <button type="button" onClick={() => run(() => rollBackService(details, number))}>
-                  {t("rollBackTo", { version: number })}
-                </button>
+                <IfWritable>
+                  <button type="button" onClick={() => run(() => rollBackService(details, number))}>
+                    {t("rollBackTo", { version: number })}
+                  </button>
+                </IfWritable>
               )}
             </td>
           </tr>

@@ -1,6 +1,7 @@
 import { useRef } from "preact/hooks";
 import { Tabs } from "../../components.tsx";
 import type { LiveQueryState } from "../../live.ts";
+import { NamespaceContext } from "../../permissions.tsx";
 import { useRoute } from "../../router.ts";
 import { SettingsEditor } from "../../settings/editor.tsx";
 import { t } from "../../text.ts";
@@ -30,9 +31,15 @@ export function useServiceTabs(name: string, { value, status }: LiveQueryState<W
   const links = [{ path: "instances", label: "summaryTab" } as const, ...TABS].map(
     ({ path, label }) => [`services/${name}/${path}`, t(label)] as const,
   );
+  const owner = workload.details?.Owner;
+  const namespace = owner?.FrontEnd === "kubernetes" ? owner.Namespace : "";
   return {
     bar: <Tabs of={links} at={`services/${name}/${tab?.path ?? "instances"}`} />,
-    content: tab && <tab.Content workload={workload} />,
+    content: tab && (
+      <NamespaceContext.Provider value={namespace}>
+        <tab.Content workload={workload} />
+      </NamespaceContext.Provider>
+    ),
   };
 }
 

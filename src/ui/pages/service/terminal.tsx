@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { ExecAction, StreamRequest } from "../../../model/workload/index.ts";
 import { ErrorMessage } from "../../components.tsx";
 import { useModule } from "../../on-demand.ts";
+import { useCanWrite } from "../../permissions.tsx";
 import { buildHref, useQueryParam } from "../../router.ts";
 import { t } from "../../text.ts";
 import type { Workload } from "./data.ts";
@@ -62,6 +63,7 @@ export function ServiceTerminal({ workload: { why, details } }: { readonly workl
         : undefined,
     );
   };
+  if (useCanWrite() === false) return <p class="empty">{t("terminalNeedsWrite")}</p>;
   if (task === undefined && request === undefined)
     return <p class="empty">{t("terminalNoTask")}</p>;
   return (

@@ -11,6 +11,7 @@ import { type RowFormat, Rows } from "../../list.tsx";
 import { useLiveQuery } from "../../live.ts";
 import { formatTime, t } from "../../text.ts";
 import { formatSize } from "./list.tsx";
+import { OutcomeMessages } from "./outcome.tsx";
 import { NodeField } from "./transfers.tsx";
 
 const SHORT_ID_LENGTH = 8;
@@ -90,16 +91,14 @@ function JobProgress({ status: { job, outcome } }: { readonly status: VolumeBack
       </div>
     );
   if (outcome === undefined) return null;
-  const { kind, at, error, warnings = [] } = outcome;
+  const { kind, at, error } = outcome;
   const word = t(`${error ? "failed" : "finished"}-${kind}`, { time: formatTime(at) });
   return (
     <div class="activity">
       <span role="status">
         <StatusBadge status={error ? "critical" : "passing"} word={word} />
       </span>
-      {[error, ...warnings].filter(Boolean).map((text) => (
-        <small key={text}>{text}</small>
-      ))}
+      <OutcomeMessages outcome={outcome} />
     </div>
   );
 }

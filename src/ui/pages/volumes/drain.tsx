@@ -6,6 +6,7 @@ import { useList } from "../../list.tsx";
 import { t } from "../../text.ts";
 import { Checkbox, MAX_ROWS } from "../resources/parts.tsx";
 import type { VolumeListRow } from "./list.tsx";
+import { OutcomeMessages } from "./outcome.tsx";
 import { TransferProgress } from "./transfers.tsx";
 
 /** Maximum number of progress bars in the dialog, because each one polls the agent. */
@@ -31,9 +32,7 @@ export function DrainAction({ node }: { readonly node: EngineNode }) {
           <VolumeChoice node={name} />
         </ActionButton>
       )}
-      {started?.warnings.map((text) => (
-        <small key={text}>{text}</small>
-      ))}
+      <OutcomeMessages outcome={started} />
       {started?.transfers.slice(0, MAX_SHOWN_VOLUMES).map(({ volumeId }) => (
         <TransferProgress key={volumeId} volumeId={volumeId} />
       ))}

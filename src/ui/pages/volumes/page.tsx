@@ -2,6 +2,7 @@ import { fetchJson, ResponseError, sendJson } from "../../api.ts";
 import { Breadcrumbs, LoadingBoundary, PageTitle, Section } from "../../components.tsx";
 import { ActionButton } from "../../dialog.tsx";
 import { type RowFormat, Rows } from "../../list.tsx";
+import { NamespaceContext } from "../../permissions.tsx";
 import { buildHref, buildServiceHref, navigate, useQueryParam } from "../../router.ts";
 import { formatTime, t } from "../../text.ts";
 import {
@@ -52,7 +53,12 @@ export function VolumePage({ name }: { readonly name: string }) {
           if (volume === undefined || rivals.length > 0)
             return <Rows format={VOLUME_LIST} label={t("volumes")} rows={rows} />;
           const copies = rows.filter((row) => row.id === volume.id && !current.includes(row));
-          return <Details key={volume.id} volume={volume} copies={copies} />;
+          const { Owner, Namespace = "" } = volume.spec ?? {};
+          return (
+            <NamespaceContext.Provider value={Owner?.FrontEnd === "kubernetes" ? Namespace : ""}>
+              <Details key={volume.id} volume={volume} copies={copies} />
+            </NamespaceContext.Provider>
+          );
         }}
       </LoadingBoundary>
     </>

@@ -8,8 +8,10 @@ import { sendJson, useMutation } from "../../api.ts";
 import { ErrorMessage, StatusBadge } from "../../components.tsx";
 import { ActionButton } from "../../dialog.tsx";
 import { useLiveQuery } from "../../live.ts";
+import { IfWritable } from "../../permissions.tsx";
 import { t } from "../../text.ts";
 import { formatSize } from "./list.tsx";
+import { OutcomeMessages } from "./outcome.tsx";
 
 const PROGRESS_INTERVAL_MS = 1_000;
 
@@ -67,7 +69,7 @@ export function TransferProgress({ volumeId }: { readonly volumeId: string }) {
   useEffect(() => setDenied(live.status === 403), [live.status]);
   const [run, cancelError] = useMutation();
   if (live.value === undefined) return null;
-  const { kind, phase, name, target = "", bytes, totalBytes, warnings, error = "" } = live.value;
+  const { kind, phase, name, target = "", bytes, totalBytes } = live.value;
   const title = `${t(`transfer-${kind}`, { name, target })}: ${t(`phase-${phase}`)}`;
   const hasEnded = phase === "done" || phase === "failed";
   return (
@@ -86,15 +88,15 @@ export function TransferProgress({ volumeId }: { readonly volumeId: string }) {
             {...(totalBytes && { max: totalBytes, value: bytes ?? 0 })}
           />
           {totalBytes ? `${formatSize(bytes ?? 0)} / ${formatSize(totalBytes)}` : null}
-          <button type="button" onClick={() => run(() => sendJson("DELETE", path))}>
-            {t("cancel")}
-          </button>
+          <IfWritable>
+            <button type="button" onClick={() => run(() => sendJson("DELETE", path))}>
+              {t("cancel")}
+            </button>
+          </IfWritable>
           <ErrorMessage text={cancelError} />
         </>
       )}
-      {[error, ...warnings].filter(Boolean).map((text) => (
-        <small key={text}>{text}</small>
-      ))}
+      <OutcomeMessages outcome={live.value} />
     </div>
   );
 }

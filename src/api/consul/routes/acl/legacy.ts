@@ -242,6 +242,7 @@ function isAllowed(
     case "agent":
     case "event":
     case "key":
+    case "kubernetes_namespace":
     case "node":
     case "query":
     case "service":

@@ -1,6 +1,5 @@
 import type { Context } from "koa";
 import { createBadRequestError } from "../../model/kubernetes/schema/index.ts";
-import type { RequestAudit } from "./audit.ts";
 import type { ResourceClient } from "./client.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
 import type { ResourceRoute } from "./route.ts";
@@ -11,7 +10,8 @@ export interface ApiRequest
     Pick<KubernetesApiOptions, "clock" | "random" | "getLocalRows"> {
   readonly http: Context;
   readonly query: URLSearchParams;
-  readonly audit: RequestAudit;
+  /** Receives the name of a new object, for the audit log. */
+  readonly audit: { object: string | undefined };
   readonly client: ResourceClient;
   /** Messages for `Warning` headers, which kubectl prints. */
   readonly warnings: string[];

@@ -47,7 +47,7 @@ export type {
   Settings,
 } from "./daemon/embed/types.ts";
 export type { KeyUpdate } from "./daemon/embed/update.ts";
-export type { WatchRequest } from "./daemon/embed/watch.ts";
+export type { WatchOptions, WatchRequest } from "./daemon/embed/watch.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
 export type { JsonValue } from "./lib/util/json.ts";
 

@@ -149,6 +149,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "daemon/config": ["lib/platform", "model", "lib/hcl"],
   "daemon/embed": [
     "lib/platform",
+    "lib/platform/dial",
     "model",
     "api/client",
     "api/compose",

@@ -20,9 +20,12 @@ export interface BlockingQueryEndpoint {
 export async function runBlockingQuery(
   client: Client,
   { path, query, blocking, mayBeAbsent }: BlockingQueryEndpoint,
-  { index, signal }: { readonly index: string | undefined; readonly signal: AbortSignal },
+  {
+    index,
+    ...limits
+  }: { readonly index: string | undefined } & Pick<CallOptions, "signal" | "timeoutMs">,
 ): Promise<{ readonly value: JsonValue; readonly index: string }> {
-  const options: CallOptions = { query: { ...query, [blocking]: index }, signal };
+  const options: CallOptions = { query: { ...query, [blocking]: index }, ...limits };
   const response = await client.call("GET", path, options);
   if (response.status !== 200 && !(mayBeAbsent && response.status === 404))
     throw createStatusError(response);

@@ -2,13 +2,14 @@ import { Agent, type ClientRequest, type IncomingMessage, request } from "node:h
 import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { waitForDrain } from "../../lib/util/drain.ts";
-import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
 import { HttpConnectionPool, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
 import { createTransportError, StatusError } from "./errors.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
+import { validateBody } from "./values.ts";
 
 export type { TlsClientOptions };
 
@@ -38,8 +39,8 @@ export interface CallOptions {
   /** Headers to send in addition to the default ones. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Timeout for the entire request. By default there is no timeout. */
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignal;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface Answer {
@@ -182,7 +183,7 @@ export class Client implements Disposable {
   #url(path: string, query: Query = {}): string {
     const all: Query = {
       ...query,
-      ...(this.options.datacenter ? { dc: this.options.datacenter } : {}),
+      ...(this.options.datacenter && !query["dc"] ? { dc: this.options.datacenter } : {}),
     };
     const parts = Object.entries(all)
       .filter(([, value]) => value !== undefined && value !== false)
@@ -250,14 +251,6 @@ function buildSignalOption({ timeoutMs, signal }: CallOptions): { readonly signa
   ];
   if (signals.length === 0) return {};
   return { signal: AbortSignal.any(signals) };
-}
-
-/** Throws `BadRequestError` if a caller without type checks passed a number or a plain object. */
-function validateBody(body: unknown): void {
-  const boxed: object = Object(body);
-  if (body === undefined || Symbol.iterator in boxed || Symbol.asyncIterator in boxed) return;
-  const type = body === null ? "null" : typeof body;
-  throw new BadRequestError(`The value must be a string or bytes, not ${type}. Use JSON.stringify`);
 }
 
 async function sendBody(sent: ClientRequest, body: CallOptions["body"]): Promise<void> {

@@ -33,3 +33,4 @@ export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";
 
 export { sleepUnlessAborted } from "./sleep.ts";
+export { toBytes } from "./values.ts";

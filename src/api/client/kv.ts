@@ -24,20 +24,25 @@ export interface Indexed<T> {
   readonly index: string;
 }
 
-export type KvCallOptions = Pick<CallOptions, "signal">;
+export type KvCallOptions = Pick<CallOptions, "signal" | "timeoutMs">;
 
 export interface KvReadOptions extends KvCallOptions {
   readonly index?: string;
   readonly wait?: string;
   readonly consistent?: boolean;
+  readonly stale?: boolean;
+  readonly datacenter?: string;
 }
 
 /** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
 export class KvClient {
   readonly #client: Client;
+  readonly #defaultSignal: AbortSignal | undefined;
 
-  constructor(client: Client) {
+  /** `defaultSignal` cancels the single reads and writes that have no signal of their own. */
+  constructor(client: Client, defaultSignal?: AbortSignal) {
     this.#client = client;
+    this.#defaultSignal = defaultSignal;
   }
 
   /** Reads a key. The value is `undefined` if the key does not exist. */
@@ -99,8 +104,7 @@ export class KvClient {
     if (key.startsWith("/"))
       throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
     const response = await this.#client.ask("PUT", buildKvUrlPath(key), {
-      ...options,
-      query,
+      ...this.#buildWriteOptions(query, options),
       body: value,
     });
     return response.body.toString().includes("true");
@@ -108,8 +112,23 @@ export class KvClient {
 
   /** Deletes a key, or a prefix with `recurse`. Returns false if `cas` did not match. */
   async delete(key: string, query: Query = {}, options: KvCallOptions = {}): Promise<boolean> {
-    const response = await this.#client.ask("DELETE", buildKvUrlPath(key), { ...options, query });
+    const response = await this.#client.ask(
+      "DELETE",
+      buildKvUrlPath(key),
+      this.#buildWriteOptions(query, options),
+    );
     return response.body.toString().includes("true");
+  }
+
+  /** Combines the arguments of a write. Callers often pass the options as the query. */
+  #buildWriteOptions(query: Query, options: KvCallOptions): CallOptions {
+    const { signal, timeoutMs, datacenter, ...rest } = query as Query & KvCallOptions;
+    return {
+      signal: signal ?? this.#defaultSignal,
+      timeoutMs,
+      ...options,
+      query: { dc: datacenter, ...rest },
+    };
   }
 
   #stream(
@@ -124,11 +143,15 @@ export class KvClient {
   async #read(
     key: string,
     query: Query,
-    { index, wait, consistent, signal }: KvReadOptions,
+    options: KvReadOptions,
   ): Promise<Indexed<readonly JsonValue[]>> {
+    const { index, wait, datacenter, signal = this.#defaultSignal, timeoutMs } = options;
+    const consistent = options.consistent === true;
+    const stale = !consistent && (options.stale ?? "stale" in this.#client.readQuery);
     const response = await this.#client.call("GET", buildKvUrlPath(key), {
-      query: { ...query, ...this.#client.readQuery, index, wait, consistent: consistent === true },
-      ...(signal === undefined ? {} : { signal }),
+      query: { ...query, index, wait, consistent, stale, dc: datacenter },
+      signal,
+      timeoutMs,
     });
     const newest = String(response.headers["x-consul-index"] ?? "0");
     if (response.status === 404) return { value: [], index: newest };

@@ -1,4 +1,5 @@
 import {
+  type ClientOptions,
   decodeKvPair,
   Client as HttpClient,
   KvClient,
@@ -14,6 +15,7 @@ import { StatusApi } from "./apis/status.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
 import type { ServiceDefinition } from "./apis/types.ts";
 import { WorkloadApi } from "./apis/workloads.ts";
+import { resolveClientOptions } from "./client-options.ts";
 import { campaign, type ElectionOptions } from "./election.ts";
 import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
 import {
@@ -23,7 +25,7 @@ import {
 } from "./registration.ts";
 import { type Resolver, type ResolverOptions, resolveService } from "./resolver.ts";
 import { type KeyUpdate, updateKeys } from "./update.ts";
-import { type WatchRequest, watchQuery } from "./watch.ts";
+import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
 
 /**
  * Typed HTTP client for an agent. `call`, `ask` and `json` reach any other route. Connections are
@@ -38,6 +40,11 @@ export class Client extends HttpClient {
   readonly events: EventApi = new EventApi(this);
   readonly status: StatusApi = new StatusApi(this);
   readonly workloads: WorkloadApi = new WorkloadApi(this);
+
+  /** Throws `KvorumError` with code `config` if the address is invalid. */
+  constructor(options: ClientOptions & { readonly tokenFile?: string } = {}) {
+    super(resolveClientOptions(options));
+  }
 
   /** Returns a new client for the same agent that uses the given ACL token. */
   override withToken(token: string): Client {
@@ -82,7 +89,7 @@ export class Client extends HttpClient {
    */
   async *watchLeader(
     key: string,
-    options: { readonly signal?: AbortSignal } = {},
+    options: WatchOptions = {},
   ): AsyncGenerator<string | undefined, void, undefined> {
     let previous: { readonly leader: string | undefined } | undefined;
     for await (const pair of this.watchKey(key, options)) {
@@ -119,9 +126,9 @@ export class Client extends HttpClient {
    */
   watch(
     request: WatchRequest,
-    options: { readonly signal?: AbortSignal } = {},
+    options: WatchOptions = {},
   ): AsyncGenerator<JsonValue, void, undefined> {
-    return watchQuery(this, request, options.signal);
+    return watchQuery(this, request, options);
   }
 
   /**
@@ -131,7 +138,7 @@ export class Client extends HttpClient {
    */
   async *watchKey(
     key: string,
-    options: { readonly signal?: AbortSignal } = {},
+    options: WatchOptions = {},
   ): AsyncGenerator<KvPair | undefined, void, undefined> {
     for await (const row of this.watch({ type: "key", key }, options))
       yield row === null ? undefined : decodeKvPair(row);

@@ -7,6 +7,7 @@ import {
   Semaphore,
 } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { warnOfUnknownFields } from "./apis/arguments.ts";
 
 export interface LockOptions {
   /** Cancels the wait for the lock. The promise then rejects with the signal's reason. */
@@ -47,8 +48,10 @@ const MONITOR_RETRIES = 3;
 export async function acquireLock(
   client: Client,
   key: string,
-  { signal, value = "", limit = 1, name = `Lock of ${key}` }: LockOptions = {},
+  lockOptions: LockOptions = {},
 ): Promise<Lock> {
+  warnOfUnknownFields("A lock or election", lockOptions, ["signal", "value", "limit", "name"]);
+  const { signal, value = "", limit = 1, name = `Lock of ${key}` } = lockOptions;
   for (;;) {
     signal?.throwIfAborted();
     const session = await RenewingSession.create(
@@ -60,7 +63,9 @@ export async function acquireLock(
       throw error;
     });
     try {
-      const options = { kv: new KvClient(client), session, retries: MONITOR_RETRIES, value };
+      // If the agent hangs, the session is lost, which then ends the requests.
+      const kv = new KvClient(client, session.lost);
+      const options = { kv, session, retries: MONITOR_RETRIES, value };
       const holder = limit === 1 ? new Mutex(key, options) : new Semaphore(key, limit, options);
       if (
         await holder.acquire(

@@ -1,14 +1,16 @@
 import { StatusError, sleepUnlessAborted } from "../../api/client/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AgentApi } from "./apis/agent.ts";
+import { normalizeFieldCase, warnOfUnknownFields } from "./apis/arguments.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
+import { runCallback } from "./callbacks.ts";
 
 export interface RegistrationOptions {
   /** Cancels the initial registration. To end a registration, dispose of it. */
   readonly signal?: AbortSignal;
   /** The instance becomes critical this long after its last heartbeat. Defaults to 15 seconds. */
   readonly ttlMs?: number;
-  /** Runs before each heartbeat. If it returns false or throws, the instance is critical. */
+  /** Runs before each heartbeat. The instance is critical if it returns false, throws or hangs. */
   readonly check?: () => unknown;
   /** Receives the error of each failed heartbeat. The heartbeats continue. */
   readonly onError?: (error: KvorumError) => void;
@@ -37,7 +39,9 @@ export async function registerWithHeartbeat(
   service: ServiceDefinition,
   options: RegistrationOptions,
 ): Promise<Registration> {
-  const registration = new HeartbeatRegistration(agent, service, options);
+  warnOfUnknownFields("register", options, ["signal", "ttlMs", "check", "onError"]);
+  const definition = normalizeFieldCase(service, ["Name", "Port", "ID", "Checks"]);
+  const registration = new HeartbeatRegistration(agent, definition, options);
   await registration.start();
   return registration;
 }
@@ -112,7 +116,16 @@ class HeartbeatRegistration implements Registration {
     await this.#agent.registerService({ ...this.#service, ID: this.id, Checks }, options);
   }
 
+  /** Runs the user's check, and reports it as critical if it takes longer than the TTL. */
   async #runCheck(): Promise<CheckResult> {
+    const finished = new AbortController();
+    const timeout = sleepUnlessAborted(this.#ttlMs, finished.signal);
+    const result = await Promise.race([this.#callCheck(), timeout]);
+    finished.abort();
+    return result ?? { Status: "critical", Output: `The check timed out after ${this.#ttlMs} ms` };
+  }
+
+  async #callCheck(): Promise<CheckResult> {
     try {
       const isHealthy = (await this.#options.check?.()) !== false;
       return { Status: isHealthy ? "passing" : "critical", Output: "" };
@@ -123,6 +136,6 @@ class HeartbeatRegistration implements Registration {
 
   #report(error: unknown): void {
     if (!(error instanceof KvorumError)) throw error;
-    this.#options.onError?.(error);
+    runCallback(this.#options.onError, error);
   }
 }

@@ -2,6 +2,7 @@ import type { Indexed } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { HealthApi, InstanceOptions } from "./apis/catalog.ts";
 import type { Metadata, ServiceHealth } from "./apis/types.ts";
+import { runCallback } from "./callbacks.ts";
 import { waitToRetry } from "./retry.ts";
 
 export interface ResolverOptions
@@ -101,7 +102,7 @@ class WatchingResolver implements Resolver {
     this.error = undefined;
     if (JSON.stringify(instances) === JSON.stringify(this.instances)) return;
     this.instances = instances;
-    this.#onChange?.(instances);
+    runCallback(this.#onChange, instances);
   }
 }
 

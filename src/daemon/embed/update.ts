@@ -1,5 +1,11 @@
 import { randomInt } from "node:crypto";
-import { type Client, KvClient, type KvPair, sleepUnlessAborted } from "../../api/client/index.ts";
+import {
+  type Client,
+  KvClient,
+  type KvPair,
+  sleepUnlessAborted,
+  toBytes,
+} from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { RequestOptions } from "./apis/request.ts";
@@ -36,11 +42,11 @@ export async function updateKeys<T>(
     const keys: KeyUpdate = {
       async get(key) {
         if (writes.has(key)) return writes.get(key);
-        const read = reads.get(key) ?? kv.get(key, signal && { signal }).then(({ value }) => value);
+        const read = reads.get(key) ?? kv.get(key, options).then(({ value }) => value);
         reads.set(key, read);
         return (await read)?.value;
       },
-      put: (key, value) => void writes.set(key, Buffer.from(value)),
+      put: (key, value) => void writes.set(key, toBytes(value)),
       delete: (key) => void writes.set(key, undefined),
     };
     const attempt = asPromise(() => change(keys));

@@ -7,9 +7,12 @@ import {
   WatchStateMachine,
 } from "../../agent/watch/index.ts";
 import { type Client, runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
+import { emitWarning } from "../../lib/platform/dial/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
+import { warnOfUnknownFields } from "./apis/arguments.ts";
+import { runCallback } from "./callbacks.ts";
 import { isTransient, waitToRetry } from "./retry.ts";
 
 /** A watch specification, with the same parameters as `kvorum watch`. */
@@ -32,6 +35,20 @@ export type WatchRequest = {
   | { readonly type: "problems"; readonly service?: string }
 );
 
+export interface WatchOptions {
+  /** Ends the watch. */
+  readonly signal?: AbortSignal;
+  /**
+   * Receives the error of each failed query, which is then retried. Without it, a refusal such as
+   * that of a deleted token is a process warning.
+   */
+  readonly onError?: (error: KvorumError) => void;
+}
+
+const WAIT = "1m";
+/** Detects an agent that has stopped responding. It allows for the transfer of a large result. */
+const QUERY_TIMEOUT_MS = 120_000;
+
 /**
  * Yields the current result, then a new one after each change, until `signal` is aborted. Rejects
  * if the first query fails; later queries are retried because the agent may be restarting. Throws
@@ -40,8 +57,10 @@ export type WatchRequest = {
 export async function* watchQuery(
   client: Client,
   request: WatchRequest,
-  signal: AbortSignal = new AbortController().signal,
+  options: WatchOptions,
 ): AsyncGenerator<JsonValue, void, undefined> {
+  warnOfUnknownFields("A watch", options, ["signal", "onError"]);
+  const { signal = new AbortController().signal, onError } = options;
   const from = new WatchParameters({ ...request });
   const plan = parseWatchPlan(from, parseCommonWatchParams(from));
   rejectUnknownWatchParams(from);
@@ -51,23 +70,29 @@ export async function* watchQuery(
     seen: undefined,
     fireAtStart: true,
   });
+  const question = { ...plan.question, query: { ...plan.question.query, wait: WAIT } };
+  const query = (index: string | undefined): ReturnType<typeof runBlockingQuery> =>
+    runBlockingQuery(client, question, { index, signal, timeoutMs: QUERY_TIMEOUT_MS });
   let hasResponded = false;
-  let isUnavailable = false;
+  let hasWarned = false;
+  const warnIfRefused = (error: KvorumError): void => {
+    if (hasWarned || isTransient(error)) return;
+    hasWarned = true;
+    emitWarning(`The watch of ${question.path} is out of date: ${error.message}`);
+  };
   let event: WatchEvent = { kind: "begin" };
   while (!signal.aborted) {
     for (const effect of core.step(event)) {
       switch (effect.kind) {
         case "ask":
           try {
-            event = {
-              kind: "answered",
-              ...(await runBlockingQuery(client, plan.question, { index: effect.index, signal })),
-            };
+            event = { kind: "answered", ...(await query(effect.index)) };
             hasResponded = true;
+            hasWarned = false;
           } catch (error) {
             if (signal.aborted) return;
             if (!hasResponded || !(error instanceof KvorumError)) throw error;
-            isUnavailable = isTransient(error);
+            runCallback(onError ?? warnIfRefused, error);
             event = { kind: "failed" };
           }
           break;
@@ -77,7 +102,7 @@ export async function* watchQuery(
           break;
         case "wait":
           // The backoff reaches minutes, which would delay changes long after an outage has ended.
-          if (effect.failed && isUnavailable) await waitToRetry(signal);
+          if (effect.failed) await waitToRetry(signal);
           else await sleepUnlessAborted(effect.ms, signal);
           event = { kind: "waited" };
           break;

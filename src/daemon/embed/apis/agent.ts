@@ -1,4 +1,5 @@
 import type { Client } from "../../../api/client/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type RequestOptions, send, write } from "./request.ts";
 import type {
   CheckDefinition,
@@ -82,6 +83,9 @@ export class AgentApi {
     options: RequestOptions & { readonly serviceId?: string; readonly reason?: string } = {},
   ): Promise<void> {
     const { serviceId, reason } = options;
+    const misnamed = Object.keys(options).find((name) => /^(id|service(_?id)?)$/i.test(name));
+    if (misnamed !== undefined && !("serviceId" in options))
+      throw new BadRequestError(`Unknown option ${misnamed}. Name a service with serviceId`);
     const path =
       serviceId === undefined
         ? "/v1/agent/maintenance"

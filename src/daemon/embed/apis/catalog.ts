@@ -1,4 +1,5 @@
 import type { Client, Indexed } from "../../../api/client/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type ReadOptions, type RequestOptions, read, write } from "./request.ts";
 import type {
   CatalogNode,
@@ -76,8 +77,17 @@ export class CatalogApi {
     target: { readonly Node: string; readonly ServiceID?: string; readonly CheckID?: string },
     options: RequestOptions = {},
   ): Promise<void> {
+    rejectMisnamedTarget(target);
     await write(this.#client, { path: "/v1/catalog/deregister", body: target }, options);
   }
+}
+
+/** Throws `BadRequestError` if a misnamed service or check would remove its whole node. */
+function rejectMisnamedTarget(target: object): void {
+  const names = Object.keys(target);
+  const misnamed = names.find((name) => /^(service|check)/i.test(name));
+  if (misnamed !== undefined && !names.some((name) => /^(service|check)id$/i.test(name)))
+    throw new BadRequestError(`Unknown field ${misnamed}. Use ServiceID or CheckID`);
 }
 
 /** The health of the datacenter's nodes and services. */

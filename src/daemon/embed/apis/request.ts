@@ -1,4 +1,5 @@
 // The options and the request functions that the typed APIs share.
+
 import {
   type Client,
   createStatusError,
@@ -7,6 +8,7 @@ import {
 } from "../../../api/client/index.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
+import { warnOfUnknownFields } from "./arguments.ts";
 
 export interface RequestOptions {
   /** Cancels the request. A write may still be applied. */
@@ -24,7 +26,7 @@ export interface ReadOptions extends RequestOptions {
   readonly stale?: boolean | undefined;
   /** Makes the leader confirm its leadership before it responds. */
   readonly consistent?: boolean | undefined;
-  /** A filter expression, such as `Service.Meta.version == "2"`. */
+  /** For the catalog and health: a filter expression, such as `Service.Meta.version == "2"`. */
   readonly filter?: string | undefined;
   readonly datacenter?: string | undefined;
 }
@@ -61,6 +63,9 @@ export async function send<T>(
   return { value: value as T, index: String(response.headers["x-consul-index"] ?? "0") };
 }
 
+/** The fields of `ReadOptions` that every read supports. */
+const READ_OPTIONS = ["signal", "timeoutMs", "index", "wait", "stale", "consistent", "datacenter"];
+
 /** Sends a GET request that supports consistency modes, filters and blocking. */
 export function read<T>(
   client: Client,
@@ -69,6 +74,11 @@ export function read<T>(
   query: Query = {},
 ): Promise<Indexed<T>> {
   const { index, wait, consistent, filter, datacenter } = options;
+  warnOfUnknownFields(`A read of ${path.split("/", 4).join("/")}`, options, [
+    ...READ_OPTIONS,
+    ...(/^\/v1\/(catalog|health)\//.test(path) ? ["filter"] : []),
+    ...Object.keys(query).map((name) => (name === "tag" ? "tags" : name)),
+  ]);
   const stale = options.stale ?? (consistent !== true && "stale" in client.readQuery);
   const common = { index, wait, stale, consistent, filter, dc: datacenter };
   return send(client, { method: "GET", path, query: { ...query, ...common } }, options);

@@ -1,5 +1,7 @@
-import { type Client, decodeKvPair, type KvPair } from "../../../api/client/index.ts";
+import { type Client, decodeKvPair, type KvPair, toBytes } from "../../../api/client/index.ts";
+import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
+import { listUnknownFields, warnOfUnknownFields } from "./arguments.ts";
 import { type RequestOptions, write } from "./request.ts";
 
 interface WriteFields {
@@ -7,7 +9,7 @@ interface WriteFields {
   readonly flags?: number | bigint;
 }
 
-/** One step of a transaction. `index` is a key's modify index, or 0 for a key that must be new. */
+/** One step of a transaction. `index` is a key's modify index; `cas` takes 0 for a new key. */
 export type KvOperation = { readonly key: string } & (
   | { readonly verb: "get" | "get-or-empty" | "get-tree" | "check-not-exists" }
   | { readonly verb: "delete" | "delete-tree" }
@@ -33,6 +35,8 @@ interface TransactionResponse {
 }
 
 const ROLLED_BACK_STATUS = 409;
+const OPERATION_FIELDS = ["verb", "key", "value", "flags", "index", "session"];
+const WRITE_VERBS = ["set", "cas", "lock", "unlock"];
 
 /** Applies all operations or none. A failed condition is a result, not an error. */
 export async function runTransaction(
@@ -48,7 +52,19 @@ export async function runTransaction(
   return { committed: true, entries: (Results ?? []).map(({ KV }) => decodeKvPair(KV)) };
 }
 
-function encodeOperation(operation: KvOperation): object {
+/** Throws `BadRequestError` for a step that would otherwise select all keys or empty a value. */
+function validateOperation(operation: KvOperation, position: number): void {
+  const subject = `Step ${position} of the transaction (${operation.verb})`;
+  if (typeof operation.key !== "string")
+    throw new BadRequestError(`${subject} needs a key. For a tree, key is the prefix`);
+  const [unknown] = listUnknownFields(operation, OPERATION_FIELDS);
+  if (unknown !== undefined && WRITE_VERBS.includes(operation.verb) && !("value" in operation))
+    throw new BadRequestError(`${subject} has no value, and the unknown field ${unknown}`);
+  warnOfUnknownFields("A step of a transaction", operation, OPERATION_FIELDS);
+}
+
+function encodeOperation(operation: KvOperation, position: number): object {
+  validateOperation(operation, position);
   return {
     KV: {
       Verb: operation.verb,
@@ -56,7 +72,7 @@ function encodeOperation(operation: KvOperation): object {
       ...("index" in operation && { Index: operation.index }),
       ...("session" in operation && { Session: operation.session }),
       ...("value" in operation && {
-        Value: Buffer.from(operation.value).toString("base64"),
+        Value: toBytes(operation.value).toString("base64"),
         Flags: operation.flags ?? 0,
       }),
     },

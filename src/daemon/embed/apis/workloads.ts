@@ -78,8 +78,9 @@ export class WorkloadApi {
     options: RequestOptions & { readonly volumes?: boolean } = {},
   ): Promise<readonly ObjectChange[]> {
     const { planComposeDown } = await import("../../../api/compose/index.ts");
-    const { value } = await this.#readNamespace(name, { ...options, stale: false });
-    const request = planComposeDown(name, value, { removesVolumes: options.volumes === true });
+    const { volumes, ...readOptions } = options;
+    const { value } = await this.#readNamespace(name, { ...readOptions, stale: false });
+    const request = planComposeDown(name, value, { removesVolumes: volumes === true });
     return (await this.#post<ApplyResult>("apply", request, options)).objects;
   }
 

@@ -17,3 +17,4 @@ export { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target
 export { createTimeoutSignal, Timer } from "./timer.ts";
 export type { TlsIdentity } from "./tls-identity.ts";
 export { withSecurityLevelZero } from "./trust.ts";
+export { emitWarning } from "./warning.ts";

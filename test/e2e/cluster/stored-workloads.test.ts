@@ -28,6 +28,8 @@ const VOLATILE = new Set([
 interface Expected {
   readonly managementToken: string;
   readonly responses: Readonly<Record<string, unknown>>;
+  /** The names of the notification receivers. */
+  readonly receivers?: readonly string[];
   /** Maps the path of each Kubernetes list to its items. */
   readonly kubernetes: Readonly<Record<string, unknown>>;
 }
@@ -106,6 +108,8 @@ async function checkWorkloads(
     const actual = await server.api.json("GET", `/v1/${path}`);
     assert.deepEqual(normalize(actual), normalize(response), path);
   }
+  for (const name of expected.receivers ?? [])
+    assert.match(JSON.stringify(await server.api.json("GET", "/v1/notify")), RegExp(`"${name}"`));
   const job = await kubernetes.send("GET", "/apis/batch/v1/namespaces/shop/jobs/migrate");
   assert.deepEqual([job.at("status.succeeded"), job.at("status.active") ?? 0], [1, 0]);
 
@@ -117,12 +121,12 @@ async function checkWorkloads(
 }
 
 inNamespace(
-  "opens the workloads stored in data formats 4 and 5",
+  "opens the workloads stored in data formats 4 to 6",
   { file: import.meta.url, tools: [] },
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    for (const format of [4, 5]) {
+    for (const format of [4, 5, 6]) {
       it(`loads a data directory of format ${format}, and migrates only its volumes`, () =>
         withArchive(format, "data", checkWorkloads));
 

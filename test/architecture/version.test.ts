@@ -9,6 +9,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.1.0": 4,
   "0.2.0": 5,
   "0.3.0": 6,
+  "0.3.1": 6,
 };
 
 describe("the version", () => {

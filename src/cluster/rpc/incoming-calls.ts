@@ -20,6 +20,7 @@ import type { RpcMetrics } from "./metrics.ts";
 import { encodeWholeReply, OutgoingPages } from "./pages.ts";
 import { encodeError } from "./remote-error.ts";
 import { ReplyWriter } from "./replies.ts";
+import { ReplyPacer } from "./reply-pacer.ts";
 import { decodeRequest, decodeStreamRequest, isRpcMethodName } from "./requests.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
 import { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
@@ -51,10 +52,14 @@ export class IncomingCalls {
   readonly #uploads = new Map<number, IncomingStream>();
   readonly #downloads = new Map<number, OutgoingStream | OutgoingPages>();
   readonly #replies = new ReplyWriter();
+  readonly #pacer: ReplyPacer;
   #closed = false;
 
   constructor(options: IncomingCallsOptions) {
     this.#options = options;
+    this.#pacer = new ReplyPacer(options.outbox, options.clock, (id, value) =>
+      this.#respond(id, value),
+    );
   }
 
   /** Runs a call. `readsPages` is true if the peer can receive a reply in pages. */
@@ -95,6 +100,7 @@ export class IncomingCalls {
       (value) => {
         markActivity("rpc", method);
         const more = getMorePages(value);
+        if (more === undefined && this.#pacer.tryHold(id, value, isPagedMethod(method))) return;
         if (!isPagedMethod(method)) this.#respond(id, value);
         else if (more === undefined) this.#respondWithList(id, value);
         else if (!this.#cancels.has(id)) more[Symbol.dispose]();

@@ -84,3 +84,15 @@ export const MAX_DEADLINES_PER_TICK = 256;
 
 /** A smaller reply is decoded at once, so that the reply to a write never waits behind lists. */
 export const MIN_DEFERRED_REPLY_BYTES = 16 * 1024;
+/** Size of a connection's send queue at which large read responses wait before being encoded. */
+export const REPLY_WINDOW_BYTES = 1024 * 1024;
+/**
+ * Maximum estimated size of the distinct results that wait unencoded on one connection. Further
+ * ones are encoded, which moves them off the heap and under `MAX_QUEUED_REPLY_BYTES`.
+ */
+export const MAX_HELD_REPLY_BYTES = 64 * 1024 * 1024;
+/**
+ * Maximum size of a reply whose decoded value is reused. It covers any list that is not streamed.
+ * The encoder caches only one frame, because a server has a connection from every client agent.
+ */
+export const MAX_REUSED_REPLY_BYTES = 2 * 1024 * 1024;

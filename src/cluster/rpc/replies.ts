@@ -1,6 +1,6 @@
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { encodeMessage } from "./frames.ts";
-import { MAX_FRAME_BYTES } from "./limits.ts";
+import { MAX_FRAME_BYTES, MAX_REUSED_REPLY_BYTES } from "./limits.ts";
 
 /** The first byte of `[id, value]`, and of `[id, value, true]`, which announces more pages. */
 const WHOLE_REPLY = 0x92;
@@ -30,7 +30,7 @@ export class ReplyWriter {
     if (this.#last !== undefined && this.#last.value === value)
       return Buffer.concat([encodeMsgpack([id, false]).subarray(0, -1), this.#last.bytes]);
     const encoded = encodeMessage([id, value], "Answer");
-    this.#last = isStateRead(value) ? toCachedReply(encoded, value) : undefined;
+    this.#last = isStateRead(value) ? toCachedReply(encoded, value, MAX_FRAME_BYTES) : undefined;
     return encoded;
   }
 }
@@ -52,7 +52,9 @@ export class ReplyReader {
       return [readCallId(body, from), this.#last.value];
     }
     const fields = decodeMsgpack(body);
-    this.#last = Array.isArray(fields) ? toCachedReply(body, fields[1]) : undefined;
+    this.#last = Array.isArray(fields)
+      ? toCachedReply(body, fields[1], MAX_REUSED_REPLY_BYTES)
+      : undefined;
     return fields;
   }
 }
@@ -61,14 +63,14 @@ export class ReplyReader {
  * Reports whether a response is the result of a state store read. Only such responses are immutable
  * and therefore safe to cache.
  */
-function isStateRead(value: unknown): boolean {
+export function isStateRead(value: unknown): value is { readonly value: unknown } {
   return typeof value === "object" && value !== null && "meta" in value;
 }
 
-/** Returns the cache entry for a response, or `undefined` if it is larger than one frame. */
-function toCachedReply(encoded: Buffer, value: unknown): Reply | undefined {
+/** Returns the cache entry for a response, or `undefined` if it is larger than `maxBytes`. */
+function toCachedReply(encoded: Buffer, value: unknown, maxBytes: number): Reply | undefined {
   const from = getValueOffset(encoded);
-  return from === undefined || encoded.length > MAX_FRAME_BYTES
+  return from === undefined || encoded.length > maxBytes
     ? undefined
     : { value, bytes: encoded.subarray(from) };
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { MAX_FRAME_BYTES } from "../../../../src/cluster/rpc/limits.ts";
+import { MAX_FRAME_BYTES, MAX_REUSED_REPLY_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { ReplyReader, ReplyWriter } from "../../../../src/cluster/rpc/replies.ts";
 import { encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
 
@@ -37,7 +37,9 @@ describe("response cache", () => {
     assert.deepEqual(decode(3, read("a", 8)), [3, read("a", 8)]);
     assert.deepEqual(decode(4, read("a")), [4, read("a")]);
     const long = read("a".repeat(MAX_FRAME_BYTES));
-    assert.notEqual(decode(5, long)[1], decode(6, long)[1]);
+    assert.equal(decode(5, long)[1], decode(6, long)[1]);
+    const oversized = read("a".repeat(MAX_REUSED_REPLY_BYTES));
+    assert.notEqual(decode(7, oversized)[1], decode(8, oversized)[1]);
   });
 
   it("re-encodes responses that may have been mutated", () => {

@@ -135,5 +135,5 @@ function describeTakenName(row: VolumeRow, target: NodeRow, current: NodeRow | u
     current === undefined || isAbsentFromNode(row, current)
       ? `docker volume rm ${localName} on that node`
       : `kvorum volume rm ${getVolumeDisplayName(row)}@${stale.hostname}`;
-  return `${subject}, which may be older than the backup; choose another node, or delete the copy with ${command} and try again`;
+  return `${subject}, which may be newer or older than the backup; choose another node, use the copy with kvorum volume adopt, or export and then delete the copy with ${command} and try again`;
 }

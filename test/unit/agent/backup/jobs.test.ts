@@ -485,7 +485,7 @@ describe("a restore", () => {
     assert.equal(findVolume(swarm.view, "default/claim").binding?.hostname, host);
   });
 
-  it("says how to delete a stale copy on its target", async () => {
+  it("says how to use or delete a stale copy on its target, which may be newer", async () => {
     await using fixture = await Fixture.create(STOP);
     const { swarm, host } = fixture;
     const target = host === "h1" ? "h2" : "h1";
@@ -496,7 +496,7 @@ describe("a restore", () => {
     const request = { volumeId: fixture.row.id, kind: "restore", node: host } as const;
     await assert.rejects(
       swarm.control("Backup.Request", request),
-      new RegExp(`stale copy .* kvorum volume rm data@${host} `),
+      new RegExp(`stale copy .* may be newer .* volume adopt.* kvorum volume rm data@${host} `),
     );
     await swarm.control("Volume.Remove", { target: `data@${host}` });
     await swarm.run(1_000);

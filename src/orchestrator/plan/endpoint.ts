@@ -33,9 +33,12 @@ export function planEndpoint(draft: ServiceDraft): void {
 
 /** Allocates a virtual IP, preferring IPv4. As in Swarm, IPv6 addresses are only for tasks. */
 function allocateVirtualIp(
-  { planState }: ServiceDraft,
+  { planState, service }: ServiceDraft,
   networkId: string,
 ): ServiceEndpoint["virtualIps"] {
+  // Clients such as nginx resolve a name only once, so a recreated service gets its address back.
+  const previous = planState.networks.reclaimVirtualIp(networkId, service.spec.Name);
+  if (previous !== undefined) return [{ networkId, address: previous }];
   const allocation = planState.networks.allocate(networkId);
   if ("error" in allocation) return [];
   const address = allocation.addresses.find((one) => !one.includes(":")) ?? allocation.addresses[0];

@@ -1,6 +1,9 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { NetworkRow, TaskRow } from "../../model/workload/index.ts";
+import type { NetworkRow, ServiceRow, TaskRow } from "../../model/workload/index.ts";
 import { AddressPool } from "./address-pool.ts";
+
+/** How many virtual IPs of removed services the leader remembers. */
+const MAX_PREVIOUS_VIRTUAL_IPS = 4096;
 
 interface Network {
   readonly row: NetworkRow;
@@ -20,6 +23,8 @@ export type AddressAllocation =
  */
 export class NetworkAllocator {
   readonly #networks = new Map<string, Network>();
+  /** The virtual IPs of removed services by network ID and service name, oldest first. */
+  readonly #previousVirtualIps = new Map<string, string>();
 
   get(id: string): NetworkRow | undefined {
     return this.#networks.get(id)?.row;
@@ -82,6 +87,24 @@ export class NetworkAllocator {
       if (claimed !== undefined) return claimed;
     }
     return undefined;
+  }
+
+  /** Remembers the virtual IPs of a removed service, without reserving them. */
+  rememberVirtualIps({ spec, endpoint }: ServiceRow): void {
+    const previous = this.#previousVirtualIps;
+    for (const { networkId, address } of endpoint.virtualIps) {
+      const key = `${networkId}/${spec.Name}`;
+      previous.delete(key);
+      previous.set(key, address.slice(0, address.lastIndexOf("/")));
+      const [oldest = key] = previous.keys();
+      if (previous.size > MAX_PREVIOUS_VIRTUAL_IPS) previous.delete(oldest);
+    }
+  }
+
+  /** Allocates the virtual IP that a removed service of this name had, if it is still free. */
+  reclaimVirtualIp(networkId: string, serviceName: string): string | undefined {
+    const address = this.#previousVirtualIps.get(`${networkId}/${serviceName}`);
+    return address === undefined ? undefined : this.claim(networkId, address);
   }
 
   /** Allocates a free address for each of the network's IP versions. */

@@ -91,6 +91,7 @@ export class PlanState {
       this.#sidecars.set(id, service);
     else this.#sidecars.delete(id);
     this.ports.change(id, before, service);
+    if (before !== undefined && service === undefined) this.networks.rememberVirtualIps(before);
     for (const { networkId, address } of before?.endpoint.virtualIps ?? [])
       this.networks.mark(networkId, [address], false);
     for (const { networkId, address } of service?.endpoint.virtualIps ?? [])

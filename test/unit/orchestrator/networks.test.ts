@@ -57,6 +57,17 @@ describe("a released address", () => {
     );
   });
 
+  it("returns as a virtual IP only to a service of the same name", async () => {
+    await using swarm = await start("10.0.0.0/24");
+    const { virtualIps } = swarm.service("web").endpoint;
+    swarm.removeService("web");
+    await swarm.run(5_000);
+    for (const name of ["other", "web"]) swarm.addService(name, attachedTo("net"));
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.service("web").endpoint.virtualIps, virtualIps);
+    assert.notDeepEqual(swarm.service("other").endpoint.virtualIps, virtualIps);
+  });
+
   it("is not reused by later leaders, although its task is deleted", async () => {
     await using swarm = await start("10.244.0.0/16");
     const addresses = new Set<string>();

@@ -3,6 +3,8 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   type ContainerSpec,
   getContainerName,
+  getTaskView,
+  isTaskAwaitingHealth,
   type TaskRow,
 } from "../../../model/workload/index.ts";
 import { selectContainerAttempt } from "../container-attempts.ts";
@@ -59,10 +61,13 @@ export function createStreamTarget(
   };
 }
 
-/** A task with a health check is `starting` until the check passes. */
-function isRunning({ status }: TaskRow, spec: ContainerSpec): boolean {
+/** Until a health check passes, its task is `starting` and its container is `waiting`. */
+function isRunning(task: TaskRow, spec: ContainerSpec): boolean {
+  const { status } = task;
   if (status.state !== "starting" && status.state !== "running") return false;
   const own = status.containers?.find(({ name }) => name === getContainerName(spec));
+  const isMain = getContainerName(spec) === getContainerName(getTaskView(task.spec).main);
+  if (own?.state === "waiting") return isMain && isTaskAwaitingHealth(task);
   return own === undefined || own.state === "running";
 }
 

@@ -5,6 +5,7 @@ import {
   isDockerAnonymousName,
   isMountExempt,
   MAX_VOLUME_LABEL_LENGTH,
+  ONE_OFF_LABEL,
   type TaskRow,
   type VolumeWriter,
 } from "../../../model/workload/index.ts";
@@ -71,6 +72,8 @@ export class AnonymousVolumeTracker {
 
 /** Reports whether a task of a Compose service leaves its anonymous volumes to Docker. */
 export function mountsDockerVolumes(task: TaskRow): boolean {
+  // The volumes of `compose run --rm` are deleted with its container.
+  if (task.serviceLabels[ONE_OFF_LABEL] === "remove") return false;
   return isComposeTask(task) && task.slot > 0 && task.keepsAnonymousVolumes !== true;
 }
 

@@ -7,7 +7,12 @@ import {
 } from "../../../../src/agent/tasks/docker/volume-users.ts";
 import type { DockerClient } from "../../../../src/lib/docker-client/index.ts";
 import type { JsonObject } from "../../../../src/lib/util/json.ts";
-import type { Mount, TaskRow, VolumeRow } from "../../../../src/model/workload/index.ts";
+import {
+  type Mount,
+  ONE_OFF_LABEL,
+  type TaskRow,
+  type VolumeRow,
+} from "../../../../src/model/workload/index.ts";
 import { supervisedTask } from "./supervised.ts";
 
 const DATA: Mount = { Type: "volume", Source: "data", Target: "/data" };
@@ -126,7 +131,7 @@ describe("a node that reports its volumes", () => {
     assert.equal(tracker.getOrigin(HEX), undefined);
   });
 
-  it("keeps the anonymous volume of a Compose task, but not of a Swarm task", () => {
+  it("keeps the anonymous volume of a Compose task, but not of a Swarm task or run --rm", () => {
     const track = (serviceLabels: TaskRow["serviceLabels"]): boolean => {
       const tracker = new AnonymousVolumeTracker();
       const task = { ...supervisedTask({}), id: "t1", slot: 1, serviceLabels };
@@ -135,6 +140,7 @@ describe("a node that reports its volumes", () => {
       return tracker.isKnown(HEX);
     };
     assert.deepEqual([track({ "com.docker.stack.service": "db" }), track({})], [true, false]);
+    assert.equal(track({ "com.docker.stack.service": "db", [ONE_OFF_LABEL]: "remove" }), false);
   });
 
   it("names only running containers of others that can write to a volume", () => {

@@ -26,6 +26,8 @@ export interface LifecycleOptions {
   readonly skipsStart?: boolean;
   /** Leaves replicas that have exited to the caller, which can start them with their files. */
   readonly skipsExited?: boolean;
+  /** The keys of the completed jobs whose inputs have changed since they ran. */
+  readonly staleJobs?: readonly string[];
 }
 
 /** Matches the paths of the spec changes for which docker compose would recreate a container. */
@@ -55,7 +57,7 @@ export function getForceUpdate(
 
 /**
  * Reports whether a service has ended as a whole, or its update has failed. A job that succeeded
- * runs again only if the user names it.
+ * runs again only if the user names it, or if it is stale.
  */
 function mustRunAgain(key: string, row: ServiceRow, options: LifecycleOptions): boolean {
   const { current, named = [], skipsStart = false, skipsExited = false } = options;
@@ -63,7 +65,8 @@ function mustRunAgain(key: string, row: ServiceRow, options: LifecycleOptions): 
   const { state, hasFailedUpdate = false } = getServiceProgress(row, current.tasks);
   if (row.job !== undefined) {
     const isScheduled = getServiceView(row.spec).options.schedule !== undefined;
-    return state === "failed" || (state === "completed" && named.includes(key) && !isScheduled);
+    const isDue = named.includes(key) || options.staleJobs?.includes(key) === true;
+    return state === "failed" || (state === "completed" && isDue && !isScheduled);
   }
   const hasExited = state === "failed" || (state === "completed" && hasExitedReplica(row, current));
   return hasFailedUpdate || (hasExited && !skipsExited);

@@ -26,6 +26,7 @@ import { publishImages } from "./publish-images.ts";
 import { setRunState } from "./run-state.ts";
 import { isTaskRunning, waitForTasks } from "./selection.ts";
 import { waitForSpareCopies } from "./spare-copies.ts";
+import { listStaleJobs } from "./stale-jobs.ts";
 import { pollNamespace, waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
@@ -265,6 +266,7 @@ export async function planDeployment(
     recreate: getRecreateMode(flags),
     recreatesDependencies: flags.bool("always-recreate-deps"),
     skipsExited: true,
+    staleJobs: await listStaleJobs(published, current),
     skipsStart: flags.bool("no-start"),
   };
   const plan = planComposeUp(published, {

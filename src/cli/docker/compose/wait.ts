@@ -171,6 +171,7 @@ function describeState(
   state: ServiceState["state"],
   { services }: NamespaceContents,
 ): string {
+  if (spec.Mode.Replicated?.Replicas === 0) return "is scaled to 0";
   const specs = services.map((row) => row.spec);
   const mismatch = state === "completed" ? undefined : describeUnpairedSidecar(spec, specs);
   if (mismatch !== undefined) return `is degraded: ${mismatch}`;

@@ -101,7 +101,15 @@ export class Comparison {
       this.#kvorum.run(project, args),
     ]);
     const outputs = `docker compose:\n${expected.err}\nKvorum:\n${actual.out}${actual.err}`;
-    assert.equal(actual.code, expected.code, `The exit status differs.\n${outputs}`);
+    // Difference: without a container, `start` always fails and `restart` never does.
+    const [command, service] = args;
+    let expectedCode = expected.code;
+    if (command === "restart" && expected.err.includes("is missing dependency")) expectedCode = 0;
+    if (command === "start" && service !== undefined) {
+      const containers = await this.#compose.run(project, ["ps", "--all", "--quiet", service]);
+      if (containers.out.trim() === "") expectedCode = 1;
+    }
+    assert.equal(actual.code, expectedCode, `The exit status differs.\n${outputs}`);
     const listWords = ({ out }: typeof actual): string[] => out.match(/\S+/g)?.sort() ?? [];
     if (args.includes("ps")) assert.deepEqual(listWords(actual), listWords(expected));
     // Difference: `depends_on.restart` replaces containers instead of restarting them.
@@ -124,6 +132,10 @@ export class Comparison {
 
   async #restartEngines(model: ProjectModel): Promise<void> {
     await Promise.all([this.#compose.restartEngine(), this.#kvorum.restartEngine()]);
+    // Difference: a stopped service stays stopped. The engine revives a killed `on-failure` one.
+    for (const { id } of await waitForReplicas(this.#compose))
+      if (!this.#running.compose.some((one) => one.id === id))
+        await this.#compose.killContainer(id);
     await this.#recover(model, this.#running.compose);
   }
 

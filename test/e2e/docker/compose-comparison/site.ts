@@ -92,6 +92,10 @@ export class Site implements AsyncDisposable {
     await this.#engine.request({ method: "POST", path: `/containers/${id}/start` });
   }
 
+  async killContainer(id: string): Promise<void> {
+    await this.#engine.request({ method: "POST", path: `/containers/${id}/kill` });
+  }
+
   async restartEngine(): Promise<void> {
     await this.host.stopEngine();
     await this.host.startEngine();

@@ -1,3 +1,4 @@
+export { buildKvUrlPath } from "../../lib/util/kv-url-path.ts";
 export { type Endpoint, parseEndpoint } from "./address.ts";
 export { runBlockingQuery } from "./blocking.ts";
 export {
@@ -19,7 +20,6 @@ export {
 } from "./environment.ts";
 export { isAgentAbsent, isConnectionRefused, StatusError, TransportError } from "./errors.ts";
 export {
-  buildKvUrlPath,
   decodeKvPair,
   type Indexed,
   type KvCallOptions,
@@ -31,6 +31,5 @@ export type { DistributedLock } from "./lock/distributed-lock.ts";
 export { Mutex } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";
-
 export { sleepUnlessAborted } from "./sleep.ts";
 export { toBytes } from "./values.ts";

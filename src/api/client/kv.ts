@@ -1,6 +1,7 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
+import { buildKvUrlPath } from "../../lib/util/kv-url-path.ts";
 import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
 import { parseArrayInBatches } from "./split-array.ts";
 
@@ -159,18 +160,6 @@ export class KvClient {
     const value = parseSingleJsonValue(response.body.toString("utf8"));
     return { value: isJsonArray(value) ? value : [], index: newest };
   }
-}
-
-/**
- * Returns the URL path for a key. Like Consul's client, it keeps slashes and drops a leading one.
- * Segments that a server would normalize away are escaped.
- */
-export function buildKvUrlPath(key: string): string {
-  const clean = key.startsWith("/") ? key.slice(1) : key;
-  const parts = clean
-    .split("/")
-    .map((part) => (/^\.\.?$/.test(part) ? part.replaceAll(".", "%2E") : encodeURIComponent(part)));
-  return `/v1/kv/${parts.join("/")}`.replace(/\/(?=\/)/g, "/%2F").replace(/%2F\//g, "%2F");
 }
 
 /** Decodes a KV entry from the API's JSON. */

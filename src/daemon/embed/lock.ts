@@ -52,6 +52,8 @@ export async function acquireLock(
 ): Promise<Lock> {
   warnOfUnknownFields("A lock or election", lockOptions, ["signal", "value", "limit", "name"]);
   const { signal, value = "", limit = 1, name = `Lock of ${key}` } = lockOptions;
+  if (!Number.isInteger(limit) || limit < 1)
+    throw new KvorumError("bad-request", `The limit must be a positive integer, not ${limit}`);
   for (;;) {
     signal?.throwIfAborted();
     const session = await RenewingSession.create(

@@ -42,6 +42,9 @@ export async function updateKeys<T>(
     const keys: KeyUpdate = {
       async get(key) {
         if (writes.has(key)) return writes.get(key);
+        // The read would drop the slash, and so return another key than the commit checks.
+        if (key.startsWith("/"))
+          throw new KvorumError("bad-request", `The key must not begin with a slash: ${key}`);
         const read = reads.get(key) ?? kv.get(key, options).then(({ value }) => value);
         reads.set(key, read);
         return (await read)?.value;
@@ -60,7 +63,10 @@ export async function updateKeys<T>(
     const outcome = await runTransaction(client, operations, options);
     if (outcome.committed) return attempt;
     const denial = outcome.errors.find(({ message }) => message.startsWith("Permission denied"));
-    if (denial !== undefined) throw new KvorumError("permission-denied", denial.message);
+    if (denial !== undefined) {
+      const detail = `key: ${operations[denial.operation]?.key}`;
+      throw new KvorumError("permission-denied", denial.message, { detail });
+    }
     const failure = outcome.errors.find(({ operation }) => operation >= checks.length);
     if (failure !== undefined) throw new KvorumError("bad-request", failure.message);
     await sleepUnlessAborted(randomInt(Math.min(pauseMs, MAX_CONFLICT_PAUSE_MS)), signal);

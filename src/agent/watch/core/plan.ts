@@ -1,3 +1,4 @@
+import { buildKvUrlPath } from "../../../lib/util/kv-url-path.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";
@@ -17,7 +18,7 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     const key = required(params, "key", "Must specify a single key to watch");
     return {
       schema: WATCH_OUTPUT_SCHEMAS.entry,
-      question: { path: `/v1/kv/${keyPath(key)}`, query, mayBeAbsent: true },
+      question: { path: buildKvUrlPath(key), query, mayBeAbsent: true },
     };
   },
   keyprefix(params) {
@@ -25,7 +26,7 @@ const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>
     const prefix = required(params, "prefix", "Must specify a single prefix to watch");
     return {
       schema: WATCH_OUTPUT_SCHEMAS.entries,
-      question: { path: `/v1/kv/${keyPath(prefix)}`, query, mayBeAbsent: true },
+      question: { path: buildKvUrlPath(prefix), query, mayBeAbsent: true },
     };
   },
   services: (params) => ({
@@ -160,9 +161,4 @@ function throwConnectUnsupported(): never {
   throw new WatchConfigError(
     "Connect is not supported, so its roots and leaf certificates cannot be watched",
   );
-}
-
-/** Encodes a key as a URL path, preserving slashes and dropping a leading one. */
-function keyPath(key: string): string {
-  return key.replace(/^\//, "").split("/").map(encodeURIComponent).join("/");
 }

@@ -14,6 +14,8 @@ import type { RenewingSession } from "./renewing-session.ts";
  * lock.
  */
 const LOCK_FLAGS = 0x2ddccbc058a50c18n;
+/** The pause after another contender has taken and released the lock between two requests. */
+const LOST_RACE_RETRY_MS = 100;
 
 export interface DistributedLockOptions {
   readonly kv: KvClient;
@@ -59,9 +61,12 @@ export class Mutex implements DistributedLock {
       )
         return true;
       index = undefined;
-      // The key may be in a lock-delay period. The end of that period does not wake blocking
-      // queries, so poll instead.
-      if (!(await this.#heldByOther(signal))) await sleepUnlessAborted(LOCK_RETRY_MS, signal);
+      // If the key is unchanged, it is in a lock-delay period. The end of that period does not wake
+      // blocking queries, so poll instead.
+      const after = await this.#kv.get(this.#key, { signal });
+      if (after.value?.session) continue;
+      const isUnchanged = after.index === newest;
+      await sleepUnlessAborted(isUnchanged ? LOCK_RETRY_MS : LOST_RACE_RETRY_MS, signal);
     }
     return false;
   }
@@ -84,11 +89,6 @@ export class Mutex implements DistributedLock {
     if (pair === undefined) return true;
     checkIsLock(pair);
     return pair.session === "" && (await this.#kv.delete(this.#key, { cas: pair.modifyIndex }));
-  }
-
-  async #heldByOther(signal: AbortSignal): Promise<boolean> {
-    const { value } = await this.#kv.get(this.#key, { signal });
-    return value !== undefined && value.session !== "";
   }
 }
 

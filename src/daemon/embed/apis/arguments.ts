@@ -24,7 +24,7 @@ export function warnOfUnknownFields(
 }
 
 /** Emits a process warning, unless the same one was emitted before. */
-function warnOnce(message: string): void {
+export function warnOnce(message: string): void {
   if (emittedWarnings.has(message) || emittedWarnings.size >= MAX_WARNINGS) return;
   emittedWarnings.add(message);
   emitWarning(message);

@@ -1,7 +1,7 @@
 import { type Client, decodeKvPair, type KvPair, toBytes } from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
-import { listUnknownFields, warnOfUnknownFields } from "./arguments.ts";
+import { listUnknownFields, warnOfUnknownFields, warnOnce } from "./arguments.ts";
 import { type RequestOptions, write } from "./request.ts";
 
 interface WriteFields {
@@ -20,7 +20,10 @@ export type KvOperation = { readonly key: string } & (
   | ({ readonly verb: "lock" | "unlock"; readonly session: string } & WriteFields)
 );
 
-/** In `entries`, only reads include the value. Deletions produce no entry. */
+/**
+ * In `entries`, only reads include the value. Deletions produce no entry, and neither do keys that
+ * the token may not read.
+ */
 export type TransactionResult =
   | { readonly committed: true; readonly entries: readonly KvPair[] }
   | {
@@ -60,6 +63,8 @@ function validateOperation(operation: KvOperation, position: number): void {
   const [unknown] = listUnknownFields(operation, OPERATION_FIELDS);
   if (unknown !== undefined && WRITE_VERBS.includes(operation.verb) && !("value" in operation))
     throw new BadRequestError(`${subject} has no value, and the unknown field ${unknown}`);
+  if (operation.key.startsWith("/"))
+    warnOnce("A key that begins with a slash can be read only by a transaction. Omit the slash");
   warnOfUnknownFields("A step of a transaction", operation, OPERATION_FIELDS);
 }
 

@@ -44,6 +44,21 @@ describe("the typed client, when a program makes a mistake", () => {
     assert.equal((await client.kv.get("kept")).value?.value.toString(), "value");
   });
 
+  it("refuses a limit that is not a positive integer, and a read with a leading slash", async () => {
+    for (const limit of [0, 1.5]) await assert.rejects(client.lock("slots", { limit }), /integer/);
+    await assert.rejects(
+      client.update((keys) => keys.get("/kept")),
+      /slash/,
+    );
+  });
+
+  it("watches a key whose path a server would normalize", async () => {
+    for (const key of ["x//y", "x/../z", "."]) {
+      await client.kv.put(key, "value");
+      assert.equal((await client.watchKey(key).next()).value?.key, key);
+    }
+  });
+
   it("warns once of each option that is ignored", async (t) => {
     const warnings = recordWarnings(t);
     using _other = new Client({ host: "consul", secure: true } as never);

@@ -10,9 +10,15 @@ import {
   type ControlRequest,
   unwrapControlResult,
 } from "../../model/workload/index.ts";
-import { LEASE_RENEWAL_INTERVAL_MS, QUIET_POLL_INTERVAL_MS, QUIET_TIMEOUT_MS } from "./limits.ts";
+import {
+  LEASE_RENEWAL_INTERVAL_MS,
+  QUIET_POLL_INTERVAL_MS,
+  QUIET_TIMEOUT_MS,
+  STALL_REPORT_DELAY_MS,
+} from "./limits.ts";
 
 const options = { datacenter: "", token: "" } as const;
+const STALLED_UPLOAD = "the repository, which has stopped accepting data";
 
 export interface LeaseContext {
   readonly backend: RpcBackend;
@@ -30,6 +36,8 @@ export class JobLease {
   readonly #ended = new AbortController();
   #hasStoppedTasks = false;
   #waitsFor = "";
+  /** When the repository last accepted data, once the upload has begun. */
+  #progressAt: number | undefined;
 
   constructor(context: LeaseContext, job: ControlRequest<"Backup.Begin">) {
     this.#context = context;
@@ -68,7 +76,7 @@ export class JobLease {
         await backend.call("Backup.Renew", {
           ...this.#job,
           holds,
-          waitsFor: this.#waitsFor,
+          waitsFor: this.#isStalled ? STALLED_UPLOAD : this.#waitsFor,
           options,
         }),
       ),
@@ -80,6 +88,19 @@ export class JobLease {
     if (waitsFor === this.#waitsFor) return;
     this.#waitsFor = waitsFor;
     await this.renew();
+  }
+
+  /** Yields the chunks of an upload. While none is taken, renewals report that the job waits. */
+  async *watchUpload(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      this.#progressAt = this.#context.clock.now();
+      yield chunk;
+    }
+  }
+
+  get #isStalled(): boolean {
+    if (this.#progressAt === undefined) return false;
+    return this.#context.clock.now() - this.#progressAt >= STALL_REPORT_DELAY_MS;
   }
 
   /** Holds the volume, and waits until its tasks have stopped. */

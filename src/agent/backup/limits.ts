@@ -2,6 +2,8 @@
 export const RESTIC_QUERY_TIMEOUT_MS = 60_000;
 /** A transfer fails after this long without progress, so that stopped tasks resume. */
 export const RESTIC_IDLE_TIMEOUT_MS = 300_000;
+/** A backup reports that it waits for the repository after this long without progress. */
+export const STALL_REPORT_DELAY_MS = 30_000;
 /** Time allowed for deleting backups and their data. The next prune continues the work. */
 export const RESTIC_PRUNE_TIMEOUT_MS = 3_600_000;
 /** Time that restic gets to remove its lock after an interrupt. */

@@ -97,7 +97,8 @@ export async function backUpVolume(
     const backupId = await repository.save(
       description,
       async (consume) => {
-        warnings = await volumes.readArchive(localName, consume, signal);
+        const upload: typeof consume = (archive) => consume(lease.watchUpload(archive));
+        warnings = await volumes.readArchive(localName, upload, signal);
         // If the hold has lapsed, a task may have written to the volume.
         await lease.renew();
       },

@@ -28,7 +28,7 @@ export const volumeCommandGroup: CommandGroup = {
     rm: remove,
     remove: { ...remove, alias: true },
     cancel: createLeafCommand(
-      "Cancel a move, export or import",
+      "Cancel a move, export, import or backup",
       async () => (await import("./move.ts")).volumeCancelCommand,
     ),
     export: createLeafCommand(

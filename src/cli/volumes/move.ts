@@ -41,7 +41,7 @@ The move continues if this command ends; "kvorum volume cancel" stops it.`,
 
 export const volumeCancelCommand: DockerCommand = {
   usage: "volume cancel VOLUME",
-  help: "Cancel a move, export or import, and leave the volume as it was",
+  help: "Cancel a move, export, import or backup, and leave the volume as it was",
   flags: [],
   minArgs: 1,
   maxArgs: 1,

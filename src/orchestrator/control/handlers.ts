@@ -34,7 +34,7 @@ import { removeVolume } from "./volumes/remove.ts";
 
 let backups: Promise<typeof import("./backups/jobs.ts")> | undefined;
 
-function loadBackups(): NonNullable<typeof backups> {
+export function loadBackups(): NonNullable<typeof backups> {
   backups ??= import("./backups/jobs.ts");
   return backups;
 }

@@ -27,13 +27,14 @@ export function* summarizeBackups(
     // A local volume that has never had a node has no data.
     if (row.binding === undefined && isEngineManagedVolume(row)) continue;
     const volume = formatVolumeReference(row);
-    const reason = explainMissedBackup(view, row, now);
+    const outage = explainStalledBackup(row, now);
+    const reason = outage ?? explainMissedBackup(view, row, now);
     const { savedAt = row.createdAt } = row.backup ?? {};
     backups.push({ volume, savedAt, isMissed: reason !== undefined });
     if (reason === undefined) continue;
     problems.push({
       Code: "backup-missed",
-      Severity: "warning",
+      Severity: outage === undefined ? "warning" : "critical",
       Service: "",
       Node: row.binding?.hostname ?? "",
       Message: `Volume ${volume}: ${reason}`,
@@ -42,6 +43,14 @@ export function* summarizeBackups(
     });
   }
   return { backups, problems };
+}
+
+/** Returns why a backup keeps a volume's tasks stopped without making progress, if it does. */
+function explainStalledBackup(row: VolumeRow, now: number): string | undefined {
+  const job = getActiveBackupJob(row, now);
+  if (job?.kind !== "backup" || job.holds !== true || !job.waitsFor) return undefined;
+  const command = `kvorum volume cancel ${formatVolumeReference(row)}`;
+  return `its tasks are stopped for a backup that waits for ${job.waitsFor}. To start them, run: ${command}`;
 }
 
 /** Returns why a volume's scheduled backup has failed, is late or cannot run, if that is so. */

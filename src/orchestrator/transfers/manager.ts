@@ -17,6 +17,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { createNotFoundError, createPreconditionError } from "../control/errors.ts";
+import { loadBackups } from "../control/handlers.ts";
 import { runTransaction } from "../control/transaction.ts";
 import { findVolumeCopy } from "../control/volumes/references.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
@@ -93,7 +94,9 @@ export class VolumeTransferManager {
     };
   }
 
-  cancel({ volume, id, reason }: Request<"Transfer.Cancel">): Promise<void> {
+  async cancel({ volume, id, reason }: Request<"Transfer.Cancel">): Promise<void> {
+    const hasJob = findVolumeCopy(this.#context.view(), volume).row.backup?.job !== undefined;
+    const backups = hasJob ? await loadBackups() : undefined;
     return runTransaction(this.#context, undefined, (tx) => {
       tx.origin = "leader";
       const { row } = findVolumeCopy(tx.view, volume);
@@ -105,11 +108,11 @@ export class VolumeTransferManager {
       const isFinishing = (phase === "replacing" || phase === "discarding") && !isStuck;
       if (active !== undefined && !isFinishing && (id ?? active.transfer.id) === active.transfer.id)
         return failTransfer(tx, active, reason);
-      if (id !== undefined) return;
+      if (id !== undefined || backups?.cancelBackupJob(tx, row)) return;
       throw createPreconditionError(
         isFinishing
           ? `the import into volume ${name} ends as soon as its node has finished`
-          : `volume ${name} is not being moved, exported or imported`,
+          : `volume ${name} is not being moved, exported, imported or backed up`,
       );
     });
   }

@@ -139,6 +139,18 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
   if (hasFailed) returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
 }
 
+/**
+ * Fails a volume's backup, so that its tasks start again. Returns false if there is none. The node
+ * discards a partly read archive, because it can no longer renew its lease.
+ */
+export function cancelBackupJob(tx: Transaction, row: VolumeRow): boolean {
+  const job = row.backup?.job;
+  if (job?.kind !== "backup") return false;
+  const result = { error: "the backup was canceled" };
+  finishBackupJob(tx, { nodeId: job.nodeId, volumeId: row.id, jobId: job.id, result });
+  return true;
+}
+
 /** Makes the copy that a failed restore left behind live again, because it may be the only one. */
 function returnToPreviousNode(tx: Transaction, row: VolumeRow, job: BackupJob): void {
   const target = tx.view.nodes.get(job.nodeId);

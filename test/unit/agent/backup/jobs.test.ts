@@ -1,4 +1,5 @@
 // The node's jobs with the real leader and planner, a repository in memory and simulated disks.
+
 import assert from "node:assert/strict";
 import { buffer } from "node:stream/consumers";
 import { describe, it } from "node:test";
@@ -20,6 +21,7 @@ import { listRows } from "../../../../src/orchestrator/control/index.ts";
 import { findVolume } from "../../../../src/orchestrator/control/volumes/references.ts";
 import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { VolumeTransferManager } from "../../../../src/orchestrator/transfers/manager.ts";
 import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
 import { BACKUP_ACL_CHECKS } from "../../../../src/server/access/backups.ts";
 import {
@@ -239,6 +241,25 @@ describe("a volume's backup", () => {
     assert.equal(fixture.swarm.hosts("db"), fixture.host);
     await fixture.skip(7_200_000);
     assert.match(fixture.problems, /is late/);
+  });
+
+  it("is a problem while it stalls with the tasks stopped, and can be canceled", async () => {
+    await using fixture = await Fixture.create(STOP);
+    let resume = () => {};
+    fixture.onTransfer = () => new Promise((resolve) => (resume = resolve));
+    await fixture.request("backup");
+    await fixture.skip(15_000);
+    assert.equal(fixture.problems, "");
+    await fixture.skip(15_000);
+    assert.match(fixture.problems, /stopped accepting data.*kvorum volume cancel data/);
+    const transfers = new VolumeTransferManager(fixture.swarm.context);
+    const canceled = transfers.cancel({ volume: "data", id: undefined, reason: "" });
+    await Promise.all([canceled, fixture.run(1_000)]);
+    assert.equal(fixture.swarm.hosts("db"), fixture.host);
+    resume();
+    await fixture.run(500);
+    assert.deepEqual(fixture.backups, []);
+    assert.match(fixture.problems, /was canceled/);
   });
 
   it("is discarded if its hold has lapsed", async () => {

@@ -77,7 +77,13 @@ export class StaleNodeFence {
       new Reconciler({
         ...options,
         subject: "the rules against stale nodes",
-        reconcile: ({ verify }) => this.#writeRules(verify).finally(() => this.#save()),
+        reconcile: async ({ verify }) => {
+          try {
+            return await this.#writeRules(verify);
+          } finally {
+            await this.#save();
+          }
+        },
       }),
     );
   }

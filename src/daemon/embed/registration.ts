@@ -56,6 +56,9 @@ class HeartbeatRegistration implements Registration {
   readonly #stop = new AbortController();
   /** The request in flight, which must not register the instance again after its removal. */
   #sending: Promise<void> = Promise.resolve();
+  /** Set while the instance is in maintenance mode, which registering it again would end. */
+  #maintenanceReason: string | undefined;
+  #isRegistered = false;
 
   constructor(agent: AgentApi, service: ServiceDefinition, options: RegistrationOptions) {
     const { Name, Port, ID = Port === undefined ? Name : `${Name}-${Port}` } = service;
@@ -68,7 +71,10 @@ class HeartbeatRegistration implements Registration {
   }
 
   async start(): Promise<void> {
-    await this.#register(await this.#runCheck(), this.#options.signal);
+    const { signal } = this.#options;
+    const result = await this.#runCheck();
+    await this.#readMaintenance(signal);
+    await this.#register(result, signal);
     void this.#sendHeartbeats();
   }
 
@@ -94,6 +100,8 @@ class HeartbeatRegistration implements Registration {
   }
 
   async #sendHeartbeat(result: CheckResult): Promise<void> {
+    await this.#readMaintenance();
+    if (!this.#isRegistered) return this.#register(result);
     try {
       await this.#agent.updateCheck(this.#checkId, result, { timeoutMs: REQUEST_TIMEOUT_MS });
     } catch (error) {
@@ -103,17 +111,37 @@ class HeartbeatRegistration implements Registration {
     }
   }
 
+  /** Records the maintenance mode. Keeps the last known one if the agent has lost the instance. */
+  async #readMaintenance(signal?: AbortSignal): Promise<void> {
+    if (!this.#isRegistered && this.#maintenanceReason !== undefined) return;
+    const filter = `ServiceID == ${JSON.stringify(this.id)}`;
+    try {
+      const checks = await this.#agent.checks({ filter, signal, timeoutMs: REQUEST_TIMEOUT_MS });
+      if (Object.keys(checks).length > 0)
+        this.#maintenanceReason = checks[`_service_maintenance:${this.id}`]?.Notes;
+    } catch (error) {
+      // The write that follows reports a refusal.
+      if (!(error instanceof StatusError)) throw error;
+    }
+  }
+
   async #register(result: CheckResult, signal?: AbortSignal): Promise<void> {
+    this.#isRegistered = false;
+    const reason = this.#maintenanceReason;
     const heartbeat = {
       CheckID: this.#checkId,
       Name: "Heartbeat",
       TTL: `${this.#ttlMs}ms`,
-      Status: result.Status,
+      // Keep traffic away until maintenance mode is on again.
+      Status: reason === undefined ? result.Status : "critical",
       DeregisterCriticalServiceAfter: DEREGISTER_CRITICAL_AFTER,
     };
     const Checks = [...(this.#service.Checks ?? []), heartbeat];
     const options = { signal, timeoutMs: REQUEST_TIMEOUT_MS };
     await this.#agent.registerService({ ...this.#service, ID: this.id, Checks }, options);
+    if (reason !== undefined)
+      await this.#agent.setMaintenance(true, { ...options, serviceId: this.id, reason });
+    this.#isRegistered = true;
   }
 
   /** Runs the user's check, and reports it as critical if it takes longer than the TTL. */

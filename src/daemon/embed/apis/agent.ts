@@ -1,6 +1,6 @@
 import type { Client } from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type RequestOptions, send, write } from "./request.ts";
+import { type ReadOptions, type RequestOptions, send, write } from "./request.ts";
 import type {
   CheckDefinition,
   CheckStatus,
@@ -9,6 +9,8 @@ import type {
   Service,
   ServiceDefinition,
 } from "./types.ts";
+
+type FilterOptions = RequestOptions & Pick<ReadOptions, "filter">;
 
 /** The services and checks of the agent that the client is connected to. */
 export class AgentApi {
@@ -24,12 +26,12 @@ export class AgentApi {
   }
 
   /** Returns the agent's services by ID. */
-  services(options: RequestOptions = {}): Promise<Readonly<Record<string, Service>>> {
+  services(options: FilterOptions = {}): Promise<Readonly<Record<string, Service>>> {
     return this.#get("services", options);
   }
 
   /** Returns the agent's checks by ID. */
-  checks(options: RequestOptions = {}): Promise<Readonly<Record<string, HealthCheck>>> {
+  checks(options: FilterOptions = {}): Promise<Readonly<Record<string, HealthCheck>>> {
     return this.#get("checks", options);
   }
 
@@ -93,8 +95,9 @@ export class AgentApi {
     await write(this.#client, { path, query: { enable: String(enable), reason } }, options);
   }
 
-  async #get<T>(name: string, options: RequestOptions): Promise<T> {
+  async #get<T>(name: string, options: FilterOptions): Promise<T> {
     const path = `/v1/agent/${name}`;
-    return (await send<T>(this.#client, { method: "GET", path }, options)).value;
+    const query = { filter: options.filter };
+    return (await send<T>(this.#client, { method: "GET", path, query }, options)).value;
   }
 }

@@ -171,6 +171,24 @@ describe("the typed client", () => {
     assert.deepEqual(await other.catalog.datacenters(), ["dc1"]);
   });
 
+  it("keeps maintenance mode when a registration restores its instance", async () => {
+    let heartbeats = 0;
+    const options = { ttlMs: 300, check: () => ++heartbeats };
+    await using registration = await client.register({ Name: "kept" }, options);
+    const serviceId = registration.id;
+    const waitForHeartbeat = (from = heartbeats) =>
+      until("a heartbeat", () => heartbeats > from + 1);
+    for (const enable of [true, false]) {
+      await client.agent.setMaintenance(enable, { serviceId, reason: "repair" });
+      await waitForHeartbeat();
+      await client.agent.deregisterService(serviceId);
+      await waitForHeartbeat();
+      const checks = await client.agent.checks();
+      assert("heartbeat:kept" in checks);
+      assert.equal(checks["_service_maintenance:kept"]?.Notes, enable ? "repair" : undefined);
+    }
+  });
+
   it("resolves the instances whose own check succeeds, in turn", async () => {
     let isHealthy = true;
     await using web = await client.resolve("web");

@@ -1,5 +1,11 @@
 export { buildKvUrlPath } from "../../lib/util/kv-url-path.ts";
 export { type Endpoint, parseEndpoint } from "./address.ts";
+export {
+  listUnknownFields,
+  normalizeFieldCase,
+  warnOfUnknownFields,
+  warnOnce,
+} from "./arguments.ts";
 export { runBlockingQuery } from "./blocking.ts";
 export {
   type Answer,

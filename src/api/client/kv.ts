@@ -2,6 +2,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { buildKvUrlPath } from "../../lib/util/kv-url-path.ts";
+import { warnOfUnknownFields } from "./arguments.ts";
 import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
 import { parseArrayInBatches } from "./split-array.ts";
 
@@ -25,15 +26,20 @@ export interface Indexed<T> {
   readonly index: string;
 }
 
-export type KvCallOptions = Pick<CallOptions, "signal" | "timeoutMs">;
+export type KvCallOptions = Pick<CallOptions, "signal" | "timeoutMs"> & {
+  readonly datacenter?: string | undefined;
+};
 
 export interface KvReadOptions extends KvCallOptions {
   readonly index?: string;
   readonly wait?: string;
   readonly consistent?: boolean;
   readonly stale?: boolean;
-  readonly datacenter?: string;
 }
+
+const CALL_OPTIONS = ["signal", "timeoutMs", "datacenter"];
+const READ_OPTIONS = [...CALL_OPTIONS, "index", "wait", "consistent", "stale"];
+const WRITE_PARAMETERS = ["cas", "flags", "acquire", "release", "recurse", "dc", "token"];
 
 /** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
 export class KvClient {
@@ -121,14 +127,19 @@ export class KvClient {
     return response.body.toString().includes("true");
   }
 
-  /** Combines the arguments of a write. Callers often pass the options as the query. */
+  /** Combines the arguments of a write. Callers often confuse the query and the options. */
   #buildWriteOptions(query: Query, options: KvCallOptions): CallOptions {
-    const { signal, timeoutMs, datacenter, ...rest } = query as Query & KvCallOptions;
+    const { signal, timeoutMs, datacenter, recurse, ...rest } = query as Query & KvCallOptions;
+    warnOfUnknownFields("The query of a write", rest, WRITE_PARAMETERS);
+    warnOfUnknownFields("The last argument of a write", options, [...CALL_OPTIONS, "cas"]);
+    // The API recurses if the parameter is present, whatever its value.
+    const isRecursive = recurse === "" || (Boolean(recurse) && !/^(0|false)$/i.test(`${recurse}`));
+    const { cas, datacenter: dc = datacenter } = options as Query;
     return {
       signal: signal ?? this.#defaultSignal,
       timeoutMs,
       ...options,
-      query: { dc: datacenter, ...rest },
+      query: { cas, dc, recurse: isRecursive, ...rest },
     };
   }
 
@@ -137,7 +148,9 @@ export class KvClient {
     query: Query,
     callOptions: KvCallOptions,
   ): AsyncGenerator<readonly JsonValue[]> {
-    const options = { ...callOptions, query: { ...query, ...this.#client.readQuery } };
+    warnOfUnknownFields("A stream of keys", callOptions, CALL_OPTIONS);
+    const dc = callOptions.datacenter;
+    const options = { ...callOptions, query: { ...query, dc, ...this.#client.readQuery } };
     return parseArrayInBatches(this.#client.stream(buildKvUrlPath(prefix), options));
   }
 
@@ -146,6 +159,7 @@ export class KvClient {
     query: Query,
     options: KvReadOptions,
   ): Promise<Indexed<readonly JsonValue[]>> {
+    warnOfUnknownFields("A read of keys", options, READ_OPTIONS);
     const { index, wait, datacenter, signal = this.#defaultSignal, timeoutMs } = options;
     const consistent = options.consistent === true;
     const stale = !consistent && (options.stale ?? "stale" in this.#client.readQuery);

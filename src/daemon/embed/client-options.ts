@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import type { ClientOptions } from "../../api/client/index.ts";
+import { warnOfUnknownFields } from "../../api/client/index.ts";
 import { emitWarning } from "../../lib/platform/dial/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { warnOfUnknownFields } from "./apis/arguments.ts";
 
 const OPTIONS = ["address", "ssl", "tls", "token", "tokenFile", "auth", "datacenter", "stale"];
 

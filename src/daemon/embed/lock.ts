@@ -5,9 +5,9 @@ import {
   Mutex,
   RenewingSession,
   Semaphore,
+  warnOfUnknownFields,
 } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { warnOfUnknownFields } from "./apis/arguments.ts";
 
 export interface LockOptions {
   /** Cancels the wait for the lock. The promise then rejects with the signal's reason. */
@@ -29,7 +29,7 @@ export interface LockOptions {
 /** A held lock. Disposing of it releases the lock. */
 export interface Lock extends AsyncDisposable {
   readonly key: string;
-  /** ID of the session that holds the lock, for a `check-session` step of a transaction. */
+  /** ID of the session that holds the lock. `check-session` accepts it unless `limit` is above 1. */
   readonly session: string;
   /**
    * Aborted if the lock is lost, or if the agent has not confirmed it for 15 seconds. The protected

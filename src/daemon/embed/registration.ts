@@ -1,7 +1,11 @@
-import { StatusError, sleepUnlessAborted } from "../../api/client/index.ts";
+import {
+  normalizeFieldCase,
+  StatusError,
+  sleepUnlessAborted,
+  warnOfUnknownFields,
+} from "../../api/client/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AgentApi } from "./apis/agent.ts";
-import { normalizeFieldCase, warnOfUnknownFields } from "./apis/arguments.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
 

@@ -5,6 +5,7 @@ import {
   type KvPair,
   sleepUnlessAborted,
   toBytes,
+  warnOnce,
 } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
@@ -39,6 +40,11 @@ export async function updateKeys<T>(
     signal?.throwIfAborted();
     const reads = new Map<string, Promise<KvPair | undefined>>();
     const writes = new Map<string, Buffer | undefined>();
+    let hasEnded = false;
+    const write = (key: string, value: Buffer | undefined): void => {
+      if (hasEnded) warnOnce("A write after the end of its update has no effect. Add an await");
+      writes.set(key, value);
+    };
     const keys: KeyUpdate = {
       async get(key) {
         if (writes.has(key)) return writes.get(key);
@@ -49,8 +55,8 @@ export async function updateKeys<T>(
         reads.set(key, read);
         return (await read)?.value;
       },
-      put: (key, value) => void writes.set(key, toBytes(value)),
-      delete: (key) => void writes.set(key, undefined),
+      put: (key, value) => write(key, toBytes(value)),
+      delete: (key) => write(key, undefined),
     };
     const attempt = asPromise(() => change(keys));
     // `change` may have thrown because a key changed between two of its reads.
@@ -59,6 +65,7 @@ export async function updateKeys<T>(
       [...reads].map(async ([key, read]) => buildCheck(key, await read)),
     );
     const operations = [...checks, ...[...writes].map(buildWrite)];
+    hasEnded = true;
     if (operations.length === 0) return attempt;
     const outcome = await runTransaction(client, operations, options);
     if (outcome.committed) return attempt;

@@ -6,12 +6,16 @@ import {
   WatchParameters,
   WatchStateMachine,
 } from "../../agent/watch/index.ts";
-import { type Client, runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
+import {
+  type Client,
+  runBlockingQuery,
+  sleepUnlessAborted,
+  warnOfUnknownFields,
+} from "../../api/client/index.ts";
 import { emitWarning } from "../../lib/platform/dial/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { warnOfUnknownFields } from "./apis/arguments.ts";
 import { runCallback } from "./callbacks.ts";
 import { isTransient, waitToRetry } from "./retry.ts";
 

@@ -5,10 +5,10 @@ import {
   createStatusError,
   type Indexed,
   type Query,
+  warnOfUnknownFields,
 } from "../../../api/client/index.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
-import { warnOfUnknownFields } from "./arguments.ts";
 
 export interface RequestOptions {
   /** Cancels the request. A write may still be applied. */

@@ -1,8 +1,16 @@
-import { type Client, decodeKvPair, type KvPair, toBytes } from "../../../api/client/index.ts";
+import {
+  type Client,
+  decodeKvPair,
+  type KvCallOptions,
+  type KvPair,
+  listUnknownFields,
+  toBytes,
+  warnOfUnknownFields,
+  warnOnce,
+} from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
-import { listUnknownFields, warnOfUnknownFields, warnOnce } from "./arguments.ts";
-import { type RequestOptions, write } from "./request.ts";
+import { write } from "./request.ts";
 
 interface WriteFields {
   readonly value: Uint8Array | string;
@@ -45,10 +53,12 @@ const WRITE_VERBS = ["set", "cas", "lock", "unlock"];
 export async function runTransaction(
   client: Client,
   operations: readonly KvOperation[],
-  options: RequestOptions,
+  options: KvCallOptions,
 ): Promise<TransactionResult> {
+  warnOfUnknownFields("A transaction", options, ["signal", "timeoutMs", "datacenter"]);
+  const query = { dc: options.datacenter };
   const body = operations.map(encodeOperation);
-  const request = { path: "/v1/txn", body, otherStatuses: [ROLLED_BACK_STATUS] };
+  const request = { path: "/v1/txn", query, body, otherStatuses: [ROLLED_BACK_STATUS] };
   const { Results, Errors } = await write<TransactionResponse>(client, request, options);
   const errors = (Errors ?? []).map(({ OpIndex, What }) => ({ operation: OpIndex, message: What }));
   if (errors.length > 0) return { committed: false, errors };
@@ -60,6 +70,8 @@ function validateOperation(operation: KvOperation, position: number): void {
   const subject = `Step ${position} of the transaction (${operation.verb})`;
   if (typeof operation.key !== "string")
     throw new BadRequestError(`${subject} needs a key. For a tree, key is the prefix`);
+  if (operation.verb === "check-session" && typeof operation.session !== "string")
+    throw new BadRequestError(`${subject} needs a session`);
   const [unknown] = listUnknownFields(operation, OPERATION_FIELDS);
   if (unknown !== undefined && WRITE_VERBS.includes(operation.verb) && !("value" in operation))
     throw new BadRequestError(`${subject} has no value, and the unknown field ${unknown}`);

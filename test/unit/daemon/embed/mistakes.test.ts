@@ -59,6 +59,18 @@ describe("the typed client, when a program makes a mistake", () => {
     }
   });
 
+  it("deletes no other key if recurse is off or cas is misplaced", async () => {
+    for (const recurse of [0, null, false, "false"])
+      await client.kv.delete("k", { recurse } as never);
+    assert.equal(await client.kv.delete("kept", {}, { cas: 1 } as never), false);
+    assert.equal((await client.kv.get("kept")).value?.key, "kept");
+    for (const recurse of [true, "", 1]) {
+      await client.kv.put("tree/a", "");
+      await client.kv.delete("tree", { recurse });
+      assert.deepEqual((await client.kv.list("tree")).value, []);
+    }
+  });
+
   it("warns once of each option that is ignored", async (t) => {
     const warnings = recordWarnings(t);
     using _other = new Client({ host: "consul", secure: true } as never);

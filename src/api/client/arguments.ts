@@ -1,5 +1,5 @@
 // Checks for callers without type checks, whose misspelled fields would otherwise be ignored.
-import { emitWarning } from "../../../lib/platform/dial/index.ts";
+import { emitWarning } from "../../lib/platform/dial/index.ts";
 
 /** Bounds the memory of a program that passes arbitrary objects. */
 const MAX_WARNINGS = 100;

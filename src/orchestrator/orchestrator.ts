@@ -48,7 +48,7 @@ export interface OrchestratorOptions extends ClusterOptions {
   readonly acme?: AcmeSettings;
 }
 
-/** Returns a component that the leader creates anew for each term. */
+/** Returns a per-term component of the leader. Throws `BugError` if it has not started. */
 function requireStarted<Component>(component: Component | undefined): Component {
   assert(component !== undefined, "a ready leader has started its components");
   return component;

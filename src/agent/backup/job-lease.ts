@@ -90,7 +90,7 @@ export class JobLease {
     await this.renew();
   }
 
-  /** Yields the chunks of an upload. While none is taken, renewals report that the job waits. */
+  /** Yields the chunks of an upload. Tracks progress, so that lease renewals report a stall. */
   async *watchUpload(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       this.#progressAt = this.#context.clock.now();

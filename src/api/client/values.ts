@@ -1,4 +1,4 @@
-// Refuses the values of callers without type checks that would be sent as something else.
+// Validates values from untyped callers, which would otherwise be coerced silently.
 import { BadRequestError } from "../../lib/util/errors.ts";
 
 /** Throws `BadRequestError` unless the body is absent, text, bytes or a sequence of those. */

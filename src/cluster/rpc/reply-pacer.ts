@@ -35,7 +35,7 @@ export class ReplyPacer {
     this.#respond = respond;
   }
 
-  /** Holds a response that should wait. Returns false if the caller must send it. */
+  /** Queues a large response under back pressure. Returns false if the caller must send it now. */
   tryHold(id: number, response: unknown, isList: boolean): boolean {
     if (!isStateRead(response)) return false;
     const group = this.#groups.get(response.value);

@@ -81,7 +81,7 @@ function followNamespace(pass: ReconcileContext, object: AnyKubeObject): void {
   if (!isMaintainedByController(pass, object) && mayCollect(pass, object)) pass.delete(object);
 }
 
-/** Reports whether a workload or Service, which a webhook may keep, would recreate the object. */
+/** Reports whether the object is owned by a live workload or Service that would recreate it. */
 function isMaintainedByController(pass: ReconcileContext, object: AnyKubeObject): boolean {
   const reference = findController(object);
   if (reference === undefined || !(mirrorsTasks(object) || GENERATED_KINDS.includes(object.kind)))

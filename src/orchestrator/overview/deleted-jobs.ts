@@ -65,7 +65,7 @@ function isSuperseded(
   );
 }
 
-/** Names the subject as it was named before the deletion, so that the problem keeps its ID. */
+/** Uses the subject name from before the Job's deletion, so that the problem's ID is stable. */
 function identify(
   view: WorkloadStateView,
   { metadata, involvedObject }: Event,

@@ -1,4 +1,4 @@
-// Tells a mistyped silence from one that is set before its problem begins.
+// Distinguishes a mistyped silence from one that is set before its problem begins.
 import { isProblemCause, iterateResources, type ReportedProblem } from "../../model/index.ts";
 import { formatVolumeReference, STACK_NAMESPACE_LABEL } from "../../model/workload/index.ts";
 import { PageScan, type StateStore } from "../state/index.ts";
@@ -46,7 +46,7 @@ function isInCatalog({ health }: StateStore, subject: string): boolean {
   );
 }
 
-/** Yields, for each object, the texts by which a silence can select it. */
+/** Yields the names of each object that a silence can match, such as `web` and `service/web`. */
 function* iterateNames(state: StateStore): Generator<readonly (string | undefined)[]> {
   const { services, volumes, resources } = state.workloads.view();
   for (const { id } of state.notifications.listReceivers()) yield [id, `receiver/${id}`];

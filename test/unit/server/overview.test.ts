@@ -77,7 +77,7 @@ describe("the overview of a cluster without the orchestrator", () => {
 });
 
 describe("the notifier's view of the cluster", () => {
-  it("has every effect of a problem, so that none counts as resolved", async () => {
+  it("lists all effects of a problem, so that none is reported as resolved", async () => {
     const cause = {
       Code: "node-down",
       Severity: "critical",

@@ -47,7 +47,7 @@ interface FenceState {
 
 const EMPTY_STATE: FenceState = { ports: [], nodes: [] };
 
-/** Closes this node's reused addresses and task ports to nodes that know their previous holders. */
+/** Blocks nodes with outdated routes from this node's reused addresses and task ports. */
 export class StaleNodeFence {
   readonly #scope: Scope;
   readonly #options: StaleNodeFenceOptions;

@@ -10,7 +10,7 @@ const CLOSED_PORT = 1;
 export interface FencedNode {
   readonly id: string;
   readonly address: string;
-  /** The overlay addresses that got their holders while the node was stale. */
+  /** The overlay addresses that were assigned while the node was stale. */
   readonly addresses: readonly string[];
   /** The keys of the task ports that the node may know. Each is closed unless it is still held. */
   readonly ports: readonly string[];

@@ -52,7 +52,7 @@ export class PublishedPortPlanner {
     this.#options = options;
   }
 
-  /** Whether `listKernelRoutes` has a use for the pods' addresses on the gateway bridge. */
+  /** Whether `listKernelRoutes` needs the pods' addresses on the gateway bridge. */
   get needsPodGateways(): boolean {
     return [...this.#assignments.values()].some(({ isDirect }) => isDirect);
   }

@@ -41,7 +41,7 @@ export function findEnforcedPolicy(
   return isMarked ? readPolicy(namespace, "enforce") : undefined;
 }
 
-/** Reports whether an object is a namespace whose policy a tenant could shed by recreating it. */
+/** Reports whether an object is a namespace whose enforced policy was not set by a tenant. */
 export function hasOperatorPolicy(object: KubeObject | undefined): boolean {
   return (
     object?.kind === "Namespace" &&

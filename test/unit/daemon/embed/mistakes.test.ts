@@ -59,7 +59,7 @@ describe("the typed client, when a program makes a mistake", () => {
     }
   });
 
-  it("deletes no other key if recurse is off or cas is misplaced", async () => {
+  it("deletes a prefix only if recurse is on, and honors cas in the options argument", async () => {
     for (const recurse of [0, null, false, "false"])
       await client.kv.delete("k", { recurse } as never);
     assert.equal(await client.kv.delete("kept", {}, { cas: 1 } as never), false);

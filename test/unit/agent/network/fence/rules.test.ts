@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { buildPortRules } from "../../../../../src/agent/network/fence/rules.ts";
 
-it("closes a task port to a stale node unless it still has the use that the node knows", () => {
+it("blocks a stale node from a task port that was released or reassigned", () => {
   const ports = ["tcp/40000/web/80", "tcp/40001/web/80", "udp/40002/dns/53"];
   const nodes = [{ id: "n2", address: "192.0.2.2", addresses: [], ports }];
   const held = new Set(["tcp/40000/web/80", "tcp/40001/admin/80"]);

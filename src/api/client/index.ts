@@ -34,7 +34,7 @@ export {
   type KvReadOptions,
 } from "./kv.ts";
 export type { DistributedLock } from "./lock/distributed-lock.ts";
-export { Mutex } from "./lock/mutex.ts";
+export { LOCK_FLAGS, Mutex } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
 export { Semaphore } from "./lock/semaphore.ts";
 export { sleepUnlessAborted } from "./sleep.ts";

@@ -15,8 +15,9 @@ import { StatusApi } from "./apis/status.ts";
 import { type KvOperation, runTransaction, type TransactionResult } from "./apis/transactions.ts";
 import type { ServiceDefinition } from "./apis/types.ts";
 import { WorkloadApi } from "./apis/workloads.ts";
+import { startCancelable } from "./cancelable.ts";
 import { resolveClientOptions } from "./client-options.ts";
-import { campaign, type ElectionOptions } from "./election.ts";
+import { campaign, type ElectionOptions, proclaim, selectLeaders } from "./election.ts";
 import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
 import {
   type Registration,
@@ -81,22 +82,24 @@ export class Client extends HttpClient {
     return campaign(this, key, options);
   }
 
+  /** Changes the `value` of a leader. Returns false if it is no longer the leader. */
+  proclaim(leadership: Lock, value: string, options: RequestOptions = {}): Promise<boolean> {
+    return proclaim(this, leadership, value, options);
+  }
+
   /**
    * Yields the `value` of an election's leader whenever it changes, or `undefined` while there is
    * no leader.
    *
    * Example: `for await (const address of client.watchLeader("jobs/leader")) …`
    */
-  async *watchLeader(
+  watchLeader(
     key: string,
     options: WatchOptions = {},
   ): AsyncGenerator<string | undefined, void, undefined> {
-    let previous: { readonly leader: string | undefined } | undefined;
-    for await (const pair of this.watchKey(key, options)) {
-      const leader = pair?.session ? pair.value.toString() : undefined;
-      if (previous === undefined || previous.leader !== leader) yield leader;
-      previous = { leader };
-    }
+    return startCancelable(options.signal, (signal) =>
+      selectLeaders(this.watchKey(key, { ...options, signal })),
+    );
   }
 
   /**
@@ -128,7 +131,7 @@ export class Client extends HttpClient {
     request: WatchRequest,
     options: WatchOptions = {},
   ): AsyncGenerator<JsonValue, void, undefined> {
-    return watchQuery(this, request, options);
+    return this.#watch(request, options, (value) => value);
   }
 
   /**
@@ -136,12 +139,25 @@ export class Client extends HttpClient {
    *
    * Example: `for await (const pair of client.watchKey("config/limit")) …`
    */
-  async *watchKey(
+  watchKey(
     key: string,
     options: WatchOptions = {},
   ): AsyncGenerator<KvPair | undefined, void, undefined> {
-    for await (const row of this.watch({ type: "key", key }, options))
-      yield row === null ? undefined : decodeKvPair(row);
+    return this.#watch({ type: "key", key }, options, (row) =>
+      row === null ? undefined : decodeKvPair(row),
+    );
+  }
+
+  /** Like `watch`, but yields all entries whose keys start with a prefix. */
+  watchPrefix(
+    prefix: string,
+    options: WatchOptions = {},
+  ): AsyncGenerator<readonly KvPair[], void, undefined> {
+    return this.#watch(
+      { type: "keyprefix", prefix: prefix === "" ? "/" : prefix },
+      options,
+      (rows) => (Array.isArray(rows) ? rows.map(decodeKvPair) : []),
+    );
   }
 
   /**
@@ -152,5 +168,15 @@ export class Client extends HttpClient {
    */
   lock(key: string, options: LockOptions = {}): Promise<Lock> {
     return acquireLock(this, key, options);
+  }
+
+  #watch<T>(
+    request: WatchRequest,
+    options: WatchOptions,
+    decode: (value: JsonValue) => T,
+  ): AsyncGenerator<T, void, undefined> {
+    return startCancelable(options.signal, (signal) =>
+      watchQuery(this, request, { ...options, signal }, decode),
+    );
   }
 }

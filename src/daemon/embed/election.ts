@@ -1,4 +1,6 @@
-import type { Client } from "../../api/client/index.ts";
+import { type Client, type KvPair, LOCK_FLAGS } from "../../api/client/index.ts";
+import type { RequestOptions } from "./apis/request.ts";
+import { runTransaction } from "./apis/transactions.ts";
 import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
 import { isTransient, waitToRetry } from "./retry.ts";
 
@@ -21,5 +23,31 @@ export async function campaign(
       if (!isTransient(error)) throw error;
       await waitToRetry(options.signal);
     }
+  }
+}
+
+/** Replaces the value of a held key. Returns false if the key is no longer held. */
+export async function proclaim(
+  client: Client,
+  { key, session }: Pick<Lock, "key" | "session">,
+  value: string,
+  options: RequestOptions,
+): Promise<boolean> {
+  const steps = [
+    { verb: "check-session", key, session },
+    { verb: "lock", key, session, value, flags: LOCK_FLAGS },
+  ] as const;
+  return (await runTransaction(client, steps, options)).committed;
+}
+
+/** Yields the leader's value whenever a version of the election's key changes it. */
+export async function* selectLeaders(
+  versions: AsyncIterable<KvPair | undefined>,
+): AsyncGenerator<string | undefined, void, undefined> {
+  let previous: { readonly leader: string | undefined } | undefined;
+  for await (const pair of versions) {
+    const leader = pair?.session ? pair.value.toString() : undefined;
+    if (previous === undefined || previous.leader !== leader) yield leader;
+    previous = { leader };
   }
 }

@@ -58,7 +58,9 @@ export async function acquireLock(
     signal?.throwIfAborted();
     const session = await RenewingSession.create(
       client,
-      { name, behavior: limit === 1 ? "release" : "delete" },
+      // A semaphore has no lock delay, so a failed node check would free the slot before the holder
+      // can notice. Its session therefore depends only on the TTL.
+      limit === 1 ? { name, behavior: "release" } : { name, behavior: "delete", checks: [] },
       { signal, expiresLocally: true },
     ).catch((error: unknown) => {
       signal?.throwIfAborted();

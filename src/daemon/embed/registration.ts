@@ -8,6 +8,7 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AgentApi } from "./apis/agent.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
+import { isTransient, RETRY_DELAY_MS } from "./retry.ts";
 
 export interface RegistrationOptions {
   /** Cancels the initial registration. To end a registration, dispose of it. */
@@ -94,11 +95,17 @@ class HeartbeatRegistration implements Registration {
 
   async #sendHeartbeats(): Promise<void> {
     const { signal } = this.#stop;
+    const intervalMs = this.#ttlMs / HEARTBEATS_PER_TTL;
+    let waitMs = intervalMs;
     for (;;) {
-      await sleepUnlessAborted(this.#ttlMs / HEARTBEATS_PER_TTL, signal);
+      await sleepUnlessAborted(waitMs, signal);
+      waitMs = intervalMs;
       const result = signal.aborted ? undefined : await this.#runCheck();
       if (result === undefined || signal.aborted) return;
-      this.#sending = this.#sendHeartbeat(result).catch((error: unknown) => this.#report(error));
+      this.#sending = this.#sendHeartbeat(result).catch((error: unknown) => {
+        if (isTransient(error)) waitMs = Math.min(intervalMs, RETRY_DELAY_MS);
+        this.#report(error);
+      });
       await this.#sending;
     }
   }
@@ -146,6 +153,10 @@ class HeartbeatRegistration implements Registration {
     if (reason !== undefined)
       await this.#agent.setMaintenance(true, { ...options, serviceId: this.id, reason });
     this.#isRegistered = true;
+    // The agent keeps a heartbeat across a restart, but not the check's initial status.
+    await this.#agent
+      .updateCheck(this.#checkId, result, options)
+      .catch((error: unknown) => this.#report(error));
   }
 
   /** Runs the user's check, and reports it as critical if it takes longer than the TTL. */

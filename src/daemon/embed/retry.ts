@@ -1,6 +1,6 @@
 import { StatusError, sleepUnlessAborted, TransportError } from "../../api/client/index.ts";
 
-const RETRY_DELAY_MS = 1_000;
+export const RETRY_DELAY_MS = 1_000;
 
 /** Reports whether a request failed because the agent or the servers are unavailable for now. */
 export function isTransient(error: unknown): boolean {

@@ -58,11 +58,12 @@ const QUERY_TIMEOUT_MS = 120_000;
  * if the first query fails; later queries are retried because the agent may be restarting. Throws
  * `KvorumError` with code `config` for an invalid request.
  */
-export async function* watchQuery(
+export async function* watchQuery<T>(
   client: Client,
   request: WatchRequest,
   options: WatchOptions,
-): AsyncGenerator<JsonValue, void, undefined> {
+  decode: (value: JsonValue) => T,
+): AsyncGenerator<T, void, undefined> {
   warnOfUnknownFields("A watch", options, ["signal", "onError"]);
   const { signal = new AbortController().signal, onError } = options;
   const from = new WatchParameters({ ...request });
@@ -101,7 +102,7 @@ export async function* watchQuery(
           }
           break;
         case "handle":
-          yield effect.value;
+          yield decode(effect.value);
           event = { kind: "handled" };
           break;
         case "wait":

@@ -26,6 +26,33 @@ describe("the library's helpers", { concurrency: true }, () => {
     assert.equal(leadership.lost.aborted, false);
   });
 
+  it("keep a new instance healthy through a crash of the agent", async () => {
+    await using cluster = await Cluster.form({ servers: 1 });
+    const server = await cluster.leader();
+    using client = new Client({ address: `${server.address}:8500` });
+    await using _web = await client.register({ Name: "web" }, { ttlMs: 600_000 });
+    await server.kill();
+    server.start(["-bootstrap"]);
+    const readCheck = async () => (await client.agent.checks())["heartbeat:web"];
+    assert.equal((await until("the agent is back", readCheck)).Status, "passing");
+  });
+
+  it("report a lost semaphore slot before it is reassigned, if the agent hangs", async () => {
+    await using cluster = await Cluster.form({ servers: 3 });
+    const server = await cluster.leader();
+    const hanging = cluster.running.find((each) => each !== server);
+    assert(hanging);
+    using client = new Client({ address: `${server.address}:8500` });
+    using stranded = new Client({ address: `${hanging.address}:8500` });
+    await using _first = await client.lock("pool", { limit: 2 });
+    await using second = await until("it has a slot", () => stranded.lock("pool", { limit: 2 }));
+    hanging.freeze();
+    await using _third = await client.lock("pool", { limit: 2 });
+    const wasLost = second.lost.aborted;
+    hanging.thaw();
+    assert.equal(wasLost, true);
+  });
+
   it("report lost leadership while the agent does not respond", async () => {
     await using cluster = await Cluster.form({ servers: 1 });
     const server = await cluster.leader();

@@ -13,7 +13,7 @@ import type { RenewingSession } from "./renewing-session.ts";
  * Flags value that marks a key as a lock. It matches Consul's, so that both clients can share a
  * lock.
  */
-const LOCK_FLAGS = 0x2ddccbc058a50c18n;
+export const LOCK_FLAGS = 0x2ddccbc058a50c18n;
 /** The pause after another contender has taken and released the lock between two requests. */
 const LOST_RACE_RETRY_MS = 100;
 

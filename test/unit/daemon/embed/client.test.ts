@@ -138,6 +138,33 @@ describe("the typed client", () => {
     await leaders.return();
   });
 
+  it("changes a leader's value only while it leads", async () => {
+    const leadership = await client.elect("proclaimed", { value: "a" });
+    assert.equal(await client.proclaim(leadership, "b"), true);
+    assert.equal(String((await client.kv.get("proclaimed")).value?.value), "b");
+    const elected = client.elect("proclaimed");
+    await leadership[Symbol.asyncDispose]();
+    await using _successor = await elected;
+    assert.equal(await client.proclaim(leadership, "c"), false);
+  });
+
+  it("watches the entries of a prefix", async () => {
+    const entries = client.watchPrefix("tree/");
+    assert.deepEqual((await entries.next()).value, []);
+    await client.kv.put("tree/a", "1");
+    assert.equal(String((await entries.next()).value?.[0]?.value), "1");
+    await entries.return();
+  });
+
+  it("ends a watch that is waiting for a change", async () => {
+    for (const watch of [client.watchKey("q"), client.watchLeader("q"), client.watchPrefix("q")]) {
+      await watch.next();
+      const pending = watch.next();
+      await watch.return();
+      assert.equal((await pending).done, true);
+    }
+  });
+
   it("reads the Raft status, a node, a service's checks and a prepared query", async () => {
     assert.deepEqual(await client.status.peers(), [await client.status.leader()]);
     const Checks = [{ CheckID: "up", Name: "up", ServiceID: "q", Status: "passing" }] as const;

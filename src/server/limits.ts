@@ -8,6 +8,12 @@ export const MAX_BLOCKING_QUERIES = 131_072;
  * return an entire subtree.
  */
 export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
+/**
+ * A writing transaction that reads more than this is large, and only a few of those run at once.
+ * Each builds all its results when it is applied, and keeps them until the client has read them.
+ */
+export const LARGE_TXN_READ_BYTES = 1024 * 1024;
+export const MAX_LARGE_TXNS = 4;
 /** Maximum length of a prepared query template field after expansion. */
 export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 /** Time slice for responding to woken blocking queries. */

@@ -4,6 +4,7 @@ import { CancelledError, KvorumError } from "../lib/util/errors.ts";
 import type { PageStream } from "../lib/util/page-stream.ts";
 import {
   MAX_BLOCKING_QUERIES,
+  MAX_LARGE_TXNS,
   MAX_READ_STREAM_AGE_MS,
   MAX_READ_STREAMS,
   MAX_READ_STREAMS_PER_METHOD,
@@ -22,6 +23,7 @@ interface Entry {
   /** When the consumer received its latest page, or `undefined` while it waits for one. */
   idleSince: number | undefined;
   readonly retainsTooMuch: () => boolean;
+  readonly isPreparing: () => boolean;
   start(): void;
   stop(reason: KvorumError): void;
 }
@@ -50,12 +52,14 @@ export class ReadStreamLimiter {
   /**
    * Returns a stream of the pages that `produce` yields (see `streamPages`). The stream starts once
    * the limits allow it, and fails with code `too-many-requests` if that takes too long.
-   * `retainsTooMuch` reports whether the stream keeps too much old state in memory.
+   * `retainsTooMuch` reports whether the stream keeps too much old state in memory. While
+   * `isPreparing` is true, the consumer is waiting for the server and does not count as idle.
    */
   open<Page>(
     method: string,
     produce: () => Iterable<Page | undefined>,
     retainsTooMuch: () => boolean,
+    isPreparing: () => boolean = () => false,
   ): PageStream<Page> {
     const { clock } = this.#options;
     let pages: PageStream<Page> | undefined;
@@ -66,6 +70,7 @@ export class ReadStreamLimiter {
       since: clock.now(),
       idleSince: undefined,
       retainsTooMuch,
+      isPreparing,
       start: () => {
         pages = streamPages(clock, produce());
         wake?.();
@@ -132,10 +137,9 @@ export class ReadStreamLimiter {
   #startWaiting(): void {
     const queues = [...this.#queues].sort(([a], [b]) => this.#count(a) - this.#count(b));
     for (const [method, queue] of queues) {
+      const maxRunning = method === "Txn.Apply" ? MAX_LARGE_TXNS : MAX_READ_STREAMS_PER_METHOD;
       for (const entry of queue) {
-        const isFull =
-          this.#running.size >= MAX_READ_STREAMS ||
-          this.#count(method) >= MAX_READ_STREAMS_PER_METHOD;
+        const isFull = this.#running.size >= MAX_READ_STREAMS || this.#count(method) >= maxRunning;
         if (isFull) break;
         queue.delete(entry);
         this.#running.add(entry);
@@ -155,6 +159,7 @@ export class ReadStreamLimiter {
     let ended = 0;
     let reason = "";
     for (const entry of [...this.#running]) {
+      if (entry.isPreparing() && entry.idleSince !== undefined) entry.idleSince = now;
       const problem = this.#findProblem(entry, now);
       if (problem === undefined) continue;
       entry.stop(new KvorumError("timeout", `Large read was ended because ${problem}`));

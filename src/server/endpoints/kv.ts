@@ -10,10 +10,12 @@ import {
   type TxnError,
   type TxnOp,
   type TxnResponse,
+  type TxnResult,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
-import { MAX_TXN_READ_BYTES } from "../limits.ts";
+import { LARGE_TXN_READ_BYTES, MAX_TXN_READ_BYTES } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
+import type { ReadStreamLimiter } from "../read-streams.ts";
 import { isReadOnlyOp, PageScan, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";
@@ -55,11 +57,67 @@ export async function applyKv(
   return applied;
 }
 
+/** Applies a transaction. Large results are returned in pages if the caller accepts those. */
+export async function applyTxn(
+  context: ServerContext,
+  streams: ReadStreamLimiter,
+  request: MethodRequest<"Txn.Apply">,
+): Promise<TxnResponse> {
+  const hasReads = request.ops.some(isReadOnlyOp);
+  if (hasReads && readsMoreThan(context.state, request.ops, LARGE_TXN_READ_BYTES))
+    return await applyLargeTxn(context, streams, request);
+  const response = await commitTxn(context, request);
+  const exceedsPage = hasReads && estimateSizeBySampling(response.results) > READ_PAGE_BYTES;
+  if (!exceedsPage || !acceptsPages(request)) return response;
+  const more = streamPages(context.platform.clock, splitBySize(response.results));
+  return { ...response, results: [], more };
+}
+
 /**
- * Applies a transaction. Lock-delays are checked here because only the leader tracks them; the
+ * Applies a transaction once the limiter admits the stream of its results. An error with code
+ * `too-many-requests` or `too-large` therefore means that nothing was written.
+ */
+async function applyLargeTxn(
+  context: ServerContext,
+  streams: ReadStreamLimiter,
+  request: MethodRequest<"Txn.Apply">,
+): Promise<TxnResponse> {
+  let results: readonly TxnResult[] = [];
+  let isStreaming = false;
+  function* produce(): Generator<readonly TxnResult[] | undefined> {
+    try {
+      checkTxnReadSize(context.state, request.ops);
+      // The empty first page signals admission. The transaction commits before the next is read.
+      yield [];
+      yield* splitBySize(results);
+    } finally {
+      // A stalled connection still references the stream after the limiter has ended it.
+      results = [];
+    }
+  }
+  const more = streams.open(
+    "Txn.Apply",
+    produce,
+    () => false,
+    () => !isStreaming,
+  );
+  try {
+    await more.next();
+    const response = await commitTxn(context, request);
+    if (response.errors.length > 0 || !acceptsPages(request)) return response;
+    results = response.results;
+    isStreaming = true;
+    return { ...response, results: [], more };
+  } finally {
+    if (!isStreaming) more[Symbol.dispose]();
+  }
+}
+
+/**
+ * Commits a transaction. Lock-delays are checked here because only the leader tracks them; the
  * store checks the rest.
  */
-export async function applyTxn(
+async function commitTxn(
   context: ServerContext,
   request: MethodRequest<"Txn.Apply">,
 ): Promise<TxnResponse> {
@@ -73,7 +131,6 @@ export async function applyTxn(
     ]),
   ].sort((a, b) => a.opIndex - b.opIndex);
   if (errors.length > 0) return { results: [], errors };
-  checkTxnReadSize(context.state, ops);
   const { clock } = context.platform;
   const startedAt = clock.now();
   const removes = normalized.ops.some(
@@ -91,10 +148,7 @@ export async function applyTxn(
       )
     : propose(context, "txn", { ops: normalized.ops }, "client", options.token));
   context.metrics.txnApply.observe(clock.now() - startedAt);
-  const isLarge =
-    ops.some(isReadOnlyOp) && estimateSizeBySampling(response.results) > READ_PAGE_BYTES;
-  if (!isLarge || !acceptsPages(request)) return response;
-  return { ...response, results: [], more: streamPages(clock, splitBySize(response.results)) };
+  return response;
 }
 
 function nodeIdError(context: ServerContext, op: TxnOp, opIndex: number): readonly TxnError[] {
@@ -123,16 +177,25 @@ function getLockDelayedKey(context: ServerContext, write: KvWriteOp): ByteString
  * nothing.
  */
 function checkTxnReadSize(state: Pick<StateStore, "kv">, ops: readonly TxnOp[]): void {
+  if (!readsMoreThan(state, ops, MAX_TXN_READ_BYTES)) return;
+  const advice = "Read the keys in a transaction without writes, or with ?recurse";
+  throw new KvorumError(
+    "too-large",
+    `Transaction reads more than ${MAX_TXN_READ_BYTES / 2 ** 20} MiB and was not applied. ${advice}`,
+  );
+}
+
+function readsMoreThan(
+  state: Pick<StateStore, "kv">,
+  ops: readonly TxnOp[],
+  maxBytes: number,
+): boolean {
   let bytes = 0;
   for (const op of ops) {
-    bytes += measureRead(state, op, MAX_TXN_READ_BYTES - bytes);
-    if (bytes <= MAX_TXN_READ_BYTES) continue;
-    const advice = "Read the keys in a transaction without writes, or with ?recurse";
-    throw new KvorumError(
-      "too-large",
-      `Transaction reads more than ${MAX_TXN_READ_BYTES / 2 ** 20} MiB and was not applied. ${advice}`,
-    );
+    bytes += measureRead(state, op, maxBytes - bytes);
+    if (bytes > maxBytes) return true;
   }
+  return false;
 }
 
 /** Returns the size of an operation's results. It stops counting once that exceeds `maxBytes`. */

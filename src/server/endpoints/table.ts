@@ -122,7 +122,7 @@ export type LeaderEndpoint<M extends LeaderMethodName> = (
 
 export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } = {
   "KV.Apply": ({ context }, request) => applyKv(context, request),
-  "Txn.Apply": ({ context }, request) => applyTxn(context, request),
+  "Txn.Apply": ({ context, streams }, request) => applyTxn(context, streams, request),
   "Session.Create": ({ context }, request) => createSession(context, request),
   "Session.Destroy": ({ context }, request) => destroySession(context, request),
   "Session.Renew": ({ context, timers }, request) => renewSession(context, timers, request),

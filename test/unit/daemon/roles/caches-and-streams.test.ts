@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
+import { collectPages } from "../../../../src/lib/util/page-stream.ts";
+import { MAX_LARGE_TXNS } from "../../../../src/server/limits.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, TestCluster } from "../../server/cluster.ts";
 
@@ -184,6 +186,32 @@ describe("large results on a server", { timeout: 120_000 }, () => {
       options,
     });
     assert.equal(results.length, 150_001);
+  });
+
+  it("a large transaction is not applied while too many others have unread results", async () => {
+    await using server = await startServer();
+    for (let index = 0; index < 4; index++)
+      await server.manage("PUT", `kv/tree/${index}`, "x".repeat(400_000));
+    const options = { datacenter: "", token: ROOT, acceptsPages: true };
+    const apply = (verb: "delete" | "get", key: string) =>
+      server.node.backend.call("Txn.Apply", {
+        ops: [
+          { kind: "kv", op: { verb, key: utf8ToByteString(key) } },
+          { kind: "kv", op: { verb: "get-tree", prefix: utf8ToByteString("tree/") } },
+        ],
+        options,
+      });
+    const fill = (verb: "delete" | "get") =>
+      Promise.all(Array.from({ length: MAX_LARGE_TXNS }, () => apply(verb, "missing")));
+    for (const failed of await fill("get")) assert.equal(failed.errors.length, 1);
+    const unread = await fill("delete");
+    const waiting = apply("delete", "tree/0");
+    await server.manage("PUT", "txn", [{ KV: { Verb: "set", Key: "small", Value: "" } }]);
+    assert.equal((await server.send("GET", "kv/tree/0?keys", ROOT)).status, 200);
+    for (const { more } of unread) more?.[Symbol.dispose]();
+    const { more } = await waiting;
+    assert.ok(more);
+    assert.equal((await collectPages(more)).flat().length, 3);
   });
 
   it("a transaction that would write and read more than 64 MiB is rejected and writes nothing", async () => {

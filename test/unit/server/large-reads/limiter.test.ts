@@ -42,10 +42,27 @@ function setUp(stepMs = 0) {
     );
   const fill = () => Array.from({ length: MAX_READ_STREAMS_PER_METHOD }, () => open());
   const wait = (ms: number) => clock.advanceTo(clock.now() + ms);
-  return { counts, open, fill, wait };
+  return { limiter, counts, open, fill, wait };
 }
 
 describe("ReadStreamLimiter", () => {
+  it("counts a consumer as idle only after the server has prepared its result", async () => {
+    const { limiter, counts, wait } = setUp();
+    let isPreparing = true;
+    using stream = limiter.open(
+      "a",
+      () => [1, 2],
+      () => false,
+      () => isPreparing,
+    );
+    await stream.next();
+    wait(2 * READ_STREAM_IDLE_MS);
+    assert.equal(counts.running, 1);
+    isPreparing = false;
+    wait(READ_STREAM_IDLE_MS);
+    await assert.rejects(stream.next(), { code: "timeout" });
+  });
+
   it("runs one time slice of steps per turn, however many streams are reading", async () => {
     const { counts, fill } = setUp(1);
     const pages = Promise.all(fill().map((stream) => stream.next()));

@@ -6,6 +6,7 @@ import { runAllSteps } from "../../lib/util/steps.ts";
 import type {
   InstanceWithChecks,
   MethodRequest,
+  MethodResponse,
   PreparedQueryResult,
   QueryExecution,
   ReadMeta,
@@ -46,6 +47,8 @@ export class PreparedQueryExecutor {
   readonly #context: ServerContext;
   readonly #reads: ReadRouter;
   readonly #datacenters: DatacenterRouter | undefined;
+  /** The stale reads in progress, by their complete request, which includes the token. */
+  readonly #resolving = new Map<string, Promise<MethodResponse<"Query.Resolve">>>();
 
   constructor(
     context: ServerContext,
@@ -84,15 +87,33 @@ export class PreparedQueryExecutor {
       : runPageSteps(this.#context.platform.clock, steps);
   }
 
+  /**
+   * Reads a query's instances. Identical stale reads that overlap become one, because DNS clients
+   * can ask for a large service faster than it can be read. Each caller orders its own copy.
+   */
+  async #resolve(
+    request: MethodRequest<"Query.Resolve">,
+    onCancel: CancelCallbackRegistrar,
+  ): Promise<MethodResponse<"Query.Resolve">> {
+    if (request.options.consistency !== "stale")
+      return await this.#reads.handleRead("Query.Resolve", request, onCancel, false);
+    const key = JSON.stringify(request);
+    const running = this.#resolving.get(key);
+    if (running !== undefined) return await running;
+    // One caller's cancellation must not fail the others.
+    const read = Promise.resolve(this.#reads.handleRead("Query.Resolve", request, () => {}, false));
+    this.#resolving.set(key, read);
+    try {
+      return await read;
+    } finally {
+      this.#resolving.delete(key);
+    }
+  }
+
   async #execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
     const { idOrName, connect } = request;
     const options = { ...request.options, minIndex: 0, filter: "", acceptsPages: false };
-    const { value, meta } = await this.#reads.handleRead(
-      "Query.Resolve",
-      { idOrName, connect, options },
-      onCancel,
-      false,
-    );
+    const { value, meta } = await this.#resolve({ idOrName, connect, options }, onCancel);
     const { state, platform, settings } = this.#context;
     const { random } = platform;
     const { datacenter } = settings;

@@ -116,6 +116,28 @@ describe("a large read", () => {
   for (const sample of SAMPLES.filter(({ needsLargeNode }) => needsLargeNode !== true))
     it(`of ${sample.target} is paged, yields and waits for its reader`, () => checkSample(sample));
 
+  it("is shared by overlapping stale executions of a query, each with its own order", async () => {
+    const execute = async (token: string) => {
+      const { found } = await cluster.servers.leader.backend.call("Query.Execute", {
+        idOrName: "web",
+        connect: false,
+        limit: 20,
+        source: { near: "", ip: "", agent: "", datacenter: "" },
+        options: { ...PAGES, token, consistency: "stale" },
+      });
+      return found.instances;
+    };
+    cluster.counter.reset();
+    await execute(PAGES.token);
+    const rowsOfOne = cluster.counter.total;
+    cluster.counter.reset();
+    const burst = Promise.all(Array.from({ length: 8 }, () => execute(PAGES.token)));
+    await assert.rejects(execute("unknown"), /ACL not found/);
+    const results = await burst;
+    assert.ok(cluster.counter.total < 2 * rowsOfOne, `${cluster.counter.total} rows were read`);
+    assert.equal(new Set(results.map((instances) => stringify(instances))).size, 8);
+  });
+
   it("has the same bytes on both HTTP paths, indented, compressed and in a watch", async () => {
     const plain = await (await cluster.fetch("session/list")).text();
     for (const port of Object.values(cluster.ports)) {

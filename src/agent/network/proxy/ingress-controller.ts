@@ -3,6 +3,7 @@ import type {
   IngressRoute,
   RoutingTableUpdate,
   ServiceRoutingInfo,
+  TaskRoutingInfo,
 } from "../../../model/workload/index.ts";
 import type { ProxyBackend } from "./balancer.ts";
 import { EMPTY_PROXY_STATE, type IngressPorts, type ProxyState } from "./interfaces.ts";
@@ -10,11 +11,19 @@ import { getBackends, type RoutingTable } from "./table.ts";
 
 const NO_ROUTES = EMPTY_PROXY_STATE.ingress.config;
 
+interface OverlayTarget {
+  readonly taskId: string;
+  readonly networkId: string;
+  readonly host: string;
+}
+
 /** Holds the cluster's HTTP routes, and derives the ports, networks and services that they need. */
 export class IngressController {
   readonly #ports: IngressPorts;
   readonly #table: RoutingTable;
   #config: IngressProxyConfig = NO_ROUTES;
+  /** The network through which the proxy reaches each task, including the draining ones. */
+  readonly #taskNetworks = new Map<string, string>();
 
   constructor(ports: IngressPorts, table: RoutingTable) {
     this.#ports = ports;
@@ -41,14 +50,32 @@ export class IngressController {
   /** IDs of the networks that the node must join to reach the services behind routes. */
   get networkIds(): readonly string[] {
     if (this.ports.length === 0) return [];
-    return this.routes.flatMap(({ backend }) => {
+    const upcoming = this.routes.flatMap(({ backend }) => {
       const service = backend && this.#table.get(backend.id);
       return (backend && service && findRouteNetwork(service, backend.port)) ?? [];
     });
+    return [...new Set([...upcoming, ...this.#taskNetworks.values()])];
   }
 
+  /** Applies an update that the routing table already contains. */
   setConfig({ whole, ingress }: Pick<RoutingTableUpdate, "whole" | "ingress">): void {
     this.#config = ingress ?? (whole ? NO_ROUTES : this.#config);
+    for (const taskId of this.#taskNetworks.keys())
+      if (this.#table.has(taskId)) this.#taskNetworks.delete(taskId);
+    for (const { backend } of this.routes) {
+      const service = backend && this.#table.get(backend.id);
+      if (backend === undefined || service === undefined) continue;
+      for (const { taskId, networkId } of listOverlayTargets(service, backend.port))
+        this.#taskNetworks.set(taskId, networkId);
+    }
+  }
+
+  /** Forgets the removed tasks that are not in `busy`. Returns whether `networkIds` may differ. */
+  releaseDrainedTasks(busy: readonly string[]): boolean {
+    const before = this.#taskNetworks.size;
+    for (const taskId of this.#taskNetworks.keys())
+      if (!this.#table.has(taskId) && !busy.includes(taskId)) this.#taskNetworks.delete(taskId);
+    return this.#taskNetworks.size < before;
   }
 
   /** Returns the proxy's state for the routes. A port that a service publishes stays closed. */
@@ -72,30 +99,47 @@ export function getRouteBackends(
   port: number,
 ): readonly ProxyBackend[] {
   const mapped = getBackends(service, { TargetPort: port, Protocol: "tcp" }, "");
-  const mappedIds = new Set(mapped.map(({ taskId }) => taskId));
-  const networkId = findRouteNetwork(service, port);
-  const direct = service.tasks.flatMap(({ id, networks }) => {
-    const { addresses = [] } = networks.find((one) => one.networkId === networkId) ?? {};
-    const host = addresses.find((address) => !address.includes(":"))?.split("/")[0];
-    return host === undefined || mappedIds.has(id)
-      ? []
-      : [{ taskId: id, host, port, isLocal: false }];
-  });
+  const direct = listOverlayTargets(service, port).map(({ taskId, host }) => ({
+    taskId,
+    host,
+    port,
+    isLocal: false,
+  }));
   return [...mapped, ...direct];
 }
 
 /**
- * Returns the ID of the overlay network that the ingress proxy must join to reach a service's port.
- * Returns `undefined` for an endpoint or a published port.
+ * Lists the tasks without a host port for a route, each on its own first network. During an update,
+ * a task's networks and ports can differ from those of its service.
+ */
+function listOverlayTargets(service: ServiceRoutingInfo, port: number): readonly OverlayTarget[] {
+  if (service.endpoint !== undefined) return [];
+  const mapped = getBackends(service, { TargetPort: port, Protocol: "tcp" }, "");
+  const mappedIds = new Set(mapped.map(({ taskId }) => taskId));
+  return service.tasks
+    .filter(({ id }) => !mappedIds.has(id))
+    .flatMap((task) => findOverlayTarget(task) ?? []);
+}
+
+function findOverlayTarget({ id, networks }: TaskRoutingInfo): OverlayTarget | undefined {
+  for (const { networkId, addresses } of networks) {
+    const host = addresses.find((address) => !address.includes(":"))?.split("/")[0];
+    if (host !== undefined) return { taskId: id, networkId, host };
+  }
+  return undefined;
+}
+
+/**
+ * Returns the ID of the overlay network on which a service's next tasks will serve a port, so that
+ * the node can join it in advance. Returns `undefined` for an endpoint or a published port.
  */
 function findRouteNetwork(
-  { endpoint, ports, virtualIps, tasks }: ServiceRoutingInfo,
+  { endpoint, ports, virtualIps }: ServiceRoutingInfo,
   port: number,
 ): string | undefined {
   const isPublished = ports.some(
     ({ TargetPort, Protocol = "tcp" }) => TargetPort === port && Protocol === "tcp",
   );
   if (endpoint !== undefined || isPublished) return undefined;
-  const first = virtualIps[0] ?? tasks[0]?.networks.find(({ addresses }) => addresses.length > 0);
-  return first?.networkId;
+  return virtualIps[0]?.networkId;
 }

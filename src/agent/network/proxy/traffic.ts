@@ -256,6 +256,7 @@ export class TrafficRouter implements AsyncDisposable {
           ...new Set(activeTasks.filter((taskId) => !this.#table.has(taskId))),
           ...(this.#pathSelector?.busy ?? []),
         ];
+        if (this.#ingress.releaseDrainedTasks(busy)) this.#updateHostLinks();
         const closed = this.#ports.listErrors(ports);
         const pauseMs =
           busy.length > 0
@@ -324,13 +325,17 @@ export class TrafficRouter implements AsyncDisposable {
   }
 
   #apply(changes: Omit<RoutingTableUpdate, "seen">, nodeId: string): void {
-    const { hostLinks } = this.#options;
     this.#table.apply(changes);
     const api = this.endpointNames.getEndpoint("kubernetes.default");
     this.#apiRelay?.setRoute(api?.apiServers && { address: api.address, servers: api.apiServers });
     this.#ingress.setConfig(changes);
     this.#ports.update(changes, nodeId, this.#ingress.ports);
     if (this.needsPodGateways) this.#options.locatePods?.();
+    this.#updateHostLinks();
+  }
+
+  #updateHostLinks(): void {
+    const { hostLinks } = this.#options;
     const networks = new Set([...this.endpointNames.networkIds, ...this.#ingress.networkIds]);
     if (hostLinks !== undefined) runInBackground(hostLinks.setNetworks(networks), this.#logError);
   }

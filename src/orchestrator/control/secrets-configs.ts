@@ -4,6 +4,7 @@ import {
   ControlError,
   type ControlRequest,
   generateSwarmId,
+  ROUTE_SECRET_LABELS,
   type SecretSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -63,11 +64,14 @@ export function insertSecretOrConfig(
 export function describeSecretOrConfigUsage(
   view: WorkloadStateView,
   kind: SecretOrConfigKind,
-  { id, spec: { Name } }: ConfigRow,
+  { id, spec: { Name, Owner } }: ConfigRow,
 ): string | undefined {
+  // Outside a project, users renew a route's secret by removing it and creating it again.
+  const routeLabels = kind === "secret" && Owner?.FrontEnd === "compose" ? ROUTE_SECRET_LABELS : [];
   const users = listRows(view.services)
     .filter(
-      ({ spec: { TaskTemplate: task } }) =>
+      ({ spec: { Labels, TaskTemplate: task } }) =>
+        routeLabels.some((label) => Labels[label] === Name) ||
         listFileReferences(task, kind).some((reference) => reference.id === id) ||
         listKeyValueReferences(task).some((other) => other.Kind === kind && other.Name === Name),
     )

@@ -8,6 +8,7 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../../src/model/workload/index.ts";
+import { describeSecretOrConfigUsage } from "../../../src/orchestrator/control/secrets-configs.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
 import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.ts";
@@ -150,6 +151,18 @@ it("parses the routes in the route label and names an invalid route in the error
   for (const text of ["shop.test", "http://shop.test:80", "shop.test:70000"])
     assert(getRouteLabelError({ "kvorum.route": `:80,${text}` })?.includes(`"${text}"`), text);
   assert.match(getRouteLabelError({ "kvorum.route": " " }) ?? "", /expected/);
+});
+
+it("counts a route label as a use of a secret only if a Compose project owns it", async () => {
+  await using swarm = new FakeSwarm();
+  swarm.addCluster();
+  swarm.addService("api", { Labels: { "kvorum.route": ":90", "kvorum.route.tls": "pem" } });
+  const row = { id: "s1", createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 };
+  const spec = { Name: "pem", Labels: {}, Data: "" };
+  const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
+  const owned = { ...row, spec: { ...spec, Owner } };
+  assert.match(describeSecretOrConfigUsage(swarm.view, "secret", owned) ?? "", /service: api/);
+  assert.equal(describeSecretOrConfigUsage(swarm.view, "secret", { ...row, spec }), undefined);
 });
 
 it("publishes each route's target port on the node when a task has no network", async () => {

@@ -5,7 +5,7 @@ import {
   ComposeError,
   type ComposeProject,
 } from "../../../api/compose/index.ts";
-import type { ServiceRow } from "../../../model/workload/index.ts";
+import { ROUTE_SECRET_LABELS, type ServiceRow } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 
 /** Names the edited files of the services' secrets and configs. Returns whether there are any. */
@@ -16,7 +16,12 @@ export async function warnAboutEditedSecrets(
 ): Promise<boolean> {
   const containers = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec ?? {});
   const deployed = {
-    secrets: containers.flatMap(({ Secrets = [] }) => Secrets.map((each) => each.SecretName)),
+    secrets: [
+      ...containers.flatMap(({ Secrets = [] }) => Secrets.map((each) => each.SecretName)),
+      ...services.flatMap(({ spec }) =>
+        ROUTE_SECRET_LABELS.flatMap((label) => spec.Labels[label] ?? []),
+      ),
+    ],
     configs: containers.flatMap(({ Configs = [] }) => Configs.map((each) => each.ConfigName)),
   };
   let hasEdits = false;

@@ -1,4 +1,5 @@
 import { mapParsed, type ParsedLabel, parseBooleanLabel } from "./common.ts";
+import { isRestrictingRouteLabel, ROUTE_LABEL } from "./route-label.ts";
 import {
   type BackendProtocol,
   parseBodySize,
@@ -84,7 +85,10 @@ export function readIngressAnnotations(annotations: Labels = {}): IngressAnnotat
   for (const key of Object.keys(annotations).sort()) {
     const text = annotations[key]?.trim() ?? "";
     const parse = key.includes("/") ? PARSERS.get(key.replace(NGINX_PREFIX, "")) : undefined;
-    if (parse === undefined) {
+    if (isRestrictingRouteLabel(key) && text !== "")
+      unenforced.push({ key, reason: "an Ingress needs the ingress-nginx annotation instead" });
+    else if (key.startsWith(`${ROUTE_LABEL}.`)) inert.push(key);
+    else if (parse === undefined) {
       if (!PROXY_ANNOTATION.test(key)) continue;
       const name = key.slice(key.indexOf("/") + 1);
       const restricts = RESTRICTION_NAME.test(name) || (name === "scheme" && text === "internal");

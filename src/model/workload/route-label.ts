@@ -6,7 +6,7 @@ import {
   parseSourceRanges,
   type RouteOptions,
 } from "./route-options.ts";
-import type { RouteSpec } from "./routing.ts";
+import type { RouteRule, RouteSpec } from "./routing.ts";
 import type { ServiceRow, TaskRow } from "./rows.ts";
 import type { Labels, PortConfig, ServiceSpec } from "./spec.ts";
 
@@ -20,8 +20,9 @@ export const ROUTE_SECRET_LABELS: readonly string[] = [
   `${ROUTE_LABEL}.basic-auth`,
 ];
 
-/** The route labels that keep clients away. */
-const RESTRICTING_LABELS = ["allow", "deny", "basic-auth"].map((name) => `${ROUTE_LABEL}.${name}`);
+const RESTRICTING_LABEL =
+  /^kvorum\.routes?[._-].*(auth(?!or)|allow|deny|(white|black)-?list|passw|source-?range)/i;
+const PATTERN_SYNTAX = /[*|^[{\\]|\.\+/;
 
 const ROUTE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)?(\/[^\s?#]*)?:(\d{1,5})$/;
 const MAX_PORT = 65_535;
@@ -64,6 +65,11 @@ export function getRouteLabelError(labels: Labels): string | undefined {
   return invalid === undefined
     ? undefined
     : `expected [HOST][/PATH]:PORT, such as example.com/api:8080, not "${invalid}"`;
+}
+
+/** Reports whether a label is meant to keep clients away from a route, even if it is misspelled. */
+export function isRestrictingRouteLabel(label: string): boolean {
+  return RESTRICTING_LABEL.test(label);
 }
 
 /** Parses one label. Returns `undefined` if it does not set a route option. */
@@ -117,7 +123,7 @@ export function getRouteLabels({
 }: Pick<ServiceSpec, "Labels" | "TaskTemplate">): Labels {
   if (!(ROUTE_LABEL in Labels)) return Labels;
   const restrictions = Object.entries(TaskTemplate.ContainerSpec?.Labels ?? {}).filter(([label]) =>
-    RESTRICTING_LABELS.includes(label),
+    isRestrictingRouteLabel(label),
   );
   return { ...Object.fromEntries(restrictions), ...Labels };
 }
@@ -131,6 +137,7 @@ export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined
   if (routes.length === 0) return undefined;
   const secret = labels[ROUTE_TLS_LABEL]?.trim();
   const Options = readRouteOptions(labels);
+  const isRestricted = Object.keys(labels).some(isRestrictingRouteLabel);
   return {
     Name: name,
     Labels: {},
@@ -140,6 +147,7 @@ export function toRouteSpec(name: string, labels: Labels): RouteSpec | undefined
       Match: "prefix",
       Backend: { Kind: "service", Name: name, Port: port },
       ...(Object.keys(Options).length > 0 && { Options }),
+      ...(isRestricted && coverPattern(path)),
     })),
     ...(secret && { Tls: [{ Hosts: routes.map(({ host }) => host), Secret: secret }] }),
   };
@@ -156,11 +164,34 @@ export function mayReceiveTraffic(task: Pick<TaskRow, "spec" | "ports" | "networ
   );
 }
 
-/** An invalid value, which an earlier release may have stored, closes the routes. */
+/**
+ * Returns the changes to a restricted rule whose path is a pattern. As a literal, it would leave
+ * the intended paths to an open rule.
+ */
+function coverPattern(path: string): Partial<Pick<RouteRule, "Path" | "Options">> {
+  const at = path.search(PATTERN_SYNTAX);
+  if (at < 0) return {};
+  const literal = path.slice(0, at).split("(")[0] ?? "";
+  const end = literal.lastIndexOf("/");
+  const Path = path.slice(0, end) || "/";
+  if (["/*", "/**", "/.*"].includes(path.slice(end))) return { Path };
+  return {
+    Path,
+    Options: {
+      Closed: `the path ${path} is a pattern, so its restriction closes all of ${Path}; use a prefix`,
+    },
+  };
+}
+
+/** An invalid value or an unknown restriction closes the routes. */
 function readRouteOptions(labels: Labels): RouteOptions {
   const options: RouteOptions = {};
   for (const [label, text] of Object.entries(labels)) {
     const parsed = parseRouteOptionLabel(label, text);
+    if (parsed === undefined && isRestrictingRouteLabel(label))
+      return {
+        Closed: `label ${label} is unknown; use ${ROUTE_LABEL}.allow, .deny or .basic-auth`,
+      };
     if (parsed === undefined) continue;
     if ("error" in parsed) return { Closed: `label ${label}: ${parsed.error}` };
     Object.assign(options, parsed.value);

@@ -1,11 +1,14 @@
 import { getOwnEntry } from "../../../lib/util/objects.ts";
-import type {
-  PortConfig,
-  ServiceDependency,
-  ServiceSpec,
-  TaskSpec,
+import {
+  EXPOSED_PORTS_LABEL,
+  isRestrictingRouteLabel,
+  type PortConfig,
+  ROUTE_LABEL,
+  type ServiceDependency,
+  type ServiceSpec,
+  STACK_SERVICE_LABEL,
+  type TaskSpec,
 } from "../../../model/workload/index.ts";
-import { EXPOSED_PORTS_LABEL, STACK_SERVICE_LABEL } from "../../../model/workload/index.ts";
 import { listDependencies } from "../project/dependencies.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
@@ -82,12 +85,14 @@ export async function buildServiceSpec(
 function warnAboutMisplacedLabels(context: ServiceTranslationContext): void {
   const { service, diagnostics } = context;
   const applied = getServiceLabels(context);
-  for (const name of Object.keys(service.labels ?? {}))
-    if (SERVICE_LABEL.test(name) && applied[name] === undefined)
-      diagnostics.warn(
-        getKeyLocation(service, "labels"),
-        `${name} has no effect on a container: move it to deploy.labels`,
-      );
+  for (const name of Object.keys(service.labels ?? {})) {
+    if (applied[name] !== undefined) continue;
+    const at = getKeyLocation(service, "labels");
+    if (ROUTE_LABEL in applied && isRestrictingRouteLabel(name))
+      diagnostics.warn(at, `${name} has an invalid name or value, so the route stays closed`);
+    else if (SERVICE_LABEL.test(name))
+      diagnostics.warn(at, `${name} has no effect on a container: move it to deploy.labels`);
+  }
 }
 
 async function buildTaskSpec(

@@ -3,6 +3,7 @@ import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getServiceOptions,
   getServiceView,
+  isRestrictingRouteLabel,
   type Labels,
   parseOptionLabel,
   parseRouteOptionLabel,
@@ -29,6 +30,8 @@ export function checkLabels(
   return Object.entries(spec.Labels).flatMap(([name, value]) => {
     if (!name.startsWith(LABEL_PREFIX) || before[name] === value) return [];
     const parsed = parseOptionLabel(name, value);
+    if (parsed === undefined && isRestrictingRouteLabel(name))
+      return [`Unknown label ${name} keeps the service's routes closed`];
     if (parsed === undefined) return [`Unknown label ${name} has no effect`];
     const error = "error" in parsed ? parsed.error : findScheduleError(name, spec.Labels);
     if (error !== undefined)

@@ -93,6 +93,12 @@ describe("translation", () => {
       assert.equal(getWarnings(await read(app("labels: { kvorum.backup.hook: sync }"))), "");
     });
 
+    it(`warns that an invalid restriction closes the route in ${read.name}`, async () => {
+      const deploy = "deploy: { labels: { kvorum.route: ':80' } }";
+      const workload = await read(app("labels: { kvorum.route.allow: '' }", deploy));
+      assert.match(getWarnings(workload), /route stays closed$/);
+    });
+
     it(`applies a route's restriction from labels in ${read.name}`, async () => {
       const deploy = "deploy: { labels: { kvorum.route: ':80' } }";
       const workload = await read(app("labels: { kvorum.route.allow: '::1' }", deploy));

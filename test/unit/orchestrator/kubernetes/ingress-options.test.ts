@@ -223,6 +223,38 @@ describe("route options", () => {
     });
   });
 
+  it("close the route if a restriction is misspelled", () => {
+    const isClosed = (label: string) => {
+      const TaskTemplate = { ContainerSpec: { Labels: { [label]: "x" } }, ForceUpdate: 0 };
+      const labels = getRouteLabels({ Labels: { "kvorum.route": ":80" }, TaskTemplate });
+      return toRouteSpec("web", labels)?.Rules[0]?.Options?.Closed !== undefined;
+    };
+    for (const name of ["route.basicauth", "routes.allow", "route.ipWhiteList"])
+      assert(isClosed(`kvorum.${name}`), name);
+    assert(!isClosed("kvorum.route.author"));
+  });
+
+  it("close an Ingress that has a restricting label as an annotation", () => {
+    const { unenforced, inert } = readIngressAnnotations({
+      "kvorum.route.allow": "::1",
+      "kvorum.route.rewrite": "/",
+    });
+    assert.deepEqual(
+      unenforced.map(({ key }) => key),
+      ["kvorum.route.allow"],
+    );
+    assert.deepEqual(inert, ["kvorum.route.rewrite"]);
+  });
+
+  it("cover the paths that a restricted pattern in a label stands for", () => {
+    const routes = "/a/*:80 /b/c*:80 /d/e(/|$)(.*):80";
+    const spec = toRouteSpec("web", { "kvorum.route": routes, "kvorum.route.allow": "::1" });
+    assert.deepEqual(
+      spec?.Rules.map(({ Path, Options = {} }) => `${Path} ${Object.keys(Options)}`),
+      ["/a Allow", "/b Closed", "/d Closed"],
+    );
+  });
+
   it("are rejected as new labels while a server would ignore them", () => {
     const labels = { "kvorum.route.allow": "::1" };
     assert.throws(() => checkRouteOptionSupport(labels, 3), { code: "unavailable" });

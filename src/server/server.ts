@@ -410,13 +410,12 @@ class Dispatcher {
   ): Promise<MethodResponse<M>> {
     if (!this.#leaderDeps.context.leadership.isLeader)
       throw new KvorumError("not-leader", "Not the leader");
-    // After a restart, the caller's token may be in the part of the log that is not applied yet.
-    if (this.#reads.isReplaying && this.#leaderDeps.context.access.settings.enabled)
-      await this.#reads.confirmLeadership(true);
+    const { access } = this.#leaderDeps.context;
     const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
-    return this.#leaderDeps.context.access.call(method, request, () =>
-      endpoint(this.#leaderDeps, request),
-    );
+    if (!access.settings.enabled) return await endpoint(this.#leaderDeps, request);
+    // After a restart, the caller's token may be in the part of the log that is not applied yet.
+    if (this.#reads.isReplaying) await this.#reads.confirmLeadership(true);
+    return await access.call(method, request, () => endpoint(this.#leaderDeps, request));
   }
 
   async #saveSnapshot(

@@ -1,3 +1,5 @@
+// The global `performance` is an accessor, which every reading of the clock would call.
+import { performance } from "node:perf_hooks";
 import { Timer } from "./dial/index.ts";
 import type { Clock, MonotonicMs, UnixMs } from "./interfaces.ts";
 

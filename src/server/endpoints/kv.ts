@@ -4,7 +4,6 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import {
   acceptsPages,
-  type KvEntry,
   type KvWriteOp,
   type MethodRequest,
   type TxnError,
@@ -39,21 +38,16 @@ export async function applyKv(
   }
   const { clock } = context.platform;
   const startedAt = clock.now();
-  const attempt = async (): Promise<boolean> =>
-    unwrapWriteOutcome(await propose(context, "kv.write", write, "client", options.token));
-  const wouldFail = (): boolean => context.state.kv.wouldFailCondition(write);
-  const entryAt = (key: ByteString): KvEntry | undefined => context.state.kv.get(key).value;
-  if (write.verb === "lock")
-    await context.lockHandover.waitForTurn(write.session, entryAt(write.key));
-  const applied = await (write.verb === "lock"
-    ? context.lockAttempts.run(write.key, attempt, wouldFail)
-    : attempt());
+  const applied =
+    write.verb === "lock"
+      ? await applyLock(context, write, options.token)
+      : unwrapWriteOutcome(await propose(context, "kv.write", write, "client", options.token));
   context.metrics.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return applied;
   // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
   // first.
   await new Promise<void>((resolve) => clock.soon(resolve));
-  context.lockHandover.recordRelease(entryAt(write.key), write.session);
+  context.lockHandover.recordRelease(context.state.kv.get(write.key).value, write.session);
   return applied;
 }
 
@@ -71,6 +65,20 @@ export async function applyTxn(
   if (!exceedsPage || !acceptsPages(request)) return response;
   const more = streamPages(context.platform.clock, splitBySize(response.results));
   return { ...response, results: [], more };
+}
+
+/** Tries to acquire a lock, after the contenders that have waited longer. */
+async function applyLock(
+  context: ServerContext,
+  write: KvWriteOp & { readonly verb: "lock" },
+  token: string,
+): Promise<boolean> {
+  await context.lockHandover.waitForTurn(write.session, context.state.kv.get(write.key).value);
+  return context.lockAttempts.run(
+    write.key,
+    async () => unwrapWriteOutcome(await propose(context, "kv.write", write, "client", token)),
+    () => context.state.kv.wouldFailCondition(write),
+  );
 }
 
 /**

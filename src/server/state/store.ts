@@ -93,6 +93,7 @@ export class StateStore implements TableReadContext {
   readonly hub = new WatchHub();
   readonly #options: StateStoreOptions;
   #tables = new StateTables();
+  #size: { readonly index: number; readonly bytes: number } | undefined;
   #lastIndex = 0;
   #catalogIndex = 0;
   #appliedBytes = 0;
@@ -157,7 +158,10 @@ export class StateStore implements TableReadContext {
 
   /** Estimated memory of the state, which counts toward the quota. */
   get sizeBytes(): number {
-    return this.#tables.sizeBytes;
+    // Every proposal reads the size, which is a sum over all trees.
+    if (this.#size?.index !== this.#lastIndex)
+      this.#size = { index: this.#lastIndex, bytes: this.#tables.sizeBytes };
+    return this.#size.bytes;
   }
 
   /** The part of `sizeBytes` that KV tombstones use. */
@@ -342,6 +346,7 @@ export class StateStore implements TableReadContext {
   }
 
   #replace(tables: StateTables): void {
+    this.#size = undefined;
     tables.objects.resourceHistory.startAt(this.#lastIndex);
     this.#tables = tables;
     this.#generation += 1;

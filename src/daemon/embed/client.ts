@@ -162,7 +162,8 @@ export class Client extends HttpClient {
 
   /**
    * Acquires a lock on a key, or one of `limit` semaphore slots under it, waiting if necessary.
-   * Interoperates with Consul clients and `kvorum lock`.
+   * Interoperates with Consul clients. `kvorum lock NAME` locks the key `NAME/.lock`, and with `-n`
+   * a slot under `NAME`. All contenders must use the same limit.
    *
    * Example: `await using lock = await client.lock("jobs/cleanup");`
    */

@@ -71,14 +71,14 @@ export async function acquireLock(
       const kv = new KvClient(client, session.lost);
       const options = { kv, session, retries: MONITOR_RETRIES, value };
       const holder = limit === 1 ? new Mutex(key, options) : new Semaphore(key, limit, options);
-      if (
-        await holder.acquire(
-          AbortSignal.any([session.lost, ...(signal === undefined ? [] : [signal])]),
-        )
-      )
-        return new HeldLock(key, holder, session);
+      const canceled = AbortSignal.any([session.lost, ...(signal === undefined ? [] : [signal])]);
+      if (await holder.acquire(canceled)) {
+        if (!canceled.aborted) return new HeldLock(key, holder, session);
+        // Release the lock, because destroying its session would start a lock delay.
+        await holder.release();
+      }
     } catch (error) {
-      if (!session.lost.aborted) {
+      if (!(await session.hasEnded(signal))) {
         await session[Symbol.asyncDispose]();
         signal?.throwIfAborted();
         throw error;

@@ -79,7 +79,14 @@ class HeartbeatRegistration implements Registration {
     const { signal } = this.#options;
     const result = await this.#runCheck();
     await this.#readMaintenance(signal);
-    await this.#register(result, signal);
+    try {
+      await this.#register(result, signal);
+      signal?.throwIfAborted();
+    } catch (error) {
+      // The agent may have applied a request that was canceled.
+      if (signal?.aborted === true) await this[Symbol.asyncDispose]();
+      throw error;
+    }
     void this.#sendHeartbeats();
   }
 

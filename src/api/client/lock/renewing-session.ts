@@ -10,7 +10,7 @@ const RENEW_EVERY_MS = TTL_MS / 2;
 /** Retry interval after a failed renewal. It is short because only half of the TTL remains. */
 const RETRY_EVERY_MS = 1_000;
 /** A session that is not destroyed in this time expires by itself. */
-const DESTROY_TIMEOUT_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 
 export interface RenewalOptions {
   /** Cancels the creation of the session. */
@@ -53,12 +53,19 @@ export class RenewingSession implements AsyncDisposable {
     return this.#lost.signal;
   }
 
+  /** Asks the servers whether the session has ended. Returns false if they do not respond. */
+  async hasEnded(signal: AbortSignal | undefined): Promise<boolean> {
+    if (this.lost.aborted) return true;
+    const options = { signal, timeoutMs: REQUEST_TIMEOUT_MS };
+    return !(await renewSession(this.#client, this.id, options).catch(() => true));
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     await this.#renewing;
     this.#expiry?.[Symbol.dispose]();
     // Ignore failures. If the agent is unreachable, the session expires when its TTL elapses.
-    const options = { timeoutMs: DESTROY_TIMEOUT_MS };
+    const options = { timeoutMs: REQUEST_TIMEOUT_MS };
     await destroySession(this.#client, this.id, options).catch(getErrorMessage);
   }
 

@@ -60,6 +60,7 @@ export class Semaphore implements DistributedLock {
     while (!signal.aborted) {
       const { value: pairs, index: newest } = await this.#kv.list(`${this.#prefix}/`, {
         signal,
+        consistent: true,
         wait: LOCK_QUERY_WAIT_TIME,
         ...(index === undefined ? {} : { index }),
       });
@@ -68,6 +69,8 @@ export class Semaphore implements DistributedLock {
         throw new LockConflictError(
           `semaphore limit conflict (lock: ${state.limit}, local: ${this.#limit})`,
         );
+      // Other contenders count a holder only while its session locks its key.
+      if (!pairs.some(({ session }) => session === this.#session.id)) return this.acquire(signal);
       const liveHolders = this.#liveHolders(state, pairs);
       if (liveHolders.length >= state.limit) index = newest;
       else if (await this.#write({ ...state, holders: [...liveHolders, this.#session.id] }))

@@ -148,6 +148,36 @@ describe("the typed client", () => {
     assert.equal(await client.proclaim(leadership, "c"), false);
   });
 
+  for (const limit of [1, 2])
+    it(`replaces a session that ends while it waits for a lock with limit ${limit}`, async () => {
+      const key = `waited-${limit}`;
+      const first = await client.lock(key, { limit });
+      await using _second = limit === 2 ? await client.lock(key, { limit }) : undefined;
+      const waiting = client.lock(key, { limit, name: key });
+      const { ID } = await until("it has a session", async () =>
+        (await client.sessions.list()).value.find(({ Name }) => Name === key),
+      );
+      await client.sessions.destroy(ID);
+      await first[Symbol.asyncDispose]();
+      await using lock = await waiting;
+      assert.notEqual(lock.session, ID);
+    });
+
+  it("undoes a lock or a registration that is canceled during its write", async (t) => {
+    using own = agent.client();
+    let cancel = new AbortController();
+    t.mock.method(own, "call", async (...args: Parameters<Client["call"]>) => {
+      const response = await client.call(...args);
+      if (args[0] === "PUT" && /kv|register/.test(args[1])) cancel.abort();
+      return response;
+    });
+    await assert.rejects(own.lock("undone", { signal: cancel.signal }), { name: "AbortError" });
+    assert.equal((await client.kv.get("undone")).value?.session, "");
+    cancel = new AbortController();
+    await assert.rejects(own.register({ Name: "undone" }, { signal: cancel.signal }));
+    assert.equal((await client.agent.services())["undone"], undefined);
+  });
+
   it("watches the entries of a prefix", async () => {
     const entries = client.watchPrefix("tree/");
     assert.deepEqual((await entries.next()).value, []);

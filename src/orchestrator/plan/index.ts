@@ -35,7 +35,7 @@ export {
 } from "./states.ts";
 export { omitStoreMetadata } from "./store-metadata.ts";
 export { isAbsentFromNode } from "./volume-inventories.ts";
-export { findSlotVolumeNode, isStateful, usesVolumes } from "./volumes.ts";
+export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes.ts";
 export { suggestRemedies } from "./why/advisor.ts";
 export { describeTask } from "./why/describe-task.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";

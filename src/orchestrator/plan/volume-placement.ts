@@ -40,6 +40,7 @@ import {
 import { findForeignWriter, findUnreportedNode } from "./volume-takeover.ts";
 import {
   findSlotVolumeNode,
+  isLeftBehindBy,
   requiresLocalVolumeNode,
   resolveVolumeNode,
   usesVolumes,
@@ -83,7 +84,9 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
       ? block(claims.error, ...listConflictRemedies(claims.conflicting))
       : block(claims.error, `Create the volume, or use another one: ${claims.error}`);
   const rows = claims.volumes.map(({ row }) => row);
-  const held = rows.find((row) => isVolumeHeld(row, context.now));
+  const held = rows.find(
+    (row) => isVolumeHeld(row, context.now) && !isHeldOnLostNode(context, task, row),
+  );
   if (held !== undefined) return describeHold(held);
   const own =
     task.nodeId === ""
@@ -100,7 +103,8 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
   const bound = own ?? dataNode;
   if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
   const checkInheritance = task.slot === 0 ? checkPredecessorData : checkInheritedData;
-  const doubt = own && checkInheritance(context, task, own);
+  const doubt =
+    own && (checkInheritance(context, task, own) ?? checkLeftBehind(context, task, own));
   if (doubt !== undefined) return doubt;
   const found = searchData(context, task, { rows, bound, hasSlotNode: own !== undefined });
   if (found !== undefined && "kind" in found) return found;
@@ -187,6 +191,35 @@ function checkInheritedData(
       );
   }
   return undefined;
+}
+
+/**
+ * Makes a slot wait if it has followed one restored or adopted volume to a new node, where it would
+ * create its other volumes empty.
+ */
+function checkLeftBehind(
+  { service, volumes, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  own: VolumeNodeRef,
+): DataObstacle | undefined {
+  if (task.nodeId !== "") return undefined;
+  const storage = listSlotStorage(service, task, nodeLoads.host(own.nodeId)?.node);
+  const names = storage.map(({ localName }) => localName);
+  if (!names.some((name) => volumes.findPlace(name, own)?.row.generation)) return undefined;
+  const left = names
+    .filter((name) => volumes.findPlace(name, own) === undefined)
+    .flatMap((name) => volumes.listPlaces(name))
+    .find(({ row, isStale }) => !isStale && isLeftBehindBy(service, row));
+  if (left === undefined) return undefined;
+  const reference = formatVolumeReference(left.row);
+  const target = `--node ${own.hostname} ${reference}`;
+  return block(
+    describeVolumeNodeConflict(own, left.node),
+    `If ${left.node.hostname} is up, run: kvorum volume move ${reference} ${own.hostname}`,
+    `If it is lost, run: kvorum volume restore ${target}`,
+    `If ${own.hostname} has a copy, run: kvorum volume adopt ${target}`,
+    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+  );
 }
 
 /**
@@ -368,17 +401,19 @@ function listBlockedNodes(
 }
 
 function findObstacle(
-  { service, volumes, now }: VolumeContext,
+  context: VolumeContext,
   task: TaskRow,
   rows: readonly VolumeRow[],
   node: NodeRow,
 ): DataObstacle | undefined {
+  const { service, volumes, now } = context;
   const names = [
     ...rows.map(getVolumeLocalName),
     ...listSlotStorage(service, task, node).map(({ localName }) => localName),
   ];
   for (const name of names) {
     const place = volumes.findPlace(name, toVolumeNodeRef(node.id, node));
+    if (place?.isStale === false && isHeldOnLostNode(context, task, place.row)) continue;
     const obstacle = place && checkPlace(place, node, now);
     if (obstacle !== undefined) return obstacle;
   }
@@ -443,6 +478,19 @@ function listConflictRemedies(rows: readonly VolumeRow[]): readonly string[] {
     `Bring the volumes to one node (${places.join(", ")}) with: kvorum volume move VOLUME NODE`,
     "If one of the nodes is lost, run: kvorum volume restore --node NODE VOLUME",
   ];
+}
+
+/**
+ * Reports whether an unassigned task waits for a held volume's node rather than for the hold. A hold
+ * counts as a normal wait, so it would hide the outage.
+ */
+function isHeldOnLostNode(
+  { nodeLoads, now }: VolumeContext,
+  task: TaskRow,
+  row: VolumeRow,
+): boolean {
+  if (task.nodeId !== "" || !isVolumeHeld(row, now)) return false;
+  return nodeLoads.host(row.binding?.nodeId ?? "")?.node.status.state === "down";
 }
 
 function describeHold(row: VolumeRow): DataObstacle {

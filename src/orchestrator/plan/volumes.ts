@@ -2,6 +2,7 @@
 import {
   getServiceView,
   getTaskView,
+  isSameMachine,
   listSlotStorageTemplates,
   type ServiceRow,
   type StorageService,
@@ -10,6 +11,7 @@ import {
   toVolumeNodeRef,
   type VolumeBinding,
   type VolumeNodeRef,
+  type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { getPresumedRunningDeadline, hasTaskEverStarted } from "./liveness.ts";
@@ -42,6 +44,16 @@ export function requiresLocalVolumeNode(
 /** Returns whether the service's current spec has local data that binds its slots to nodes. */
 export function isStateful(service: StorageService): boolean {
   return requiresLocalVolumeNode(service, { slot: 1, spec: getServiceView(service.spec).taskSpec });
+}
+
+/** Reports whether a service's own volume has its data on a node that all its slots have left. */
+export function isLeftBehindBy(service: ServiceRow, row: VolumeRow): boolean {
+  const { binding, data, removing, spec } = row;
+  if (row.service !== service.spec.Name || !binding?.nodeId) return false;
+  if (data !== "required" || removing === true || spec.HostPath !== undefined) return false;
+  return !Object.values(service.volumeBindings ?? {}).some(
+    (bound) => isSameMachine(bound, binding) || bound.hostname === binding.hostname,
+  );
 }
 
 /**

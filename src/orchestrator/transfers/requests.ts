@@ -17,15 +17,16 @@ import { createPreconditionError } from "../control/errors.ts";
 import { findNode, getNodeHostname, listRows } from "../control/index.ts";
 import type { Transaction } from "../control/transaction.ts";
 import {
-  checkVolumeIsIdle,
-  findVolume,
-  findVolumeCopy,
-  listVolumeServices,
-} from "../control/volumes/references.ts";
-import { omitStoreMetadata, RelocationChecker } from "../plan/index.ts";
+  checkJoinsCompanions,
+  findCompanionNode,
+  findCompanions,
+  guessClaimNode,
+} from "../control/volumes/companions.ts";
+import { checkVolumeIsIdle, findVolume, findVolumeCopy } from "../control/volumes/references.ts";
+import { isAbsentFromNode, omitStoreMetadata, RelocationChecker } from "../plan/index.ts";
 import { listVolumeGroups, type VolumeGroup } from "./groups.ts";
 import { drainNode } from "./steps.ts";
-import { chooseTarget, explainUnavailableNode } from "./targets.ts";
+import { chooseTarget, explainUnavailableNode, explainUnsuitableTarget } from "./targets.ts";
 
 /** Stores the transfers that a request asks for. Returns their volumes' IDs, and warnings. */
 export function startTransfers(
@@ -67,6 +68,10 @@ function startStaleCopyExport(tx: Transaction, row: VolumeRow, copy: StaleVolume
   if (node === undefined) throw createPreconditionError(`${subject} left with its node`);
   if (copy.removing === true) throw createPreconditionError(`${subject} is being removed`);
   requireAvailable(node);
+  if (isAbsentFromNode(row, node))
+    throw createPreconditionError(
+      `${subject} has been deleted; to export an unmanaged volume of that name, adopt it first`,
+    );
   const staleCopy = toVolumeNodeRef(node.id, node);
   enqueue(tx, [row], { kind: "export", stopsTasks: false, staleCopy });
 }
@@ -129,13 +134,7 @@ function startImport(
 ): void {
   const transfer = { kind: "import", stopsTasks: true, keepsSetuid } as const;
   if (tx.view.nodes.get(row.binding?.nodeId ?? "") === undefined) {
-    const group = {
-      rows: [row],
-      services: listVolumeServices(tx.view, row),
-      tasks: [],
-      obstacle: undefined,
-    };
-    const target = chooseTarget(tx.view, group, listCandidates(tx, nodeName));
+    const target = chooseImportTarget(tx, row, nodeName);
     return enqueue(tx, [row], { ...transfer, target: toVolumeNodeRef(target.id, target) });
   }
   const node = requireVolumeNode(tx, row);
@@ -146,6 +145,25 @@ function startImport(
     );
   }
   enqueue(tx, [row], transfer);
+}
+
+function chooseImportTarget(
+  tx: Transaction,
+  row: VolumeRow,
+  nodeName: string | undefined,
+): NodeRow {
+  const { view } = tx;
+  const companions = findCompanions(view, row);
+  const group = { rows: [row], services: companions.services, tasks: [], obstacle: undefined };
+  const required =
+    nodeName === undefined ? findCompanionNode(tx, companions) : findNode(view, nodeName);
+  if (required !== undefined) {
+    checkJoinsCompanions(tx, row, required);
+    return chooseTarget(view, group, [required]);
+  }
+  const likely = guessClaimNode(view, row);
+  if (likely && explainUnsuitableTarget(view, group, likely) === undefined) return likely;
+  return chooseTarget(view, group, listRows(view.nodes));
 }
 
 function listCandidates({ view }: Transaction, nodeName: string | undefined): readonly NodeRow[] {

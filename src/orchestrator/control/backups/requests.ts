@@ -6,6 +6,7 @@ import {
   formatVolumeReference,
   generateSwarmId,
   getActiveBackupJob,
+  getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
@@ -14,10 +15,16 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
+import { compilePlacement, isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
+import {
+  checkJoinsCompanions,
+  findCompanionNode,
+  findCompanions,
+  guessClaimNode,
+} from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { checkVolumeIsIdle } from "../volumes/references.ts";
 
@@ -30,7 +37,7 @@ export function requestBackupJob(
   if (!isEngineManagedVolume(stored)) throw createBadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
   const isNew = kind === "restore" && stored.binding === undefined;
-  const node = target ?? (isNew ? chooseNode(tx.view) : requireVolumeNode(tx.view, stored));
+  const node = target ?? (isNew ? chooseNode(tx, stored) : requireVolumeNode(tx.view, stored));
   checkNode(node);
   const previousNodeId = stored.binding?.nodeId;
   const isMove = node.id !== previousNodeId;
@@ -76,15 +83,32 @@ function requireVolumeNode(view: WorkloadStateView, row: VolumeRow): NodeRow {
   );
 }
 
-/** Returns the node with the fewest volumes among those that can restore one and run its tasks. */
-function chooseNode(view: WorkloadStateView): NodeRow {
+/**
+ * Returns the node of a volume's companions, or else the node with the fewest volumes among those
+ * that can restore it and run its tasks.
+ */
+function chooseNode(tx: Transaction, row: VolumeRow): NodeRow {
+  const { view } = tx;
+  const companions = findCompanions(view, row);
+  const shared = findCompanionNode(tx, companions);
+  if (shared !== undefined) return shared;
   const countVolumes = ({ inventory }: NodeRow): number => inventory?.volumes.length ?? 0;
-  const [node] = listRows(view.nodes)
+  const capable = listRows(view.nodes)
     .filter(({ status, spec }) => status.state === "ready" && spec.Availability === "active")
     .filter(({ description }) => description?.HasBackupRepository === true)
     .sort((a, b) => countVolumes(a) - countVolumes(b));
+  if (capable.length === 0)
+    throw createPreconditionError("no ready and active node has the setting backup.repository");
+  const rules = companions.services.map(({ spec }) =>
+    compilePlacement(getServiceView(spec).task.placement),
+  );
+  const eligible = capable.filter((one) => rules.every((allows) => allows(one)));
+  const likely = guessClaimNode(view, row);
+  const node = eligible.find(({ id }) => id === likely?.id) ?? eligible[0];
   if (node !== undefined) return node;
-  throw createPreconditionError("no ready and active node has the setting backup.repository");
+  throw createPreconditionError(
+    "no ready and active node with backup.repository meets the constraints of the volume's services; choose one with --node",
+  );
 }
 
 function checkNode(node: NodeRow): void {
@@ -111,6 +135,7 @@ function moveForRestore(tx: Transaction, row: VolumeRow, node: NodeRow): void {
   const localName = getVolumeLocalName(row);
   if (node.inventory?.volumes.some((volume) => volume.localName === localName))
     throw createPreconditionError(describeTakenName(row, node, current));
+  checkJoinsCompanions(tx, row, node);
   // A lost node cannot finish its job, so the job's hold goes with it.
   const { hold, ...released } = row;
   const isAbandoned = !isReachable && hold?.id === row.backup?.job?.id;

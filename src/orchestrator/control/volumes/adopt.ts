@@ -23,6 +23,7 @@ import { isAbsentFromNode, needsScheduling, omitStoreMetadata } from "../../plan
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
+import { checkJoinsCompanions, findCompanionNode, findCompanions } from "./companions.ts";
 import { rebindVolumes } from "./rebind.ts";
 import { checkVolumeIsIdle, findVolume, findVolumeOnNode } from "./references.ts";
 import { describeVolumeUse } from "./remove.ts";
@@ -36,7 +37,16 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
   if (request.targets.length === 0) throw createBadRequestError("name the volume to adopt");
   if (request.from !== undefined && (request.targets.length !== 1 || request.empty === true))
     throw createBadRequestError("--from needs exactly one volume, and excludes --empty");
-  return request.targets.map((target) => adoptVolume(tx, target, request));
+  const emptied =
+    request.empty === true ? request.targets.flatMap((target) => findVolumes(tx.view, target)) : [];
+  const changes = request.targets.map((target) => adoptVolume(tx, target, request));
+  // Check last, because one request can give all volumes of a task a new node.
+  for (const { id, binding } of emptied) {
+    const row = tx.view.volumes.get(id);
+    const node = tx.view.nodes.get(row?.binding?.nodeId ?? "");
+    if (row && node && node.id !== binding?.nodeId) checkJoinsCompanions(tx, row, node);
+  }
+  return changes;
 }
 
 function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): VolumeChange {
@@ -45,7 +55,7 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   const [, name, hostname] = /^(.+)@([^@/]+)$/.exec(target) ?? [];
   if (matches.length === 0 && name !== undefined && request.node === undefined)
     return adoptVolume(tx, name, { ...request, node: hostname });
-  const node = chooseNode(tx.view, target, matches, request);
+  const node = chooseNode(tx, target, matches, request);
   const onNode = matches.find(({ binding }) => binding?.nodeId === node.id);
   const isDeclared = matches.some(({ service }) => service === undefined);
   // Slots that have no node yet are choosing among copies. They do not move another slot's volume.
@@ -64,7 +74,7 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
   removeSupersededRow(tx, adopted, node);
   // Rebinding on the same node replaces the tasks that wait for the data under its previous name.
   if (row.binding?.nodeId && (row.binding.nodeId !== node.id || from !== undefined))
-    rebindVolumes(tx, [row], node);
+    rebindVolumes(tx, [{ ...adopted, spec: row.spec }], node);
   else {
     const binding = row.binding?.nodeId ? row.binding : { ...toRef(node), index: tx.view.index };
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
@@ -104,14 +114,19 @@ function removeSupersededRow(tx: Transaction, row: VolumeRow, node: NodeRow): vo
 
 /** Returns the requested node, or else the only one that the request can mean. */
 function chooseNode(
-  view: WorkloadStateView,
+  tx: Transaction,
   target: string,
   [row, ...others]: readonly VolumeRow[],
   { node, from, empty }: AdoptRequest,
 ): NodeRow {
+  const { view } = tx;
   if (node !== undefined) return findNode(view, node);
   const current = others.length === 0 ? view.nodes.get(row?.binding?.nodeId ?? "") : undefined;
   if (empty === true && current !== undefined) return current;
+  if (empty === true && row !== undefined && others.length === 0) {
+    const shared = findCompanionNode(tx, findCompanions(view, row));
+    if (shared !== undefined) return shared;
+  }
   const localName = from ?? (row === undefined ? target : getVolumeLocalName(row));
   const holders = listRows(view.nodes).filter(({ inventory }) =>
     inventory?.volumes.some((volume) => volume.localName === localName),
@@ -181,10 +196,11 @@ function findClaimCopy(view: WorkloadStateView, row: VolumeRow, node: NodeRow): 
   throw createBadRequestError(`choose the data of ${spec.Name} with --from: ${names.join(", ")}`);
 }
 
-/** Reports whether a volume's node is up and lacks its data. */
+/** Reports whether a volume's node has been removed, or is up and lacks its data. */
 function hasLostData(view: WorkloadStateView, row: VolumeRow): boolean {
   const node = view.nodes.get(row.binding?.nodeId ?? "");
-  return row.data === "required" && node?.status.state === "ready" && isAbsentFromNode(row, node);
+  if (node === undefined) return Boolean(row.binding?.nodeId);
+  return row.data === "required" && node.status.state === "ready" && isAbsentFromNode(row, node);
 }
 
 function withLocalName(view: WorkloadStateView, row: VolumeRow, LocalName: string): VolumeRow {
@@ -192,12 +208,14 @@ function withLocalName(view: WorkloadStateView, row: VolumeRow, LocalName: strin
     throw createBadRequestError(
       `only a claim can adopt a volume of another name; mount ${LocalName} by its name instead`,
     );
-  // Stale copies are found by the volume's local name, so it cannot change while they exist.
-  if ((row.binding !== undefined && !hasLostData(view, row)) || row.staleCopies?.length)
+  const previous = getVolumeLocalName(row);
+  if (row.binding !== undefined && !hasLostData(view, row))
     throw createPreconditionError(
-      `volume ${row.spec.Name} already has a node; adopt ${LocalName} before the claim's first pod starts, or while it has neither data nor stale copies`,
+      `volume ${row.spec.Name} already has a node, ${row.binding.hostname}, which may have its data; to give up that data for ${LocalName}, first remove the node if it is lost, or else stop the pod and run there: docker volume rm ${previous}`,
     );
-  return { ...row, spec: { ...row.spec, LocalName } };
+  // Stale copies are found by the local name. Any that still exist become unmanaged volumes.
+  const { staleCopies: _staleCopies, ...renamed } = row;
+  return { ...(LocalName === previous ? row : renamed), spec: { ...row.spec, LocalName } };
 }
 
 /** Checks that a node has the volume's data, or none if the volume is to start empty. */

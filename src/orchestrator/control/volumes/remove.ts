@@ -55,11 +55,19 @@ export function removeVolume(
 
 function removeStaleCopy(tx: Transaction, target: string): VolumeChange | undefined {
   for (const { row, copy: stale } of findStaleCopies(tx.view, target)) {
-    if (tx.view.nodes.get(stale.nodeId) === undefined) continue;
+    const holder = tx.view.nodes.get(stale.nodeId);
+    if (holder === undefined) continue;
+    // A restore can bring back the entry of a deleted copy, which `volume ls` does not list.
+    const isDeleted = isAbsentFromNode(row, holder);
+    if (isDeleted) rejectUnmanaged(tx.view, target);
     if (isTransferActive(row) && row.transfer?.staleCopy?.nodeId === stale.nodeId)
       checkVolumeIsIdle(row, tx.now);
     const node = tx.view.nodes.get(row.binding?.nodeId ?? "");
-    if (row.binding !== undefined && (node === undefined || isAbsentFromNode(row, node)))
+    if (
+      !isDeleted &&
+      row.binding !== undefined &&
+      (node === undefined || isAbsentFromNode(row, node))
+    )
       throw createPreconditionError(
         `${target} may be the only copy, because ${row.binding.hostname} does not have the data; use it with kvorum volume adopt, or remove the whole volume`,
       );

@@ -1,0 +1,125 @@
+// Keeps the volumes that a task mounts together on one node when a request gives one of them a node.
+import {
+  formatVolumeReference,
+  getActiveBackupJob,
+  getServiceView,
+  getVolumeDisplayName,
+  isSameMachine,
+  isTransferActive,
+  listPersistentVolumes,
+  listSlotStorage,
+  type NodeRow,
+  type ServiceRow,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { isAbsentFromNode, isLeftBehindBy } from "../../plan/index.ts";
+import { createPreconditionError } from "../errors.ts";
+import { getNodeHostname, listRows } from "../references.ts";
+import type { Transaction } from "../transaction.ts";
+
+/** The other volumes that must share a volume's node, and the services that mount any of them. */
+interface Companions {
+  readonly rows: readonly VolumeRow[];
+  readonly services: readonly ServiceRow[];
+}
+
+/** Finds a volume's companions, including indirect ones and those of stopped services. */
+export function findCompanions(view: WorkloadStateView, row: VolumeRow): Companions {
+  const replicas = new Map<string, { service: ServiceRow; rows: readonly VolumeRow[] }[]>();
+  const claimSlot = (getClaimOrdinal(row) ?? 0) + 1;
+  for (const service of listRows(view.services)) {
+    const boundSlots = Object.keys(service.volumeBindings ?? {}).map(Number);
+    for (const slot of new Set([claimSlot, ...boundSlots])) {
+      const rows = listReplicaVolumes(view, service, slot);
+      for (const { id } of rows) {
+        const users = replicas.get(id) ?? [];
+        users.push({ service, rows });
+        replicas.set(id, users);
+      }
+    }
+  }
+  const found = new Map([[row.id, row]]);
+  const services = new Set<ServiceRow>();
+  // The iterator also visits the keys that the loop adds.
+  for (const id of found.keys())
+    for (const { service, rows } of replicas.get(id) ?? []) {
+      services.add(service);
+      for (const other of rows) found.set(other.id, other);
+    }
+  found.delete(row.id);
+  return { rows: [...found.values()], services: [...services] };
+}
+
+/** Returns the node of a volume's companions, preferably one that is up and has their data. */
+export function findCompanionNode(tx: Transaction, { rows }: Companions): NodeRow | undefined {
+  const anchors = rows.filter((row) => isAnchored(tx, row));
+  return [...anchors, ...rows].flatMap((row) => findDestination(tx.view, row) ?? [])[0];
+}
+
+/**
+ * Returns the likely node of a claim that no workload mounts yet: that of another unused claim with
+ * the same namespace and ordinal, because one pod may mount both.
+ */
+export function guessClaimNode(view: WorkloadStateView, row: VolumeRow): NodeRow | undefined {
+  const { Owner, Namespace } = row.spec;
+  if (Owner?.FrontEnd !== "kubernetes") return undefined;
+  const slot = (getClaimOrdinal(row) ?? 0) + 1;
+  const mounted = listRows(view.services).flatMap((one) => listReplicaVolumes(view, one, slot));
+  const used = new Set(mounted.map(({ id }) => id));
+  if (used.has(row.id)) return undefined;
+  return [...view.volumesWithPrefix(`${Namespace}/`)]
+    .filter((other) => !used.has(other.id) && getClaimOrdinal(other) === getClaimOrdinal(row))
+    .flatMap((other) => findDestination(view, other) ?? [])[0];
+}
+
+/** Throws if a volume's companions have usable data on another node, and none on `node`. */
+export function checkJoinsCompanions(tx: Transaction, row: VolumeRow, node: NodeRow): void {
+  const anchors = findCompanions(tx.view, row).rows.filter((other) => isAnchored(tx, other));
+  const nodes = anchors.flatMap((other) => findDestination(tx.view, other) ?? []);
+  if (nodes[0] === undefined || nodes.some(({ id }) => id === node.id)) return;
+  const names = anchors.slice(0, 10).map(formatVolumeReference).join(" ");
+  throw createPreconditionError(
+    `volume ${getVolumeDisplayName(row)} must be on the same node as ${names}, or their tasks cannot start; use --node ${getNodeHostname(nodes[0])}, and then kvorum volume move to move them together`,
+  );
+}
+
+function listReplicaVolumes(
+  view: WorkloadStateView,
+  service: ServiceRow,
+  slot: number,
+): readonly VolumeRow[] {
+  const task = { slot, spec: getServiceView(service.spec).taskSpec, serviceId: service.id };
+  const declared = listPersistentVolumes(task).flatMap(
+    ({ volumeName }) => view.volumes.get(view.idOf("volumes", volumeName) ?? "") ?? [],
+  );
+  const bound = service.volumeBindings?.[slot];
+  if (!bound?.nodeId) return declared;
+  const storage = listSlotStorage(service, task, view.nodes.get(bound.nodeId));
+  const mounted = storage.flatMap(({ localName }) => {
+    const rows = view.volumesOfLocalName(localName);
+    const local = rows.find(({ binding }) => binding && isSameMachine(binding, bound));
+    return local ?? rows.find((row) => isLeftBehindBy(service, row)) ?? [];
+  });
+  return [...declared, ...mounted];
+}
+
+/** Returns the node that a volume is on, or is being transferred to. */
+function findDestination(view: WorkloadStateView, row: VolumeRow): NodeRow | undefined {
+  if (row.removing === true) return undefined;
+  const target = isTransferActive(row) ? row.transfer?.target : undefined;
+  return view.nodes.get((target ?? row.binding)?.nodeId ?? "");
+}
+
+/** Reports whether a volume has no reason to leave its node. Lost volumes leave one at a time. */
+function isAnchored({ view, now }: Transaction, row: VolumeRow): boolean {
+  const node = findDestination(view, row);
+  if (node === undefined || node.status.state === "down") return false;
+  const isArriving = isTransferActive(row) || getActiveBackupJob(row, now) !== undefined;
+  return isArriving || row.data === undefined || !isAbsentFromNode(row, node);
+}
+
+function getClaimOrdinal({ spec }: VolumeRow): number | undefined {
+  const digits = /-(\d+)$/.exec(spec.Name)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}

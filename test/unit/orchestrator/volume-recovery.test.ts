@@ -1,0 +1,148 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { getVolumeLocalName } from "../../../src/model/workload/index.ts";
+import { requestBackupJob } from "../../../src/orchestrator/control/backups/requests.ts";
+import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { runTransaction } from "../../../src/orchestrator/control/transaction.ts";
+import { findVolume } from "../../../src/orchestrator/control/volumes/references.ts";
+import { assessService } from "../../../src/orchestrator/overview/service.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
+import { startTransfers } from "../../../src/orchestrator/transfers/requests.ts";
+import { buildStatefulSet, CLAIM_SPEC, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+
+const mounts = [volume("a", "/a"), volume("b", "/b")];
+const STOPPED = { project: "shop", mounts, replicas: 0 };
+const FRONT_ENDS = { Swarm: { mounts }, Compose: { project: "shop", mounts } };
+
+async function createSwarm(): Promise<VolumeSwarm> {
+  const swarm = await VolumeSwarm.create();
+  for (const node of listRows(swarm.view.nodes)) {
+    const description = { ...(node.description ?? assert.fail()), HasBackupRepository: true };
+    const put = { ...omitStoreMetadata(node), description };
+    swarm.write([{ table: "nodes", seen: undefined, put }]);
+  }
+  return swarm;
+}
+
+/** Requests a restore, and puts the data on the chosen host, which it returns. */
+async function restore(swarm: VolumeSwarm, name: string, node?: string): Promise<string> {
+  const { id: volumeId } = findVolume(swarm.view, name);
+  const request = { volumeId, options: { datacenter: "", token: "" }, ...(node && { node }) };
+  await runTransaction(swarm.context, undefined, (tx) =>
+    requestBackupJob(tx, { ...request, kind: "restore" }),
+  );
+  const row = findVolume(swarm.view, volumeId);
+  const host = row.binding?.hostname ?? assert.fail();
+  swarm.seed(host, getVolumeLocalName(row));
+  swarm.counts.clear();
+  await swarm.run(300);
+  return host;
+}
+
+async function startImport(swarm: VolumeSwarm, name: string, node?: string): Promise<string> {
+  const request = { volume: name, keepsSetuid: false, ...(node && { node }) };
+  await runTransaction(swarm.context, undefined, (tx) =>
+    startTransfers(tx, { ...request, kind: "import" }),
+  );
+  return findVolume(swarm.view, name).transfer?.target?.hostname ?? assert.fail();
+}
+
+async function adoptEmpty(swarm: VolumeSwarm, name: string, node?: string): Promise<string> {
+  const [change] = await swarm.control("Volume.Adopt", { targets: [name], empty: true, node });
+  return change?.node ?? assert.fail();
+}
+
+describe("the volumes of one task", () => {
+  const placers = { restore, import: startImport, "adopt --empty": adoptEmpty };
+  for (const [command, place] of Object.entries(placers))
+    it(`stay on one node with ${command}`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", STOPPED);
+      await swarm.deploy("web", { ...STOPPED, mounts: [volume("b"), volume("c", "/c")] });
+      await place(swarm, "a", "h2");
+      await assert.rejects(place(swarm, "c", "h1"), /same node as a.*--node h2/);
+      assert.deepEqual([await place(swarm, "c"), await place(swarm, "b")], ["h2", "h2"]);
+    });
+
+  for (const [command, place] of Object.entries({ restore, import: startImport })) {
+    it(`meet the constraints of all their services with ${command}`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", STOPPED);
+      const constraints = ["node.hostname==h3"];
+      await swarm.deploy("web", { ...STOPPED, mounts: [volume("b")], constraints });
+      assert.equal(await place(swarm, "a"), "h3");
+    });
+
+    it(`are grouped by ordinal with ${command} if only their claims exist`, async () => {
+      await using swarm = await createSwarm();
+      for (const name of ["data-set-0", "wal-set-0", "wal-set-1"])
+        swarm.apply("PersistentVolumeClaim", name, { spec: CLAIM_SPEC });
+      await swarm.run(200);
+      const host = await place(swarm, "default/data-set-0");
+      assert.equal(await place(swarm, "default/wal-set-0"), host);
+      assert.notEqual(await place(swarm, "default/wal-set-1"), host);
+    });
+  }
+
+  for (const [frontEnd, options] of Object.entries(FRONT_ENDS))
+    it(`must all leave a lost node before a ${frontEnd} task starts`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", options);
+      await swarm.run(500);
+      const lost = swarm.hosts("db");
+      const [target, other] = ["h1", "h2", "h3"].filter((host) => host !== lost);
+      swarm.setPower(lost, false);
+      await swarm.run(500);
+      await restore(swarm, "a", target);
+      assert.equal(swarm.disk(target ?? "").has("b"), false);
+      await assert.rejects(restore(swarm, "b", other), /same node as a/);
+      await restore(swarm, "b", target);
+      assert.equal(swarm.hosts("db"), target);
+    });
+});
+
+describe("a claim that has lost its data after a move", () => {
+  for (const hasCopy of [false, true])
+    it(`adopts a later claim's data if its stale copy ${hasCopy ? "exists" : "is gone"}`, async () => {
+      await using swarm = await createSwarm();
+      const claim = "default/data-set-0";
+      swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+      await swarm.run(500);
+      const row = findVolume(swarm.view, claim);
+      const from = row.binding?.hostname ?? "";
+      const to = from === "h1" ? "h2" : "h1";
+      assert(await swarm.move(row.id, to));
+      await swarm.run(500);
+      for (const host of hasCopy ? [to] : [from, to]) swarm.disk(host).clear();
+      swarm.seed(from, "new", { name: claim });
+      swarm.counts.clear();
+      await swarm.run(500);
+      const removal = swarm.control("Volume.Remove", { target: `${claim}@${from}` });
+      await assert.rejects(removal, hasCopy ? /only copy/ : /new on h\d is unmanaged/);
+      const choice = hasCopy ? { from: "new" } : { node: from };
+      await swarm.control("Volume.Adopt", { targets: [claim], ...choice });
+      await swarm.run(1_000);
+      const kept = hasCopy ? [`${claim} ${from} unmanaged`] : [];
+      assert.deepEqual(swarm.ls(), [`${claim} ${from} in-use`, ...kept]);
+      assert.equal(swarm.disk(from).get("new")?.markers.size, 2);
+    });
+});
+
+describe("a service that is stopped for a backup", () => {
+  for (const [frontEnd, options] of Object.entries(FRONT_ENDS))
+    it(`is failing while the node of its ${frontEnd} volume is down`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", options);
+      await swarm.run(500);
+      const host = swarm.hosts("db");
+      swarm.setHold(findVolume(swarm.view, "a").id, { id: "job", reason: "a backup" });
+      await swarm.run(500);
+      for (const isOn of [false, true]) {
+        swarm.setPower(host, isOn);
+        await swarm.run(500);
+        const [service = assert.fail()] = listRows(swarm.view.services);
+        const { condition } = assessService(swarm.view, service, swarm.clock.wall());
+        assert.equal(condition, isOn ? "waiting" : "failing", swarm.pending());
+      }
+    });
+});

@@ -10,6 +10,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.2.0": 5,
   "0.3.0": 6,
   "0.3.1": 6,
+  "0.3.2": 6,
 };
 
 describe("the version", () => {

@@ -149,7 +149,9 @@ export class BackupRepository {
   #explainMissingRepository(error: unknown): unknown {
     if (!(error instanceof ResticError && error.message.includes("Is there a repository")))
       return error;
-    const sharing = this.isDirectory ? "Every node must mount the same directory. " : "";
+    const sharing = this.isDirectory
+      ? "Every node must mount the same directory. "
+      : "Check its address and the credentials in backup.environment_file. ";
     return new KvorumError(
       "unavailable",
       `cannot open the repository. ${sharing}If it is new, run "kvorum backup init" once. ${error.message}`,

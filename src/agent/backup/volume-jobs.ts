@@ -108,7 +108,7 @@ export async function backUpVolume(
     const sharing = repository.isDirectory
       ? " If this persists, check that all nodes mount the same directory."
       : "";
-    const warning = `The repository has no snapshot of this cluster yet; the leader saves one every backup.interval.${sharing}`;
+    const warning = `The repository has no snapshot of this cluster yet; the leader saves one shortly after backup init, and then every backup.interval.${sharing}`;
     return { backupId, warnings: hasCluster ? warnings : [warning, ...warnings] };
   });
 }
@@ -175,9 +175,10 @@ export function restoreVolume(
     if (job.backupId !== undefined) return { backupId: backup.id, warnings };
     if (backup.volumeId === volume.id) {
       const earlier = findPredecessorBackup(stored, volume, notBefore);
-      if (earlier === undefined) return { backupId: backup.id, warnings };
+      const age = `The volume lacks any writes made after this backup (${origin}).`;
+      if (earlier === undefined) return { backupId: backup.id, warnings: [age, ...warnings] };
       const warning = `An earlier volume had this name. For its data, use --force and --backup: ${describeBackups([earlier])}`;
-      return { backupId: backup.id, warnings: [warning, ...warnings] };
+      return { backupId: backup.id, warnings: [warning, age, ...warnings] };
     }
     const warning = `The volume has no backup of its own, so this is the backup of another volume that had its name (${origin}).`;
     return { backupId: backup.id, warnings: [warning, ...warnings] };

@@ -1,6 +1,6 @@
 import { type ClusterProblem, explain, getProblemId } from "../../model/index.ts";
 import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
-import { getNodeStatusCode } from "../plan/index.ts";
+import { formatNodeRemoval, getNodeStatusCode } from "../plan/index.ts";
 
 /** Returns the node's name in the catalog. */
 export function getNodeName(node: NodeRow | undefined): string {
@@ -32,7 +32,7 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
   const condition = getNodeCondition(node);
   if (condition === "restarting") return [];
   if (condition === "down") {
-    const command = `kvorum node rm ${description?.Hostname || node.id}`;
+    const command = formatNodeRemoval(node);
     const Remedies = [explain("fix-node-down", { node: Node, command })];
     return [{ ...subject, Code: "node-down", Message: status.message, Since: updatedAt, Remedies }];
   }

@@ -7,7 +7,12 @@ export { evictTask } from "./eviction.ts";
 export * from "./labels.ts";
 export type { NetworkAllocator } from "./networks.ts";
 export { isTaskScheduled } from "./node-loads.ts";
-export { buildNodeStatus, getNodeStatusCode, hasLeftCluster } from "./node-status.ts";
+export {
+  buildNodeStatus,
+  formatNodeRemoval,
+  getNodeStatusCode,
+  hasLeftCluster,
+} from "./node-status.ts";
 export { type AgentGossipState, NodePlanner } from "./nodes.ts";
 export { needsScheduling } from "./place.ts";
 export { Planner } from "./planner.ts";

@@ -42,3 +42,10 @@ export function getNodeStatusCode({ state, code, message }: Status): NodeStatusC
 export function hasLeftCluster({ status }: NodeRow): boolean {
   return getNodeStatusCode(status) === "left";
 }
+
+/** Returns the shell command that removes a lost node. A manager must be demoted first. */
+export function formatNodeRemoval({ id, spec, description }: NodeRow): string {
+  const name = description?.Hostname || id;
+  const demotion = spec.Role === "manager" ? `kvorum node demote ${name} && ` : "";
+  return `${demotion}kvorum node rm ${name}`;
+}

@@ -344,6 +344,15 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), ["n1 node-down critical", "n2 node-draining warning"]);
   });
 
+  it("advises to demote a lost manager before removing it", async () => {
+    await using swarm = createSwarm(3);
+    swarm.setNode("n1", { Role: "manager" });
+    swarm.setMemberStatus("n1", "failed");
+    await swarm.run(1_000);
+    const [remedy] = findProblem(swarm, "node-down").Remedies ?? [];
+    assert.match(remedy?.Text ?? "", /node demote n1 && kvorum node rm n1$/);
+  });
+
   it("reports a lost Docker Engine only on a node that had one", async () => {
     await using swarm = createSwarm(1);
     const description = swarm.view.nodes.get("n1")?.description ?? assert.fail("no description");

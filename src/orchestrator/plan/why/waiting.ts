@@ -3,6 +3,7 @@ import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/wo
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
 import { isTaskScheduled } from "../node-loads.ts";
+import { formatNodeRemoval } from "../node-status.ts";
 import { groupBySlot } from "../service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";
@@ -43,6 +44,6 @@ export function suggestBlockedSlotFix(view: WorkloadStateView, task: TaskRow): r
   if (service === undefined || getServiceView(service.spec).identity === "none") return [];
   const name = node.description?.Hostname || node.id;
   return [
-    `The task may still be running, so it is not replaced. Bring ${name} back or, if it is switched off, run: kvorum node rm ${name}`,
+    `The task may still be running, so it is not replaced. Bring ${name} back or, if it is switched off, run: ${formatNodeRemoval(node)}`,
   ];
 }

@@ -442,6 +442,7 @@ describe("a restore", () => {
     await fixture.request("backup");
     assert.equal(await fixture.request("restore", { replaces: true }), undefined);
     assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /earlier volume.* 0000 /);
+    assert.match(fixture.row.backup?.outcome?.warnings?.[1] ?? "", /after this backup .*\dZ/);
   });
 
   it("does not queue behind a backup that waits for a lock, which says so", async () => {

@@ -1,6 +1,8 @@
 import {
+  getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
+  listSlotStorage,
   type ServiceRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
@@ -14,10 +16,12 @@ export function* describeRestoreLosses(
   after: WorkloadStateView,
 ): Generator<void, readonly string[]> {
   const stopped: string[] = [];
+  const reverted: string[] = [];
   for (const [id, service] of before.services.entries()) {
     yield;
     // A service that was removed and created again is in the snapshot under another ID.
     const restored = after.services.get(after.idOf("services", service.spec.Name) ?? id);
+    if (restored && hasOtherAnonymousVolumes(service, restored)) reverted.push(service.spec.Name);
     const was = service.spec.Mode.Replicated?.Replicas ?? 0;
     const is = restored?.spec.Mode.Replicated?.Replicas ?? 0;
     if (restored === undefined) stopped.push(describeWorkload(service));
@@ -39,7 +43,26 @@ export function* describeRestoreLosses(
       forgotten,
       ". Their data stays on the nodes, and a workload that is deployed again adopts it. If a claim waits for missing data instead, use kvorum volume adopt",
     ),
+    ...formatWarning(
+      "Returning services to their earlier anonymous volumes",
+      reverted,
+      ". The newer volumes stay on the nodes; see kvorum volume ls",
+    ),
   ];
+}
+
+/** Reports whether a restored service has other anonymous volumes, as after `compose up -V`. */
+function hasOtherAnonymousVolumes(current: ServiceRow, restored: ServiceRow): boolean {
+  const used = listAnonymousVolumes(current);
+  const earlier = listAnonymousVolumes(restored);
+  return used.length > 0 && earlier.length > 0 && !earlier.some((name) => used.includes(name));
+}
+
+function listAnonymousVolumes(service: ServiceRow): readonly string[] {
+  const task = { slot: 1, spec: getServiceView(service.spec).taskSpec, serviceId: service.id };
+  return listSlotStorage(service, task)
+    .filter(({ kind }) => kind === "anonymous")
+    .map(({ localName }) => localName);
 }
 
 function describeWorkload({ spec: { Name, Namespace, Owner } }: ServiceRow): string {

@@ -380,6 +380,19 @@ describe("a restore of an older snapshot", () => {
 });
 
 describe("the anonymous volumes of compose up -V", () => {
+  it("cause a warning when a restore returns to the earlier ones", async () => {
+    await using swarm = await VolumeSwarm.create();
+    const options = { project: "shop", mounts: [volume("")], replicas: 0 };
+    await deploy(swarm, options);
+    const snapshot = swarm.save();
+    await deploy(swarm, { ...options, containerLabels: { [ANONYMOUS_VOLUMES_LABEL]: "new" } });
+    const before = swarm.view;
+    assert.deepEqual(runToEnd(describeRestoreLosses(before, before)), []);
+    swarm.restore(snapshot);
+    const warnings = runToEnd(describeRestoreLosses(before, swarm.view));
+    assert.match(warnings.join(), /earlier anonymous volumes: db\./);
+  });
+
   it("no longer belong to a service that was rolled back and removed", async () => {
     await using swarm = await VolumeSwarm.create();
     const options = { project: "shop", mounts: [volume("")] };

@@ -303,9 +303,11 @@ export const RECOGNIZED_SENTENCES = {
   "backup-check-hook":
     "check that the node has the data and a running task for the hook, and see the node's log",
   "backup-no-snapshot": "The repository has no snapshot of this cluster yet",
-  "backup-snapshot-interval": "the leader saves one every backup.interval.",
+  "backup-snapshot-interval":
+    "the leader saves one shortly after backup init, and then every backup.interval.",
   "backup-snapshot-directory":
-    "the leader saves one every backup.interval. If this persists, check that all nodes mount the same directory.",
+    "the leader saves one shortly after backup init, and then every backup.interval. If this persists, check that all nodes mount the same directory.",
+  "backup-age": "The volume lacks any writes made after this backup ({text}).",
   "backup-started-over":
     "This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: {text}",
   "backup-earlier-volume":
@@ -366,6 +368,9 @@ export const RECOGNIZED_SENTENCES = {
   "fix-lost-task":
     "The task may still be running, so it is not replaced. Bring {node} back or, if it is switched off, run: {command}",
   "fix-release": "To start it on another node, without the data on {node}, run: {command}",
+  "fix-left-move": "If {node} is up, run: {command}",
+  "fix-left-restore": "If it is lost, run: {command}",
+  "fix-left-adopt": "If {node} has a copy, run: {command}",
   "fix-move": "To move its data, run: {command}",
   "fix-restore":
     "To start it from its newest backup, without the writes since then, run: {command}",

@@ -527,12 +527,16 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "仓库中尚无此集群的快照",
   },
   "backup-snapshot-interval": {
-    ru: "лидер сохраняет его раз в backup.interval.",
-    zh: "领导者每隔 backup.interval 保存一次。",
+    ru: "лидер сохраняет его вскоре после backup init, а затем раз в backup.interval.",
+    zh: "领导者会在 backup init 后不久保存，之后每隔 backup.interval 保存一次。",
   },
   "backup-snapshot-directory": {
-    ru: "лидер сохраняет его раз в backup.interval. Если это повторяется, проверьте, что все узлы монтируют один каталог.",
-    zh: "领导者每隔 backup.interval 保存一次。若持续如此，请确认所有节点挂载了同一目录。",
+    ru: "лидер сохраняет его вскоре после backup init, а затем раз в backup.interval. Если это повторяется, проверьте, что все узлы монтируют один каталог.",
+    zh: "领导者会在 backup init 后不久保存，之后每隔 backup.interval 保存一次。若持续如此，请确认所有节点挂载了同一目录。",
+  },
+  "backup-age": {
+    ru: "В томе нет записей, сделанных после этой копии ({text}).",
+    zh: "卷中不包含此备份（{text}）之后的写入。",
   },
   "backup-started-over": {
     ru: "Это новейшая копия, но до неё том мог быть создан заново. Для прежних данных укажите --force и --backup: {text}",
@@ -664,6 +668,18 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "fix-release": {
     ru: "Чтобы запустить её на другом узле без данных с {node}, выполните: {command}",
     zh: "若要在其他节点上启动且不使用 {node} 上的数据，请运行：{command}",
+  },
+  "fix-left-move": {
+    ru: "Если {node} работает, выполните: {command}",
+    zh: "如果 {node} 在线，请运行：{command}",
+  },
+  "fix-left-restore": {
+    ru: "Если он утрачен, выполните: {command}",
+    zh: "如果它已丢失，请运行：{command}",
+  },
+  "fix-left-adopt": {
+    ru: "Если на {node} есть копия, выполните: {command}",
+    zh: "如果 {node} 上有副本，请运行：{command}",
   },
   "fix-move": {
     ru: "Чтобы перенести её данные, выполните: {command}",

@@ -1,6 +1,7 @@
-import type { CatalogRegistration } from "../../../model/index.ts";
+import type { CatalogRegistration, TxnOp } from "../../../model/index.ts";
 import { FREE_CHECK_OUTPUT_LENGTH, MAX_UPKEEP_NOTES_LENGTH } from "../limits.ts";
 import { type CatalogCheckInput, findCheck } from "../tables/checks.ts";
+import { normalizeNameCase } from "../tables/keys.ts";
 import { type CatalogNodeInput, findNode } from "../tables/nodes.ts";
 import { type CatalogServiceInput, findService } from "../tables/services.ts";
 import type { Table } from "../tables/table.ts";
@@ -72,14 +73,14 @@ export function estimateServiceGrowth(
  * Estimates the growth of a check. A new status with a short output adds nothing. `registered` is
  * the service that the same command writes, if any.
  */
-export function estimateCheckGrowth(
+function estimateCheckGrowth(
   tables: StateTables,
   input: CatalogCheckInput,
   origin: WriteOrigin,
   registered?: CatalogServiceInput,
 ): Growth {
   const service =
-    registered?.id === input.serviceId
+    registered !== undefined && isCheckOf(input, registered)
       ? registered
       : findService(tables, input.node, input.serviceId);
   // The store copies the service's name and tags into each of its checks.
@@ -102,6 +103,33 @@ export function estimateCheckGrowth(
   const output = hasLongOutput ? check.output : old.output;
   const bytes = estimateRowGrowth(tables.checks, { ...check, status, output });
   return createGrowth(bytes, addsOutput ? "generated" : "registration");
+}
+
+/**
+ * Estimates the growth of a check in a transaction that may also write its service. Returns the
+ * largest estimate, because conditions decide which version of the service the check copies.
+ */
+export function estimateTxnCheckGrowth(
+  tables: StateTables,
+  check: CatalogCheckInput,
+  ops: readonly TxnOp[],
+): Growth {
+  let largest = estimateCheckGrowth(tables, check, "client");
+  for (const op of ops) {
+    if (op.kind !== "service" || (op.verb !== "set" && op.verb !== "cas")) continue;
+    if (!isCheckOf(check, op.service)) continue;
+    const growth = estimateCheckGrowth(tables, check, "client", op.service);
+    if (growth.bytes > largest.bytes) largest = growth;
+  }
+  return largest;
+}
+
+/** Reports whether a check belongs to an instance. Ignores case, as the store does. */
+function isCheckOf(check: CatalogCheckInput, service: CatalogServiceInput): boolean {
+  return (
+    normalizeNameCase(check.serviceId) === normalizeNameCase(service.id) &&
+    normalizeNameCase(check.node) === normalizeNameCase(service.node)
+  );
 }
 
 /** Lets agents use the reserve, because a restarted agent must register its services again. */

@@ -12,11 +12,11 @@ import { normalizeSessionId } from "../tables/session-id.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { isReadOnlyOp } from "../txn.ts";
 import {
-  estimateCheckGrowth,
   estimateNodeGrowth,
   estimateRegistrationGrowth,
   estimateRowGrowth,
   estimateServiceGrowth,
+  estimateTxnCheckGrowth,
 } from "./catalog.ts";
 import { createGrowth, type Growth, NO_GROWTH, sumGrowth, type WriteOrigin } from "./growth.ts";
 import { estimateChangesGrowth } from "./objects.ts";
@@ -29,7 +29,7 @@ type GrowthRule<Body> = (tables: StateTables, body: Body, origin: WriteOrigin) =
 
 const alwaysAdmitted = (): Growth => NO_GROWTH;
 const estimateTxn: GrowthRule<CommandBodies["txn"]> = (tables, { ops }) =>
-  sumGrowth(ops.map((op) => estimateTxnOpGrowth(tables, op)));
+  sumGrowth(ops.map((op) => estimateTxnOpGrowth(tables, op, ops)));
 const estimateBatch: GrowthRule<
   CommandBodies["swarm.write" | "acl.write" | "config.write" | "notify.write"]
 > = (tables, { changes }, origin) => sumGrowth(estimateChangesGrowth(tables, changes, origin));
@@ -95,7 +95,7 @@ function estimateKvGrowth(tables: StateTables, op: KvWriteOp | KvReadOp, isInTxn
   );
 }
 
-function estimateTxnOpGrowth(tables: StateTables, op: TxnOp): Growth {
+function estimateTxnOpGrowth(tables: StateTables, op: TxnOp, ops: readonly TxnOp[]): Growth {
   if (op.kind === "kv") return estimateKvGrowth(tables, op.op, true);
   if (op.kind === "refused" || isReadOnlyOp(op) || op.verb.startsWith("delete")) return NO_GROWTH;
   switch (op.kind) {
@@ -104,7 +104,7 @@ function estimateTxnOpGrowth(tables: StateTables, op: TxnOp): Growth {
     case "service":
       return estimateServiceGrowth(tables, op.service, "client");
     case "check":
-      return estimateCheckGrowth(tables, op.check, "client");
+      return estimateTxnCheckGrowth(tables, op.check, ops);
     default:
       return assertNever(op);
   }

@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { TxnOp } from "../../../../src/model/index.ts";
+import { estimateGrowth } from "../../../../src/server/state/growth/commands.ts";
+import { check, node, StoreHarness, service } from "./harness.ts";
+
+const TAG_BYTES = 100_000;
+const TAGGED = service("web", { tags: ["x".repeat(TAG_BYTES)] });
+const CHECKS = ["web", "Web", "WEB"].map((serviceId, at) => check(`c${at}`, { serviceId }));
+const MIN_GROWTH_BYTES = TAG_BYTES * (1 + CHECKS.length);
+
+describe("the growth estimate counts each check's copy of its service's tags", () => {
+  const { tables } = new StoreHarness().store;
+
+  it("when a registration spells the service ID in another case", () => {
+    const body = { node: node("n1"), skipNodeUpdate: false, service: TAGGED, checks: CHECKS };
+    const { bytes } = estimateGrowth(tables, "catalog.register", body, "client");
+    assert.ok(bytes > MIN_GROWTH_BYTES, `${bytes} bytes`);
+  });
+
+  it("when the same transaction writes the service", () => {
+    const ops: TxnOp[] = [
+      { kind: "service", verb: "set", index: 0, service: TAGGED },
+      ...CHECKS.map((input): TxnOp => ({ kind: "check", verb: "set", index: 0, check: input })),
+    ];
+    const { bytes } = estimateGrowth(tables, "txn", { ops }, "client");
+    assert.ok(bytes > MIN_GROWTH_BYTES, `${bytes} bytes`);
+  });
+});

@@ -22,6 +22,8 @@ export class WriteTx {
   readonly #prefixes: string[] = [];
   readonly #topics = new Set<string>();
   #deferred: Steps[] | undefined;
+  /** Identifies the scans of a node's services that this command need not repeat. */
+  serviceScans: Set<string> | undefined;
 
   constructor(tables: StateTables, index: number, recordedVersion: number) {
     this.recordedVersion = recordedVersion;
@@ -65,6 +67,11 @@ export class WriteTx {
   defer(steps: Steps): void {
     this.#deferred ??= [];
     this.#deferred.push(steps);
+  }
+
+  /** Drops the queued work. The caller must roll the command back. */
+  discardDeferred(): void {
+    this.#deferred = undefined;
   }
 
   /** Runs the deferred work, including any that it defers in turn. */

@@ -75,14 +75,18 @@ export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): 
       yield 1;
     }
   }
+  // KV operations defer only the cleanup of the lock index, on which none of their results depend.
+  // It can therefore run last, and a failed transaction can skip it.
+  const isKvOnly = ops.every(({ kind }) => kind === "kv" || kind === "refused");
   for (const [opIndex, op] of ops.entries()) {
     // An operation must see the deferred effects of the earlier ones.
-    if (tx.hasDeferred) {
+    if (tx.hasDeferred && !isKvOnly) {
       tx.defer(runAfterDeferred(opIndex));
       break;
     }
     runOne(op, opIndex);
   }
+  if (isKvOnly && errors.length > 0) tx.discardDeferred();
   return { results, errors };
 }
 

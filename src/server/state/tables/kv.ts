@@ -204,14 +204,18 @@ function deleteTree(tx: WriteTx, prefix: ByteString): void {
   });
 }
 
-/** Removes deleted entries from the session index. Skips those that are not under `prefix`. */
+/**
+ * Removes deleted entries from the session index. Skips those that are not under `prefix`, and
+ * those that the same session has locked again later in the transaction.
+ */
 function* unindexLocks(
-  { by }: StateTables["kv"],
+  { by, rows }: StateTables["kv"],
   entries: Iterable<readonly [string, KvEntry]>,
   prefix: ByteString,
 ): Steps {
   for (const [, { key, session }] of entries) {
-    if (session !== "" && key.startsWith(prefix)) by.session.delete(buildCompoundKey(session, key));
+    if (session !== "" && key.startsWith(prefix) && rows.get(key)?.session !== session)
+      by.session.delete(buildCompoundKey(session, key));
     yield 1;
   }
 }

@@ -58,6 +58,8 @@ export function dropServiceIndexes(tx: WriteTx, instance: ServiceInstance): void
   tx.tables.indexes.rows.delete(indexName(instance.service));
   tx.tables.indexes.rows.delete(instancesName(instance.service));
   tx.tables.indexes.rows.set(EXTINCTION, tx.index);
+  // A scan is redundant only while all the indexes that it wrote still exist.
+  tx.serviceScans = undefined;
   recordServiceChange(tx, instance, "instances");
 }
 
@@ -71,7 +73,16 @@ export function bumpNodeServiceIndexes(tx: WriteTx, node: string, part: Part = "
 }
 
 function* bumpServiceIndexesUnder(tx: WriteTx, prefix: string, part: Part): Steps {
+  // Each changed node check requests a scan, which would cost checks times instances.
+  const scan = `${part}.${prefix}`;
+  tx.serviceScans ??= new Set();
+  if (tx.serviceScans.has(scan)) return;
+  tx.serviceScans.add(scan);
+  const bumpedNames = new Set<string>();
   for (const instance of tx.tables.services.rows.valuesUnder(prefix)) {
+    if (bumpedNames.has(instance.service) && getConnectServiceName(instance) === undefined)
+      continue;
+    bumpedNames.add(instance.service);
     bumpServiceIndex(tx, instance, part);
     yield 1;
   }

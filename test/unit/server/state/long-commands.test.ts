@@ -34,6 +34,7 @@ function createStore(): StoreHarness {
 
 const DELETE_NODE: TxnOp = { kind: "node", verb: "delete", index: 0, node: node("n1") };
 const READ_LOCK: TxnOp = { kind: "kv", op: { verb: "get", key: key(`locks/${ROWS - 1}`) } };
+const DELETE_LOCKS: TxnOp = { kind: "kv", op: { verb: "delete-tree", prefix: key("locks/") } };
 const FAIL_CHECK = {
   node: node("n1"),
   skipNodeUpdate: true,
@@ -138,6 +139,43 @@ describe("a command that changes many rows", () => {
     );
     assert.equal(harness.store.stateHash(), hash);
     assert.equal(harness.events.length, events);
+  });
+
+  it("scans a node's services once, however many node checks it changes", () => {
+    const harness = createStore();
+    for (let at = 0; at < ROWS; at++) harness.service(`s${at}`, { service: `name${at}` });
+    const checks = Array.from({ length: 50 }, (_, at) => check(`node${at}`));
+    const body = { ...FAIL_CHECK, checks };
+    const { parts } = applyInParts(harness, { type: "catalog.register", body });
+    assert.ok(parts < 10, `${parts} parts`);
+    for (let at = 0; at < ROWS; at++)
+      assert.equal(harness.store.tables.indexes.rows.get(`service.name${at}`), harness.index);
+  });
+
+  it("advances a service's index once, however many instances the node has", () => {
+    const harness = createStore();
+    for (let at = 0; at < ROWS; at++) harness.service(`s${at}`, { service: "api" });
+    const { parts } = applyInParts(harness, { type: "catalog.register", body: register("n1") });
+    assert.equal(parts, 1);
+    assert.equal(harness.store.tables.indexes.rows.get("instances.api"), harness.index);
+  });
+
+  it("does not visit the deleted locks when a KV transaction fails", () => {
+    const harness = createStore();
+    const hash = harness.store.stateHash();
+    const body = { ops: [DELETE_LOCKS, READ_LOCK] };
+    assert.equal(applyInParts(harness, { type: "txn", body }).parts, 1);
+    assert.equal(harness.store.stateHash(), hash);
+    assert.equal(harness.store.tables.kv.by.session.size, ROWS);
+  });
+
+  it("keeps a lock that a transaction acquires again after deleting its tree", () => {
+    const harness = createStore();
+    const put = { key: key("locks/1"), value: bytes("again"), flags: 0n, session: SESSION };
+    harness.run("txn", { ops: [DELETE_LOCKS, { kind: "kv", op: { verb: "lock", ...put } }] });
+    assert.equal(harness.store.tables.kv.by.session.size, 1);
+    harness.run("session.destroy", { id: SESSION });
+    assert.equal(harness.store.kv.get(put.key).value?.session, "");
   });
 
   it("renames a node in parts, with the result of a transaction that renames it at once", () => {

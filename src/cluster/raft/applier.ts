@@ -3,7 +3,7 @@ import { assert } from "../../lib/util/assert.ts";
 import { asLogIndex, type LogIndex } from "../../lib/util/ids.ts";
 import type { RaftLogEntry } from "./core/index.ts";
 import type { StateMachine } from "./interfaces.ts";
-import { APPLY_TIME_SLICE_MS } from "./limits.ts";
+import { APPLY_TIME_SLICE_MS, LONG_COMMAND_TIME_SLICE_MS } from "./limits.ts";
 import type { Proposal, ProposalTracker } from "./proposals.ts";
 
 export interface ApplierOptions {
@@ -104,7 +104,10 @@ export class Applier {
           machine.applyPart === undefined
             ? machine.apply(index, entry.data)
             : machine.applyPart(index, entry.data);
-        if (machine.isApplying === true) break;
+        if (machine.isApplying === true) {
+          if (clock.now() - start < LONG_COMMAND_TIME_SLICE_MS) continue;
+          break;
+        }
         bytes += entry.data.length;
       }
       this.#appliedIndex = index;

@@ -51,6 +51,11 @@ export const PROPOSAL_FLUSH_THRESHOLD = 256;
 
 /** Time slice for applying entries before yielding to the event loop. */
 export const APPLY_TIME_SLICE_MS = 5;
+/**
+ * Time slice for the parts of one long command. All later writes wait for it, so it gets a larger
+ * share of a busy event loop than large reads and controllers do.
+ */
+export const LONG_COMMAND_TIME_SLICE_MS = 15;
 /** Number of entries applied between clock checks while recovering a cluster. */
 export const ENTRIES_PER_DEADLINE_CHECK = 32;
 

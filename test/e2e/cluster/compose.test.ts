@@ -173,6 +173,30 @@ describe("kvorum compose", { timeout: 300_000 }, () => {
     await succeed(compose("down"));
   });
 
+  for (const [name, command, expected] of [
+    ["down", "down", ["app", "db"]],
+    ["scale", "scale db=0", ["db"]],
+    ["orphan", "up -d --remove-orphans", ["app"]],
+    ["update", "up --wait --force-recreate db", ["db"]],
+  ] as const)
+    it(`returns from ${command} only after the old tasks have ended`, async () => {
+      const log = `${name}.log`;
+      writeFileSync(join(directory, log), "");
+      const stopSlowly = (key: string, seconds: number): object =>
+        shell(
+          `trap 'sleep ${seconds}; echo ${key} >> ${log}; exit' TERM; echo up >> ${log}; sleep 1000 & wait`,
+        );
+      const db = stopSlowly("db", 1);
+      const app = { ...stopSlowly("app", 2), depends_on: ["db"] };
+      await succeed(define(name, { services: { db, app } })("up", "--wait"));
+      await until("both handle the signal", () => readLines(log).length === 2);
+      const compose = define(name, { services: { db } });
+      await succeed(compose(...command.split(" ")));
+      const ended = readLines(log).filter((line) => line !== "up");
+      assert.deepEqual(ended, expected);
+      await succeed(compose("down", "-t", "0"));
+    });
+
   it("keeps volumes unless down is asked to delete them", async () => {
     const compose = define("data", {
       services: { db: { image: "db", volumes: ["files:/f"] } },

@@ -102,6 +102,8 @@ describe("a Compose project on three hosts", { timeout: 600_000 }, () => {
     const listVolumes = async (): Promise<string> =>
       (await Promise.all(cluster.hosts.map((host) => host.engine("volume", "ls", "-q")))).join("");
     await compose("down");
+    assert.doesNotMatch(await cluster.manager.engine("network", "ls"), /shop_/);
+    for (const host of cluster.hosts) assert.doesNotMatch(await host.engine("ps"), /shop_/);
     assert.equal(await listVolumes(), "shop_data");
     await compose("down", "-v");
     await until("the volume is deleted", async () => (await listVolumes()) === "", 60_000);

@@ -64,7 +64,11 @@ async function compose(args: string, project: object, missing = /^$/) {
       volumes: [],
       ...project,
     },
-    "/v1/workload/cluster": { nodes: [{ id: "n" }], networks: [], localNodeId: "n" },
+    "/v1/workload/cluster": {
+      nodes: [{ id: "n" }, { id: "lost", isDown: true }],
+      networks: [],
+      localNodeId: "n",
+    },
     "/v1/workload/apply": { objects: [] },
     "/v1/engine/nodes": [],
     "/v1/engine/networks": [],
@@ -208,6 +212,13 @@ it("compose up reports a sidecar as degraded if its owner has more replicas", as
   const awaited = await compose("up --wait db", project);
   assert.match(awaited.err, /Service shop_app is not ready/);
   assert.deepEqual([detached.code, awaited.code], [0, 1]);
+});
+
+it("compose down warns about a task on a node that is down, even if it cannot read the task", async () => {
+  const task = createTask("app", { nodeId: "lost", serviceName: "shop_app" });
+  const project = { services: [createService("app")], tasks: [task], routes: [] };
+  const { code, err } = await compose("down", project, /tasks/);
+  assert.deepEqual([code, err], [0, "Warning: a task of shop_app is on a node that is down\n"]);
 });
 
 it("compose run reports an invalid flag without a file and line", async () => {

@@ -1,26 +1,14 @@
-import { sleepUnlessAborted } from "../../../api/client/index.ts";
-import { isProjectObject, planComposeDown } from "../../../api/compose/index.ts";
-import { realClock } from "../../../lib/platform/index.ts";
-import { crashOnBug } from "../../../lib/util/assert.ts";
+import { isTaskLive, planComposeDown } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ApplyResult, ServiceRow } from "../../../model/workload/index.ts";
-import type { DockerCommand, DockerCommandContext } from "../command.ts";
+import type { DockerCommand } from "../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import { waitForLocalNetworks, waitForRemoval } from "./removal.ts";
 import { setRunState, splitIntoWaves } from "./run-state.ts";
 import { selectServices } from "./selection.ts";
-import { POLL_INTERVAL_MS, pollNamespace } from "./wait.ts";
-import {
-  printChanges,
-  readClusterInventory,
-  sendApplyRequest,
-  WorkloadApiMissingError,
-} from "./workload-api.ts";
-
-/** How long to wait for the nodes to remove one group of services. */
-const REMOVAL_TIMEOUT_MS = 60_000;
-/** How long to wait before naming the nodes that have not finished. */
-const REMOVAL_NOTICE_MS = 15_000;
+import { pollNamespace } from "./wait.ts";
+import { printChanges, sendApplyRequest, WorkloadApiMissingError } from "./workload-api.ts";
 
 export const composeDownCommand: DockerCommand = {
   usage: "compose down [OPTIONS] [SERVICE...]",
@@ -80,8 +68,14 @@ export const composeDownCommand: DockerCommand = {
     const graceMs = flags.has("timeout") ? Math.max(0, flags.int("timeout", 0)) * 1000 : undefined;
     const removeAndWait = async (some: typeof remove, rows: readonly ServiceRow[]) => {
       if (graceMs !== undefined) await stopWithin(api, rows, graceMs);
-      printChanges(terminal, await apply(some, false));
-      await waitForRemoval(call, name, rows, (graceMs ?? 0) + REMOVAL_TIMEOUT_MS);
+      const { tasks } = await pollNamespace(api, terminal, name);
+      const live = tasks.filter(
+        (task) => isTaskLive(task) && rows.some(({ id }) => id === task.serviceId),
+      );
+      const result = await apply(some, false);
+      printChanges(terminal, result);
+      await waitForRemoval(call, name, live);
+      await waitForLocalNetworks(call, result);
     };
     // A service may need its dependencies while it shuts down, so they are removed after it.
     const [last = [], ...earlier] = splitIntoWaves(services);
@@ -108,41 +102,5 @@ async function stopWithin(
     await setRunState(api, rows, "stop", graceMs);
   } catch (error) {
     if (!(error instanceof WorkloadApiMissingError)) throw error;
-  }
-}
-
-/** Waits until the tasks of `rows` and the project's removed volumes are gone, or warns. */
-async function waitForRemoval(
-  { api, terminal }: DockerCommandContext,
-  project: string,
-  rows: readonly ServiceRow[],
-  timeoutMs: number,
-): Promise<void> {
-  const deadline = realClock.now() + timeoutMs;
-  let noticeAt = realClock.now() + REMOVAL_NOTICE_MS;
-  for (;;) {
-    const { tasks, volumes } = await pollNamespace(api, terminal, project);
-    const busyNodeIds = [
-      ...tasks
-        .filter(({ serviceId }) => rows.some(({ id }) => id === serviceId))
-        .map(({ nodeId }) => nodeId),
-      ...volumes
-        .filter((volume) => volume.removing === true && isProjectObject(project, volume))
-        .map(({ binding }) => binding?.nodeId),
-    ];
-    if (busyNodeIds.length === 0) return;
-    if (realClock.now() >= noticeAt) {
-      noticeAt = Number.POSITIVE_INFINITY;
-      // The notice is optional, so an election must not end the removal.
-      const inventory = await readClusterInventory(api).catch(crashOnBug);
-      for (const { id, hostname, isDown } of inventory?.nodes ?? [])
-        if (busyNodeIds.includes(id))
-          terminal.error(`Waiting for node ${hostname}${isDown ? ", which is down" : ""}`);
-    }
-    if (realClock.now() >= deadline)
-      return terminal.error(
-        "Warning: some nodes have not finished; the removal continues in the background",
-      );
-    await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
 }

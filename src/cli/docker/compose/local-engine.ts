@@ -118,6 +118,16 @@ export class LocalDockerClient implements Disposable {
     return isSame ? [platform] : [platform, own];
   }
 
+  /** Reports whether the engine has its copy of a cluster network, which is labeled with `id`. */
+  async hasClusterNetwork(name: string, id: string): Promise<boolean> {
+    const engine = await this.#connect();
+    const path = `/networks/${encodeURIComponent(name)}`;
+    const { status, body } = await engine.call({ method: "GET", path });
+    if (status !== 200) return false;
+    const network: { readonly Labels?: object | null } = JSON.parse(body.toString("utf8"));
+    return Object.values(network.Labels ?? {}).includes(id);
+  }
+
   async tagImage(id: string, reference: string): Promise<void> {
     const engine = await this.#connect();
     const [repo = "", tag = ""] = reference.split(":");

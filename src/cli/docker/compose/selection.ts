@@ -16,8 +16,8 @@ import {
   loadProjectFromFlags,
   readDeployedProject,
 } from "./project.ts";
-import { POLL_INTERVAL_MS } from "./wait.ts";
-import { readClusterInventory, readNamespace } from "./workload-api.ts";
+import { POLL_INTERVAL_MS, pollNamespace } from "./wait.ts";
+import { readClusterInventory } from "./workload-api.ts";
 
 export const INDEX_FLAG: DockerFlag = {
   name: "index",
@@ -117,7 +117,7 @@ export async function waitForTasks(
   isDone: (tasks: readonly TaskRow[]) => boolean,
 ): Promise<void> {
   for (;;) {
-    const tasks = (await readNamespace(api, project)).tasks.filter(({ serviceId }) =>
+    const tasks = (await pollNamespace(api, terminal, project)).tasks.filter(({ serviceId }) =>
       services.some(({ id }) => id === serviceId),
     );
     if (isDone(tasks)) return;

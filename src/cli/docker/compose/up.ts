@@ -23,6 +23,7 @@ import { LOG_FORMAT_FLAGS } from "./logs.ts";
 import { DRY_RUN_FLAG, loadProjectFromFlags, PROJECT_FLAGS, printWarnings } from "./project.ts";
 import { publishFiles } from "./publish-files.ts";
 import { publishImages } from "./publish-images.ts";
+import { waitForRemoval } from "./removal.ts";
 import { setRunState } from "./run-state.ts";
 import { isTaskRunning, waitForTasks } from "./selection.ts";
 import { waitForSpareCopies } from "./spare-copies.ts";
@@ -169,17 +170,22 @@ export const composeUpCommand: DockerCommand = {
     });
     if (code !== 0) return code;
     await waitForSpareCopies(api, terminal, request.services ?? []);
-    if (goal !== "ready") return 0;
-    // The replicas that scaling down removes finish their requests before they stop.
-    await waitForTasks(
-      call,
-      project.name,
-      deployed.services.filter(({ spec }) => services.includes(spec.Name)),
-      (tasks) =>
-        realClock.now() >= deadline ||
-        !tasks.some((task) => task.desiredState === "remove" && isTaskRunning(task)),
+    // Surplus and replaced replicas serve requests until they stop. Only --wait follows an update.
+    const stoppingStates = goal === "ready" ? ["remove", "shutdown"] : ["remove"];
+    if (before.tasks.length > 0)
+      await waitForTasks(
+        call,
+        project.name,
+        deployed.services.filter(({ spec }) => services.includes(spec.Name)),
+        (tasks) =>
+          realClock.now() >= deadline ||
+          !tasks.some((task) => stoppingStates.includes(task.desiredState) && isTaskRunning(task)),
+      );
+    const orphans = before.tasks.filter(
+      (task) => isTaskRunning(task) && !deployed.services.some(({ id }) => id === task.serviceId),
     );
-    return checkSidecars(terminal, deployed, services);
+    if (orphans.length > 0) await waitForRemoval(call, project.name, orphans);
+    return goal === "ready" ? checkSidecars(terminal, deployed, services) : 0;
   },
 };
 

@@ -1,0 +1,104 @@
+// Waits for the nodes to carry out a removal that the leader has accepted.
+import { sleepUnlessAborted } from "../../../api/client/index.ts";
+import { isProjectObject } from "../../../api/compose/index.ts";
+import { realClock } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import type { ApplyResult, TaskRow } from "../../../model/workload/index.ts";
+import type { DockerCommandContext } from "../command.ts";
+import type { EngineApiClient } from "../engine-api.ts";
+import { LocalDockerClient } from "./local-engine.ts";
+import { POLL_INTERVAL_MS, pollNamespace } from "./wait.ts";
+import { readClusterInventory } from "./workload-api.ts";
+
+/** How long to wait for the nodes to remove one group of services, beyond their grace period. */
+const REMOVAL_TIMEOUT_MS = 60_000;
+/** How long to wait before naming the nodes that have not finished. */
+const REMOVAL_NOTICE_MS = 15_000;
+/** How long to wait for an engine's network, which a standalone container can keep in use. */
+const NETWORK_TIMEOUT_MS = 15_000;
+/** The number of task IDs in one request, which keeps its URL short. */
+const TASKS_PER_REQUEST = 100;
+
+/**
+ * Waits until the tasks of removed services and the project's removed volumes are gone, or warns.
+ * A task on a node that is down causes a warning instead of a wait.
+ */
+export async function waitForRemoval(
+  { api, terminal }: DockerCommandContext,
+  project: string,
+  tasks: readonly TaskRow[],
+): Promise<void> {
+  const graceMs = tasks.reduce((longest, task) => Math.max(longest, getGraceMs(task)), 0);
+  const deadline = realClock.now() + graceMs + REMOVAL_TIMEOUT_MS;
+  let noticeAt = realClock.now() + REMOVAL_NOTICE_MS;
+  let stopping = tasks;
+  for (;;) {
+    const { volumes } = await pollNamespace(api, terminal, project);
+    // An election must not end the removal, so the next poll repeats a read that fails.
+    stopping = (await listExistingTasks(api, stopping).catch(crashOnBug)) ?? stopping;
+    const nodes = (await readClusterInventory(api).catch(crashOnBug))?.nodes ?? [];
+    const downIds = new Set(nodes.filter(({ isDown }) => isDown).map(({ id }) => id));
+    for (const { serviceName } of stopping.filter(({ nodeId }) => downIds.has(nodeId)))
+      terminal.error(`Warning: a task of ${serviceName} is on a node that is down`);
+    stopping = stopping.filter(({ nodeId }) => !downIds.has(nodeId));
+    const busyNodeIds = [
+      ...stopping.map(({ nodeId }) => nodeId),
+      ...volumes
+        .filter((volume) => volume.removing === true && isProjectObject(project, volume))
+        .map(({ binding }) => binding?.nodeId),
+    ];
+    if (busyNodeIds.length === 0) return;
+    if (realClock.now() >= noticeAt) {
+      noticeAt = Number.POSITIVE_INFINITY;
+      for (const { id, hostname, isDown } of nodes)
+        if (busyNodeIds.includes(id))
+          terminal.error(`Waiting for node ${hostname}${isDown ? ", which is down" : ""}`);
+    }
+    if (realClock.now() >= deadline)
+      return terminal.error(
+        "Warning: some nodes have not finished; the removal continues in the background",
+      );
+    await sleepUnlessAborted(POLL_INTERVAL_MS);
+  }
+}
+
+function getGraceMs({ stopGraceMs, spec }: TaskRow): number {
+  return stopGraceMs ?? (spec.ContainerSpec?.StopGracePeriod ?? 0) / 1e6;
+}
+
+/**
+ * Returns those of `tasks` that the leader has not deleted, which it does once they have ended. They
+ * are read by ID, because a namespace does not list the tasks of a removed service.
+ */
+async function listExistingTasks(
+  api: EngineApiClient,
+  tasks: readonly TaskRow[],
+): Promise<readonly TaskRow[]> {
+  const existing = new Set<string>();
+  for (let start = 0; start < tasks.length; start += TASKS_PER_REQUEST) {
+    const filters = { id: tasks.slice(start, start + TASKS_PER_REQUEST).map(({ id }) => id) };
+    for (const { ID } of await api.list("/tasks", { filters })) existing.add(ID);
+  }
+  return tasks.filter(({ id }) => existing.has(id));
+}
+
+/**
+ * Waits until this machine's engine, if any, has deleted the removed networks, or warns. Until then,
+ * docker compose would try to use them and fail.
+ */
+export async function waitForLocalNetworks(
+  call: DockerCommandContext,
+  { objects }: ApplyResult,
+): Promise<void> {
+  using engine = new LocalDockerClient(call);
+  const deadline = realClock.now() + NETWORK_TIMEOUT_MS;
+  const removed = objects.filter(({ kind, action }) => kind === "network" && action === "remove");
+  for (const { id, name } of removed)
+    while (await engine.hasClusterNetwork(name, id).catch(crashOnBug)) {
+      if (realClock.now() >= deadline) {
+        call.terminal.error(`Warning: the network ${name} is still in use on this machine`);
+        break;
+      }
+      await sleepUnlessAborted(POLL_INTERVAL_MS);
+    }
+}

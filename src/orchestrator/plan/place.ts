@@ -3,6 +3,7 @@ import {
   hasComposeStorage,
   type NodeRow,
   type TaskRow,
+  type VolumeNodeRef,
 } from "../../model/workload/index.ts";
 import { CandidateNodeQueue } from "./candidates.ts";
 import { getDeviceSearchDeadline } from "./devices.ts";
@@ -109,7 +110,34 @@ function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
   const { volumes, nodeLoads } = planState;
   const slot = draft.slot(getSlotKey(task));
   const own = locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
+  if (own.kind === "node") return checkRemovedUsers(draft, task, own.node) ?? own;
   return own.kind === "none" ? (locateSidecarData(draft, task) ?? own) : own;
+}
+
+/**
+ * Blocks a Compose task while a removed service is still stopping on its data. Otherwise, renaming a
+ * database's service would run two servers on one volume.
+ */
+function checkRemovedUsers(
+  { service, planState }: ServiceDraft,
+  task: TaskRow,
+  node: VolumeNodeRef,
+): DataLocation | undefined {
+  if (!hasComposeStorage(service)) return undefined;
+  const removed = planState.listRemovedTasks(node.nodeId);
+  for (const name of listTaskVolumeNames(service, task)) {
+    const row = planState.volumes.find(name) ?? planState.volumes.findPlace(name, node)?.row;
+    // The row of a directory does not outlive its service, so the mounts are compared too.
+    const user = removed.find(
+      ({ volumes, spec }) =>
+        volumes?.some(({ volumeId }) => volumeId === row?.id) ||
+        getTaskView(spec).main.Mounts?.some(({ Source }) => Source === name),
+    );
+    if (user === undefined) continue;
+    const error = `waiting for the removed service ${user.serviceName} to stop using ${name}`;
+    return { kind: "blocked", error, remedies: [] };
+  }
+  return undefined;
 }
 
 export function needsScheduling(task: TaskRow): boolean {

@@ -5,7 +5,7 @@ import {
   type TaskDecisionSource,
   type TaskRow,
 } from "../../model/workload/index.ts";
-import type { CapabilityClusterState } from "./capabilities.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
   FAILOVER_BACKLOG_THRESHOLD,
   MAX_CONCURRENT_FAILOVERS_PER_NODE,
@@ -27,7 +27,7 @@ export class PlanState {
   readonly ports = new IngressPortRegistry();
   readonly volumes = new VolumeRegistry();
   /** The latest view of the store. */
-  view: CapabilityClusterState["view"];
+  view: WorkloadStateView | undefined;
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();
@@ -74,6 +74,14 @@ export class PlanState {
       this.networks.mark(networkId, addresses, false);
     for (const { networkId, addresses } of after?.networks ?? [])
       this.networks.mark(networkId, addresses, true);
+  }
+
+  /** Lists the unfinished tasks of removed services on a node, if the node is ready. */
+  listRemovedTasks(nodeId: string): readonly TaskRow[] {
+    if (this.nodeLoads.host(nodeId)?.node.status.state !== "ready") return [];
+    return [...(this.view?.tasksOfNode(nodeId) ?? [])].filter(
+      ({ id, serviceId }) => this.#tasks.has(id) && !this.#services.has(serviceId),
+    );
   }
 
   /** Lists the services that join the network of the named service. */

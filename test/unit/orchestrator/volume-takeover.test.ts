@@ -153,3 +153,22 @@ describe("a project's volume that binds a directory", () => {
       }
     });
 });
+
+describe("a renamed Compose service", () => {
+  for (const [kind, storage] of Object.entries({
+    "a named volume": { mounts: [volume("data")] },
+    "an external volume": { mounts: [volume("data")], external: ["data"] },
+    "a directory": { mounts: [bind("/srv/db")] },
+  }))
+    it(`waits until its old task has stopped using ${kind}`, async () => {
+      await using swarm = await VolumeSwarm.create({ behaviour: { stopMs: 1_500 } });
+      const options = { project: "shop", ...storage };
+      const host = await deploy(swarm, options);
+      await swarm.composeDown("shop", false);
+      await swarm.deploy("postgres", options);
+      await swarm.run(300);
+      assert.match(swarm.pending(), /waiting for the removed service db/);
+      await swarm.run(2_000);
+      assert.equal(swarm.hosts("postgres"), host);
+    });
+});

@@ -155,6 +155,10 @@ export const composeUpCommand: DockerCommand = {
     await startExitedReplicas({ ...call, terminal }, request, before, deployed);
     const cleanup = planCleanup(project.name, deployed);
     if (cleanup.remove?.length) printChanges(terminal, await sendApplyRequest(api, cleanup));
+    const orphans = before.tasks.filter(
+      (task) => isTaskRunning(task) && !deployed.services.some(({ id }) => id === task.serviceId),
+    );
+    if (orphans.length > 0) await waitForRemoval(call, project.name, orphans);
     if (!flags.bool("detach") && !flags.bool("wait"))
       return attachToProject(call, project, request, before);
     const services = (request.services ?? []).map(({ Name }) => Name);
@@ -181,10 +185,6 @@ export const composeUpCommand: DockerCommand = {
           realClock.now() >= deadline ||
           !tasks.some((task) => stoppingStates.includes(task.desiredState) && isTaskRunning(task)),
       );
-    const orphans = before.tasks.filter(
-      (task) => isTaskRunning(task) && !deployed.services.some(({ id }) => id === task.serviceId),
-    );
-    if (orphans.length > 0) await waitForRemoval(call, project.name, orphans);
     return goal === "ready" ? checkSidecars(terminal, deployed, services) : 0;
   },
 };

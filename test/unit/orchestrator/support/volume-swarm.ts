@@ -62,7 +62,7 @@ export class VolumeSwarm extends KubeSwarm {
   static async create(options: FakeSwarmOptions = {}): Promise<VolumeSwarm> {
     const behaviour = {
       startMs: 50,
-      stopMs: 50,
+      stopMs: options.behaviour?.stopMs ?? 50,
       prepares: (task: TaskRow) => swarm.#mount(task) !== undefined,
       ends: (task: TaskRow) => swarm.#count(task),
     };

@@ -72,7 +72,10 @@ export class WorkloadApi {
     return { value: tasks, index };
   }
 
-  /** Removes a project, as `compose down` does. Its volumes remain unless `volumes` is set. */
+  /**
+   * Removes a project, without waiting for its tasks to stop. Its volumes remain unless `volumes`
+   * is set.
+   */
   async remove(
     name: string,
     options: RequestOptions & { readonly volumes?: boolean } = {},

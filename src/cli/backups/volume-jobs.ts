@@ -147,7 +147,8 @@ async function runJobs(
   query: Query,
 ): Promise<number> {
   let exitCode = 0;
-  for (const { volumeId, reference, tenant, node, isMissing } of volumes) {
+  const runJob = async (volume: VolumeBackupStatus): Promise<void> => {
+    const { volumeId, reference, tenant, node, isMissing } = volume;
     const path = `/v1/volume/${kind}/${volumeId}`;
     const result = await callAgent<{ readonly jobId: string }>(api, "POST", path, query).then(
       ({ jobId }) =>
@@ -168,8 +169,26 @@ async function runJobs(
       terminal.error(`Error: the ${kind} of ${reference} failed: ${error}`);
       exitCode = 1;
     }
-  }
+  };
+  const batches = batchVolumes(volumes, ({ sharesStop }) =>
+    kind === "backup" ? sharesStop === true : query["force"] === true,
+  );
+  for (const batch of batches) await Promise.all(batch.map(runJob));
   return exitCode;
+}
+
+/** Groups the volumes whose jobs must be pending together, so that their tasks stop only once. */
+function batchVolumes(
+  volumes: readonly VolumeBackupStatus[],
+  canShare: (volume: VolumeBackupStatus) => boolean,
+): readonly (readonly VolumeBackupStatus[])[] {
+  const batches = new Map<string | number, readonly VolumeBackupStatus[]>();
+  for (const [index, volume] of volumes.entries()) {
+    const key = canShare(volume) ? (volume.group ?? index) : index;
+    const others = (batches.get(key) ?? []).filter(({ volumeId }) => volumeId !== volume.volumeId);
+    batches.set(key, [...others, volume]);
+  }
+  return [...batches.values()];
 }
 
 function describePodWait(lostNode: string): string {

@@ -48,6 +48,10 @@ export interface VolumeBackupStatus {
   readonly node: string;
   /** True if the volume has been used, but its node is gone or lacks the data. */
   readonly isMissing: boolean;
+  /** Equal for volumes that tasks mount together. Set for a single volume that has no job. */
+  readonly group?: string | undefined;
+  /** True if its backup can run in the same stop as others of its group. */
+  readonly sharesStop?: boolean | undefined;
   readonly savedAt?: number | undefined;
   readonly job?: Pick<BackupJob, "id" | "kind" | "waitsFor"> | undefined;
   readonly outcome?: BackupOutcome | undefined;

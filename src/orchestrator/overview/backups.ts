@@ -27,7 +27,7 @@ export function* summarizeBackups(
     // A local volume that has never had a node has no data.
     if (row.binding === undefined && isEngineManagedVolume(row)) continue;
     const volume = formatVolumeReference(row);
-    const outage = explainStalledBackup(row, now);
+    const outage = explainStalledBackup(view, row, now);
     const reason = outage ?? explainMissedBackup(view, row, now);
     const { savedAt = row.createdAt } = row.backup ?? {};
     backups.push({ volume, savedAt, isMissed: reason !== undefined });
@@ -46,9 +46,19 @@ export function* summarizeBackups(
 }
 
 /** Returns why a backup keeps a volume's tasks stopped without making progress, if it does. */
-function explainStalledBackup(row: VolumeRow, now: number): string | undefined {
+function explainStalledBackup(
+  view: WorkloadStateView,
+  row: VolumeRow,
+  now: number,
+): string | undefined {
   const job = getActiveBackupJob(row, now);
   if (job?.kind !== "backup" || job.holds !== true || !job.waitsFor) return undefined;
+  // Volumes that share a stop wait for each other.
+  for (const [, other] of view.volumes.entries()) {
+    const current = getActiveBackupJob(other, now);
+    const isReading = current?.kind === "backup" && current.holds === true && !current.waitsFor;
+    if (isReading && current.nodeId === job.nodeId) return undefined;
+  }
   const command = `kvorum volume cancel ${formatVolumeReference(row)}`;
   return `its tasks are stopped for a backup that waits for ${job.waitsFor}. To start them, run: ${command}`;
 }

@@ -7,6 +7,7 @@ import {
   type VolumeBackupStatus,
   type WorkloadQuery,
 } from "../../model/workload/index.ts";
+import { canShareStop, listBackupCompanions } from "../control/backups/shared-stop.ts";
 import { findVolume } from "../control/volumes/references.ts";
 import { isAbsentFromNode } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
@@ -23,6 +24,8 @@ export function* listBackupStatuses(
     if (target === "" && !hasBackupLabels(row) && savedAt === undefined) continue;
     const job = getActiveBackupJob(row, now);
     const node = view.nodes.get(row.binding?.nodeId ?? "");
+    const companions = only && job === undefined ? listBackupCompanions(view, row) : [];
+    const [group] = [row, ...companions].map(({ id }) => id).sort();
     statuses.push({
       volumeId: row.id,
       name: getVolumeDisplayName(row),
@@ -33,6 +36,7 @@ export function* listBackupStatuses(
         node === undefined
           ? Boolean(row.binding?.nodeId)
           : row.data === "required" && isAbsentFromNode(row, node),
+      ...(companions.length > 0 && { group, sharesStop: canShareStop(row) }),
       savedAt,
       job: job && { id: job.id, kind: job.kind, ...(job.waitsFor && { waitsFor: job.waitsFor }) },
       outcome,

@@ -25,6 +25,7 @@ import type { Transaction } from "../transaction.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
 import { checkCanStartJob, requireVolume } from "./requests.ts";
+import { buildHold, handOverHold, requestCompanionBackups } from "./shared-stop.ts";
 
 export { requestBackupJob } from "./requests.ts";
 
@@ -41,6 +42,7 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
     if (getNextBackupAttemptTime(row, getNextCronTime) > now)
       throw createPreconditionError("no backup is due");
     if (row.spec.Labels[BACKUP_LABELS.hook]) checkHookCanStart(view, row, now);
+    requestCompanionBackups(tx, row);
   } else if (requested.expiresAt <= now) throw createLostJobError();
   const job: BackupJob = {
     ...(requested ?? { id: jobId, kind: "backup", nodeId }),
@@ -93,11 +95,9 @@ export function renewBackupJob(
   if (isNewHold || waitsFor !== previousWait || job.expiresAt - now < 0.9 * BACKUP_LEASE_MS) {
     const expiresAt = now + BACKUP_LEASE_MS;
     const holds = isNewHold || job.holds === true;
-    // No task may start on a half-restored volume, so the hold of a restore never lapses.
-    const until = job.kind === "backup" ? { until: expiresAt } : {};
     tx.put("volumes", {
       ...omitStoreMetadata(row),
-      ...(holds && { hold: { id: job.id, reason: `a ${job.kind}`, ...until } }),
+      ...(holds && { hold: buildHold(job, expiresAt) }),
       backup: {
         ...row.backup,
         job: { ...running, expiresAt, ...(holds && { holds }), ...(waitsFor && { waitsFor }) },
@@ -137,6 +137,7 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
     },
   });
   if (hasFailed) returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
+  else if (hold?.id === job.id) handOverHold(tx, row, job.kind);
 }
 
 /**

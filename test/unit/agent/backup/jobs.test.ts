@@ -42,6 +42,8 @@ class Fixture implements AsyncDisposable {
   readonly reads: string[] = [];
   /** Called in the middle of each transfer, to delay it or make it fail. */
   onTransfer = (_signal: AbortSignal): Promise<void> => Promise.resolve();
+  /** Called before a job stops any task, to delay it. */
+  onList = (): Promise<void> => Promise.resolve();
   hookFailure: string | undefined;
   isLocked = false;
   unlocks = 0;
@@ -149,6 +151,7 @@ class Fixture implements AsyncDisposable {
       isDirectory: false,
       list: async (signal, { onLocked } = {}) => {
         if (this.isLocked && onLocked) await onLocked("PID 1 on lost").then(() => hang(signal));
+        await this.onList();
         return backups;
       },
       removeStaleLocks: async () => void this.unlocks++,
@@ -206,6 +209,46 @@ async function* toStream(text: string): AsyncGenerator<Uint8Array> {
 const fail = (): Promise<void> => Promise.reject(new KvorumError("unavailable", "no repository"));
 const hang = (signal: AbortSignal): Promise<void> =>
   new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+
+describe("the volumes of one task", () => {
+  const others = ["wal", "index"].map((name) => ({
+    ...volume(name),
+    Target: `/${name}`,
+    VolumeOptions: { Labels: STOP },
+  }));
+
+  for (const kind of ["backup", "restore"] as const)
+    it(`keep it stopped from the first ${kind} to the last`, async () => {
+      await using fixture = await Fixture.create(STOP, others);
+      const { swarm } = fixture;
+      await fixture.skip(3_600_000);
+      await fixture.run(3_000);
+      let resume = () => {};
+      fixture.onList = () => new Promise((resolve) => (resume = resolve));
+      for (const { id } of listRows(swarm.view.volumes))
+        await swarm.control("Backup.Request", { volumeId: id, kind, replaces: true });
+      await fixture.run(500);
+      for (const expected of ["", "", fixture.host]) {
+        // A restore discards later writes on purpose.
+        if (kind === "restore") swarm.counts.clear();
+        resume();
+        await fixture.run(1_500);
+        assert.equal(swarm.hosts("db"), expected);
+        assert.equal(fixture.problems, "");
+      }
+    });
+
+  it("are all backed up when the first of them is due", async () => {
+    await using fixture = await Fixture.create(STOP, others);
+    await fixture.skip(1_800_000);
+    await fixture.request("backup");
+    assert.equal(fixture.backups.length, 1);
+    await fixture.skip(1_800_000);
+    await fixture.run(3_000);
+    assert.equal(fixture.backups.length, 4);
+    assert.equal(fixture.swarm.hosts("db"), fixture.host);
+  });
+});
 
 describe("a volume's backup", () => {
   it("runs when it is due, with the tasks stopped, and across a leader change", async () => {

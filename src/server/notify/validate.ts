@@ -66,6 +66,10 @@ function validateEmailReceiver({ url, secret, from = "", to = [] }: ReceiverSpec
     from !== "" && to.length > 0 && to.length <= MAX_RECIPIENTS,
     `An email receiver needs a sender and 1 to ${MAX_RECIPIENTS} recipients`,
   );
+  check(
+    to.every((address) => !address.includes(",")),
+    "A list is not an email address. Give each recipient separately, as in --to A --to B",
+  );
   for (const address of [from, ...to])
     check(EMAIL_ADDRESS.test(address), `${JSON.stringify(address)} is not an email address`);
 }

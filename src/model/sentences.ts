@@ -242,6 +242,8 @@ export const RECOGNIZED_SENTENCES = {
     "Secret {name} does not exist, so HTTPS uses a self-signed certificate. Create the secret, or turn on ACME",
   "acme-failed": "{name}: The order failed: {text}",
   "route-backend-missing": "The backend {name} of {address} does not exist",
+  "route-backend-empty":
+    "The backend {name} of {address} matches no pods. Check the Service's selector and targetPort",
   "acme-refused": "{name}: The CA refuses this name, so give the route a TLS secret: {text}",
   "acme-validation":
     "{name}: Validation failed. The name must resolve to the nodes, and port 80 must be open: {text}",

@@ -5,6 +5,7 @@ import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
+  CONTAINER_PAUSED_REASON,
   listDeliveries,
   mayReceiveTraffic,
   type TaskState,
@@ -184,6 +185,12 @@ export class TaskController {
     this.#transition(state, { error, cause, ...(info && { info }) });
   }
 
+  /** Reports a pause without changing readiness, so that it affects neither rollouts nor routing. */
+  #reportPause(isPaused: boolean): void {
+    if (isPaused === (this.#status.error === CONTAINER_PAUSED_REASON)) return;
+    this.#transition("running", { error: isPaused ? CONTAINER_PAUSED_REASON : "" });
+  }
+
   #interrupt(): void {
     this.#step?.abort(INTERRUPTED);
     this.#step = undefined;
@@ -246,7 +253,9 @@ export class TaskController {
         const info = this.#registered ? undefined : await driver.start(work, signal);
         if (info !== undefined) this.#register(info);
         if (info !== undefined && this.#status.error !== "") this.#transition("running", { info });
-        return this.#finish(await driver.ended(work, signal));
+        return this.#finish(
+          await driver.ended(work, signal, (isPaused) => this.#reportPause(isPaused)),
+        );
       }
       case "stop": {
         await this.#drain();

@@ -237,8 +237,12 @@ export interface TaskLifecycle {
     signal: AbortSignal,
     onAwaitingHealth?: AwaitingHealthListener,
   ): Promise<TaskRuntimeInfo | undefined>;
-  /** Resolves when the task has exited. */
-  ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit>;
+  /** Resolves when the task has exited. Calls `onPauseState` after each container inspection. */
+  ended(
+    work: TaskAssignment,
+    signal: AbortSignal,
+    onPauseState?: (isPaused: boolean) => void,
+  ): Promise<TaskExit>;
   /**
    * Stops the task with its stop signal and kills it after the grace period. Returns `undefined` if
    * it never ran.

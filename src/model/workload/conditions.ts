@@ -71,6 +71,18 @@ export function getExpectedWait({ status }: TaskRow): "open-ended" | "brief" | u
   return BRIEF_WAIT.test(status.error) ? "brief" : undefined;
 }
 
+/** The error of a running task, or the message of one of its containers, during `docker pause`. */
+export const CONTAINER_PAUSED_REASON = "the container is paused; run docker unpause on its node";
+
+export function isTaskPaused({ status }: Pick<TaskRow, "status">): boolean {
+  const { state, error, containers = [] } = status;
+  if (state !== "running") return false;
+  return (
+    error === CONTAINER_PAUSED_REASON ||
+    containers.some(({ message }) => message === CONTAINER_PAUSED_REASON)
+  );
+}
+
 /** Returns a task's condition. `isUnreachable` is the result of `isTaskNodeUnreachable`. */
 export function getTaskCondition(task: TaskRow, isUnreachable: boolean): TaskCondition {
   const { status, desiredState, restarts } = task;
@@ -83,7 +95,7 @@ export function getTaskCondition(task: TaskRow, isUnreachable: boolean): TaskCon
   if (isUnreachable && !isPending) return "unreachable";
   if (desiredState === "shutdown" || desiredState === "remove") return "stopping";
   if (isPending) return getExpectedWait(task) === undefined ? "unschedulable" : "waiting";
-  if (status.cause === "unhealthy") return "unready";
+  if (status.cause === "unhealthy" || isTaskPaused(task)) return "unready";
   if (state !== "running") return restarts === undefined ? "starting" : "restarting";
   if (status.ready !== false) return "running";
   if (status.containers?.some((each) => each.state === "waiting" && each.lastExit !== undefined))

@@ -50,6 +50,8 @@ export interface RouteSummary {
     readonly Port: number | string;
   };
   readonly BackendMissing: boolean;
+  /** Why the backend cannot serve requests. Older servers omit this. */
+  readonly BackendFault?: Explanation;
   readonly Options: RouteOptions;
   /** `Options.Closed` as a code with parameters. Older servers omit this. */
   readonly Closure?: Explanation;

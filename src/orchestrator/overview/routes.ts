@@ -1,4 +1,4 @@
-import { type ClusterProblem, explain, iterateResources } from "../../model/index.ts";
+import { type ClusterProblem, iterateResources } from "../../model/index.ts";
 import { NAMESPACE_HOSTS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import {
   getRouteTenant,
@@ -6,15 +6,14 @@ import {
   needsEnforcement,
   OPERATOR_TENANT,
   type RouteOptions,
-  type RouteRule,
   readPasswordFile,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { resolveBackend } from "../ingress-resolver.ts";
 import { HostIndex, toLabelRoute } from "../kubernetes/host-index.ts";
 import { describeHost, explainRefusedHosts } from "../kubernetes/ingress-hosts.ts";
 import type { IndexedRoute } from "../kubernetes/rule-index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
+import { RouteBackendChecker } from "./route-backends.ts";
 
 /** Returns the problems of HTTP routes. Yields after each route and service. */
 export function* listRouteProblems(view: WorkloadStateView): Generator<void, ClusterProblem[]> {
@@ -22,6 +21,7 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
   yield* hosts.update(undefined, view);
   for (const row of iterateResources(view.resources, "Namespace"))
     yield hosts.updateObject(undefined, row);
+  const backends = yield* RouteBackendChecker.create(view);
   const problems: ClusterProblem[] = [];
   const report = (route: IndexedRoute, subject: Partial<ClusterProblem>): void => {
     const add = (Code: ClusterProblem["Code"], reasons: readonly string[]): void => {
@@ -36,7 +36,7 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
     );
     add(
       "route-broken",
-      route.spec.Rules.flatMap((rule) => explainMissingBackend(view, rule) ?? []),
+      route.spec.Rules.flatMap((rule) => backends.findFault(rule)?.Text ?? []),
     );
     add("route-conflict", listConflicts(hosts, route));
   };
@@ -50,13 +50,6 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
     yield;
   }
   return problems;
-}
-
-function explainMissingBackend(view: WorkloadStateView, rule: RouteRule): string | undefined {
-  const { Host, Path, Backend } = rule;
-  if (resolveBackend(view, Backend) !== undefined) return undefined;
-  const params = { name: `${Backend.Name}:${Backend.Port}`, address: `${Host || "*"}${Path}` };
-  return explain("route-backend-missing", params).Text;
 }
 
 /** Returns the ways in which other routes take requests from a route. */

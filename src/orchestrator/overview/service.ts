@@ -1,10 +1,12 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import { type ClusterProblem, getProblemId, type Rollout } from "../../model/index.ts";
 import {
+  CONTAINER_PAUSED_REASON,
   findRolloutFailure,
   getExpectedWait,
   isOneOff,
   isTaskNodeUnreachable,
+  isTaskPaused,
   isTaskReady,
   NODE_SHUTDOWN_REASON,
   type NodeRow,
@@ -26,6 +28,7 @@ import { listTaskFailureProblems } from "./failures.ts";
 import { listJobFailures } from "./jobs.ts";
 import {
   BRIEF_WAIT_MS,
+  PAUSE_GRACE_PERIOD_MS,
   RECENT_ROLLBACK_WINDOW_MS,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./limits.ts";
@@ -90,7 +93,9 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
     (each) => each !== undefined,
   );
   const knownCause = known.find(({ Recovered }) => Recovered !== true);
-  const symptom = knownCause ? undefined : (findUnready(state) ?? findMissingReplicas(state));
+  const symptom = knownCause
+    ? undefined
+    : (findPaused(state) ?? findUnready(state) ?? findMissingReplicas(state));
   const cause = knownCause ?? symptom;
   const update = findFailedUpdate(state);
   const isEffect =
@@ -178,6 +183,21 @@ function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
     Message: Reason.Text,
     Reason,
     ...(CausedBy !== undefined && { CausedBy }),
+  });
+}
+
+function findPaused(state: ServiceState): ClusterProblem | undefined {
+  const paused = state.running.filter(
+    (task) => isTaskPaused(task) && state.now - task.status.at >= PAUSE_GRACE_PERIOD_MS,
+  );
+  const [task] = paused;
+  if (task === undefined) return undefined;
+  const ready = state.ready - paused.filter(isTaskReady).length;
+  return buildServiceProblem({ ...state, ready }, "task-unready", {
+    task,
+    Message: CONTAINER_PAUSED_REASON,
+    Count: paused.length,
+    At: Math.round(task.status.at),
   });
 }
 

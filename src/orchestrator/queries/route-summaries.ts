@@ -14,9 +14,10 @@ import {
   toRouteSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { IngressResolver, resolveBackend } from "../ingress-resolver.ts";
+import { IngressResolver } from "../ingress-resolver.ts";
 import { type IndexedRoute, RuleIndex } from "../kubernetes/rule-index.ts";
 import { listAcmeFindings, listSecretFindings } from "../overview/certificates.ts";
+import { RouteBackendChecker } from "../overview/route-backends.ts";
 import { findClosure } from "../overview/routes.ts";
 import { describeOwner } from "./service-details.ts";
 
@@ -64,6 +65,7 @@ export function* summarizeRoutes(
   now: number,
 ): Generator<void, readonly RouteSummary[]> {
   const certificates = yield* indexCertificates(view);
+  const backends = yield* RouteBackendChecker.create(view);
   const routes: RouteSummary[] = [];
   const add = (route: RouteSummary): void => {
     if (name === "" || route.Name === name) routes.push(route);
@@ -73,7 +75,7 @@ export function* summarizeRoutes(
   for (const source of sources) yield rules.replace(undefined, source);
   for (const source of sources)
     for (const [at, rule] of source.spec.Rules.entries()) {
-      const facts = describeRule({ view, now, certificates, rules }, source, rule);
+      const facts = describeRule({ view, now, certificates, rules, backends }, source, rule);
       add({ ...facts, ID: `${source.id}/http/${at}`, Owner: source.owner });
       yield;
     }
@@ -103,6 +105,7 @@ function* indexCertificates(
 }
 
 interface RuleContext {
+  readonly backends: RouteBackendChecker;
   readonly rules: RuleIndex;
   readonly view: WorkloadStateView;
   readonly now: number;
@@ -110,7 +113,7 @@ interface RuleContext {
 }
 
 function describeRule(
-  { view, now, certificates, rules }: RuleContext,
+  { view, now, certificates, rules, backends }: RuleContext,
   source: RouteSource,
   rule: RouteRule,
 ): Omit<RouteSummary, "ID" | "Owner"> {
@@ -134,9 +137,9 @@ function describeRule(
   const Closed = findClosure(view, rule.Options);
   const conflict = rules.explainShadowing(source, rule);
   const hasWarning = findings.length > 0 || (Closed ?? conflict) !== undefined;
-  const BackendMissing = resolveBackend(view, rule.Backend) === undefined;
+  const BackendFault = backends.findFault(rule);
   const isBroken =
-    BackendMissing ||
+    BackendFault !== undefined ||
     (Certificate !== undefined && Certificate.ExpiresAt <= now) ||
     findings.some(({ Severity }) => Severity === "critical");
   return {
@@ -145,7 +148,8 @@ function describeRule(
     Kind: "http",
     Address: `${host || "*"}${rule.Path}`,
     Backend: rule.Backend,
-    BackendMissing,
+    BackendMissing: BackendFault?.Code === "route-backend-missing",
+    ...(BackendFault && { BackendFault }),
     Options: { ...rule.Options, ...(Closed !== undefined && { Closed }) },
     ...(Closed && { Closure: recognizeExplanation(Closed) }),
     ...(conflict && { Conflict: recognizeExplanation(conflict) }),

@@ -386,6 +386,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "{name}: не удалось заказать сертификат: {text}",
     zh: "{name}：申请证书失败：{text}",
   },
+  "route-backend-empty": {
+    ru: "Бэкенду {name} для {address} не соответствует ни один под. Проверьте selector и targetPort сервиса",
+    zh: "{address} 的后端 {name} 未匹配任何 Pod。请检查 Service 的 selector 和 targetPort",
+  },
   "route-backend-missing": {
     ru: "Бэкенд {name} для {address} не существует",
     zh: "{address} 的后端 {name} 不存在",

@@ -1,7 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type ClusterProblem, getProblemId } from "../../../src/model/index.ts";
-import type { ContainerStatus, TaskStatus } from "../../../src/model/workload/index.ts";
+import {
+  CONTAINER_PAUSED_REASON,
+  type ContainerStatus,
+  type TaskStatus,
+} from "../../../src/model/workload/index.ts";
 import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.ts";
 import {
   RECENT_FAILURE_WINDOW_MS,
@@ -324,15 +328,37 @@ describe("the workload summary", () => {
     assert.deepEqual(await runAll(), []);
   });
 
-  it("reports an Ingress until its backend exists", async () => {
+  it("reports an Ingress until its Service has the port and matches a workload", async () => {
     await using swarm = await KubeSwarm.start();
     const defaultBackend = { service: { name: "web", port: { number: 80 } } };
     swarm.apply("Ingress", "site", { spec: { defaultBackend } });
     await swarm.run(500);
     assert.match(findProblem(swarm, "route-broken").Message, /web.default:80/);
+    swarm.apply("Deployment", "web", buildWorkload("app:1", { replicas: 0 }));
+    for (const [app, port, expected] of [
+      ["web", { port: 81 }, /does not exist/],
+      ["typo", { port: 80 }, /matches no pods/],
+      ["web", { port: 80, targetPort: "typo" }, /matches no pods/],
+    ] as const) {
+      swarm.apply("Service", "web", { spec: { selector: { app }, ports: [port] } });
+      await swarm.run(500);
+      assert.match(findProblem(swarm, "route-broken").Message, expected);
+    }
     swarm.apply("Service", "web", { spec: { selector: { app: "web" }, ports: [{ port: 80 }] } });
     await swarm.run(500);
     assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("reports a paused container unless the pause is brief", async () => {
+    await using swarm = createSwarm(1);
+    swarm.addService("web", replicas(1));
+    await swarm.run(2_000);
+    const message = CONTAINER_PAUSED_REASON;
+    for (const status of [{ error: message }, { error: "", ...container({ message }) }]) {
+      await report(swarm, "web", status);
+      assert.deepEqual(listCodes(swarm), []);
+      assert.deepEqual(listCodes(swarm, 11_000), ["web task-unready critical"]);
+    }
   });
 
   it("reports nodes that are down or draining", async () => {

@@ -16,6 +16,8 @@ export interface ContainerState {
   readonly id: string;
   readonly started: boolean;
   readonly running: boolean;
+  /** A paused container also counts as running. */
+  readonly paused: boolean;
   /** `none` if the container has no health check. */
   readonly health: "none" | "starting" | "healthy" | "unhealthy";
   /** The beginning of the last health check's output, on one line. */
@@ -47,6 +49,7 @@ export function parseContainerState(container: JsonObject): ContainerState {
     id: String(container["Id"] ?? ""),
     started: state["StartedAt"] !== undefined && state["StartedAt"] !== ZERO_TIME,
     running,
+    paused: state["Paused"] === true,
     health:
       health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
     healthOutput: getHealthOutput(getObjectField(state, "Health")),

@@ -208,7 +208,11 @@ export class DockerTaskDriver implements TaskDriver {
     return { ...state.info, address: sandbox?.info.address ?? "" };
   }
 
-  async ended(work: TaskAssignment, signal: AbortSignal): Promise<TaskExit> {
+  async ended(
+    work: TaskAssignment,
+    signal: AbortSignal,
+    onPauseState?: (isPaused: boolean) => void,
+  ): Promise<TaskExit> {
     using changes = this.#watch.subscribe(work.task.id, work.task.networkTaskId);
     let error = "";
     let isUnhealthy = false;
@@ -229,6 +233,7 @@ export class DockerTaskDriver implements TaskDriver {
           ...(isUnhealthy && { isUnhealthy }),
         };
       }
+      onPauseState?.(state.paused);
       if (state.health === "unhealthy") {
         error = "dockerexec: unhealthy container";
         // The error of a Swarm task must match Docker's.
@@ -520,7 +525,15 @@ export class DockerTaskDriver implements TaskDriver {
 
 type ExitState = Pick<
   ContainerState,
-  "running" | "health" | "healthOutput" | "startedAt" | "finishedAt" | "error" | "sandbox" | "info"
+  | "running"
+  | "paused"
+  | "health"
+  | "healthOutput"
+  | "startedAt"
+  | "finishedAt"
+  | "error"
+  | "sandbox"
+  | "info"
 >;
 
 const START_FAILED = "starting container failed: ";
@@ -547,6 +560,7 @@ function inspectRemoved(
     running: false,
     health: "none",
     healthOutput: "",
+    paused: false,
     finishedAt: Number.POSITIVE_INFINITY,
     startedAt: "",
     error: "",

@@ -37,7 +37,7 @@ export class ContainerWatcher {
         filters: {
           type: ["container"],
           label: [`${LABEL_NODE_ID}=${nodeId}`],
-          event: ["die", "destroy", "health_status"],
+          event: ["die", "destroy", "health_status", "pause", "unpause"],
         },
         onEvent: ({ attributes }) => {
           const taskId = attributes[LABEL_TASK_ID];

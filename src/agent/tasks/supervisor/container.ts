@@ -4,6 +4,7 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
+  CONTAINER_PAUSED_REASON,
   type ContainerExit,
   type ContainerRole,
   type ContainerSpec,
@@ -198,7 +199,9 @@ export class ContainerSupervisor {
   async #waitForExit(signal: AbortSignal): Promise<TaskExit> {
     const { driver, clock } = this.#host;
     using watching = createChildAbortController(signal);
-    const ended = driver.ended(this.work, watching.signal);
+    const ended = driver.ended(this.work, watching.signal, (isPaused) =>
+      this.#reportPause(isPaused),
+    );
     const failed = this.#monitor(watching.signal).then<string | TaskExit>(
       (reason) => reason ?? ended,
     );
@@ -209,6 +212,13 @@ export class ContainerSupervisor {
     this.#update({ ready: false, message: result });
     await this.#terminate(clock.now());
     return { ...(await driver.ended(this.work, signal)), error: result };
+  }
+
+  #reportPause(isPaused: boolean): void {
+    // A readiness probe decides for itself, and owns the message.
+    if (getContainerView(this.spec).readiness !== undefined) return;
+    if (isPaused === (this.#status.message === CONTAINER_PAUSED_REASON)) return;
+    this.#update({ message: isPaused ? CONTAINER_PAUSED_REASON : undefined });
   }
 
   #monitor(signal: AbortSignal): Promise<string | undefined> {

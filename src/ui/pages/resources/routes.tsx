@@ -63,7 +63,7 @@ function describeFailure(route: RouteSummary): string | undefined {
   if (route.Conflict !== undefined) return explain(route.Conflict);
   return route.BackendMissing
     ? t("routeBackendMissing", { name: formatBackend(route) })
-    : undefined;
+    : route.BackendFault && explain(route.BackendFault);
 }
 
 /** Returns a route's most important fact. */

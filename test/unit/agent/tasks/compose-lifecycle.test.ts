@@ -81,6 +81,23 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
     assert.match((await servers.ended(row.id)).error, /unhealthy container: no such file$/);
   });
 
+  it("reports a pause of its container until it ends", async () => {
+    await using engine = await MockEngine.start(directory);
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
+    const row = assign({ Image: "a" });
+    await servers.reached(row.id, "running");
+    const Attributes = engine.containers.get(buildTaskName(row))?.labels ?? {};
+    for (const Action of ["pause", "unpause"]) {
+      engine.isPaused = Action === "pause";
+      engine.emit({ Type: "container", Action, Actor: { ID: "c", Attributes } });
+      await until(
+        `the ${Action} is reported`,
+        () => servers.tasks.get(row.id)?.status.error.includes("paused") === engine.isPaused,
+      );
+      assert.equal(servers.tasks.get(row.id)?.status.state, "running");
+    }
+  });
+
   it("survives a slow start as a plain process", async () => {
     await using node = new TestNode(servers, { engine: undefined, directory, processes: true });
     const Healthcheck = { Test: ["CMD", "ls", `${directory}/ok`], Interval: 2e7, Retries: 1 };

@@ -42,6 +42,7 @@ export class MockEngine implements AsyncDisposable {
   hasImage = true;
   /** The health that every container reports. */
   health: JsonObject | undefined;
+  isPaused = false;
   pulls = 0;
   onPull: (response: ServerResponse) => void = (response) => {
     this.hasImage = true;
@@ -201,6 +202,7 @@ export class MockEngine implements AsyncDisposable {
         Id: name,
         State: {
           Running: state === "running",
+          Paused: this.isPaused,
           StartedAt: startedAt,
           FinishedAt: EXIT_TIME,
           Pid: 1,

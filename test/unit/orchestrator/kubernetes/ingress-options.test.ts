@@ -14,7 +14,7 @@ import { closeRoutesWithOptions } from "../../../../src/orchestrator/legacy-rout
 import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { RoutingTablePublisher } from "../../../../src/orchestrator/routing-publisher.ts";
-import { KubeSwarm } from "./support.ts";
+import { buildWorkload, KubeSwarm } from "./support.ts";
 
 const NGINX = "nginx.ingress.kubernetes.io/";
 const USERS = btoa(`ann:{SHA}${"A".repeat(27)}=\n`);
@@ -25,7 +25,8 @@ async function start(): Promise<KubeSwarm> {
     { name: "a", port: 80 },
     { name: "b", port: 443, appProtocol: "https" },
   ];
-  swarm.apply("Service", "web", { spec: { ports } });
+  swarm.apply("Deployment", "web", buildWorkload("app:1", { replicas: 0 }));
+  swarm.apply("Service", "web", { spec: { ports, selector: { app: "web" } } });
   await swarm.run(200);
   return swarm;
 }

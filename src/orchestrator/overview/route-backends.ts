@@ -1,0 +1,69 @@
+import { type Explanation, explain } from "../../model/index.ts";
+import {
+  getTaskLabels,
+  type Labels,
+  listContainers,
+  type RouteRule,
+  type TaskSpec,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { resolveBackend } from "../ingress-resolver.ts";
+import { isTaskTerminal } from "../plan/index.ts";
+import { SelectorIndex } from "../selector-index.ts";
+
+/** Finds HTTP rules whose backend cannot serve requests, however healthy the workloads are. */
+export class RouteBackendChecker {
+  readonly #view: WorkloadStateView;
+  readonly #selectors = new SelectorIndex();
+  readonly #pods = new Map<string, { readonly labels: Labels; readonly spec: TaskSpec }>();
+
+  private constructor(view: WorkloadStateView) {
+    this.#view = view;
+  }
+
+  /** Indexes the pods of a view, yielding after each one. */
+  static *create(view: WorkloadStateView): Generator<void, RouteBackendChecker> {
+    const checker = new RouteBackendChecker(view);
+    if (view.routes.size === 0) return checker;
+    // Templates count too, because a workload that is scaled to zero is not a fault.
+    for (const [id, { spec }] of view.services.entries())
+      yield checker.#addPod(id, spec.TaskTemplate, spec.TaskTemplate.Labels ?? {});
+    for (const [id, task] of view.tasks.entries()) {
+      if (!isTaskTerminal(task)) checker.#addPod(id, task.spec, getTaskLabels(task));
+      yield;
+    }
+    return checker;
+  }
+
+  /** Returns why a rule's backend cannot serve requests, or `undefined` if it can. */
+  findFault({ Host, Path, Backend }: RouteRule): Explanation | undefined {
+    const params = { name: `${Backend.Name}:${Backend.Port}`, address: `${Host || "*"}${Path}` };
+    const backend = resolveBackend(this.#view, Backend);
+    if (backend === undefined) return explain("route-backend-missing", params);
+    const endpoint = this.#view.endpoints.get(backend.id)?.spec;
+    if (endpoint === undefined || endpoint.ApiServers !== undefined) return undefined;
+    const { Ports, Selector, Namespace } = endpoint;
+    if (Selector === undefined) return explain("route-backend-empty", params);
+    const port = Ports.find(({ Port, Protocol }) => Port === backend.port && Protocol === "tcp");
+    if (port === undefined) return explain("route-backend-missing", params);
+    for (const id of this.#selectors.listObjects({ namespace: Namespace, labels: Selector })) {
+      const pod = this.#pods.get(id);
+      if (pod === undefined || !hasPort(pod.spec, port.TargetPort)) continue;
+      if (Object.entries(Selector).every(([key, value]) => pod.labels[key] === value))
+        return undefined;
+    }
+    return explain("route-backend-empty", params);
+  }
+
+  #addPod(id: string, spec: TaskSpec, labels: Labels): void {
+    if (spec.Namespace === undefined) return;
+    this.#pods.set(id, { labels, spec });
+    this.#selectors.setObject(id, { namespace: spec.Namespace, labels });
+  }
+}
+
+/** Reports whether a pod can serve a target port. Only a named port has to be declared. */
+function hasPort(spec: TaskSpec, target: number | string): boolean {
+  if (typeof target === "number") return true;
+  return listContainers(spec).some(({ Ports = [] }) => Ports.some(({ Name }) => Name === target));
+}

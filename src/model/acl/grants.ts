@@ -17,11 +17,13 @@ const MAX_COMPILED_POLICY_WEIGHT = 16 * 1024 * 1024;
 /** The weight of a cache entry without rules, and of each rule of a merged policy. */
 const COMPILED_POLICY_BASE_WEIGHT = 256;
 const MERGED_RULE_WEIGHT = 40;
+/** Number of a token's largest policies that are never merged, however small they are. */
+const UNMERGED_POLICIES = 3;
 /**
- * Maximum number of compiled policies that one access check consults. A token's smallest policies
- * are merged to stay within it.
+ * Maximum number of rules in a policy that is merged with others. Merging speeds up access checks,
+ * but copies the rules for each combination of policies, and blocks the event loop while it does.
  */
-const MAX_POLICY_LAYERS = 4;
+const MAX_MERGEABLE_RULES = 64;
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
 export interface AclGrants {
@@ -84,8 +86,9 @@ export class AuthorizerFactory {
     const layers = [...parts].sort(
       (a, b) => b.policy.ruleCount - a.policy.ruleCount || a.id - b.id,
     );
-    if (layers.length > MAX_POLICY_LAYERS)
-      layers.push(this.#merge(layers.splice(MAX_POLICY_LAYERS - 1)));
+    const large = layers.filter(({ policy }) => policy.ruleCount > MAX_MERGEABLE_RULES);
+    const unmerged = Math.max(large.length, UNMERGED_POLICIES);
+    if (layers.length > unmerged + 1) layers.push(this.#merge(layers.splice(unmerged)));
     const { defaultPolicy, needsHost = false } = this.#options;
     const policies = layers.map(({ policy }) => policy);
     return new LayeredAuthorizer(policies, defaultPolicy, { accessorId, needsHost });

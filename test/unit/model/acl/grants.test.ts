@@ -69,6 +69,23 @@ describe("AuthorizerFactory", () => {
     assert.equal(factory.compilations, rules.length + 1);
   });
 
+  it("does not copy large policies when tokens combine them differently", () => {
+    const factory = new AuthorizerFactory({ defaultPolicy: "deny" });
+    const teams = [..."abcdefgh"];
+    const buildPolicy = (team: string): string =>
+      Array.from({ length: 100 }, (_, at) => allowKey(`${team}/${at}`)).join("\n");
+    const small = [allowKey("shared"), 'key "a/1" { policy = "deny" }'];
+    for (const omitted of teams) {
+      const large = teams.filter((team) => team !== omitted).map(buildPolicy);
+      const authorizer = factory.create({ ...NO_GRANTS, rules: [...small, ...large] });
+      for (const team of teams)
+        assert.equal(authorizer.allows("key", `${team}/0`, "read"), team !== omitted);
+      assert.equal(authorizer.allows("key", "shared", "read"), true);
+      assert.equal(authorizer.allows("key", "a/1", "read"), false);
+    }
+    assert.equal(factory.compilations, teams.length + small.length + 1);
+  });
+
   it("keeps the accessor ID and the last denial separate for each token", () => {
     const factory = new AuthorizerFactory({ defaultPolicy: "deny" });
     const [first, second] = ["1", "2"].map((accessorId) =>

@@ -14,6 +14,7 @@ import {
 } from "../model/index.ts";
 import { AclEnforcer } from "./access/access.ts";
 import type { KubernetesAuthority } from "./access/kubernetes/authority.ts";
+import { startPolicyPrecompiler } from "./access/policy-precompiler.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
 import { NOOP_AUTH_METHOD_SERVICE } from "./auth-method-service.ts";
 import { BlockingQueryManager } from "./blocking.ts";
@@ -85,6 +86,8 @@ export function createServer(options: ServerOptions): Server {
   scope.use(context.quota);
   scope.use(registerUsageMetrics(context));
   const { settings, platform, rpc, raft } = options;
+  if (context.access.settings.enabled)
+    scope.use(startPolicyPrecompiler(context.state, context.access.tokens, platform.clock));
   const forwarder = new LeaderForwarder({
     leadership: context.leadership,
     deadlines: rpc.deadlines,

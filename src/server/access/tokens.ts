@@ -1,5 +1,11 @@
+import { KvorumError } from "../../lib/util/errors.ts";
 import { LruCache } from "../../lib/util/lru-cache.ts";
-import { ALLOW_ALL, type Authorizer, AuthorizerFactory } from "../../model/acl/index.ts";
+import {
+  type AclGrants,
+  ALLOW_ALL,
+  type Authorizer,
+  AuthorizerFactory,
+} from "../../model/acl/index.ts";
 import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
 import { MAX_RESOLVED_TOKENS } from "../limits.ts";
 import type { StateStore } from "../state/index.ts";
@@ -103,6 +109,24 @@ export class TokenResolver {
     return expiresAt !== undefined && expiresAt <= this.#wall();
   }
 
+  /** Compiles and caches a policy's rules before a request needs them. */
+  precompile(rules: string): void {
+    try {
+      this.#createAuthorizer({ ...EMPTY_TOKEN_PERMISSIONS, rules: [rules] });
+    } catch (error) {
+      // Requests that use an invalid policy report its error.
+      if (!(error instanceof KvorumError)) throw error;
+    }
+  }
+
+  #createAuthorizer(grants: AclGrants): Authorizer {
+    const { evictions } = this.#authorizers;
+    const authorizer = this.#authorizers.create(grants);
+    // Cached authorizers would keep evicted policies in memory.
+    if (this.#authorizers.evictions !== evictions) this.#cache.clear();
+    return authorizer;
+  }
+
   #resolve(secret: string): ResolvedToken {
     this.#invalidateStaleCache();
     const effectiveSecret = secret === "" ? ANONYMOUS_SECRET : secret;
@@ -148,10 +172,7 @@ export class TokenResolver {
       token === undefined
         ? EMPTY_TOKEN_PERMISSIONS
         : resolveTokenPermissions(this.#state, token, this.#settings.datacenter);
-    const { evictions } = this.#authorizers;
-    const authorizer = this.#authorizers.create(grants);
-    // Cached authorizers would keep evicted policies in memory.
-    if (this.#authorizers.evictions !== evictions) this.#cache.clear();
+    const authorizer = this.#createAuthorizer(grants);
     const resolved = { token, authorizer, checkedAt: this.#asOf.tokenIndex };
     this.#cache.set(token?.secretId ?? secret, resolved);
     return resolved;

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { startPolicyPrecompiler } from "../../../../src/server/access/policy-precompiler.ts";
 import { TokenResolver } from "../../../../src/server/access/tokens.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 import { applyAclChanges, createAclStore, putPolicy, putToken } from "./acl-store.ts";
 
 const IDS = Array.from({ length: 200 }, (_, at) => `token ${at}`);
@@ -30,6 +32,25 @@ describe("TokenResolver", () => {
     applyAclChanges(state, [putPolicy("a", allowKeys("c/"))]);
     assert.deepEqual([countReaders("a/x"), countReaders("c/x")], [0, IDS.length]);
     assert.equal(tokens.compilations, 3);
+  });
+
+  it("compiles large policies before their first use, and skips an invalid one", () => {
+    const { state, tokens, countReaders } = setUp();
+    const clock = new ManualClock();
+    const buildRules = (prefix: string): string =>
+      IDS.map((id) => allowKeys(`${prefix}/${id}`)).join("\n");
+    applyAclChanges(state, [
+      putPolicy("a", buildRules("a")),
+      putPolicy("c", `${buildRules("c")} {`),
+    ]);
+    using _precompiler = startPolicyPrecompiler(state, tokens, clock);
+    assert.equal(tokens.compilations, 0);
+    clock.advanceTo(clock.now() + 10);
+    applyAclChanges(state, [putPolicy("b", buildRules("b"))]);
+    state.applied(state.lastIndex);
+    clock.advanceTo(clock.now() + 10);
+    const before = tokens.compilations;
+    assert.deepEqual([countReaders("b/token 1"), tokens.compilations], [IDS.length, before]);
   });
 
   it("resolves only the edited token again", () => {

@@ -37,7 +37,7 @@ function allocateVirtualIp(
   networkId: string,
 ): ServiceEndpoint["virtualIps"] {
   // Clients such as nginx resolve a name only once, so a recreated service gets its address back.
-  const previous = planState.networks.reclaimVirtualIp(networkId, service.spec.Name);
+  const previous = planState.networks.reclaimVirtualIp(networkId, service.spec);
   if (previous !== undefined) return [{ networkId, address: previous }];
   const allocation = planState.networks.allocate(networkId);
   if ("error" in allocation) return [];

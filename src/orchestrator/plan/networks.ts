@@ -1,5 +1,11 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { NetworkRow, ServiceRow, TaskRow } from "../../model/workload/index.ts";
+import {
+  type NetworkRow,
+  type ServiceRow,
+  type ServiceSpec,
+  STACK_NAMESPACE_LABEL,
+  type TaskRow,
+} from "../../model/workload/index.ts";
 import { AddressPool } from "./address-pool.ts";
 
 /** How many virtual IPs of removed services the leader remembers. */
@@ -23,7 +29,7 @@ export type AddressAllocation =
  */
 export class NetworkAllocator {
   readonly #networks = new Map<string, Network>();
-  /** The virtual IPs of removed services by network ID and service name, oldest first. */
+  /** The virtual IPs of removed services by the keys of their names, oldest first. */
   readonly #previousVirtualIps = new Map<string, string>();
 
   get(id: string): NetworkRow | undefined {
@@ -92,19 +98,23 @@ export class NetworkAllocator {
   /** Remembers the virtual IPs of a removed service, without reserving them. */
   rememberVirtualIps({ spec, endpoint }: ServiceRow): void {
     const previous = this.#previousVirtualIps;
-    for (const { networkId, address } of endpoint.virtualIps) {
-      const key = `${networkId}/${spec.Name}`;
-      previous.delete(key);
-      previous.set(key, address.slice(0, address.lastIndexOf("/")));
-      const [oldest = key] = previous.keys();
-      if (previous.size > MAX_PREVIOUS_VIRTUAL_IPS) previous.delete(oldest);
-    }
+    for (const { networkId, address } of endpoint.virtualIps)
+      for (const key of listNameKeys(networkId, spec)) {
+        previous.delete(key);
+        previous.set(key, address.slice(0, address.lastIndexOf("/")));
+        const [oldest = key] = previous.keys();
+        if (previous.size > MAX_PREVIOUS_VIRTUAL_IPS) previous.delete(oldest);
+      }
   }
 
-  /** Allocates the virtual IP that a removed service of this name had, if it is still free. */
-  reclaimVirtualIp(networkId: string, serviceName: string): string | undefined {
-    const address = this.#previousVirtualIps.get(`${networkId}/${serviceName}`);
-    return address === undefined ? undefined : this.claim(networkId, address);
+  /** Allocates the virtual IP that a removed service with one of these names had, if it is free. */
+  reclaimVirtualIp(networkId: string, spec: ServiceSpec): string | undefined {
+    for (const key of listNameKeys(networkId, spec)) {
+      const address = this.#previousVirtualIps.get(key);
+      const claimed = address === undefined ? undefined : this.claim(networkId, address);
+      if (claimed !== undefined) return claimed;
+    }
+    return undefined;
   }
 
   /** Allocates a free address for each of the network's IP versions. */
@@ -138,4 +148,11 @@ function takeFirstFree(pools: readonly AddressPool[]): string | undefined {
     if (address !== undefined) return address;
   }
   return undefined;
+}
+
+/** Returns a key for each of a service's names on a network. An alias is scoped to its project. */
+function listNameKeys(networkId: string, { Name, Labels, TaskTemplate }: ServiceSpec): string[] {
+  const aliases = TaskTemplate.Networks?.find(({ Target }) => Target === networkId)?.Aliases ?? [];
+  const project = Labels[STACK_NAMESPACE_LABEL] ?? "";
+  return [`${networkId}/${Name}`, ...aliases.map((alias) => `${networkId}/${project}/${alias}`)];
 }

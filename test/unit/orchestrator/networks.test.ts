@@ -68,6 +68,20 @@ describe("a released address", () => {
     assert.notDeepEqual(swarm.service("other").endpoint.virtualIps, virtualIps);
   });
 
+  it("passes as a virtual IP to a renamed service that keeps an alias", async () => {
+    await using swarm = await start("10.0.0.0/24");
+    const spec = attachedTo("net");
+    const Networks = spec.TaskTemplate.Networks.map((one) => ({ ...one, Aliases: ["app"] }));
+    const aliased = { ...spec, TaskTemplate: { ...spec.TaskTemplate, Networks } };
+    swarm.addService("old", aliased);
+    await swarm.run(1_000);
+    const { virtualIps } = swarm.service("old").endpoint;
+    swarm.removeService("old");
+    swarm.addService("new", aliased);
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.service("new").endpoint.virtualIps, virtualIps);
+  });
+
   it("is not reused by later leaders, although its task is deleted", async () => {
     await using swarm = await start("10.244.0.0/16");
     const addresses = new Set<string>();

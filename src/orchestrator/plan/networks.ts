@@ -1,5 +1,6 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
+  getServiceView,
   type NetworkRow,
   type ServiceRow,
   type ServiceSpec,
@@ -151,8 +152,11 @@ function takeFirstFree(pools: readonly AddressPool[]): string | undefined {
 }
 
 /** Returns a key for each of a service's names on a network. An alias is scoped to its project. */
-function listNameKeys(networkId: string, { Name, Labels, TaskTemplate }: ServiceSpec): string[] {
-  const aliases = TaskTemplate.Networks?.find(({ Target }) => Target === networkId)?.Aliases ?? [];
+function listNameKeys(networkId: string, spec: ServiceSpec): string[] {
+  const { Name, Labels } = spec;
+  const view = getServiceView(spec);
+  const networks = view.task.networks ?? view.networks;
+  const aliases = networks.find(({ Target }) => Target === networkId)?.Aliases ?? [];
   const project = Labels[STACK_NAMESPACE_LABEL] ?? "";
   return [`${networkId}/${Name}`, ...aliases.map((alias) => `${networkId}/${project}/${alias}`)];
 }

@@ -14,7 +14,7 @@ export interface Job {
 const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
 
 /**
- * Maximum number of test files per process. The unit tests of a module share a process because
+ * Maximum number of test files per process. The unit tests of a layer share a process because
  * loading the source takes seconds.
  */
 const MAX_FILES_PER_JOB = 30;
@@ -36,9 +36,9 @@ export function getSuite(file: string): Suite {
 export function planJobs(files: readonly string[]): Job[] {
   const groups = new Map<string, string[]>();
   for (const file of files) {
-    const isShared = file.startsWith("test/unit/") || file.startsWith("test/architecture/");
     const directories = file.split("/").slice(0, -1);
-    const name = isShared ? directories.slice(0, 4).join("/") : file;
+    const depth = file.startsWith("test/unit/") ? 3 : 2;
+    const name = getSuite(file) === "unit" ? directories.slice(0, depth).join("/") : file;
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }
   const jobs = [...groups].flatMap(([name, members]) => {
@@ -46,7 +46,7 @@ export function planJobs(files: readonly string[]): Job[] {
     return Array.from({ length: count }, (_, part) => ({
       name,
       suite: getSuite(name),
-      files: members.filter((_file, at) => at % count === part),
+      files: members.filter((_file, at) => Math.floor((at * count) / members.length) === part),
     }));
   });
   return jobs.sort((a, b) => getPriority(b) - getPriority(a));

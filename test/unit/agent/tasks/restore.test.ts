@@ -101,22 +101,25 @@ function untilSettled(ended: ReadonlySet<string> = new Set()): Promise<unknown> 
   });
 }
 
-beforeEach(async () => {
+async function setUp() {
   directory = createTempDirectory("restore");
   Object.assign(host, { bootId: "first", isShuttingDown: false });
   servers = new FakeServers();
   engine = await MockEngine.start(directory);
   startNode();
-});
+}
 
-afterEach(async () => {
+async function tearDown() {
   await node.runner.removeAll();
   await node[Symbol.asyncDispose]();
   await engine[Symbol.asyncDispose]();
   removeDirectory(directory);
-});
+}
 
 describe("tasks after a restore", { timeout: 600_000 }, () => {
+  beforeEach(setUp);
+  afterEach(tearDown);
+
   it("starts a task again that is restored while the node is still removing it", async () => {
     const row = await run(task(SLEEP));
     let release: (() => void) | undefined;
@@ -184,6 +187,9 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
 });
 
 describe("tasks of a host that reboots", { timeout: 120_000 }, () => {
+  beforeEach(setUp);
+  afterEach(tearDown);
+
   const runAll = (): Promise<readonly TaskRow[]> =>
     Promise.all(Object.values(KINDS).map((build, slot) => run({ ...build(), slot })));
 

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { TaskRow, WorkloadChange } from "../../../../src/model/workload/index.ts";
-import { runModelScenario } from "./model-scenario.ts";
-import { runChaosScenario } from "./scenario.ts";
+import type { TaskRow, WorkloadChange } from "../../../src/model/workload/index.ts";
+import { runModelScenario } from "../../unit/orchestrator/chaos/model-scenario.ts";
+import { runChaosScenario } from "../../unit/orchestrator/chaos/scenario.ts";
 
 /** Set `SEEDS=200` to run more seeds, or `FIRST=24 SEEDS=24` to replay one. */
 const FIRST = Number(process.env["FIRST"] ?? 1);

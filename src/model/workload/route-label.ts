@@ -183,7 +183,7 @@ function coverPattern(path: string): Partial<Pick<RouteRule, "Path" | "Options">
   };
 }
 
-/** An invalid value or an unknown restriction closes the routes. */
+/** Parses the option labels. An invalid value or an unknown restriction closes the routes. */
 function readRouteOptions(labels: Labels): RouteOptions {
   const options: RouteOptions = {};
   for (const [label, text] of Object.entries(labels)) {

@@ -153,7 +153,7 @@ it("parses the routes in the route label and names an invalid route in the error
   assert.match(getRouteLabelError({ "kvorum.route": " " }) ?? "", /expected/);
 });
 
-it("counts a route label as a use of a secret only if a Compose project owns it", async () => {
+it("refuses to remove a route's secret only if a Compose project owns the secret", async () => {
   await using swarm = new FakeSwarm();
   swarm.addCluster();
   swarm.addService("api", { Labels: { "kvorum.route": ":90", "kvorum.route.tls": "pem" } });

@@ -81,7 +81,7 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
     assert.match((await servers.ended(row.id)).error, /unhealthy container: no such file$/);
   });
 
-  it("reports a pause of its container until it ends", async () => {
+  it("reports a paused container until it is unpaused", async () => {
     await using engine = await MockEngine.start(directory);
     await using _node = new TestNode(servers, { engine: engine.url, directory });
     const row = assign({ Image: "a" });

@@ -247,7 +247,7 @@ describe("route options", () => {
     assert.deepEqual(inert, ["kvorum.route.rewrite"]);
   });
 
-  it("cover the paths that a restricted pattern in a label stands for", () => {
+  it("restrict or close the parent path if a restricted route has a wildcard path", () => {
     const routes = "/a/*:80 /b/c*:80 /d/e(/|$)(.*):80";
     const spec = toRouteSpec("web", { "kvorum.route": routes, "kvorum.route.allow": "::1" });
     assert.deepEqual(

@@ -115,8 +115,10 @@ running until the node reconnects.
         empty: flags.bool("empty"),
       };
       const adopted = await request<VolumeChange[]>(call, "POST", "/v1/volume/adopt", { query });
-      for (const { name, node } of adopted)
+      for (const { name, node, warnings = [] } of adopted) {
         terminal.print(`${name} ${flags.bool("empty") ? "starts empty" : "is now"} on ${node}`);
+        for (const warning of warnings) terminal.error(`Warning: ${name}: ${warning}`);
+      }
     }),
 };
 

@@ -54,6 +54,7 @@ export interface VolumeList {
 export interface VolumeChange {
   readonly name: string;
   readonly node: string;
+  readonly warnings?: readonly string[];
 }
 
 /** The labels with which Kvorum creates a volume in a node's engine. */

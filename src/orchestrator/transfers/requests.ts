@@ -17,12 +17,16 @@ import { createPreconditionError } from "../control/errors.ts";
 import { findNode, getNodeHostname, listRows } from "../control/index.ts";
 import type { Transaction } from "../control/transaction.ts";
 import {
-  checkJoinsCompanions,
   findCompanionNode,
   findCompanions,
   guessClaimNode,
 } from "../control/volumes/companions.ts";
-import { checkVolumeIsIdle, findVolume, findVolumeCopy } from "../control/volumes/references.ts";
+import {
+  checkVolumeIsIdle,
+  findVolume,
+  findVolumeCopy,
+  listVolumeServices,
+} from "../control/volumes/references.ts";
 import { isAbsentFromNode, omitStoreMetadata, RelocationChecker } from "../plan/index.ts";
 import { listVolumeGroups, type VolumeGroup } from "./groups.ts";
 import { drainNode } from "./steps.ts";
@@ -155,15 +159,13 @@ function chooseImportTarget(
   const { view } = tx;
   const companions = findCompanions(view, row);
   const group = { rows: [row], services: companions.services, tasks: [], obstacle: undefined };
-  const required =
-    nodeName === undefined ? findCompanionNode(tx, companions) : findNode(view, nodeName);
-  if (required !== undefined) {
-    checkJoinsCompanions(tx, row, required);
-    return chooseTarget(view, group, [required]);
-  }
-  const likely = guessClaimNode(view, row);
-  if (likely && explainUnsuitableTarget(view, group, likely) === undefined) return likely;
-  return chooseTarget(view, group, listRows(view.nodes));
+  const candidates = listCandidates(tx, nodeName);
+  const suitable = candidates.filter((node) => !explainUnsuitableTarget(view, group, node));
+  // Only the volume's own services can rule a node out. The others cause a warning.
+  if (suitable.length === 0)
+    return chooseTarget(view, { ...group, services: listVolumeServices(view, row) }, candidates);
+  const preferred = findCompanionNode(tx, companions) ?? guessClaimNode(view, row);
+  return suitable.find(({ id }) => id === preferred?.id) ?? chooseTarget(view, group, suitable);
 }
 
 function listCandidates({ view }: Transaction, nodeName: string | undefined): readonly NodeRow[] {

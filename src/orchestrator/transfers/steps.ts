@@ -11,6 +11,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { Transaction } from "../control/transaction.ts";
+import { listPlacementWarnings } from "../control/volumes/companions.ts";
 import { rebindVolumes } from "../control/volumes/rebind.ts";
 import { listVolumeTasks } from "../control/volumes/references.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
@@ -79,7 +80,7 @@ export function advanceTransfer(
     // These phases have no timeout: the volume is unusable until its node has finished.
     case "replacing":
       if (isNodeGone) putPhase(tx, rows, { phase: "failed", error: "the node was removed" });
-      else if (jobs.every(hasSucceeded)) enter("done");
+      else if (jobs.every(hasSucceeded)) finishImport(tx, rows);
       return;
     case "discarding":
       if (isNodeGone || jobs.every(hasSucceeded)) enter("failed");
@@ -210,6 +211,13 @@ function explainChangedMove(
 function listDrainMoves(view: WorkloadStateView, { drainId }: VolumeTransfer): VolumeRow[] {
   if (drainId === undefined) return [];
   return view.volumesInTransfer().filter(({ transfer }) => transfer?.drainId === drainId);
+}
+
+function finishImport(tx: Transaction, rows: readonly VolumeRow[]): void {
+  for (const row of rows) {
+    const warnings = [...listPlacementWarnings(tx, row.id), ...(row.transfer?.warnings ?? [])];
+    putPhase(tx, [row], { phase: "done", warnings });
+  }
 }
 
 type PhaseChange = Pick<VolumeTransfer, "phase" | "error" | "bytes" | "warnings">;

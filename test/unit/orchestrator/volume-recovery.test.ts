@@ -60,9 +60,55 @@ describe("the volumes of one task", () => {
       await swarm.deploy("db", STOPPED);
       await swarm.deploy("web", { ...STOPPED, mounts: [volume("b"), volume("c", "/c")] });
       await place(swarm, "a", "h2");
-      await assert.rejects(place(swarm, "c", "h1"), /same node as a.*--node h2/);
       assert.deepEqual([await place(swarm, "c"), await place(swarm, "b")], ["h2", "h2"]);
     });
+
+  for (const [command, place] of Object.entries(placers))
+    it(`can be separated with ${command} --node`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", STOPPED);
+      assert.deepEqual(
+        [await place(swarm, "a", "h2"), await place(swarm, "b", "h1")],
+        ["h2", "h1"],
+      );
+    });
+
+  it("are joined again by the command in the warning of adopt --empty", async () => {
+    await using swarm = await createSwarm();
+    await swarm.deploy("db", STOPPED);
+    await adoptEmpty(swarm, "a", "h2");
+    const [change] = await swarm.control("Volume.Adopt", {
+      targets: ["b"],
+      empty: true,
+      node: "h1",
+    });
+    assert.match(String(change?.warnings), /kvorum volume adopt --empty --node h2 b$/);
+    await adoptEmpty(swarm, "b", "h2");
+    await swarm.deploy("db", FRONT_ENDS.Compose);
+    await swarm.run(500);
+    assert.equal(swarm.hosts("db"), "h2");
+  });
+
+  it("are restored with a warning if their task cannot start", async () => {
+    await using swarm = await createSwarm();
+    await swarm.deploy("db", { ...STOPPED, constraints: ["node.labels.disk==ssd"] });
+    const finish = async (name: string): Promise<string> => {
+      const { id: volumeId, backup } = findVolume(swarm.view, name);
+      const { id: jobId, nodeId } = backup?.job ?? assert.fail();
+      await swarm.control("Backup.Finish", { volumeId, jobId, nodeId, result: {} });
+      return String(findVolume(swarm.view, name).backup?.outcome?.warnings);
+    };
+    const host = await restore(swarm, "a");
+    assert.match(await finish("a"), /does not meet its constraints/);
+    await restore(swarm, "b", host === "h1" ? "h2" : "h1");
+    assert.match(await finish("b"), new RegExp(`kvorum volume move b ${host}$`));
+    await swarm.deploy("db", FRONT_ENDS.Compose);
+    await swarm.run(300);
+    await runTransaction(swarm.context, undefined, (tx) =>
+      startTransfers(tx, { kind: "move", volume: "b", node: host }),
+    );
+    assert.equal(findVolume(swarm.view, "b").transfer?.target?.hostname, host);
+  });
 
   for (const [command, place] of Object.entries({ restore, import: startImport })) {
     it(`meet the constraints of all their services with ${command}`, async () => {
@@ -90,12 +136,11 @@ describe("the volumes of one task", () => {
       await swarm.deploy("db", options);
       await swarm.run(500);
       const lost = swarm.hosts("db");
-      const [target, other] = ["h1", "h2", "h3"].filter((host) => host !== lost);
+      const [target] = ["h1", "h2", "h3"].filter((host) => host !== lost);
       swarm.setPower(lost, false);
       await swarm.run(500);
       await restore(swarm, "a", target);
       assert.equal(swarm.disk(target ?? "").has("b"), false);
-      await assert.rejects(restore(swarm, "b", other), /same node as a/);
       await restore(swarm, "b", target);
       assert.equal(swarm.hosts("db"), target);
     });

@@ -22,6 +22,7 @@ import { createPreconditionError } from "../errors.ts";
 import { hasTaskHostAccess } from "../host-privileges.ts";
 import { BACKUP_HOOK_DELAY_MS, MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";
 import type { Transaction } from "../transaction.ts";
+import { listPlacementWarnings } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
 import { checkCanStartJob, requireVolume } from "./requests.ts";
@@ -111,7 +112,10 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
   const row = tx.view.volumes.get(request.volumeId);
   const job = row && findJob(row, request);
   if (row === undefined || job === undefined) return;
-  const { backupId, error, warnings = [] } = request.result;
+  const { backupId, error } = request.result;
+  const isRestored = job.kind === "restore" && error === undefined;
+  const advice = isRestored ? listPlacementWarnings(tx, row.id) : [];
+  const warnings = [...advice, ...(request.result.warnings ?? [])];
   const shorten = (text: string): string => text.slice(0, MAX_BACKUP_MESSAGE_LENGTH);
   const outcome = {
     jobId: job.id,

@@ -6,7 +6,6 @@ import {
   formatVolumeReference,
   generateSwarmId,
   getActiveBackupJob,
-  getServiceView,
   getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
@@ -15,15 +14,15 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { compilePlacement, isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
+import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import {
-  checkJoinsCompanions,
   findCompanionNode,
   findCompanions,
   guessClaimNode,
+  meetsConstraints,
 } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { checkVolumeIsIdle } from "../volumes/references.ts";
@@ -85,30 +84,25 @@ function requireVolumeNode(view: WorkloadStateView, row: VolumeRow): NodeRow {
 
 /**
  * Returns the node of a volume's companions, or else the node with the fewest volumes among those
- * that can restore it and run its tasks.
+ * that can restore it. Prefers nodes that can run its tasks.
  */
 function chooseNode(tx: Transaction, row: VolumeRow): NodeRow {
   const { view } = tx;
   const companions = findCompanions(view, row);
   const shared = findCompanionNode(tx, companions);
-  if (shared !== undefined) return shared;
+  if (shared?.status.state === "ready" && shared.description?.HasBackupRepository) return shared;
   const countVolumes = ({ inventory }: NodeRow): number => inventory?.volumes.length ?? 0;
   const capable = listRows(view.nodes)
     .filter(({ status, spec }) => status.state === "ready" && spec.Availability === "active")
     .filter(({ description }) => description?.HasBackupRepository === true)
     .sort((a, b) => countVolumes(a) - countVolumes(b));
-  if (capable.length === 0)
-    throw createPreconditionError("no ready and active node has the setting backup.repository");
-  const rules = companions.services.map(({ spec }) =>
-    compilePlacement(getServiceView(spec).task.placement),
+  const eligible = capable.filter((one) =>
+    companions.services.every((service) => meetsConstraints(service, one)),
   );
-  const eligible = capable.filter((one) => rules.every((allows) => allows(one)));
   const likely = guessClaimNode(view, row);
-  const node = eligible.find(({ id }) => id === likely?.id) ?? eligible[0];
+  const node = eligible.find(({ id }) => id === likely?.id) ?? eligible[0] ?? capable[0];
   if (node !== undefined) return node;
-  throw createPreconditionError(
-    "no ready and active node with backup.repository meets the constraints of the volume's services; choose one with --node",
-  );
+  throw createPreconditionError("no ready and active node has the setting backup.repository");
 }
 
 function checkNode(node: NodeRow): void {
@@ -135,7 +129,6 @@ function moveForRestore(tx: Transaction, row: VolumeRow, node: NodeRow): void {
   const localName = getVolumeLocalName(row);
   if (node.inventory?.volumes.some((volume) => volume.localName === localName))
     throw createPreconditionError(describeTakenName(row, node, current));
-  checkJoinsCompanions(tx, row, node);
   // A lost node cannot finish its job, so the job's hold goes with it.
   const { hold, ...released } = row;
   const isAbandoned = !isReachable && hold?.id === row.backup?.job?.id;

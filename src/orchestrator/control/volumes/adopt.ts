@@ -23,7 +23,7 @@ import { isAbsentFromNode, needsScheduling, omitStoreMetadata } from "../../plan
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { findNode, getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
-import { checkJoinsCompanions, findCompanionNode, findCompanions } from "./companions.ts";
+import { findCompanionNode, findCompanions, listPlacementWarnings } from "./companions.ts";
 import { rebindVolumes } from "./rebind.ts";
 import { checkVolumeIsIdle, findVolume, findVolumeOnNode } from "./references.ts";
 import { describeVolumeUse } from "./remove.ts";
@@ -37,16 +37,13 @@ export function adoptVolumes(tx: Transaction, request: AdoptRequest): readonly V
   if (request.targets.length === 0) throw createBadRequestError("name the volume to adopt");
   if (request.from !== undefined && (request.targets.length !== 1 || request.empty === true))
     throw createBadRequestError("--from needs exactly one volume, and excludes --empty");
-  const emptied =
-    request.empty === true ? request.targets.flatMap((target) => findVolumes(tx.view, target)) : [];
   const changes = request.targets.map((target) => adoptVolume(tx, target, request));
   // Check last, because one request can give all volumes of a task a new node.
-  for (const { id, binding } of emptied) {
-    const row = tx.view.volumes.get(id);
-    const node = tx.view.nodes.get(row?.binding?.nodeId ?? "");
-    if (row && node && node.id !== binding?.nodeId) checkJoinsCompanions(tx, row, node);
-  }
-  return changes;
+  return changes.map((change) => {
+    const [row] = findVolumes(tx.view, `${change.name}@${change.node}`);
+    const warnings = row === undefined ? [] : listPlacementWarnings(tx, row.id);
+    return warnings.length === 0 ? change : { ...change, warnings };
+  });
 }
 
 function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): VolumeChange {

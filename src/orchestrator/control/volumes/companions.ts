@@ -13,8 +13,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isAbsentFromNode, isLeftBehindBy } from "../../plan/index.ts";
-import { createPreconditionError } from "../errors.ts";
+import { compilePlacement, isAbsentFromNode, isLeftBehindBy } from "../../plan/index.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 
@@ -73,15 +72,35 @@ export function guessClaimNode(view: WorkloadStateView, row: VolumeRow): NodeRow
     .flatMap((other) => findDestination(view, other) ?? [])[0];
 }
 
-/** Throws if a volume's companions have usable data on another node, and none on `node`. */
-export function checkJoinsCompanions(tx: Transaction, row: VolumeRow, node: NodeRow): void {
-  const anchors = findCompanions(tx.view, row).rows.filter((other) => isAnchored(tx, other));
-  const nodes = anchors.flatMap((other) => findDestination(tx.view, other) ?? []);
-  if (nodes[0] === undefined || nodes.some(({ id }) => id === node.id)) return;
-  const names = anchors.slice(0, 10).map(formatVolumeReference).join(" ");
-  throw createPreconditionError(
-    `volume ${getVolumeDisplayName(row)} must be on the same node as ${names}, or their tasks cannot start; use --node ${getNodeHostname(nodes[0])}, and then kvorum volume move to move them together`,
-  );
+/** Explains why tasks cannot start on the node that a volume was just given, and how to fix it. */
+export function listPlacementWarnings(tx: Transaction, volumeId: string): readonly string[] {
+  const row = tx.view.volumes.get(volumeId);
+  const node = row && findDestination(tx.view, row);
+  if (row === undefined || node === undefined) return [];
+  const { rows, services } = findCompanions(tx.view, row);
+  const reference = formatVolumeReference(row);
+  // A volume that is to start empty has nothing to move.
+  const formatCommand = (target: string): string =>
+    row.data === undefined
+      ? `kvorum volume adopt --empty --node ${target} ${reference}`
+      : `kvorum volume move ${reference} ${target}`;
+  for (const other of rows.filter((one) => isAnchored(tx, one))) {
+    const home = findDestination(tx.view, other);
+    if (home === undefined || home.id === node.id) continue;
+    const hostname = getNodeHostname(home);
+    return [
+      `Its tasks cannot start, because they also need ${getVolumeDisplayName(other)}, which is on ${hostname}. Run: ${formatCommand(hostname)}`,
+    ];
+  }
+  const excluding = services.find((service) => !meetsConstraints(service, node));
+  if (excluding === undefined) return [];
+  return [
+    `Service ${excluding.spec.Name} cannot start, because ${getNodeHostname(node)} does not meet its constraints. Change them or the node's labels, or run: ${formatCommand("NODE")}`,
+  ];
+}
+
+export function meetsConstraints({ spec }: ServiceRow, node: NodeRow): boolean {
+  return compilePlacement(getServiceView(spec).task.placement)(node);
 }
 
 function listReplicaVolumes(

@@ -97,7 +97,9 @@ describe("a docker compose user on Kvorum", { timeout: 900_000 }, () => {
         const images = await h3.engine("images", "kvorum-resumed", "--format={{.Tag}}");
         const used = await h3.engine("ps", "--all", "--format={{.Image}}");
         const volumes = await h3.engine("volume", "ls", "--quiet", "--filter=name=tools");
-        return volumes === "" && images.split("\n").every((tag) => used.includes(tag));
+        const unused = images.split("\n").filter((tag) => !used.includes(tag));
+        assert.deepEqual({ volumes, unused }, { volumes: "", unused: [] });
+        return true;
       });
     });
 

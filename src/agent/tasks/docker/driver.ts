@@ -61,7 +61,12 @@ import { DockerNetworkManager } from "./networks.ts";
 import { createContainer, inspectContainer, removeContainer } from "./operations.ts";
 import type { OrphanedContainerCleaner } from "./orphan-cleaner.ts";
 import { listRegistryAuths } from "./registry-auth.ts";
-import { commitResumedContainer, getResumedImageName, removeResumedImage } from "./resume.ts";
+import {
+  commitResumedContainer,
+  getResumedImageName,
+  listResumedTaskIds,
+  removeResumedImage,
+} from "./resume.ts";
 import { removePooledSandboxes } from "./sandboxes.ts";
 import {
   capCpuLimit,
@@ -112,6 +117,7 @@ export class DockerTaskDriver implements TaskDriver {
   readonly #fresh = new Set<string>();
   /** The tasks that have an image of the container that they resume, but perhaps no container. */
   readonly #resumed = new Set<string>();
+  #mayHaveLeftoverImages = true;
   #mayHavePooledSandboxes = true;
 
   constructor(scope: Scope, options: DockerTaskDriverOptions) {
@@ -321,8 +327,11 @@ export class DockerTaskDriver implements TaskDriver {
     if (
       this.#resumed.delete(taskId) ||
       containers.some(({ image }) => image === getResumedImageName(taskId))
-    )
+    ) {
+      // The engine keeps the image if the removal of a volume is still deleting the container.
+      this.#mayHaveLeftoverImages = true;
       await removeResumedImage(this.#engine, taskId);
+    }
     this.#sidecars.forget(taskId);
     await this.#volumes.removeScratch(taskId);
     await this.#options.files.remove(taskId);
@@ -345,7 +354,13 @@ export class DockerTaskDriver implements TaskDriver {
 
   async listTaskIds(): Promise<readonly string[]> {
     const withContainers = (await this.#watch.list()).map(({ taskId }) => taskId);
-    return [...new Set([...withContainers, ...(await this.#volumes.listTaskIds())])];
+    const withVolumes = await this.#volumes.listTaskIds();
+    if (this.#mayHaveLeftoverImages) {
+      this.#mayHaveLeftoverImages = false;
+      const withImages = await listResumedTaskIds(this.#engine, this.#options.nodeId);
+      for (const id of withImages) this.#resumed.add(id);
+    }
+    return [...new Set([...withContainers, ...withVolumes, ...this.#resumed])];
   }
 
   async reconcile(ended: readonly TaskRow[]): Promise<void> {

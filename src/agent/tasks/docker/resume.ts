@@ -1,11 +1,13 @@
 // A task that resumes another one starts from an image of that task's container, so that files
 // outside volumes survive `compose stop` and `compose restart`.
+
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
-import { isJsonArray } from "../../../lib/util/json.ts";
+import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
+import { parseJson } from "../../../lib/util/json-parse.ts";
 import { getContainerName, getTaskView } from "../../../model/workload/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
-import { LABEL_CONTAINER, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
+import { LABEL_CONTAINER, LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
 import type { ContainerWatcher } from "./watch.ts";
@@ -61,7 +63,30 @@ export async function commitResumedContainer(
   return image;
 }
 
-/** Removes a task's image, if it has one. Its layers remain while a later image builds on them. */
+/** Lists this node's tasks that have an image. Returns none if the engine refuses to list images. */
+export async function listResumedTaskIds(
+  engine: DockerClient,
+  nodeId: string,
+): Promise<readonly string[]> {
+  // An image inherits the labels of the committed container.
+  const label = `${LABEL_NODE_ID}=${nodeId}`;
+  const filters = JSON.stringify({ reference: [REPOSITORY], label: [label] });
+  const path = `/images/json?${new URLSearchParams({ filters })}`;
+  const { status, body } =
+    (await wrapDockerErrors(() => engine.call({ method: "GET", path }))) ?? {};
+  const images = status === 200 ? parseJson(String(body)) : [];
+  const prefix = getResumedImageName("");
+  return (isJsonArray(images) ? images : [])
+    .filter(isJsonObject)
+    .flatMap(({ RepoTags }) => (isJsonArray(RepoTags) ? RepoTags.map(String) : []))
+    .filter((tag) => tag.startsWith(prefix))
+    .map((tag) => tag.slice(prefix.length));
+}
+
+/**
+ * Removes a task's image, unless a container still uses it. Its layers remain while a later image
+ * builds on them.
+ */
 export async function removeResumedImage(engine: DockerClient, taskId: string): Promise<void> {
   await engine.call({ method: "DELETE", path: `/images/${getResumedImageName(taskId)}` });
 }

@@ -43,6 +43,8 @@ export class MockEngine implements AsyncDisposable {
   /** The health that every container reports. */
   health: JsonObject | undefined;
   isPaused = false;
+  /** The listed images by tag, each with the number of removals that the engine still refuses. */
+  readonly images = new Map<string, number>();
   pulls = 0;
   onPull: (response: ServerResponse) => void = (response) => {
     this.hasImage = true;
@@ -145,6 +147,13 @@ export class MockEngine implements AsyncDisposable {
     }));
   }
 
+  #removeImage(tag: string): number {
+    const refusals = this.images.get(tag) ?? 0;
+    if (refusals > 0) this.images.set(tag, refusals - 1);
+    else this.images.delete(tag);
+    return refusals > 0 ? 409 : 200;
+  }
+
   #waitForBatch(action: string): Promise<void> {
     const held = this.#held.get(action) ?? [];
     this.#held.set(action, held);
@@ -166,6 +175,8 @@ export class MockEngine implements AsyncDisposable {
         target === "" ? this.networks : this.networks.find(({ Name }) => Name === target),
       ];
     if (kind === "plugins") return [200, this.plugins];
+    if (pathname === "/images/json") return [200, [{ RepoTags: [...this.images.keys()] }]];
+    if (kind === "images" && method === "DELETE") return [this.#removeImage(target), {}];
     const committed = kind === "images" ? this.containers.get(target) : undefined;
     if (committed?.inheritsLabels === true) return [200, { Config: { Labels: committed.labels } }];
     if (kind === "images") return [this.hasImage ? 200 : 404, {}];

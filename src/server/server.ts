@@ -1,4 +1,4 @@
-import { getSharedBudget, type TickBudget } from "../lib/platform/index.ts";
+import { getSharedBudget, type TickBudget, TimeSlicer } from "../lib/platform/index.ts";
 import { markActivity } from "../lib/util/activity.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { MaybeAsync } from "../lib/util/maybe-async.ts";
@@ -273,12 +273,21 @@ class Dispatcher {
    * be forwarded again.
    */
   backend(forwarded: boolean): RpcBackend {
+    const { access, platform } = this.#leaderDeps.context;
     return {
       call: (method, raw, onCancel) => {
         markActivity("rpc", method);
         const rejection = this.#admit?.(method);
         if (rejection !== undefined) return Promise.reject(rejection);
         const request = normalizeUuids(method, raw);
+        const compilation = access.prepare(request);
+        if (compilation !== undefined) {
+          const cancel = new CallCancellation();
+          onCancel?.(cancel.fire);
+          return new TimeSlicer(platform.clock)
+            .drive(compilation)
+            .then(() => this.#call(method, request, cancel.onCancel, forwarded));
+        }
         return (
           (forwarded ? undefined : this.#tryFastRead(method, request, onCancel)) ??
           this.#call(method, request, onCancel, forwarded)

@@ -1,3 +1,4 @@
+import { KvorumError } from "../../lib/util/errors.ts";
 import { LruCache } from "../../lib/util/lru-cache.ts";
 import {
   type Authorizer,
@@ -24,6 +25,8 @@ const UNMERGED_POLICIES = 3;
  * but copies the rules for each combination of policies, and blocks the event loop while it does.
  */
 const MAX_MERGEABLE_RULES = 64;
+/** Rules of this length take about one time slice to compile. */
+const MAX_INLINE_COMPILE_CHARS = 16 * 1024;
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
 export interface AclGrants {
@@ -92,6 +95,25 @@ export class AuthorizerFactory {
     const { defaultPolicy, needsHost = false } = this.#options;
     const policies = layers.map(({ policy }) => policy);
     return new LayeredAuthorizer(policies, defaultPolicy, { accessorId, needsHost });
+  }
+
+  /** Reports whether `create` would compile so many rules that `precompile` should run first. */
+  needsPrecompiling(rules: readonly string[]): boolean {
+    let chars = 0;
+    for (const text of rules) if (this.#policies.peek(text) === undefined) chars += text.length;
+    return chars > MAX_INLINE_COMPILE_CHARS;
+  }
+
+  /** Compiles and caches one policy per step. Skips invalid ones, for which `create` throws. */
+  *precompile(rules: readonly string[]): Generator<void, void> {
+    for (const text of rules) {
+      yield;
+      try {
+        this.#compileRules(text);
+      } catch (error) {
+        if (!(error instanceof KvorumError)) throw error;
+      }
+    }
   }
 
   #compileRules(text: string): CachedPolicy {

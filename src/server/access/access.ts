@@ -58,6 +58,11 @@ export class AclEnforcer {
     this.#state = options.state;
   }
 
+  /** Returns the steps to run before a request, if its token has many rules to compile. */
+  prepare(request: object): Generator<void, void> | undefined {
+    return this.settings.enabled ? this.tokens.prepare(getRequestToken(request)) : undefined;
+  }
+
   /**
    * Wraps a read so that it rejects unauthorized requests and filters the result by the token's
    * permissions.

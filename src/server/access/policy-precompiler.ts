@@ -10,9 +10,8 @@ const MIN_POLICY_CHARS = 2048;
 const MAX_TOTAL_CHARS = 8 * 1024 * 1024;
 
 /**
- * Compiles large policies in the background, one per event-loop tick. Otherwise a token's first
- * request compiles all of its policies in one step, which can cost the leader its leadership, and
- * then the next leader when the request is retried.
+ * Compiles large policies in the background, one per event-loop tick. RPC calls wait until their
+ * token's policies are compiled, but DNS and the Kubernetes API would compile them in one step.
  */
 export function startPolicyPrecompiler(
   state: Pick<StateStore, "acl">,
@@ -44,7 +43,7 @@ export function startPolicyPrecompiler(
     }
     markActivity("job", "compile ACL policy");
     const startedAt = clock.now();
-    tokens.precompile(policy.rules);
+    Array.from(tokens.precompile([policy.rules]));
     compiled.add(policy);
     // Leave at least half of the time to Raft and requests.
     pending = clock.after(clock.now() - startedAt, () => compileNext(queue));

@@ -109,17 +109,37 @@ export class TokenResolver {
     return expiresAt !== undefined && expiresAt <= this.#wall();
   }
 
-  /** Compiles and caches a policy's rules before a request needs them. */
-  precompile(rules: string): void {
+  /** Compiles and caches policies before a request needs them, one per step. */
+  *precompile(rules: readonly string[]): Generator<void, void> {
+    const { evictions } = this.#authorizers;
+    yield* this.#authorizers.precompile(rules);
+    if (this.#authorizers.evictions !== evictions) this.#cache.clear();
+  }
+
+  /**
+   * Returns the steps that compile a token's policies, or `undefined` if `authorizer` is quick
+   * without them.
+   */
+  prepare(secret: string): Generator<void, void> | undefined {
+    this.#invalidateStaleCache();
+    const effectiveSecret = secret === "" ? ANONYMOUS_SECRET : secret;
+    if (this.#findCurrent(effectiveSecret) !== undefined) return undefined;
+    const token = this.#state.acl.getByName("aclTokens", effectiveSecret).value;
+    if (token === undefined) return undefined;
+    const { rules } = resolveTokenPermissions(this.#state, token, this.#settings.datacenter);
+    if (this.#authorizers.needsPrecompiling(rules)) return this.precompile(rules);
     try {
-      this.#createAuthorizer({ ...EMPTY_TOKEN_PERMISSIONS, rules: [rules] });
+      // A follower that only forwards requests would otherwise repeat this check for each one.
+      this.#load(effectiveSecret);
     } catch (error) {
       // Requests that use an invalid policy report its error.
       if (!(error instanceof KvorumError)) throw error;
     }
+    return undefined;
   }
 
-  #createAuthorizer(grants: AclGrants): Authorizer {
+  /** Returns an authorizer that shares the compiled policies of the tokens. */
+  createAuthorizer(grants: AclGrants): Authorizer {
     const { evictions } = this.#authorizers;
     const authorizer = this.#authorizers.create(grants);
     // Cached authorizers would keep evicted policies in memory.
@@ -172,7 +192,7 @@ export class TokenResolver {
       token === undefined
         ? EMPTY_TOKEN_PERMISSIONS
         : resolveTokenPermissions(this.#state, token, this.#settings.datacenter);
-    const authorizer = this.#createAuthorizer(grants);
+    const authorizer = this.createAuthorizer(grants);
     const resolved = { token, authorizer, checkedAt: this.#asOf.tokenIndex };
     this.#cache.set(token?.secretId ?? secret, resolved);
     return resolved;

@@ -1,5 +1,5 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
-import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { type Clock, sleepUnlessAborted, TimeSlicer } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { LruCache } from "../../../lib/util/lru-cache.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
@@ -190,6 +190,8 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
       filter: "",
     } as const;
     const { value } = await backend.call("Acl.Resolve", { datacenter, options });
+    if (this.#authorizers.needsPrecompiling(value.rules))
+      await new TimeSlicer(clock).drive(this.#authorizers.precompile(value.rules));
     const authz = this.#authorizers.create(value);
     this.#cache.set(token, { at: clock.now(), expiresAt: value.expiresAt, authorizer: authz });
     return authz;

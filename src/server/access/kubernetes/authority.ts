@@ -62,7 +62,7 @@ export class KubernetesAuthority {
     this.state = state;
     this.#options = options;
     const deniesByDefault = settings.enabled && settings.defaultPolicy === "deny";
-    this.#tenants = deniesByDefault ? new TenantIndex(state, settings) : undefined;
+    this.#tenants = deniesByDefault ? new TenantIndex(state, settings, options.tokens) : undefined;
   }
 
   /** The key of service account tokens. It is absent until all servers are upgraded. */

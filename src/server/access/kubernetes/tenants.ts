@@ -1,11 +1,11 @@
 import { diffTrees } from "../../../lib/util/cow-diff.ts";
 import { CowTree } from "../../../lib/util/cow-tree.ts";
-import { type AclGrants, type Authorizer, AuthorizerFactory } from "../../../model/acl/index.ts";
+import type { AclGrants, Authorizer } from "../../../model/acl/index.ts";
 import { type AclTokenRow, getResource } from "../../../model/index.ts";
 import type { StateStore } from "../../state/index.ts";
 import { resolveTokenPermissions } from "../grants.ts";
 import { canRunHostAccessPods } from "../resources.ts";
-import type { ServerAclSettings } from "../tokens.ts";
+import type { ServerAclSettings, TokenResolver } from "../tokens.ts";
 
 /** The permissions of some ACL tokens, or of a policy that no token has at the moment. */
 export interface AclHolder {
@@ -42,17 +42,17 @@ const RELEVANT_RULE = /kubernetes_namespace|operator/i;
 export class TenantIndex {
   readonly #state: StateStore;
   readonly #datacenter: string;
-  readonly #authorizers: AuthorizerFactory;
+  readonly #resolver: TokenResolver;
   readonly #groups = new Map<string, TokenGroup>();
   readonly #byNamespace = new Map<string, NamespaceLimits>();
   #holders: readonly AclHolder[] = [];
   #policyVersion = "";
   #tokens = new CowTree<AclTokenRow>().freeze();
 
-  constructor(state: StateStore, settings: ServerAclSettings) {
+  constructor(state: StateStore, settings: ServerAclSettings, resolver: TokenResolver) {
     this.#state = state;
     this.#datacenter = settings.datacenter;
-    this.#authorizers = new AuthorizerFactory(settings);
+    this.#resolver = resolver;
   }
 
   /**
@@ -139,7 +139,7 @@ export class TenantIndex {
 
   #createHolder(description: string, rules: AclGrants["rules"]): AclHolder {
     const grants = { accessorId: "", isManagement: false, rules, services: [], nodes: [] };
-    return { description, authorizer: this.#authorizers.create(grants) };
+    return { description, authorizer: this.#resolver.createAuthorizer(grants) };
   }
 }
 

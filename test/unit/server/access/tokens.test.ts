@@ -53,6 +53,24 @@ describe("TokenResolver", () => {
     assert.deepEqual([countReaders("b/token 1"), tokens.compilations], [IDS.length, before]);
   });
 
+  it("prepares a token with many rules one policy at a time, and others at once", () => {
+    const { state, tokens } = setUp();
+    assert.equal(tokens.prepare("secret of token 1"), undefined);
+    assert.equal(tokens.prepare("unknown"), undefined);
+    applyAclChanges(state, [
+      ...IDS.map((id) => putPolicy(id, allowKeys(id).repeat(5))),
+      putToken("wide", { policies: IDS.map((id) => ({ id })) }),
+    ]);
+    const before = tokens.compilations;
+    const steps = tokens.prepare("secret of wide") ?? assert.fail();
+    assert.deepEqual(
+      Array.from(steps, () => tokens.compilations - before),
+      [...IDS.keys()],
+    );
+    assert.equal(tokens.prepare("secret of wide"), undefined);
+    assert.equal(tokens.authorizer("secret of wide").allows("key", "token 7", "read"), true);
+  });
+
   it("resolves only the edited token again", () => {
     const { state, tokens } = setUp();
     const resolveAll = (): unknown[] => IDS.map((id) => tokens.authorizer(`secret of ${id}`));

@@ -4,7 +4,6 @@ import {
   ControlError,
   type ControlRequest,
   generateSwarmId,
-  ROUTE_SECRET_LABELS,
   type SecretSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -64,14 +63,11 @@ export function insertSecretOrConfig(
 export function describeSecretOrConfigUsage(
   view: WorkloadStateView,
   kind: SecretOrConfigKind,
-  { id, spec: { Name, Owner } }: ConfigRow,
+  { id, spec: { Name } }: ConfigRow,
 ): string | undefined {
-  // Outside a project, users renew a route's secret by removing it and creating it again.
-  const routeLabels = kind === "secret" && Owner?.FrontEnd === "compose" ? ROUTE_SECRET_LABELS : [];
   const users = listRows(view.services)
     .filter(
-      ({ spec: { Labels, TaskTemplate: task } }) =>
-        routeLabels.some((label) => Labels[label] === Name) ||
+      ({ spec: { TaskTemplate: task } }) =>
         listFileReferences(task, kind).some((reference) => reference.id === id) ||
         listKeyValueReferences(task).some((other) => other.Kind === kind && other.Name === Name),
     )

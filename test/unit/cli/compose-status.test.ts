@@ -184,13 +184,13 @@ describe("a service with a secret from a file", () => {
     assert.match(err, /has an earlier copy of .*key; run kvorum compose up -d/);
   });
 
-  it("makes restart fail if only a route uses the edited file", async () => {
+  it("restarts with a warning if only a route uses the edited file", async () => {
     const row = createService("app") as { readonly spec: { readonly Labels: object } };
     const Labels = { ...row.spec.Labels, "kvorum.route.basic-auth": "shop_key-0123456789" };
     const services = [createService("app", { Labels })];
     const { code, err } = await compose("restart app", { services, tasks: [createTask("app")] });
-    assert.equal(code, 1);
-    assert.match(err, /has an earlier copy of .*key/);
+    assert.equal(code, 0);
+    assert.match(err, /the route has an earlier copy of .*key/);
   });
 
   it("restarts if the file is unreadable", async () => {

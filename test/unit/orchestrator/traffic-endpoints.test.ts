@@ -9,6 +9,7 @@ import {
   type TaskSpec,
 } from "../../../src/model/workload/index.ts";
 import { describeSecretOrConfigUsage } from "../../../src/orchestrator/control/secrets-configs.ts";
+import { warnAboutMissingRouteSecrets } from "../../../src/orchestrator/control/services/labels.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
 import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.ts";
@@ -153,7 +154,7 @@ it("parses the routes in the route label and names an invalid route in the error
   assert.match(getRouteLabelError({ "kvorum.route": " " }) ?? "", /expected/);
 });
 
-it("refuses to remove a route's secret only if a Compose project owns the secret", async () => {
+it("allows the removal of a route's secret, and warns while the secret is missing", async () => {
   await using swarm = new FakeSwarm();
   swarm.addCluster();
   swarm.addService("api", { Labels: { "kvorum.route": ":90", "kvorum.route.tls": "pem" } });
@@ -161,8 +162,9 @@ it("refuses to remove a route's secret only if a Compose project owns the secret
   const spec = { Name: "pem", Labels: {}, Data: "" };
   const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
   const owned = { ...row, spec: { ...spec, Owner } };
-  assert.match(describeSecretOrConfigUsage(swarm.view, "secret", owned) ?? "", /service: api/);
-  assert.equal(describeSecretOrConfigUsage(swarm.view, "secret", { ...row, spec }), undefined);
+  assert.equal(describeSecretOrConfigUsage(swarm.view, "secret", owned), undefined);
+  const warnings = warnAboutMissingRouteSecrets(swarm.view, swarm.service("api").spec);
+  assert.match(warnings.join(), /Secret pem of label kvorum.route.tls does not exist/);
 });
 
 it("publishes each route's target port on the node when a task has no network", async () => {

@@ -8,7 +8,10 @@ import {
 import { ROUTE_SECRET_LABELS, type ServiceRow } from "../../../model/workload/index.ts";
 import type { Terminal } from "../../command.ts";
 
-/** Names the edited files of the services' secrets and configs. Returns whether there are any. */
+/**
+ * Names the edited files of the services' secrets and configs, including those of their routes.
+ * Returns whether a task mounts any of them.
+ */
 export async function warnAboutEditedSecrets(
   terminal: Terminal,
   project: ComposeProject,
@@ -16,22 +19,25 @@ export async function warnAboutEditedSecrets(
 ): Promise<boolean> {
   const containers = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec ?? {});
   const deployed = {
-    secrets: [
-      ...containers.flatMap(({ Secrets = [] }) => Secrets.map((each) => each.SecretName)),
-      ...services.flatMap(({ spec }) =>
-        ROUTE_SECRET_LABELS.flatMap((label) => spec.Labels[label] ?? []),
-      ),
-    ],
+    secrets: containers.flatMap(({ Secrets = [] }) => Secrets.map((each) => each.SecretName)),
     configs: containers.flatMap(({ Configs = [] }) => Configs.map((each) => each.ConfigName)),
   };
+  const routeSecrets = services.flatMap(({ spec }) =>
+    ROUTE_SECRET_LABELS.flatMap((label) => spec.Labels[label] ?? []),
+  );
+  const used = { ...deployed, secrets: [...deployed.secrets, ...routeSecrets] };
   let hasEdits = false;
   for (const section of ["secrets", "configs"] as const)
     for (const [key, { file }] of Object.entries(project.document[section] ?? {})) {
-      if (file === undefined || deployed[section].length === 0) continue;
+      if (file === undefined || used[section].length === 0) continue;
       const spec = await buildSecretOrConfigSpec(project, section, key).catch(ignoreUnreadable);
-      if (!spec || !deployed[section].some((name) => isOtherVersion(name, spec.Name))) continue;
-      terminal.error(`Warning: the task has an earlier copy of ${file}; run kvorum compose up -d`);
-      hasEdits = true;
+      if (!spec || !used[section].some((name) => isOtherVersion(name, spec.Name))) continue;
+      const isMounted = deployed[section].some((name) => isOtherVersion(name, spec.Name));
+      const user = isMounted ? "task" : "route";
+      terminal.error(
+        `Warning: the ${user} has an earlier copy of ${file}; run kvorum compose up -d`,
+      );
+      hasEdits ||= isMounted;
     }
   return hasEdits;
 }

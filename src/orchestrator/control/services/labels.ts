@@ -1,16 +1,19 @@
 import { getNextCronTime } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
+  getRouteLabels,
   getServiceOptions,
   getServiceView,
   isRestrictingRouteLabel,
   type Labels,
   parseOptionLabel,
   parseRouteOptionLabel,
+  ROUTE_SECRET_LABELS,
+  ROUTE_TLS_LABEL,
   SERVICE_OPTION_LABELS,
   type ServiceSpec,
 } from "../../../model/workload/index.ts";
-import { createUpgradeRequiredError } from "../../../server/state/index.ts";
+import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
 import { getJobSchedule } from "../../plan/index.ts";
 import { createBadRequestError } from "../errors.ts";
 
@@ -44,6 +47,21 @@ export function checkLabels(
       return [`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`];
     const isNeverDue = getNextCronTime(getJobSchedule({ spec }), now) === undefined;
     return isNeverDue ? [`Schedule "${value}" is never due: the job runs only with --force`] : [];
+  });
+}
+
+/** Returns a warning for each route label that names a secret that does not exist. */
+export function warnAboutMissingRouteSecrets(
+  view: WorkloadStateView,
+  spec: ServiceSpec,
+): readonly string[] {
+  const labels = getRouteLabels(spec);
+  if (!(SERVICE_OPTION_LABELS.routes in labels)) return [];
+  return ROUTE_SECRET_LABELS.flatMap((label) => {
+    const name = labels[label]?.trim();
+    if (!name || view.idOf("secrets", name) !== undefined) return [];
+    const effect = label === ROUTE_TLS_LABEL ? "use another certificate" : "stay closed";
+    return `Secret ${name} of label ${label} does not exist; the routes ${effect} until you create it`;
   });
 }
 

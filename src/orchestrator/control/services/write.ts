@@ -25,7 +25,7 @@ import {
   mapContainers,
 } from "./dependencies.ts";
 import { warnAboutForeignWriters } from "./foreign-writers.ts";
-import { checkLabels, checkRouteOptionSupport } from "./labels.ts";
+import { checkLabels, checkRouteOptionSupport, warnAboutMissingRouteSecrets } from "./labels.ts";
 import { checkPorts } from "./ports.ts";
 import { checkProcessOptions } from "./process-options.ts";
 import { inheritVolumeBindings, retainVolumeBindings } from "./retained-bindings.ts";
@@ -43,6 +43,7 @@ export function validateService(
   checkServiceSpec(spec);
   const warnings = [
     ...checkLabels(spec, tx.now, stored?.spec.Labels),
+    ...warnAboutMissingRouteSecrets(view, spec),
     ...checkAutoscaling(view, spec),
     ...checkProcessOptions(view, spec, stored?.spec),
     ...warnAboutForeignWriters(view, spec, stored?.spec),

@@ -26,7 +26,7 @@ import { JobLease } from "./job-lease.ts";
 import { JOB_RETRY_DELAY_MS, MAX_QUEUED_JOBS, SCHEDULE_CHECK_INTERVAL_MS } from "./limits.ts";
 import { backUpVolume, cleanUpRestore, type JobContext, restoreVolume } from "./volume-jobs.ts";
 
-export interface BackupRunnerOptions extends Omit<JobContext, "queues"> {
+export interface BackupRunnerOptions extends Omit<JobContext, "queues" | "latestSets"> {
   readonly nodeId: string;
   readonly backend: RpcBackend;
   readonly platform: Pick<Platform, "clock" | "random">;
@@ -51,7 +51,7 @@ export class VolumeBackupRunner {
       backup: new SerialQueue(MAX_QUEUED_JOBS),
       restore: new SerialQueue(MAX_QUEUED_JOBS),
     };
-    this.#options = { ...options, queues };
+    this.#options = { ...options, queues, latestSets: new Map() };
     // restic can detect that a lock's process has died only on the machine that took the lock.
     scope.spawn("backup locks", (signal) => options.repository.removeStaleLocks(signal));
     scope.spawn("backup schedule", async (signal) => {
@@ -71,6 +71,9 @@ export class VolumeBackupRunner {
         row.binding?.nodeId === this.#options.nodeId &&
         (row.backup?.job !== undefined || hasBackupLabels(row)),
     );
+    const { latestSets } = this.#options;
+    const ids = new Set(this.#rows.map(({ id }) => id));
+    for (const id of latestSets.keys()) if (!ids.has(id)) latestSets.delete(id);
     this.#check();
   }
 

@@ -5,6 +5,7 @@ import type { RpcBackend } from "../../model/index.ts";
 import {
   BACKUP_LEASE_MS,
   type BackupGrant,
+  type BackupRenewal,
   type BackupResult,
   ControlError,
   type ControlRequest,
@@ -69,13 +70,14 @@ export class JobLease {
   }
 
   /** Throws unless the job, and its hold if it has one, have been valid without a gap. */
-  renew(holds = false): Promise<{ readonly isQuiet: boolean }> {
+  renew({ holds = false, listsCompanions = false } = {}): Promise<BackupRenewal> {
     const { backend } = this.#context;
     return this.#retry(BACKUP_LEASE_MS, async () =>
       unwrapControlResult(
         await backend.call("Backup.Renew", {
           ...this.#job,
           holds,
+          listsCompanions,
           waitsFor: this.#isStalled ? STALLED_UPLOAD : this.#waitsFor,
           options,
         }),
@@ -109,7 +111,7 @@ export class JobLease {
     const deadline = clock.now() + QUIET_TIMEOUT_MS;
     for (;;) {
       this.signal.throwIfAborted();
-      this.#hasStoppedTasks = (await this.renew(true)).isQuiet;
+      this.#hasStoppedTasks = (await this.renew({ holds: true })).isQuiet;
       if (this.#hasStoppedTasks) return;
       if (clock.now() > deadline) throw new KvorumError("timeout", "the tasks did not stop");
       await sleepUnlessAborted(clock, QUIET_POLL_INTERVAL_MS, this.signal);

@@ -198,6 +198,7 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
     tenant: read("tenant"),
     ...(fields.has("namespaceUid") && { namespaceUid: read("namespaceUid") }),
     series: read("series"),
+    ...(fields.has("set") && { set: read("set") }),
     retain: Number(read("retain")) || 0,
     bytes: typeof bytes === "number" ? bytes : undefined,
   };

@@ -17,6 +17,7 @@ import {
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { VolumeWorkerLauncher } from "../transfer/index.ts";
+import { chooseMatchingBackup, listSetWarnings } from "./backup-sets.ts";
 import type { JobLease } from "./job-lease.ts";
 import { type BackupRepository, findBackup } from "./repository.ts";
 
@@ -57,6 +58,8 @@ export interface JobContext {
    * it must not queue behind a backup that waits for one.
    */
   readonly queues: Readonly<Record<BackupJob["kind"], SerialQueue>>;
+  /** By volume ID, the set of the last backup that stopped its tasks. */
+  readonly latestSets: Map<string, string>;
 }
 
 /** Saves a volume to the repository. Everything that can fail early does so before tasks stop. */
@@ -81,7 +84,7 @@ export async function backUpVolume(
     });
     await lease.reportWait("");
     await volumes.prepare();
-    if (policy.stopsTasks) await stopUsers(context, localName, lease);
+    const set = policy.stopsTasks ? await stopForBackup(context, volume, lease) : undefined;
     const description = {
       kind: "volume" as const,
       name: getVolumeDisplayName(volume),
@@ -92,6 +95,7 @@ export async function backUpVolume(
       retain: policy.retain ?? context.retain,
       clusterId,
       series,
+      ...(set && { set }),
     };
     let warnings: readonly string[] = [];
     const backupId = await repository.save(
@@ -134,7 +138,9 @@ export function restoreVolume(
   return runInTurn(context, "restore", lease, async () => {
     const exists = await checkExists();
     const stored = await repository.list(signal);
-    const { backup, alternatives } = chooseBackup(stored, volume, job.backupId);
+    const { backup: newest, alternatives } = chooseBackup(stored, volume, job.backupId);
+    const { companions = [] } = await lease.renew({ listsCompanions: true });
+    const backup = job.backupId ? newest : chooseMatchingBackup(stored, newest, companions);
     // The newest backup has the data that a volume has lost. But a user who replaces existing data,
     // or takes another volume's, may well want the data from before it started over.
     if (alternatives.length > 0 && (exists || backup.volumeId !== volume.id))
@@ -161,13 +167,14 @@ export function restoreVolume(
       await volumes.create(localName, labels, volume.spec.Driver);
     }
     const staging = { id: job.id, keepsSetuid: true, signal };
-    const warnings = await volumes.stageArchive(
+    const fileWarnings = await volumes.stageArchive(
       localName,
       repository.read(backup, signal),
       staging,
     );
     await lease.renew();
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
+    const warnings = [...listSetWarnings(stored, { backup, newest }, companions), ...fileWarnings];
     if (alternatives.length > 0) {
       const warning = `This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: ${describeBackups(alternatives)}`;
       return { backupId: backup.id, warnings: [warning, ...warnings] };
@@ -274,6 +281,23 @@ function describeBackups(backups: readonly StoredBackup[]): string {
     .slice(0, MAX_SUGGESTED_BACKUPS)
     .map((one) => `${one.id.slice(0, 8)} (${one.node}, ${formatGoJsonTime(one.time)})`)
     .join(", ");
+}
+
+/** Stops a volume's tasks, and returns the set of its backup. A stop that continues keeps its set. */
+async function stopForBackup(
+  context: JobContext,
+  volume: VolumeRow,
+  lease: JobLease,
+): Promise<string> {
+  const { latestSets } = context;
+  const { isQuiet, companions = [] } = await lease.renew({ listsCompanions: true });
+  // The previous backup may not have passed on its hold yet.
+  const isStopped = isQuiet || companions.some(({ isHeld }) => isHeld);
+  const set = (isStopped ? latestSets.get(volume.id) : undefined) ?? lease.jobId;
+  await stopUsers(context, getVolumeLocalName(volume), lease);
+  for (const id of [volume.id, ...companions.map(({ volumeId }) => volumeId)])
+    latestSets.set(id, set);
+  return set;
 }
 
 async function stopUsers(context: JobContext, localName: string, lease: JobLease): Promise<void> {

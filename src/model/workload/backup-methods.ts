@@ -32,6 +32,8 @@ export interface StoredBackup {
   readonly namespaceUid?: string;
   /** Backups replace only older ones of the same series. */
   readonly series: string;
+  /** Equal for the backups that were saved during one stop of their tasks. */
+  readonly set?: string;
   /** How many backups of the series to keep, or 0 for all. */
   readonly retain: number;
   /** Known from restic 0.17. */
@@ -75,6 +77,24 @@ export interface BackupGrant {
     | undefined;
 }
 
+/** A volume that tasks mount together with the volume of a job. */
+export interface BackupCompanion
+  extends Pick<VolumeBackupStatus, "volumeId" | "name" | "reference" | "tenant"> {
+  /** False if its data is missing, is being restored or has just been restored. */
+  readonly keepsData: boolean;
+  /** True if its own backup keeps the tasks stopped. */
+  readonly isHeld: boolean;
+  /** The ID or ID prefix of the backup that it is restored from, once that is decided. */
+  readonly backupId?: string | undefined;
+}
+
+export interface BackupRenewal {
+  /** True if the job holds the volume, and no task uses it. */
+  readonly isQuiet: boolean;
+  /** Set with `listsCompanions`, except by older leaders. */
+  readonly companions?: readonly BackupCompanion[];
+}
+
 export type BackupResult = Pick<BackupOutcome, "backupId" | "error" | "warnings">;
 
 const yields = <T>() => declareResponseType<ControlResult<T>>();
@@ -102,12 +122,16 @@ export const BACKUP_CONTROL_METHODS = {
   "Backup.Begin": defineWriteMethod(nodeJob, yields<BackupGrant>()),
   /**
    * Extends a job's lease. With `holds`, also holds the volume. Fails if the job has been replaced
-   * or its hold has lapsed. `isQuiet` is true if no task uses the volume. `waitsFor` replaces the
-   * field of `BackupJob`.
+   * or its hold has lapsed. `waitsFor` replaces the field of `BackupJob`.
    */
   "Backup.Renew": defineWriteMethod(
-    { ...nodeJob, holds: booleanSchema, waitsFor: optional(stringSchema) },
-    yields<{ readonly isQuiet: boolean }>(),
+    {
+      ...nodeJob,
+      holds: booleanSchema,
+      waitsFor: optional(stringSchema),
+      listsCompanions: optional(booleanSchema),
+    },
+    yields<BackupRenewal>(),
   ),
   /** Records a job's result and releases its hold. Does nothing if the job has been replaced. */
   "Backup.Finish": defineWriteMethod(

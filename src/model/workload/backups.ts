@@ -5,7 +5,7 @@ import { parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { BackupJob, VolumeRow } from "./rows.ts";
 import type { Labels } from "./spec.ts";
-import { isEngineManagedVolume } from "./volumes.ts";
+import { formatVolumeReference, isEngineManagedVolume } from "./volumes.ts";
 
 export const BACKUP_LABELS = {
   schedule: "kvorum.backup",
@@ -16,6 +16,12 @@ export const BACKUP_LABELS = {
 
 export const UNSUPPORTED_BACKUP_MESSAGE =
   "a bind mount, or a volume with a device or a plugin, cannot be backed up or restored";
+
+/** The holds of a volume that does not match the restored volumes of its tasks. They are stored. */
+export const RESTORE_HOLD_REASONS = {
+  remaining: "the rest of a restore",
+  failed: "a failed restore",
+} as const;
 
 /** Each backup starts a container and two restic processes, so a label cannot ask for more. */
 const MIN_INTERVAL_MS = 10_000;
@@ -115,6 +121,15 @@ export function getActiveBackupJob(row: VolumeRow, now: number): BackupJob | und
   if (job === undefined || job.nodeId !== row.binding?.nodeId) return undefined;
   const isRestoring = job.kind === "restore" && row.hold?.id === job.id;
   return isRestoring || job.expiresAt > now ? job : undefined;
+}
+
+export function isHeldAfterFailedRestore({ hold }: VolumeRow): boolean {
+  return hold?.reason === RESTORE_HOLD_REASONS.failed;
+}
+
+export function describeFailedRestore(row: VolumeRow): string {
+  const reference = formatVolumeReference(row);
+  return `volume ${reference} was not restored with the other volumes of its tasks, so they stay stopped; repeat the restore, or to start them on mixed data, run: kvorum volume cancel ${reference}`;
 }
 
 /** Returns the Kubernetes namespace that owns a volume, or an empty string. */

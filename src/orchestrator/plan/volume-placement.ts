@@ -1,11 +1,13 @@
 // Decides on which nodes a task finds its data.
 import {
+  describeFailedRestore,
   formatVolumeReference,
   getServiceView,
   getTaskView,
   getVolumeDisplayName,
   getVolumeLocalName,
   isDockerAnonymousName,
+  isHeldAfterFailedRestore,
   isSameMachine,
   isVolumeHeld,
   listPersistentVolumes,
@@ -494,6 +496,7 @@ function isHeldOnLostNode(
 }
 
 function describeHold(row: VolumeRow): DataObstacle {
+  if (isHeldAfterFailedRestore(row)) return block(describeFailedRestore(row));
   const error = `volume ${getVolumeDisplayName(row)} is held for ${row.hold?.reason}`;
   return { ...block(error, "The task starts when that has ended"), until: row.hold?.until };
 }

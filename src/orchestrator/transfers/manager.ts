@@ -95,8 +95,8 @@ export class VolumeTransferManager {
   }
 
   async cancel({ volume, id, reason }: Request<"Transfer.Cancel">): Promise<void> {
-    const hasJob = findVolumeCopy(this.#context.view(), volume).row.backup?.job !== undefined;
-    const backups = hasJob ? await loadBackups() : undefined;
+    const hasBackupState = findVolumeCopy(this.#context.view(), volume).row.backup !== undefined;
+    const backups = hasBackupState ? await loadBackups() : undefined;
     return runTransaction(this.#context, undefined, (tx) => {
       tx.origin = "leader";
       const { row } = findVolumeCopy(tx.view, volume);

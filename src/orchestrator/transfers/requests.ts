@@ -5,6 +5,7 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
+  isHeldAfterFailedRestore,
   type NodeRow,
   type StaleVolumeCopy,
   type TransferRequest,
@@ -192,7 +193,8 @@ function enqueue(
   for (const row of rows) {
     // A transfer waits for the hold of another operation, such as a backup.
     const { hold: _, ...unheld } = row;
-    checkVolumeIsIdle(unheld, tx.now);
+    const wouldWaitForever = transfer.stopsTasks && isHeldAfterFailedRestore(row);
+    checkVolumeIsIdle(wouldWaitForever ? row : unheld, tx.now);
     tx.put("volumes", {
       ...omitStoreMetadata(row),
       transfer: { ...transfer, id, phase: "queued" },

@@ -7,11 +7,16 @@ import {
   BACKUP_LEASE_MS,
   type BackupGrant,
   type BackupJob,
+  type BackupRenewal,
+  type BackupResult,
   type ControlRequest,
+  describeFailedRestore,
+  formatVolumeReference,
   getContainerName,
   getNextBackupAttemptTime,
   getVolumeTenant,
   isVolumeHeld,
+  RESTORE_HOLD_REASONS,
   type ServiceRow,
   type TaskRow,
   type VolumeRow,
@@ -25,8 +30,14 @@ import type { Transaction } from "../transaction.ts";
 import { listPlacementWarnings } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
-import { checkCanStartJob, requireVolume } from "./requests.ts";
-import { buildHold, handOverHold, requestCompanionBackups } from "./shared-stop.ts";
+import { describeCompanions, leavesMixedData, listWaitingRestores } from "./joint-restore.ts";
+import { checkCanStartJob, releaseFailedRestore, requireVolume } from "./requests.ts";
+import {
+  buildHold,
+  handOverHold,
+  listScheduleWarnings,
+  requestCompanionBackups,
+} from "./shared-stop.ts";
 
 export { requestBackupJob } from "./requests.ts";
 
@@ -79,7 +90,7 @@ function checkHookCanStart(view: WorkloadStateView, row: VolumeRow, now: number)
 export function renewBackupJob(
   tx: Transaction,
   request: ControlRequest<"Backup.Renew">,
-): { readonly isQuiet: boolean } {
+): BackupRenewal {
   const { view, now } = tx;
   const row = requireVolume(view, request.volumeId);
   const job = findJob(row, request);
@@ -98,24 +109,63 @@ export function renewBackupJob(
     const holds = isNewHold || job.holds === true;
     tx.put("volumes", {
       ...omitStoreMetadata(row),
-      ...(holds && { hold: buildHold(job, expiresAt) }),
+      ...((job.kind === "backup" ? holds : isNewHold) && { hold: buildHold(job, expiresAt) }),
       backup: {
         ...row.backup,
         job: { ...running, expiresAt, ...(holds && { holds }), ...(waitsFor && { waitsFor }) },
       },
     });
   }
-  return { isQuiet: job.holds === true && listVolumeTasks(view, row).length === 0 };
+  return {
+    isQuiet: job.holds === true && listVolumeTasks(view, row).length === 0,
+    ...(request.listsCompanions && { companions: describeCompanions(tx, row) }),
+  };
 }
 
 export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup.Finish">): void {
   const row = tx.view.volumes.get(request.volumeId);
   const job = row && findJob(row, request);
   if (row === undefined || job === undefined) return;
-  const { backupId, error } = request.result;
-  const isRestored = job.kind === "restore" && error === undefined;
-  const advice = isRestored ? listPlacementWarnings(tx, row.id) : [];
-  const warnings = [...advice, ...(request.result.warnings ?? [])];
+  const { result } = request;
+  if (result.error === undefined) completeJob(tx, row, job, result);
+  else if (job.kind === "restore") failRestore(tx, row, job, result);
+  else recordOutcome(tx, row, job, result);
+}
+
+function completeJob(tx: Transaction, row: VolumeRow, job: BackupJob, result: BackupResult): void {
+  const isBackup = job.kind === "backup";
+  const advice = isBackup ? listScheduleWarnings(tx.view, row) : listPlacementWarnings(tx, row.id);
+  recordOutcome(tx, row, job, { ...result, warnings: [...advice, ...(result.warnings ?? [])] });
+  if (row.hold?.id !== job.id) return;
+  // A retry begins alone. Now that it has succeeded, the companions need backups that match it.
+  if (isBackup && row.backup?.failures) requestCompanionBackups(tx, requireVolume(tx.view, row.id));
+  handOverHold(tx, row, job.kind);
+}
+
+/** Keeps the tasks stopped if a companion has been restored, or else cancels the waiting restores. */
+function failRestore(tx: Transaction, row: VolumeRow, job: BackupJob, result: BackupResult): void {
+  const mayHold = row.hold?.id === job.id || !isVolumeHeld(row, tx.now);
+  if (mayHold && leavesMixedData(tx, row, job)) {
+    recordOutcome(tx, row, job, { ...result, warnings: [describeFailedRestore(row)] });
+    const hold = { id: job.id, reason: RESTORE_HOLD_REASONS.failed };
+    tx.put("volumes", { ...omitStoreMetadata(requireVolume(tx.view, row.id)), hold });
+    return;
+  }
+  const error = `the volume keeps its data, because the restore of ${formatVolumeReference(row)} failed and tasks use both`;
+  for (const other of listWaitingRestores(tx, row))
+    if (other.backup?.job !== undefined) recordOutcome(tx, other, other.backup.job, { error });
+  recordOutcome(tx, row, job, result);
+  returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
+}
+
+/** Ends a job, and releases its hold. */
+function recordOutcome(
+  tx: Transaction,
+  row: VolumeRow,
+  job: BackupJob,
+  result: BackupResult,
+): void {
+  const { backupId, error, warnings = [] } = result;
   const shorten = (text: string): string => text.slice(0, MAX_BACKUP_MESSAGE_LENGTH);
   const outcome = {
     jobId: job.id,
@@ -140,17 +190,15 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
       ...(isBackup && (hasFailed ? { failures: failures + 1 } : { savedAt: tx.now })),
     },
   });
-  if (hasFailed) returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
-  else if (hold?.id === job.id) handOverHold(tx, row, job.kind);
 }
 
 /**
- * Fails a volume's backup, so that its tasks start again. Returns false if there is none. The node
- * discards a partly read archive, because it can no longer renew its lease.
+ * Fails a volume's backup, or gives up its failed restore, so that its tasks start again. Returns
+ * false if there is neither. The node discards a partly read archive, because it has lost its lease.
  */
 export function cancelBackupJob(tx: Transaction, row: VolumeRow): boolean {
   const job = row.backup?.job;
-  if (job?.kind !== "backup") return false;
+  if (job?.kind !== "backup") return releaseFailedRestore(tx, row);
   const result = { error: "the backup was canceled" };
   finishBackupJob(tx, { nodeId: job.nodeId, volumeId: row.id, jobId: job.id, result });
   return true;

@@ -9,7 +9,9 @@ import {
   getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
+  isHeldAfterFailedRestore,
   type NodeRow,
+  RESTORE_HOLD_REASONS,
   UNSUPPORTED_BACKUP_MESSAGE,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
@@ -32,6 +34,7 @@ export function requestBackupJob(
   request: ControlRequest<"Backup.Request">,
 ): string {
   const { volumeId, kind, backupId, replaces, allowsEarlierNamespace, node: nodeName } = request;
+  const isRetry = kind === "restore" && releaseFailedRestore(tx, requireVolume(tx.view, volumeId));
   const stored = requireVolume(tx.view, volumeId);
   if (!isEngineManagedVolume(stored)) throw createBadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
@@ -49,13 +52,26 @@ export function requestBackupJob(
     nodeId: node.id,
     expiresAt: tx.now + BACKUP_LEASE_MS,
     ...(backupId && { backupId: checkBackupId(backupId) }),
+    ...(isRetry && { holds: true }),
     ...(replaces && { replaces }),
     ...(request.needsOwnBackup && { needsOwnBackup: true }),
     ...(allowsEarlierNamespace && { allowsEarlierNamespace }),
     ...(isMove && previousNodeId && { previousNodeId }),
   };
-  tx.put("volumes", { ...omitStoreMetadata(row), backup: { ...row.backup, job } });
+  tx.put("volumes", {
+    ...omitStoreMetadata(row),
+    ...(isRetry && { hold: { id: job.id, reason: RESTORE_HOLD_REASONS.remaining } }),
+    backup: { ...row.backup, job },
+  });
   return job.id;
+}
+
+/** Removes the hold that a failed restore has left. Returns false if there is none. */
+export function releaseFailedRestore(tx: Transaction, row: VolumeRow): boolean {
+  if (!isHeldAfterFailedRestore(row)) return false;
+  const { hold: _hold, ...released } = omitStoreMetadata(row);
+  tx.put("volumes", released);
+  return true;
 }
 
 export function requireVolume(view: WorkloadStateView, id: string): VolumeRow {

@@ -6,10 +6,13 @@ import {
   type BackupJob,
   generateSwarmId,
   getActiveBackupJob,
+  getVolumeDisplayName,
   getVolumeTenant,
+  hasBackupLabels,
   isEngineManagedVolume,
   isTransferActive,
   isVolumeHeld,
+  RESTORE_HOLD_REASONS,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -41,6 +44,7 @@ export function requestCompanionBackups(tx: Transaction, row: VolumeRow): void {
   // Frequent retries of one volume must not expire the older backups of the others.
   if (node === undefined || !canShareStop(row) || row.backup?.failures) return;
   const schedule = row.spec.Labels[BACKUP_LABELS.schedule];
+  if (schedule === undefined) return;
   for (const other of listIdleCompanions(tx, row)) {
     if (!canShareStop(other) || other.spec.Labels[BACKUP_LABELS.schedule] !== schedule) continue;
     if (getActiveBackupJob(other, tx.now) !== undefined || isAbsentFromNode(other, node)) continue;
@@ -54,6 +58,23 @@ export function requestCompanionBackups(tx: Transaction, row: VolumeRow): void {
   }
 }
 
+/** Warns if the labels of a volume and a companion prevent backups from the same moment. */
+export function listScheduleWarnings(view: WorkloadStateView, row: VolumeRow): readonly string[] {
+  const { schedule, stop } = BACKUP_LABELS;
+  if (row.spec.Labels[stop] !== "true") return [];
+  const isInStep = (other: VolumeRow): boolean =>
+    canShareStop(row) &&
+    canShareStop(other) &&
+    other.spec.Labels[schedule] === row.spec.Labels[schedule];
+  const apart = listBackupCompanions(view, row).find(
+    (other) => hasBackupLabels(other) && !isInStep(other),
+  );
+  if (apart === undefined) return [];
+  return [
+    `Its tasks can run between its backups and those of ${getVolumeDisplayName(apart)}. For matching backups, give both the same schedule, kvorum.backup.stop and no hook.`,
+  ];
+}
+
 /** Holds the companions that have a job of this kind, as the job of `row` releases its own hold. */
 export function handOverHold(tx: Transaction, row: VolumeRow, kind: BackupJob["kind"]): void {
   for (const other of listIdleCompanions(tx, row)) {
@@ -62,7 +83,10 @@ export function handOverHold(tx: Transaction, row: VolumeRow, kind: BackupJob["k
     if (kind === "backup" && !canShareStop(other)) continue;
     tx.put("volumes", {
       ...omitStoreMetadata(other),
-      hold: buildHold(job, tx.now + BACKUP_LEASE_MS),
+      hold:
+        kind === "restore" && job.replaces === true
+          ? { id: job.id, reason: RESTORE_HOLD_REASONS.remaining }
+          : buildHold(job, tx.now + BACKUP_LEASE_MS),
       backup: { ...other.backup, job: { ...job, holds: true } },
     });
   }

@@ -20,6 +20,7 @@ import {
 import { listRows } from "../../../../src/orchestrator/control/index.ts";
 import { findVolume } from "../../../../src/orchestrator/control/volumes/references.ts";
 import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
+import { assessService } from "../../../../src/orchestrator/overview/service.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { VolumeTransferManager } from "../../../../src/orchestrator/transfers/manager.ts";
 import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
@@ -236,6 +237,104 @@ describe("the volumes of one task", () => {
         assert.equal(swarm.hosts("db"), expected);
         assert.equal(fixture.problems, "");
       }
+    });
+
+  const ALL = ["data", "wal", "index"];
+
+  /** Requests jobs together, and returns their outcomes. Transfer number `failing` fails. */
+  async function runJobs(fixture: Fixture, kind: string, names = ALL, failing = 0, more = {}) {
+    const { swarm } = fixture;
+    let transfers = 0;
+    fixture.onTransfer = async () => {
+      swarm.counts.clear();
+      if (++transfers === failing) await fail();
+    };
+    const ids = names.map((name) => findVolume(swarm.view, name).id);
+    for (const volumeId of ids)
+      await swarm.control("Backup.Request", { volumeId, kind, replaces: true, ...more });
+    await fixture.run(2_000);
+    return ids.map((id) => findVolume(swarm.view, id).backup?.outcome ?? assert.fail());
+  }
+
+  it("are restored from one stop, although one has a newer backup", async () => {
+    await using fixture = await Fixture.create(STOP, others);
+    const saved = await runJobs(fixture, "backup");
+    await runJobs(fixture, "backup", ["data"]);
+    const restored = await runJobs(fixture, "restore");
+    assert.deepEqual(
+      restored.map(({ backupId }) => backupId),
+      saved.map(({ backupId }) => backupId),
+    );
+    assert.match(String(restored[0]?.warnings), /this is an earlier one.* --backup 0003/);
+    assert.doesNotMatch(JSON.stringify(restored), /also use/);
+  });
+
+  it("cause a warning if only one is restored, which gets its newest backup", async () => {
+    await using fixture = await Fixture.create(STOP, others);
+    await runJobs(fixture, "backup");
+    const [wal] = await runJobs(fixture, "restore", ["wal"]);
+    assert.match(String(wal?.warnings), /also use data, whose data is from another moment/);
+    await runJobs(fixture, "backup", ["data"]);
+    const [data] = await runJobs(fixture, "restore", ["data"]);
+    assert.equal(data?.backupId, "0003");
+    assert.match(String(data?.warnings), /also use wal, which has no backup that is known/);
+  });
+
+  it("follow the backup that was chosen for one of them while the task is stopped", async () => {
+    await using fixture = await Fixture.create(STOP, others);
+    const [data, wal] = await runJobs(fixture, "backup");
+    await runJobs(fixture, "backup");
+    fixture.swarm.setService(fixture.swarm.view.idOf("services", "db") ?? "", { Suspended: true });
+    await runJobs(fixture, "restore", ["data"], 0, { backupId: data?.backupId });
+    const [restored] = await runJobs(fixture, "restore", ["wal"]);
+    assert.equal(restored?.backupId, wal?.backupId);
+  });
+
+  it("cause a warning if a hook separates their backups", async () => {
+    await using fixture = await Fixture.create({ ...STOP, "kvorum.backup.hook": "dump" }, others);
+    const [data] = await runJobs(fixture, "backup", ["data"]);
+    assert.match(String(data?.warnings), /can run between its backups/);
+  });
+
+  it("are all backed up again when the retry of one succeeds", async () => {
+    await using fixture = await Fixture.create(STOP, others);
+    fixture.onTransfer = async () => (fixture.reads.length === 3 ? fail() : undefined);
+    await fixture.skip(3_600_000);
+    await fixture.skip(61_000);
+    await fixture.run(1_000);
+    const sets = fixture.backups.map(({ set }) => set);
+    assert.deepEqual(
+      sets.map((set) => sets.indexOf(set)),
+      [0, 0, 2, 2, 2],
+    );
+  });
+
+  it("all keep their data if the first restore fails", async () => {
+    await using fixture = await Fixture.create(STOP, others);
+    await runJobs(fixture, "backup");
+    const outcomes = await runJobs(fixture, "restore", ALL, 1);
+    assert.equal(outcomes.filter(({ error }) => error?.includes("keeps its data")).length, 2);
+    assert.equal(fixture.swarm.hosts("db"), fixture.host);
+  });
+
+  for (const remedy of ["repeated", "canceled"])
+    it(`keep it stopped after a later restore fails, until that is ${remedy}`, async () => {
+      await using fixture = await Fixture.create(STOP, others);
+      const { swarm } = fixture;
+      await runJobs(fixture, "backup");
+      const outcomes = await runJobs(fixture, "restore", ALL, 2);
+      const failed = ALL[outcomes.findIndex(({ error }) => error)] ?? assert.fail();
+      await runJobs(fixture, "restore", [failed], 1);
+      await fixture.skip(2 * BACKUP_LEASE_MS);
+      const [service = assert.fail()] = listRows(swarm.view.services);
+      const [problem] = assessService(swarm.view, service, swarm.clock.wall()).problems;
+      assert.match(problem?.Message ?? "", new RegExp(`kvorum volume cancel ${failed}`));
+      assert.equal(swarm.hosts("db"), "");
+      const transfers = new VolumeTransferManager(swarm.context);
+      if (remedy === "repeated") await runJobs(fixture, "restore");
+      else await transfers.cancel({ volume: failed, id: undefined, reason: "" });
+      await fixture.run(500);
+      assert.equal(swarm.hosts("db"), fixture.host);
     });
 
   it("are all backed up when the first of them is due", async () => {
@@ -603,7 +702,10 @@ describe("a restore", () => {
         queues: { restore: { run: (work: () => unknown) => work() } },
       };
       await assert.rejects(
-        restoreVolume(context as never, grant, { reportWait: () => undefined } as never),
+        restoreVolume(context as never, grant, {
+          reportWait: () => undefined,
+          renew: () => ({}),
+        } as never),
         /--earlier-namespace/,
       );
     }

@@ -1,6 +1,6 @@
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
-import type { Client } from "../api/client/index.ts";
+import { type Client, StatusError, sleepUnlessAborted } from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPayload } from "../model/index.ts";
 import { CLIENT_FLAGS } from "./api-flags.ts";
@@ -11,6 +11,7 @@ import { explainEmptyList } from "./hidden-by-acls.ts";
 
 const JOURNAL_PATH = "/v1/agent/journal";
 const DEFAULT_LIMIT = 100;
+const RECONNECT_DELAY_MS = 500;
 
 /** An event of `GET /v1/agent/journal`. Each kind has only some of the optional fields. */
 interface ClusterEvent {
@@ -104,35 +105,63 @@ export const eventsCommand: Command = {
   },
 };
 
-/** Prints the past events and then the new ones, until the user or the agent ends the stream. */
+/**
+ * Prints the past events and then the new ones until the user interrupts it. Resumes a stream that
+ * ends. Fails if the first request fails, or if the agent refuses a later one.
+ */
 async function follow(
   client: Client,
   query: Readonly<Record<string, string | undefined>>,
   { terminal, print }: { readonly terminal: Terminal; print(event: ClusterEvent): void },
 ): Promise<number> {
   const stop = new AbortController();
+  const { signal } = stop;
   using _ = terminal.onInterrupt(() => stop.abort());
-  const chunks = client.stream(JOURNAL_PATH, {
-    query: { ...query, follow: 1 },
-    signal: stop.signal,
-  });
-  let type = "";
-  let cause = "the agent closed the connection";
-  try {
-    for await (const line of createInterface({ input: Readable.from(chunks) })) {
-      if (line.startsWith("event: ")) type = line.slice("event: ".length);
-      if (!line.startsWith("data: ")) continue;
-      const data = line.slice("data: ".length);
-      if (type === "gap") terminal.error("Some events were missed, or the server has changed");
-      else if (JOURNAL_EVENT_KINDS.some((kind) => kind === type)) print(JSON.parse(data));
-      else cause = data;
+  let after: string | undefined;
+  while (!signal.aborted) {
+    let cause = "the agent closed the connection";
+    let wasConnected = false;
+    let isRefused = false;
+    try {
+      const chunks = client.stream(JOURNAL_PATH, { query: { ...query, follow: 1, after }, signal });
+      for await (const { id, type, data } of readMessages(chunks)) {
+        wasConnected = true;
+        after = id ?? after;
+        if (type === "gap") terminal.error("Some events were missed, or the server has changed");
+        else if (JOURNAL_EVENT_KINDS.some((kind) => kind === type)) print(JSON.parse(data));
+        else if (data !== "") cause = data;
+      }
+    } catch (error) {
+      if (signal.aborted) break;
+      if (!(error instanceof KvorumError)) throw error;
+      cause = error.message;
+      isRefused = error instanceof StatusError && error.status < 500 && error.status !== 429;
     }
-  } catch (error) {
-    if (!stop.signal.aborted && !(error instanceof KvorumError)) throw error;
-    if (error instanceof KvorumError) cause = error.message;
+    if (after === undefined || isRefused)
+      return failCommand(terminal, escapeToSingleLine(`Stopped following events: ${cause}`));
+    if (wasConnected) terminal.error(escapeToSingleLine(`Reconnecting: ${cause}`));
+    await sleepUnlessAborted(RECONNECT_DELAY_MS, signal);
   }
-  if (stop.signal.aborted) return 0;
-  return failCommand(terminal, escapeToSingleLine(`Stopped following events: ${cause}`));
+  return 0;
+}
+
+/** Parses server-sent events. A heartbeat is a comment that holds only the journal's position. */
+async function* readMessages(chunks: AsyncIterable<Buffer>): AsyncGenerator<{
+  readonly id: string | undefined;
+  readonly type: string;
+  readonly data: string;
+}> {
+  const fields = new Map<string, string>();
+  for await (const line of createInterface({ input: Readable.from(chunks) })) {
+    if (line !== "") {
+      const colon = line.indexOf(": ");
+      fields.set(line.slice(0, colon), line.slice(colon + 2));
+      continue;
+    }
+    const id = fields.get("id") ?? fields.get("");
+    yield { id, type: fields.get("event") ?? "", data: fields.get("data") ?? "" };
+    fields.clear();
+  }
 }
 
 function formatEvent(event: ClusterEvent): string {

@@ -92,12 +92,14 @@ describe("events", () => {
     assert.equal(out, "2030-01-02T03:04:05Z  task        web on n1: failed: \\u001b[2J (×2)\n");
   });
 
-  it("follows the stream as JSON lines, and fails when the agent ends it", async () => {
+  it("follows the stream as JSON lines, and resumes it until the agent refuses", async () => {
     const answer = `event: gap\ndata: {}\n\nid: j.1\nevent: member\ndata: ${JSON.stringify(joined)}\n\n`;
     const stream = { request: request.replace("?", "?follow=1&"), answer };
-    const { code, out, err } = await run(["events", "-follow", "-json"], stream);
+    const resumed = request.replace("?", "?after=j.1&follow=1&");
+    const retries = [500, 403].map((status) => ({ request: resumed, status }));
+    const { code, out, err } = await run(["events", "-follow", "-json"], stream, ...retries);
     assert.deepEqual([code, JSON.parse(out)], [1, joined]);
-    assert.match(err, /^Some events were missed.*\nStopped following events/);
+    assert.match(err, /^Some events were missed.*\nReconnecting.*\nStopped following events.*403/);
   });
 
   it("says when ACLs may have hidden all of them", async () => {

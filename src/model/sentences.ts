@@ -385,6 +385,83 @@ export const RECOGNIZED_SENTENCES = {
   "fix-create-volume": "Create the volume, or use another one: {reason}",
   "one-of-others": "{text} or one of {n} others",
 
+  // Containers and engines.
+  "container-paused": "the container is paused",
+  "fix-unpause": "run docker unpause on its node",
+  "secret-not-found": "secret {name} not found",
+  "config-not-found": "config {name} not found",
+  "secret-no-key": "secret {name} has no key {key}",
+  "config-no-key": "config {name} has no key {key}",
+  "pull-failed": "cannot pull image {name}: {text}",
+  "pull-never": "image {name} is not present, and its pull policy is never",
+  "readiness-failed": "readiness probe failed: {text}",
+  "liveness-failed": "liveness probe failed: {text}",
+  "startup-failed": "startup probe failed: {text}",
+  "health-check-fails": "the health check fails ({text})",
+  "fix-start-period": "if the service only starts slowly, raise start_period",
+  "task-deadline": "the task ran longer than its deadline",
+  "network-owner-ended": "the task whose network it shared has ended",
+  "engine-stopped": "the Docker Engine stopped",
+  "engine-silent": "The Docker Engine at {path} is not responding",
+  "engine-absent": "There is no Docker Engine at {path} ({code})",
+  "engine-refused": "Cannot connect to the Docker Engine at {path} ({code})",
+  "restart-it": "restart it",
+  "start-docker": "start Docker",
+  "install-docker": "install or start Docker",
+
+  // Finished rollouts and unserved routes.
+  "update-completed": "update completed",
+  "rollback-completed": "rollback completed",
+  "class-unknown":
+    "This Ingress is not served, because no IngressClass is named {name}. To serve the class on every node, an operator can create one with the controller {controller}",
+
+  // Data that keeps a task from starting, and the remedies.
+  "copies-unusable": "every suitable node has a stale, held or missing copy of its volumes",
+  "see-volumes": "see kvorum volume ls",
+  "awaits-removed-service": "waiting for the removed service {service} to stop using {volume}",
+  "volumes-split": "its volumes are on different nodes: {first} and {second}",
+  "own-volumes-on-node": "its volumes are on node {node}",
+  "volume-moved": "volume {volume} is now on node {node}",
+  "data-split": "its data is on different nodes: {volume} is on {text}, and the rest on {node}",
+  "data-outdated":
+    "the data for {volume} on {text} may be outdated, because a volume of that name has moved",
+  "data-moved":
+    "the data for {volume} on {node} may be outdated, because a volume of that name has moved to {text}",
+  "data-earlier-node": "the data of volume {volume} was on an earlier node named {node}",
+  "data-earlier-namespace":
+    "the data for {volume} on {text} may belong to an earlier namespace of that name, so an operator must decide",
+  "data-in-use": "container {name} on {node} is still using {volume}",
+  "data-stale": "node {node} has only a stale copy of volume {volume}, which is now on {to}",
+  "data-stale-here": "this node has only a stale copy of volume {volume}, which is now on {to}",
+  "data-missing-here": "the data of volume {volume} is missing on this node",
+  "directory-missing": "the directory {text} is missing on node {node}",
+  "backup-blocks-tasks":
+    "its tasks are stopped for a backup that waits for {text}. To start them, run: {command}",
+  "fix-directory": "bring it back, or create it to start without its data",
+  "fix-missing-data":
+    "restore it, adopt another copy if kvorum volume ls lists one, or give it up with: {command}",
+  "fix-start-engine": "Start the node's Docker Engine, or remove the node",
+  "fix-start-agent":
+    "Start the node's agent and Docker Engine, remove the node, or exclude it with a constraint",
+  "fix-choose-copy": "Choose a copy with: {command}",
+  "fix-constrain-copy": "Choose a copy with a placement constraint, or with: {command}",
+  "fix-bring-data": "Bring the data back with: {command}",
+  "fix-use-data": "To use the data, run: {command}",
+  "fix-gather": "Bring the volumes to one node with: {command}",
+  "fix-gather-listed": "Bring the volumes to one node ({text}) with: {command}",
+  "fix-without-volume": "To start it without the data of {volume}, run: {command}",
+  "fix-shared-mount":
+    "If it is the same data on a shared file system, list it in the service label {label}",
+  "fix-both-write": "To let both write to it, run: {command}",
+  "fix-stop-foreign": "On {node}, run docker compose down, or remove the Swarm service or stack",
+  "fix-delete-stale": "To delete the stale copy and its data, run: {command}",
+  "fix-other-claim": "To use the data of another claim that had this name, run: {command}",
+  "fix-import": "If you have an archive of the data, run: {command}",
+  "fix-one-node-lost": "If one of the nodes is lost, run: {command}",
+  "fix-wait": "The task starts when that has ended",
+  "fix-skip-wait":
+    "To start without waiting, and without any data that the node has, run: {command}",
+
   // The autoscaler.
   "scale-keep": ["keeping {n} replica: {reason}", "keeping {n} replicas: {reason}"],
   "scale-change": [

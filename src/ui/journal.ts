@@ -1,4 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
+import type { Explanation } from "../model/index.ts";
 import { fetchJson, ResponseError, sendRequest } from "./api.ts";
 import { markConnected, markDisconnected, sleepUnlessAborted, waitUntilVisible } from "./live.ts";
 
@@ -38,6 +39,7 @@ export interface JournalEvent {
   readonly Output?: string;
   readonly Message?: string;
   readonly Cause?: string;
+  readonly Explanations?: readonly Explanation[];
   readonly TaskID?: string;
   readonly Container?: string;
   readonly PreviousRun?: boolean;

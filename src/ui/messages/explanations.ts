@@ -710,6 +710,194 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "请创建该卷或改用其他卷：{reason}",
   },
   "one-of-others": { ru: "{text} или один из остальных ({n})", zh: "{text} 或其他 {n} 个之一" },
+  "container-paused": { ru: "контейнер приостановлен", zh: "容器已暂停" },
+  "fix-unpause": {
+    ru: "выполните docker unpause на его узле",
+    zh: "请在其节点上运行 docker unpause",
+  },
+  "secret-not-found": { ru: "секрет {name} не найден", zh: "未找到密钥 {name}" },
+  "config-not-found": { ru: "конфигурация {name} не найдена", zh: "未找到配置 {name}" },
+  "secret-no-key": { ru: "в секрете {name} нет ключа {key}", zh: "密钥 {name} 没有键 {key}" },
+  "config-no-key": { ru: "в конфигурации {name} нет ключа {key}", zh: "配置 {name} 没有键 {key}" },
+  "pull-failed": {
+    ru: "не удалось загрузить образ {name}: {text}",
+    zh: "无法拉取镜像 {name}：{text}",
+  },
+  "pull-never": {
+    ru: "образа {name} нет, а политика запрещает его загрузку",
+    zh: "镜像 {name} 不存在，且策略禁止拉取",
+  },
+  "readiness-failed": { ru: "проверка готовности не пройдена: {text}", zh: "就绪探针失败：{text}" },
+  "liveness-failed": {
+    ru: "проверка работоспособности не пройдена: {text}",
+    zh: "存活探针失败：{text}",
+  },
+  "startup-failed": { ru: "проверка запуска не пройдена: {text}", zh: "启动探针失败：{text}" },
+  "health-check-fails": {
+    ru: "проверка состояния не проходит ({text})",
+    zh: "健康检查失败（{text}）",
+  },
+  "fix-start-period": {
+    ru: "если сервис просто медленно запускается, увеличьте start_period",
+    zh: "如果服务只是启动缓慢，请增大 start_period",
+  },
+  "task-deadline": { ru: "задача работала дольше отведённого срока", zh: "任务运行超过期限" },
+  "network-owner-ended": {
+    ru: "завершилась задача, сеть которой она использовала",
+    zh: "与其共享网络的任务已结束",
+  },
+  "engine-stopped": { ru: "Docker Engine остановился", zh: "Docker Engine 已停止" },
+  "engine-silent": {
+    ru: "Docker Engine по адресу {path} не отвечает",
+    zh: "位于 {path} 的 Docker Engine 无响应",
+  },
+  "engine-absent": {
+    ru: "По адресу {path} нет Docker Engine ({code})",
+    zh: "{path} 处没有 Docker Engine（{code}）",
+  },
+  "engine-refused": {
+    ru: "Не удалось подключиться к Docker Engine по адресу {path} ({code})",
+    zh: "无法连接位于 {path} 的 Docker Engine（{code}）",
+  },
+  "restart-it": { ru: "перезапустите его", zh: "请将其重启" },
+  "start-docker": { ru: "запустите Docker", zh: "请启动 Docker" },
+  "install-docker": { ru: "установите или запустите Docker", zh: "请安装或启动 Docker" },
+  "update-completed": { ru: "обновление завершено", zh: "更新已完成" },
+  "rollback-completed": { ru: "откат завершён", zh: "回滚已完成" },
+  "class-unknown": {
+    ru: "Этот Ingress не обслуживается: нет IngressClass с именем {name}. Чтобы обслуживать класс на всех узлах, оператор может создать его с контроллером {controller}",
+    zh: "此 Ingress 未生效，因为没有名为 {name} 的 IngressClass。要在所有节点上启用该类，运维人员可使用控制器 {controller} 创建它",
+  },
+  "copies-unusable": {
+    ru: "на каждом подходящем узле копия её томов устарела, занята или отсутствует",
+    zh: "每个合适节点上的卷副本都已过时、被占用或缺失",
+  },
+  "see-volumes": { ru: "см. kvorum volume ls", zh: "参见 kvorum volume ls" },
+  "awaits-removed-service": {
+    ru: "ожидает, пока удалённый сервис {service} освободит {volume}",
+    zh: "等待已移除的服务 {service} 停止使用 {volume}",
+  },
+  "volumes-split": {
+    ru: "её тома на разных узлах: {first} и {second}",
+    zh: "其卷位于不同节点：{first} 和 {second}",
+  },
+  "own-volumes-on-node": { ru: "её тома на узле {node}", zh: "其卷位于节点 {node}" },
+  "volume-moved": { ru: "том {volume} теперь на узле {node}", zh: "卷 {volume} 现位于节点 {node}" },
+  "data-split": {
+    ru: "её данные на разных узлах: {volume} на {text}, остальное на {node}",
+    zh: "其数据位于不同节点：{volume} 在 {text}，其余在 {node}",
+  },
+  "data-outdated": {
+    ru: "данные {volume} на {text} могли устареть: том с этим именем перемещён",
+    zh: "{text} 上 {volume} 的数据可能已过时，因为同名卷已迁移",
+  },
+  "data-moved": {
+    ru: "данные {volume} на {node} могли устареть: том с этим именем перемещён на {text}",
+    zh: "{node} 上 {volume} 的数据可能已过时，因为同名卷已迁移到 {text}",
+  },
+  "data-earlier-node": {
+    ru: "данные тома {volume} были на прежнем узле с именем {node}",
+    zh: "卷 {volume} 的数据位于先前名为 {node} 的节点",
+  },
+  "data-earlier-namespace": {
+    ru: "данные {volume} на {text} могут принадлежать прежнему пространству имён с тем же именем, поэтому решает оператор",
+    zh: "{text} 上 {volume} 的数据可能属于先前的同名命名空间，需由运维人员决定",
+  },
+  "data-in-use": {
+    ru: "контейнер {name} на {node} ещё использует {volume}",
+    zh: "{node} 上的容器 {name} 仍在使用 {volume}",
+  },
+  "data-stale": {
+    ru: "на узле {node} лишь устаревшая копия тома {volume}, который теперь на {to}",
+    zh: "节点 {node} 只有卷 {volume} 的过时副本，该卷现位于 {to}",
+  },
+  "data-stale-here": {
+    ru: "на этом узле лишь устаревшая копия тома {volume}, который теперь на {to}",
+    zh: "此节点只有卷 {volume} 的过时副本，该卷现位于 {to}",
+  },
+  "data-missing-here": {
+    ru: "на этом узле нет данных тома {volume}",
+    zh: "此节点缺少卷 {volume} 的数据",
+  },
+  "directory-missing": {
+    ru: "на узле {node} нет каталога {text}",
+    zh: "节点 {node} 缺少目录 {text}",
+  },
+  "backup-blocks-tasks": {
+    ru: "его задачи остановлены для резервного копирования, которое ожидает: {text}. Чтобы запустить их, выполните: {command}",
+    zh: "其任务因备份而停止，备份正在等待 {text}。要启动任务，请运行：{command}",
+  },
+  "fix-directory": {
+    ru: "верните его или создайте заново, чтобы запустить без данных",
+    zh: "请将其恢复，或新建以在无数据时启动",
+  },
+  "fix-missing-data": {
+    ru: "восстановите их, выберите другую копию из kvorum volume ls или откажитесь от них: {command}",
+    zh: "请恢复数据、采用 kvorum volume ls 列出的其他副本，或放弃数据：{command}",
+  },
+  "fix-start-engine": {
+    ru: "Запустите Docker Engine на узле или удалите узел",
+    zh: "启动该节点的 Docker Engine，或移除该节点",
+  },
+  "fix-start-agent": {
+    ru: "Запустите агент и Docker Engine на узле, удалите узел или исключите его ограничением",
+    zh: "启动该节点的代理和 Docker Engine、移除该节点，或用约束将其排除",
+  },
+  "fix-choose-copy": { ru: "Выберите копию: {command}", zh: "选择一个副本：{command}" },
+  "fix-constrain-copy": {
+    ru: "Выберите копию ограничением размещения или командой: {command}",
+    zh: "用放置约束或以下命令选择副本：{command}",
+  },
+  "fix-bring-data": { ru: "Восстановите данные: {command}", zh: "恢复数据：{command}" },
+  "fix-use-data": {
+    ru: "Чтобы использовать данные, выполните: {command}",
+    zh: "要使用这些数据，请运行：{command}",
+  },
+  "fix-gather": {
+    ru: "Соберите тома на одном узле: {command}",
+    zh: "将卷迁移到同一节点：{command}",
+  },
+  "fix-gather-listed": {
+    ru: "Соберите тома на одном узле ({text}): {command}",
+    zh: "将卷迁移到同一节点（{text}）：{command}",
+  },
+  "fix-without-volume": {
+    ru: "Чтобы запустить без данных {volume}, выполните: {command}",
+    zh: "要在没有 {volume} 数据时启动，请运行：{command}",
+  },
+  "fix-shared-mount": {
+    ru: "Если это те же данные в общей файловой системе, укажите их в метке сервиса {label}",
+    zh: "如果是共享文件系统上的同一份数据，请将其列入服务标签 {label}",
+  },
+  "fix-both-write": {
+    ru: "Чтобы разрешить запись обоим, выполните: {command}",
+    zh: "要允许两者写入，请运行：{command}",
+  },
+  "fix-stop-foreign": {
+    ru: "На {node} выполните docker compose down или удалите сервис или стек Swarm",
+    zh: "在 {node} 上运行 docker compose down，或移除 Swarm 服务或堆栈",
+  },
+  "fix-delete-stale": {
+    ru: "Чтобы удалить устаревшую копию и её данные, выполните: {command}",
+    zh: "要删除过时副本及其数据，请运行：{command}",
+  },
+  "fix-other-claim": {
+    ru: "Чтобы использовать данные прежней заявки с этим именем, выполните: {command}",
+    zh: "要使用先前同名声明的数据，请运行：{command}",
+  },
+  "fix-import": {
+    ru: "Если у вас есть архив данных, выполните: {command}",
+    zh: "如果有数据归档，请运行：{command}",
+  },
+  "fix-one-node-lost": {
+    ru: "Если один из узлов потерян, выполните: {command}",
+    zh: "如果其中一个节点已丢失，请运行：{command}",
+  },
+  "fix-wait": { ru: "Задача запустится, когда это завершится", zh: "该操作结束后任务将启动" },
+  "fix-skip-wait": {
+    ru: "Чтобы запустить сразу, без данных этого узла, выполните: {command}",
+    zh: "要立即启动且不使用该节点的数据，请运行：{command}",
+  },
   "scale-keep": { ru: "число реплик остаётся {n}: {reason}", zh: "保持 {n} 个副本：{reason}" },
   "scale-change": {
     ru: "число реплик меняется с {from} на {n}: {reason}",

@@ -7,7 +7,7 @@ import {
 } from "../journal.ts";
 import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
-import { formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
+import { explain, formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
 import { buildKeyHref } from "./keys.tsx";
 import { buildLogsHref } from "./service/logs.tsx";
 
@@ -207,7 +207,7 @@ function lookUpTextName<N extends MessageKey>(
 /** Describes an event, with a link to the affected object if it has a page. */
 function EventLine({ event, times, since }: Repeats) {
   const { Kind, Change, Service = "", TaskID = "", Container, PreviousRun } = event;
-  const details = [event.Output, event.Message, event.Cause].filter(Boolean).join(": ");
+  const details = event.Explanations?.map((each) => explain(each)).join(": ") ?? event.Output;
   return (
     <span>
       <EventText event={event} />{" "}

@@ -41,6 +41,8 @@ describe("explanations", () => {
     for (const text of [
       "the path /a.* is a regular expression; use a prefix, or PREFIX(/|$)(.*)",
       "a.io: Waiting, because namespace b has used its share of the CA's orders for three hours",
+      "no suitable node: node a has only a stale copy of volume v, which is now on b",
+      "container c on a is still using v; stop it first",
       "not moving a, b: the node does not have it",
     ])
       assert.doesNotMatch(formatExplanation("ru", recognizeExplanation(text)), /[a-z]{3}/);

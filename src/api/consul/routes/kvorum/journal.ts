@@ -14,6 +14,7 @@ import {
   type JournalPage,
   type JournalPayload,
   type MethodRequest,
+  recognizeExplanation,
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../../event-stream.ts";
@@ -203,8 +204,20 @@ function toEventJson({ id, at, what, merged }: JournalEvent, journal: string): J
     Time: formatGoJsonTime(at),
     Kind: what.kind,
     ...getEventFields(what),
+    ...("message" in what && { Explanations: explainMessages(what) }),
     ...(what.kind !== "key" && repeats),
   };
+}
+
+/** Returns an event's message and cause as codes with parameters, for translation. */
+function explainMessages({
+  message,
+  cause = "",
+}: {
+  readonly message: string;
+  readonly cause?: string;
+}): JsonValue {
+  return [message, cause].filter(Boolean).map(recognizeExplanation) as unknown as JsonValue;
 }
 
 function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue>> {

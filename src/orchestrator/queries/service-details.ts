@@ -189,8 +189,10 @@ function resolveMount(
 }
 
 /** Lists the current and previous versions, newest first. The current one has no `ReplacedAt`. */
-function listVersions({ spec, specIndex, versions }: ServiceRow): readonly ServiceVersionSummary[] {
-  const all = [{ number: specIndex, spec, at: null, unhealthy: false }, ...versions];
+function listVersions({ spec, versions }: ServiceRow): readonly ServiceVersionSummary[] {
+  // The current version keeps this number when it is replaced.
+  const number = (versions[0]?.number ?? 0) + 1;
+  const all = [{ number, spec, at: null, unhealthy: false }, ...versions];
   return all.map((version, position) => {
     const earlier = all[position + 1];
     return {

@@ -123,6 +123,8 @@ export interface ClusterProblem {
   readonly CausedBy?: string;
   /** The most recently affected task, whose logs explain a failure. */
   readonly TaskID?: string;
+  /** True if that task or its container has never run, and therefore has no logs. */
+  readonly NeverStarted?: boolean;
   /** The name of the affected container, if the task has named containers. */
   readonly Container?: string;
   /**

@@ -148,8 +148,8 @@ function getProblemPath(problem: ClusterProblem): string {
     return other === undefined ? "cluster" : "overview";
   }
   const service = `services/${encodeURIComponent(Service)}`;
-  if (TaskID === undefined || !(FAILURE_CODES.has(Code) || CODES_WITH_LOGS.has(Code)))
-    return `${service}/instances`;
+  const hasLogs = !problem.NeverStarted && (FAILURE_CODES.has(Code) || CODES_WITH_LOGS.has(Code));
+  if (TaskID === undefined || !hasLogs) return `${service}/instances`;
   const query = new URLSearchParams({
     task: TaskID,
     ...(Container !== undefined && { container: Container }),

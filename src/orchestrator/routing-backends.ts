@@ -9,7 +9,7 @@ import {
   getOrdinalHostname,
   getTaskLabels,
   isTaskEngineUnreachable,
-  isTaskReady,
+  isTaskServing,
   listContainers,
   type NodeRow,
   type PortConfig,
@@ -22,7 +22,7 @@ import { shouldTaskRun } from "./plan/index.ts";
 
 /** Reports whether a task's state allows it to be a backend of its service. */
 export function isRoutable(task: TaskRow): boolean {
-  return isTaskReady(task) && shouldTaskRun(task);
+  return isTaskServing(task) && shouldTaskRun(task);
 }
 
 /** Reports whether a task has started, and can be a backend when or even before it is ready. */

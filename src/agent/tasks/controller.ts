@@ -185,10 +185,12 @@ export class TaskController {
     this.#transition(state, { error, cause, ...(info && { info }) });
   }
 
-  /** Reports a pause without changing readiness, so that it affects neither rollouts nor routing. */
+  /** Reports a pause, and keeps the task out of the catalog while it lasts. */
   #reportPause(isPaused: boolean): void {
     if (isPaused === (this.#status.error === CONTAINER_PAUSED_REASON)) return;
     this.#transition("running", { error: isPaused ? CONTAINER_PAUSED_REASON : "" });
+    if (isPaused) void this.#deregister();
+    else this.#interrupt(); // The repeated step registers the task again.
   }
 
   #interrupt(): void {

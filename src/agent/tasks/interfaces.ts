@@ -237,7 +237,7 @@ export interface TaskLifecycle {
     signal: AbortSignal,
     onAwaitingHealth?: AwaitingHealthListener,
   ): Promise<TaskRuntimeInfo | undefined>;
-  /** Resolves when the task has exited. Calls `onPauseState` after each container inspection. */
+  /** Resolves when the task has exited. `onPauseState` may repeat a state, and omits brief pauses. */
   ended(
     work: TaskAssignment,
     signal: AbortSignal,

@@ -173,3 +173,5 @@ export const MAX_HEALTH_OUTPUT_LENGTH = 300;
 export const TOKEN_REFRESH_MAX_MS = 600_000;
 export const TOKEN_RETRY_MIN_MS = 500;
 export const TOKEN_RETRY_MAX_MS = 30_000;
+/** How long a container may be paused before it is reported. The agent pauses some briefly. */
+export const PAUSE_GRACE_PERIOD_MS = 2_000;

@@ -1,6 +1,7 @@
 // The state that every view shows for a service, a task or a node. It is called a condition here
 // and in the API, where `State` and `Status` already have other meanings.
 
+import { isTaskReady } from "./instances.ts";
 import { TASK_STATES, type TaskRow } from "./rows.ts";
 import { NODE_SHUTDOWN_REASON } from "./task-failures.ts";
 
@@ -81,6 +82,11 @@ export function isTaskPaused({ status }: Pick<TaskRow, "status">): boolean {
     error === CONTAINER_PAUSED_REASON ||
     containers.some(({ message }) => message === CONTAINER_PAUSED_REASON)
   );
+}
+
+/** Reports whether a task is ready and not paused, so that it can answer requests. */
+export function isTaskServing(task: Pick<TaskRow, "status">): boolean {
+  return isTaskReady(task) && !isTaskPaused(task);
 }
 
 /** Returns a task's condition. `isUnreachable` is the result of `isTaskNodeUnreachable`. */

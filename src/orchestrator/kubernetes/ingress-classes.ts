@@ -1,4 +1,4 @@
-import { listResources } from "../../model/index.ts";
+import { getResource, listResources } from "../../model/index.ts";
 import type { Ingress, IngressClass } from "../../model/kubernetes/index.ts";
 import type { Labels } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -40,9 +40,25 @@ export function admitIngressClass(pass: ReconcileContext, ingress: Ingress): Lab
     return {};
   }
   if (found !== undefined) return labels;
-  const message = `This Ingress is not served, because no IngressClass is named ${name}. To serve the class on every node, an operator can create one with the controller ${INGRESS_CONTROLLER}`;
-  recordWarning(pass, ingress, "UnknownClass", message);
+  recordWarning(pass, ingress, "UnknownClass", formatUnknownClass(name));
   return undefined;
+}
+
+/** Returns why no controller serves an Ingress, if it names a class that does not exist. */
+export function explainUnknownClass(
+  view: WorkloadStateView,
+  { spec, metadata }: Ingress,
+): string | undefined {
+  const name = spec.ingressClassName || metadata.annotations?.[CLASS_ANNOTATION];
+  // A name that no IngressClass can have is an annotation for a controller that needs none.
+  if (!name || BUILT_IN_CLASSES.includes(name) || validateDnsSubdomain(name) !== undefined)
+    return undefined;
+  const found = getResource(view.resources, "IngressClass", undefined, name);
+  return found === undefined ? formatUnknownClass(name) : undefined;
+}
+
+function formatUnknownClass(name: string): string {
+  return `This Ingress is not served, because no IngressClass is named ${name}. To serve the class on every node, an operator can create one with the controller ${INGRESS_CONTROLLER}`;
 }
 
 /** Stores another controller's default class in a new Ingress, which it might otherwise ignore. */

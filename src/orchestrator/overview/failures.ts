@@ -114,11 +114,21 @@ function hasRecovered({ tasks, failures }: FailingSlot, now: number): boolean {
   const { state, startedAt = now, readyChangedAt = 0 } = task.status;
   if (state === "complete") return true;
   const failedAt = findLatestFailure(failures)?.at ?? now;
+  const requiredMs = getRecoveryTimeMs(failures);
+  // A recovery stays valid while the replica restarts for a drain or a reboot.
+  const hadRecovered = tasks
+    .filter(isTaskTerminal)
+    .some(({ status: { startedAt: from = 0, at } }) => from > failedAt && at - from >= requiredMs);
   const wasReady = isTaskReady(task) || readyChangedAt > failedAt + RECOVERED_AFTER_MS;
-  const hasRunLong = now - Math.max(startedAt, failedAt) >= RECOVERED_AFTER_MS;
-  return (
-    isRunning(task) && wasReady && hasRunLong && failures.length < CRASH_LOOP_FAILURE_THRESHOLD
-  );
+  const hasRunLong = now - Math.max(startedAt, failedAt) >= requiredMs;
+  return hadRecovered || (isRunning(task) && wasReady && hasRunLong);
+}
+
+/** Returns how long a slot must run to recover. It must clearly outlast repeated failures. */
+function getRecoveryTimeMs(failures: readonly TaskFailure[]): number {
+  if (failures.length < CRASH_LOOP_FAILURE_THRESHOLD) return RECOVERED_AFTER_MS;
+  const runsMs = failures.map(({ task, at }) => at - (task.status.startedAt ?? at));
+  return Math.max(CRASH_LOOP_RESET_AFTER_MS, 2 * Math.max(...runsMs));
 }
 
 /**
@@ -156,7 +166,8 @@ function isCrashLoop(
     return false;
   const latest = findLatestFailure(failures);
   if (latest !== undefined && isCreationFailure(latest.cause)) return false;
-  const failedTasks = new Set(failures.map((failure) => failure.task)).size;
+  const current = hasRecovered({ tasks: slot, failures }, now) ? [] : failures;
+  const failedTasks = new Set(current.map((failure) => failure.task)).size;
   return Math.max(failedTasks, task.restarts?.inRow ?? 0) >= CRASH_LOOP_FAILURE_THRESHOLD;
 }
 

@@ -1,6 +1,5 @@
 import { type ClusterProblem, getResource, iterateResources } from "../../model/index.ts";
 import {
-  type Deployment,
   explainInactivePolicy,
   isPolicyEnforced,
   isResourceKind,
@@ -9,6 +8,7 @@ import {
 } from "../../model/kubernetes/index.ts";
 import type { ServiceRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { explainUnknownClass } from "../kubernetes/ingress-classes.ts";
 import { getTaskRevision } from "../kubernetes/translate/task.ts";
 import { getTemplateRevision } from "../kubernetes/workloads.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
@@ -30,10 +30,17 @@ export function* listKubernetesProblems(
     yield;
   }
   const problems = yield* listInvalidWorkloads(view, services);
-  for (const { object } of iterateResources(view.resources, "Deployment")) {
-    const stalled = findStalledUpdate(object, services);
-    if (stalled !== undefined) problems.push(stalled);
+  for (const { object, updatedAt: At } of iterateResources(view.resources, "Ingress")) {
     yield;
+    const Message = explainUnknownClass(view, object);
+    if (Message === undefined) continue;
+    problems.push({
+      ...describeObject(object, undefined),
+      Code: "route-closed",
+      Severity: "warning",
+      Message,
+      At,
+    });
   }
   return [...problems, ...(yield* listUnenforcedPolicies(view))];
 }
@@ -116,15 +123,19 @@ function isApplied(
   );
 }
 
-function findStalledUpdate(
-  deployment: Deployment,
-  services: OwnedServices,
+/** Returns the problem of a service whose Deployment has exceeded its progress deadline. */
+export function findStalledUpdate(
+  view: WorkloadStateView,
+  service: ServiceRow,
 ): ClusterProblem | undefined {
+  const { Owner, Namespace } = service.spec;
+  if (Owner?.Kind !== "Deployment") return undefined;
+  const deployment = getResource(view.resources, "Deployment", Namespace, Owner.Name)?.object;
+  if (deployment === undefined || deployment.metadata.uid !== Owner.Uid) return undefined;
   const stalled = deployment.status?.conditions?.find(
     ({ reason }) => reason === "ProgressDeadlineExceeded",
   );
-  const service = services.get(deployment.metadata.uid);
-  if (stalled === undefined || service === undefined) return undefined;
+  if (stalled === undefined) return undefined;
   return {
     ...describeObject(deployment, service),
     Code: "update-stalled",

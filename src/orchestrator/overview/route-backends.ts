@@ -1,9 +1,11 @@
 import { type Explanation, explain } from "../../model/index.ts";
 import {
+  type EndpointPort,
   getTaskLabels,
   type Labels,
   listContainers,
   type RouteRule,
+  type ServiceEndpointSpec,
   type TaskSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -11,7 +13,7 @@ import { resolveBackend } from "../ingress-resolver.ts";
 import { isTaskTerminal } from "../plan/index.ts";
 import { SelectorIndex } from "../selector-index.ts";
 
-/** Finds HTTP rules whose backend cannot serve requests, however healthy the workloads are. */
+/** Finds rules and ports whose backend cannot serve requests, however healthy the workloads are. */
 export class RouteBackendChecker {
   readonly #view: WorkloadStateView;
   readonly #selectors = new SelectorIndex();
@@ -24,7 +26,12 @@ export class RouteBackendChecker {
   /** Indexes the pods of a view, yielding after each one. */
   static *create(view: WorkloadStateView): Generator<void, RouteBackendChecker> {
     const checker = new RouteBackendChecker(view);
-    if (view.routes.size === 0) return checker;
+    let isNeeded = view.routes.size > 0;
+    for (const [, { spec }] of view.endpoints.entries()) {
+      isNeeded ||= spec.Ports.some((port) => listPublishedPorts(port).length > 0);
+      yield;
+    }
+    if (!isNeeded) return checker;
     // Templates count too, because a workload that is scaled to zero is not a fault.
     for (const [id, { spec }] of view.services.entries())
       yield checker.#addPod(id, spec.TaskTemplate, spec.TaskTemplate.Labels ?? {});
@@ -42,17 +49,29 @@ export class RouteBackendChecker {
     if (backend === undefined) return explain("route-backend-missing", params);
     const endpoint = this.#view.endpoints.get(backend.id)?.spec;
     if (endpoint === undefined || endpoint.ApiServers !== undefined) return undefined;
-    const { Ports, Selector, Namespace } = endpoint;
+    const { Ports, Selector } = endpoint;
     if (Selector === undefined) return explain("route-backend-empty", params);
     const port = Ports.find(({ Port, Protocol }) => Port === backend.port && Protocol === "tcp");
     if (port === undefined) return explain("route-backend-missing", params);
+    return this.#hasPod(endpoint, port) ? undefined : explain("route-backend-empty", params);
+  }
+
+  /** Returns why a port of a NodePort or LoadBalancer Service leads nowhere, if it does. */
+  findPortFault(endpoint: ServiceEndpointSpec, port: EndpointPort): Explanation | undefined {
+    const published = listPublishedPorts(port);
+    if (published.length === 0 || this.#hasPod(endpoint, port)) return undefined;
+    const address = `*:${published.join()}/${port.Protocol}`;
+    return explain("route-backend-empty", { name: `${endpoint.Name}:${port.Port}`, address });
+  }
+
+  #hasPod({ Selector, Namespace }: ServiceEndpointSpec, port: EndpointPort): boolean {
+    if (Selector === undefined) return false;
     for (const id of this.#selectors.listObjects({ namespace: Namespace, labels: Selector })) {
       const pod = this.#pods.get(id);
       if (pod === undefined || !hasPort(pod.spec, port.TargetPort)) continue;
-      if (Object.entries(Selector).every(([key, value]) => pod.labels[key] === value))
-        return undefined;
+      if (Object.entries(Selector).every(([key, value]) => pod.labels[key] === value)) return true;
     }
-    return explain("route-backend-empty", params);
+    return false;
   }
 
   #addPod(id: string, spec: TaskSpec, labels: Labels): void {
@@ -66,4 +85,12 @@ export class RouteBackendChecker {
 function hasPort(spec: TaskSpec, target: number | string): boolean {
   if (typeof target === "number") return true;
   return listContainers(spec).some(({ Ports = [] }) => Ports.some(({ Name }) => Name === target));
+}
+
+/** Lists the ports that the nodes open for a port of an endpoint. */
+export function listPublishedPorts({
+  Published = [],
+  Restricted,
+}: EndpointPort): readonly number[] {
+  return Restricted === undefined ? Published : [...Published, Restricted.Port];
 }

@@ -15,7 +15,9 @@ import type { IndexedRoute } from "../kubernetes/rule-index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 import { RouteBackendChecker } from "./route-backends.ts";
 
-/** Returns the problems of HTTP routes. Yields after each route and service. */
+const ROUTE_PROBLEM = { Severity: "warning", Service: "", Node: "" } as const;
+
+/** Returns the problems of HTTP routes and published ports. Yields after each route and service. */
 export function* listRouteProblems(view: WorkloadStateView): Generator<void, ClusterProblem[]> {
   const hosts = new HostIndex();
   yield* hosts.update(undefined, view);
@@ -27,8 +29,7 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
     const add = (Code: ClusterProblem["Code"], reasons: readonly string[]): void => {
       const [Message] = reasons;
       if (Message === undefined) return;
-      const common = { Code, Severity: "warning", Service: "", Node: "" } as const;
-      problems.push({ ...common, Message, Count: reasons.length, ...subject });
+      problems.push({ ...ROUTE_PROBLEM, Code, Message, Count: reasons.length, ...subject });
     };
     add(
       "route-closed",
@@ -48,6 +49,30 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
     const route = toLabelRoute(service);
     if (route !== undefined) report(route, { Service: service.spec.Name });
     yield;
+  }
+  return [...problems, ...(yield* listEmptyServices(view, backends))];
+}
+
+/** Finds the NodePort and LoadBalancer Services that match no workload. */
+function* listEmptyServices(
+  view: WorkloadStateView,
+  backends: RouteBackendChecker,
+): Generator<void, ClusterProblem[]> {
+  const problems: ClusterProblem[] = [];
+  for (const [, { spec }] of view.endpoints.entries()) {
+    yield;
+    const faults = spec.Ports.flatMap((port) => backends.findPortFault(spec, port) ?? []);
+    const [fault] = faults;
+    if (fault === undefined) continue;
+    const [name] = spec.Name.split(".");
+    const Resource = `Service ${spec.Namespace}/${name}`;
+    problems.push({
+      ...ROUTE_PROBLEM,
+      Code: "route-broken",
+      Resource,
+      Message: fault.Text,
+      Count: faults.length,
+    });
   }
   return problems;
 }

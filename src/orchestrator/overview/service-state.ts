@@ -1,7 +1,7 @@
 import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
 import {
   isTaskNodeUnreachable,
-  isTaskReady,
+  isTaskServing,
   type ServiceRow,
   STACK_NAMESPACE_LABEL,
   type TaskRow,
@@ -56,7 +56,7 @@ export function getServiceState(
     slots: [...groupBySlot(tasks).values()],
     active,
     running,
-    ready: running.filter(isTaskReady).length,
+    ready: running.filter(isTaskServing).length,
     desired: countDesiredTasks(service, active),
     isCurrent: (task) =>
       job === undefined ? matcher.has(task) : task.jobIteration === job.iteration,
@@ -79,16 +79,27 @@ export function buildServiceProblem(
   { task, ...details }: Partial<ClusterProblem> & { readonly task?: TaskRow },
 ): ClusterProblem {
   const Namespace = service.spec.Namespace ?? service.spec.Labels[STACK_NAMESPACE_LABEL];
+  const needsTasks = desired > 0 || service.spec.Mode.Global !== undefined;
+  const affected = task ?? view.tasks.get(details.TaskID ?? "");
   return {
     Code: code,
-    Severity: ready === 0 && desired > 0 ? "critical" : "warning",
+    Severity: ready === 0 && needsTasks ? "critical" : "warning",
     Service: service.spec.Name,
     Node: getNodeName(task && view.nodes.get(task.nodeId)),
     Message: "",
     Count: 1,
     ...(Namespace && { Namespace }),
     ...(task && { TaskID: task.id }),
+    ...(affected && hasNeverStarted(affected, details.Container) && { NeverStarted: true }),
     ...(service.job === undefined && { Ready: ready, Desired: desired }),
     ...details,
   };
+}
+
+/** Reports whether the named container of a task, or else each of them, has yet to run. */
+function hasNeverStarted({ status }: TaskRow, container: string | undefined): boolean {
+  const { state, containers = [] } = status;
+  const named = containers.filter(({ name }) => container === undefined || name === container);
+  if (named.length === 0) return state === "rejected" || state === "pending";
+  return named.every((each) => each.state === "waiting" && each.lastExit === undefined);
 }

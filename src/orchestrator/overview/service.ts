@@ -26,9 +26,9 @@ import {
 } from "../plan/index.ts";
 import { listTaskFailureProblems } from "./failures.ts";
 import { listJobFailures } from "./jobs.ts";
+import { findStalledUpdate } from "./kubernetes.ts";
 import {
   BRIEF_WAIT_MS,
-  PAUSE_GRACE_PERIOD_MS,
   RECENT_ROLLBACK_WINDOW_MS,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./limits.ts";
@@ -87,6 +87,7 @@ function getNormalCondition(state: ServiceState, rollout: Rollout | undefined): 
 function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   const jobFailures = state.service.job && listJobFailures(state);
   if (state.service.spec.Suspended === true) return jobFailures ?? [];
+  if (state.service.spec.Mode.Replicated?.Replicas === 0) return [];
   const failures = jobFailures ?? listTaskFailureProblems(state);
   const blocked = findDependencyProblem(state) ?? findUnschedulable(state);
   const known = [blocked, findLostReplicas(state), ...failures].filter(
@@ -95,9 +96,12 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   const knownCause = known.find(({ Recovered }) => Recovered !== true);
   const symptom = knownCause
     ? undefined
-    : (findPaused(state) ?? findUnready(state) ?? findMissingReplicas(state));
+    : (findPaused(state) ??
+      findUnready(state) ??
+      findMissingReplicas(state) ??
+      findStuckStart(state));
   const cause = knownCause ?? symptom;
-  const update = findFailedUpdate(state);
+  const update = findFailedUpdate(state) ?? findStalledUpdate(state.view, state.service);
   const isEffect =
     update !== undefined && cause !== undefined && update.Code !== "update-rolled-back";
   return [
@@ -109,8 +113,7 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
 
 /** Finds a dependency that has failed or does not exist. To wait for any other is normal. */
 function findDependencyProblem(state: ServiceState): ClusterProblem | undefined {
-  const { view, service, slots, desired, now } = state;
-  if (desired === 0 && service.spec.Mode.Replicated !== undefined) return undefined;
+  const { view, service, slots, now } = state;
   const blocking = findBlockingDependency(view, service, slots);
   if (blocking === undefined || blocking.progress === "waiting") return undefined;
   if (blocking.progress === "missing" && now - service.updatedAt < BRIEF_WAIT_MS) return undefined;
@@ -164,10 +167,13 @@ function findAwaitedNode(
 
 /** Finds the replicas that are not replaced, because they may still run on an unreachable node. */
 function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
-  const { view, slots, ready, desired } = state;
-  if (ready >= desired) return undefined;
+  const { view, service, slots, ready, desired } = state;
+  // A global service does not need its unreachable nodes, unless it has no others.
+  const isGlobalOutage = service.spec.Mode.Global !== undefined && desired === 0;
+  if (ready >= desired && !isGlobalOutage) return undefined;
   const lost = slots.flatMap(([newest]) => {
-    if (newest === undefined || newest.slot === 0 || newest.desiredState === "remove") return [];
+    if (newest === undefined || newest.desiredState === "remove") return [];
+    if (newest.slot === 0 && !(isGlobalOutage && shouldTaskRun(newest))) return [];
     const isLost = isTaskNodeUnreachable(newest, view.nodes.get(newest.nodeId));
     const isScaledAway = !shouldTaskRun(newest) && newest.reason?.by === "scale";
     return isLost && !isTaskTerminal(newest) && !isScaledAway ? newest : [];
@@ -187,13 +193,10 @@ function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
 }
 
 function findPaused(state: ServiceState): ClusterProblem | undefined {
-  const paused = state.running.filter(
-    (task) => isTaskPaused(task) && state.now - task.status.at >= PAUSE_GRACE_PERIOD_MS,
-  );
+  const paused = state.running.filter(isTaskPaused);
   const [task] = paused;
   if (task === undefined) return undefined;
-  const ready = state.ready - paused.filter(isTaskReady).length;
-  return buildServiceProblem({ ...state, ready }, "task-unready", {
+  return buildServiceProblem(state, "task-unready", {
     task,
     Message: CONTAINER_PAUSED_REASON,
     Count: paused.length,
@@ -207,6 +210,11 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
     if (status.state !== "running") return status.cause === "unhealthy";
     if (status.ready !== false) return false;
     const { readyChangedAt, startedAt = status.at, containers = [] } = status;
+    // The containers of a job finish one after another.
+    const isFinishing =
+      containers.some((each) => each.state === "exited") &&
+      containers.every((each) => each.ready || each.state === "exited");
+    if (isFinishing && state.service.job !== undefined) return false;
     // After a reboot, a pod starts its containers again within the same task.
     const reboot = containers.find(({ lastExit }) => lastExit?.message === NODE_SHUTDOWN_REASON);
     if (reboot === undefined && readyChangedAt !== undefined) return true;
@@ -244,6 +252,8 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   // restart.
   if (overdue === undefined && stopped?.status.state === "complete") return undefined;
   const task = overdue ?? stopped;
+  const node = task && view.nodes.get(task.nodeId);
+  const CausedBy = node && findOutageId(node);
   return buildServiceProblem(state, "replicas-missing", {
     Count: desired - ready,
     Message:
@@ -251,7 +261,26 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
       stopped?.reason?.message ??
       "",
     ...(task && { task }),
+    ...(CausedBy !== undefined && { CausedBy }),
   });
+}
+
+/** Finds a task that does not start although no replica is missing, as in a job or a rollout. */
+function findStuckStart(state: ServiceState): ClusterProblem | undefined {
+  const task = state.active.find(
+    (each) =>
+      each.desiredState !== "ready" &&
+      isSlowToStart(each, state.now) &&
+      // An init container may work for any length of time.
+      !each.status.containers?.some((container) => container.state === "running"),
+  );
+  return (
+    task &&
+    buildServiceProblem(state, "replicas-missing", {
+      task,
+      Message: task.status.error || task.status.message,
+    })
+  );
 }
 
 /** Reports whether a task that has a node should have been running by now. */

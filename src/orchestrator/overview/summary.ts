@@ -7,7 +7,7 @@ import type {
   Rollout,
 } from "../../model/index.ts";
 import {
-  isTaskReady,
+  isTaskServing,
   type NodeRow,
   type ServiceCondition,
   type TaskRow,
@@ -82,7 +82,7 @@ function summarizeNode(row: NodeRow, tasks: readonly TaskRow[]): OverviewNode {
     groups.set(task.serviceName, {
       Service: task.serviceName,
       Count: (group?.Count ?? 0) + 1,
-      Ready: (group?.Ready ?? 0) + (Status !== "down" && isTaskReady(task) ? 1 : 0),
+      Ready: (group?.Ready ?? 0) + (Status !== "down" && isTaskServing(task) ? 1 : 0),
       ...sumResources([group, task.spec.Resources?.Reservations]),
     });
   }

@@ -17,7 +17,7 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import { IngressResolver } from "../ingress-resolver.ts";
 import { type IndexedRoute, RuleIndex } from "../kubernetes/rule-index.ts";
 import { listAcmeFindings, listSecretFindings } from "../overview/certificates.ts";
-import { RouteBackendChecker } from "../overview/route-backends.ts";
+import { listPublishedPorts, RouteBackendChecker } from "../overview/route-backends.ts";
 import { findClosure } from "../overview/routes.ts";
 import { describeOwner } from "./service-details.ts";
 
@@ -84,7 +84,7 @@ export function* summarizeRoutes(
     yield;
   }
   for (const [, endpoint] of view.endpoints.entries()) {
-    listEndpointPorts(endpoint).forEach(add);
+    listEndpointPorts(endpoint, backends).forEach(add);
     yield;
   }
   return routes;
@@ -206,10 +206,16 @@ function listServicePorts({ id, spec, endpoint }: ServiceRow): readonly RouteSum
   }));
 }
 
-function listEndpointPorts({ id, spec }: EndpointRow): readonly RouteSummary[] {
-  return spec.Ports.flatMap(({ Port, Protocol, Published = [], Restricted }) =>
-    [...Published, ...(Restricted ? [Restricted.Port] : [])].map((published) => ({
+function listEndpointPorts(
+  { id, spec }: EndpointRow,
+  backends: RouteBackendChecker,
+): readonly RouteSummary[] {
+  return spec.Ports.flatMap((port) => {
+    const { Port, Protocol, Restricted } = port;
+    const BackendFault = backends.findPortFault(spec, port);
+    return listPublishedPorts(port).map((published) => ({
       ...PORT_DEFAULTS,
+      ...(BackendFault && { BackendFault, Status: "critical" }),
       ID: `${id}/${Protocol}/${published}`,
       Name: String(published),
       Kind: "port",
@@ -217,6 +223,6 @@ function listEndpointPorts({ id, spec }: EndpointRow): readonly RouteSummary[] {
       Owner: describeOwner(spec),
       Backend: { Kind: "endpoint", Name: spec.Name, Port },
       Options: Restricted?.Port === published ? { Allow: Restricted.Allow } : {},
-    })),
-  );
+    }));
+  });
 }

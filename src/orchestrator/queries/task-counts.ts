@@ -2,7 +2,7 @@ import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree, type FrozenTree, type TreeView } from "../../lib/util/cow-tree.ts";
 import {
   isTaskNodeUnreachable,
-  isTaskReady,
+  isTaskServing,
   type NodeRow,
   type ServiceReplicaCount,
   type ServiceRow,
@@ -115,7 +115,7 @@ function countTask(
   let { running, completed, wanted } = tally.counts.get(key) ?? NO_TASKS;
   if (status.state === "complete") completed += by;
   else if (!isTaskNodeUnreachable(task, node)) {
-    if (isTaskReady(task)) running += by;
+    if (isTaskServing(task)) running += by;
     if (slot === 0 && shouldTaskRun(task)) {
       const nodeKey = `${key}/${nodeId}`;
       const before = tally.wanted.get(nodeKey) ?? 0;

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { describeProblem, getProblemId } from "../../../src/model/index.ts";
-import { NODE_SHUTDOWN_REASON, type TaskStatus } from "../../../src/model/workload/index.ts";
+import {
+  CONTAINER_PAUSED_REASON,
+  NODE_SHUTDOWN_REASON,
+  type ServiceDetails,
+  type TaskStatus,
+} from "../../../src/model/workload/index.ts";
 import { listTaskEvents } from "../../../src/server/state/objects/journal-events.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
@@ -122,6 +127,46 @@ describe("the condition of a service", () => {
       summarize(swarm).problems.map(({ Code }) => Code),
       ["out-of-memory"],
     );
+  });
+
+  it("recovers from a crash loop, and stays recovered when the node reboots", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    for (let round = 0; round < 3; round++) await endTask(swarm, "web", { exitCode: 1 });
+    await swarm.run(1_000);
+    assert.deepEqual(await readConditions(swarm), { web: "failing" });
+    swarm.clock.advanceTo(swarm.clock.wall() + 130_000);
+    assert.deepEqual(await readConditions(swarm), { web: "running" });
+    await endTask(swarm, "web", { exitCode: 143, error: NODE_SHUTDOWN_REASON });
+    assert.deepEqual(await readConditions(swarm), { web: "running" });
+  });
+
+  it("is failing because of a dead node if no task can replace the lost one", async () => {
+    await using swarm = createCluster();
+    swarm.addService("agent", { TaskTemplate: ON_N2, Mode: { Global: {} } });
+    swarm.addService("once", { TaskTemplate: { ...ON_N2, RestartPolicy: { Condition: "none" } } });
+    await swarm.run(600);
+    swarm.setMemberStatus("n2", "failed");
+    await swarm.run(2_000);
+    assert.deepEqual(listProblems(swarm, 60_000), [
+      "service/agent/replicas-missing <- node/n2/node-down",
+      "service/once/replicas-missing <- node/n2/node-down",
+      "node/n2/node-down",
+    ]);
+    assert.equal((await readConditions(swarm))["agent"], "failing");
+  });
+
+  it("is degraded in every view while a replica of the first version is paused", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { ...replicas(2), TaskTemplate: template() });
+    await swarm.run(600);
+    await endTask(swarm, "web", { state: "running", error: CONTAINER_PAUSED_REASON });
+    assert.deepEqual(await readConditions(swarm), { web: "degraded" });
+    const details = (await swarm.requestOk(
+      "GET /services/web/details",
+    )) as unknown as ServiceDetails;
+    assert.deepEqual([details.RunningTasks, details.Versions[0]?.Number], [1, 1]);
   });
 
   it("is waiting, without a problem, while its node reboots", async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type ClusterProblem, getProblemId } from "../../../src/model/index.ts";
+import { type ClusterProblem, describeProblem, getProblemId } from "../../../src/model/index.ts";
 import {
   CONTAINER_PAUSED_REASON,
   type ContainerStatus,
@@ -12,6 +12,7 @@ import {
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "../../../src/orchestrator/overview/limits.ts";
 import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
+import { isRoutable } from "../../../src/orchestrator/routing-backends.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
@@ -234,6 +235,8 @@ describe("the workload summary", () => {
       const { Message, TaskID = "" } = findProblem(swarm, code);
       assert.equal(Message, "task: non-zero exit (1)");
       assert.equal(swarm.view.tasks.get(TaskID)?.spec.ContainerSpec?.Image, "crash");
+      swarm.setService("web", replicas(0));
+      assert.deepEqual(listCodes(swarm), []);
     });
 
   it("reports a rollback that has paused because the previous version fails too", async () => {
@@ -266,6 +269,12 @@ describe("the workload summary", () => {
     await deploy("web:1");
     await deploy("web:2");
     assert.equal(findProblem(swarm, "update-stalled").Resource, "Deployment default/web");
+    assert.equal(summarize(swarm).conditions[0]?.Condition, "degraded");
+    const { problems } = summarize(swarm, TASK_STARTUP_GRACE_PERIOD_MS);
+    assert.deepEqual(
+      problems.map(({ CausedBy }) => CausedBy),
+      [undefined, "service/web/replicas-missing"],
+    );
     await deploy("web:3");
     assert.deepEqual(listCodes(swarm), []);
   });
@@ -349,16 +358,63 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), []);
   });
 
-  it("reports a paused container unless the pause is brief", async () => {
+  it("reports a paused container, and routes no traffic to it", async () => {
     await using swarm = createSwarm(1);
     swarm.addService("web", replicas(1));
     await swarm.run(2_000);
     const message = CONTAINER_PAUSED_REASON;
     for (const status of [{ error: message }, { error: "", ...container({ message }) }]) {
       await report(swarm, "web", status);
-      assert.deepEqual(listCodes(swarm), []);
-      assert.deepEqual(listCodes(swarm, 11_000), ["web task-unready critical"]);
+      assert.deepEqual(swarm.tasks("web").map(isRoutable), [false]);
+      assert.deepEqual(listCodes(swarm), ["web task-unready critical"]);
     }
+  });
+
+  it("reports a published Service until it matches a workload", async () => {
+    await using swarm = await KubeSwarm.start();
+    const selector = { app: "web" };
+    swarm.apply("Service", "inner", { spec: { selector, ports: [{ port: 80 }] } });
+    const ports = [{ port: 80, nodePort: 30_080 }];
+    swarm.apply("Service", "web", { spec: { type: "NodePort", selector, ports } });
+    await swarm.run(500);
+    assert.deepEqual(summarize(swarm).problems.map(getProblemId), [
+      "Service/default/web/route-broken",
+    ]);
+    swarm.apply("Deployment", "web", buildWorkload("app:1", { replicas: 0 }));
+    await swarm.run(500);
+    assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("does not link to the logs of a container that never started", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    swarm.addService("web");
+    await swarm.run(1_000);
+    await report(swarm, "web", container({ state: "waiting", reason: "invalid-config" }));
+    assert.equal(describeProblem(findProblem(swarm, "task-failed")).path, "services/web/instances");
+  });
+
+  it("reports an Ingress until its class exists", async () => {
+    await using swarm = await KubeSwarm.start();
+    const defaultBackend = { service: { name: "web", port: { number: 80 } } };
+    swarm.apply("Ingress", "site", { spec: { ingressClassName: "other", defaultBackend } });
+    assert.match(findProblem(swarm, "route-closed").Message, /no IngressClass is named other/);
+    swarm.apply("IngressClass", "other", { spec: { controller: "example.com/other" } });
+    assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("reports a job that does not start, but not one whose first container has finished", async () => {
+    await using swarm = createSwarm(1, { startMs: 60_000 });
+    swarm.addService("job", { Mode: { ReplicatedJob: { TotalCompletions: 1 } } });
+    await swarm.run(500);
+    assert.deepEqual(listCodes(swarm, TASK_STARTUP_GRACE_PERIOD_MS), [
+      "job replicas-missing warning",
+    ]);
+    const containers = [
+      container({ state: "exited", ready: false }),
+      container({ name: "upload" }),
+    ].flatMap((each) => each.containers ?? []);
+    await report(swarm, "job", { state: "running", ready: false, containers });
+    assert.deepEqual(listCodes(swarm, TASK_STARTUP_GRACE_PERIOD_MS), []);
   });
 
   it("reports nodes that are down or draining", async () => {

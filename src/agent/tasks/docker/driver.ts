@@ -38,7 +38,11 @@ import type {
   TaskExit,
   TaskRuntimeInfo,
 } from "../interfaces.ts";
-import { CONTAINER_STOP_TIMEOUT_MARGIN_MS, KILLED_EXIT_CODE } from "../limits.ts";
+import {
+  CONTAINER_STOP_TIMEOUT_MARGIN_MS,
+  KILLED_EXIT_CODE,
+  PAUSE_GRACE_PERIOD_MS,
+} from "../limits.ts";
 import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
@@ -239,7 +243,10 @@ export class DockerTaskDriver implements TaskDriver {
           ...(isUnhealthy && { isUnhealthy }),
         };
       }
-      onPauseState?.(state.paused);
+      if (!state.paused) onPauseState?.(false);
+      using _pauseTimer = state.paused
+        ? this.#options.clock.after(PAUSE_GRACE_PERIOD_MS, () => onPauseState?.(true))
+        : undefined;
       if (state.health === "unhealthy") {
         error = "dockerexec: unhealthy container";
         // The error of a Swarm task must match Docker's.

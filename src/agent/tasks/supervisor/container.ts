@@ -218,7 +218,10 @@ export class ContainerSupervisor {
     // A readiness probe decides for itself, and owns the message.
     if (getContainerView(this.spec).readiness !== undefined) return;
     if (isPaused === (this.#status.message === CONTAINER_PAUSED_REASON)) return;
-    this.#update({ message: isPaused ? CONTAINER_PAUSED_REASON : undefined });
+    this.#update({
+      ready: !isPaused && this.#status.started && this.role !== "init",
+      message: isPaused ? CONTAINER_PAUSED_REASON : undefined,
+    });
   }
 
   #monitor(signal: AbortSignal): Promise<string | undefined> {

@@ -3,7 +3,7 @@ import {
   CONDITION_STATUSES,
   getTaskCondition,
   isTaskNodeUnreachable,
-  isTaskReady,
+  isTaskServing,
   type NodeRow,
   type ServiceCondition,
   type ServiceRow,
@@ -25,7 +25,7 @@ import {
 export const listDeploymentRows: UiListHandler = async (call, context, add) => {
   const running = new Map<string, number>();
   const meta = await forEachTask(call, context, (task, node) => {
-    const isUp = isTaskReady(task) && !isTaskNodeUnreachable(task, node);
+    const isUp = isTaskServing(task) && !isTaskNodeUnreachable(task, node);
     if (isUp) running.set(task.serviceId, (running.get(task.serviceId) ?? 0) + 1);
   });
   const conditions = (await readConditions(call, context)).services;

@@ -8,6 +8,7 @@ import {
 import {
   DELIVERY_PROGRESS_PREFIX,
   isTaskEngineUnreachable,
+  isTaskServing,
   type NodeRow,
   type TaskDecisionSource,
   type TaskRow,
@@ -53,7 +54,7 @@ function describeStopping(task: TaskRow, row: NodeRow | undefined, node: string)
 
 function describeProgress({ status, desiredState, notBefore }: TaskRow, node: string): Explanation {
   if (status.state === "running")
-    return explain(status.ready === false ? "task-unready" : "task-running", { node });
+    return explain(isTaskServing({ status }) ? "task-running" : "task-unready", { node });
   if (status.state === "ready" && desiredState === "ready")
     return explain(notBefore === undefined ? "task-awaits-previous" : "task-awaits-delay", {
       node,

@@ -1,5 +1,12 @@
 import { type Explanation, explain, recognizeExplanation } from "../../../model/index.ts";
-import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
+import {
+  CONTAINER_PAUSED_REASON,
+  getServiceView,
+  isTaskPaused,
+  isTaskServing,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
 import { isTaskScheduled } from "../node-loads.ts";
@@ -20,7 +27,7 @@ export function listServiceBlockers(
   if (job?.failedAt !== undefined) return [explain("job-gave-up")];
   const slots = groupBySlot(tasks);
   const active = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
-  const unready = active.filter((task) => isRunning(task) && task.status.ready === false);
+  const unready = active.filter((task) => isRunning(task) && !isTaskServing(task));
   const troubled = [...unready, ...active.filter((task) => !isRunning(task))];
   const isShortOfReplicas = mode.kind === "replicated" && active.length < mode.replicas;
   const recognize = (text: string | undefined) =>
@@ -30,7 +37,8 @@ export function listServiceBlockers(
   return [
     recognize(findUnmetDependency(view, service, slots.values())),
     unready.length > 0 && explain("tasks-unready", { n: unready.length }),
-    recognize(unhealthy?.status.error) ?? troubled.flatMap(describeContainers)[0],
+    recognize(unready.some(isTaskPaused) ? CONTAINER_PAUSED_REASON : unhealthy?.status.error) ??
+      troubled.flatMap(describeContainers)[0],
     recognize(stuck?.status.error),
     identity === "ordered" && isShortOfReplicas && explain("ordered-start"),
   ].filter((each) => typeof each === "object");

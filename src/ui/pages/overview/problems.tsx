@@ -96,7 +96,7 @@ function Description({ problem }: { readonly problem: ClusterProblem }) {
 
 function LogsLink({ problem }: { readonly problem: ClusterProblem }) {
   const { Code, Service, TaskID, Container, PreviousRun } = problem;
-  if (TaskID === undefined || !CODES_WITH_LOGS.has(Code)) return null;
+  if (TaskID === undefined || problem.NeverStarted || !CODES_WITH_LOGS.has(Code)) return null;
   return <a href={buildLogsHref(Service, TaskID, Container, PreviousRun)}>{t("lastLogLines")}</a>;
 }
 

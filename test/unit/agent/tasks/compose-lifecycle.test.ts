@@ -83,7 +83,7 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
 
   it("reports a paused container until it is unpaused", async () => {
     await using engine = await MockEngine.start(directory);
-    await using _node = new TestNode(servers, { engine: engine.url, directory });
+    await using node = new TestNode(servers, { engine: engine.url, directory });
     const row = assign({ Image: "a" });
     await servers.reached(row.id, "running");
     const Attributes = engine.containers.get(buildTaskName(row))?.labels ?? {};
@@ -94,6 +94,7 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
         `the ${Action} is reported`,
         () => servers.tasks.get(row.id)?.status.error.includes("paused") === engine.isPaused,
       );
+      await until("the catalog follows", () => node.registered.has(row.id) !== engine.isPaused);
       assert.equal(servers.tasks.get(row.id)?.status.state, "running");
     }
   });

@@ -49,7 +49,9 @@ export const overviewRoutes: readonly Route[] = [
         return { ...problem, Headline, Details, Path };
       });
       const summary = { Total: overview.Totals.Problems, Partial: overview.Partial };
-      const states = Problems.map(({ ID, Severity }) => `${ID} ${Severity}`).sort();
+      const states = Problems.map(
+        ({ ID, Severity, Recovered }) => `${ID} ${Recovered ? "recovered" : Severity}`,
+      ).sort();
       const hash = createHash("sha256")
         .update(JSON.stringify([states, summary]))
         .digest("hex");

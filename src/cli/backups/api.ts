@@ -1,6 +1,29 @@
-import { type Answer, getMissingPermission, type Query } from "../../api/client/index.ts";
+import {
+  type Answer,
+  getMissingPermission,
+  type Query,
+  sleepUnlessAborted,
+} from "../../api/client/index.ts";
+import type { DockerCommandContext } from "../docker/command.ts";
 import { type EngineApiClient, EngineResponseError } from "../docker/engine-api.ts";
 import { FlagError } from "../flags.ts";
+
+const SLOW_NOTICE_DELAY_MS = 10_000;
+
+/** Returns the result of `work`. Prints a notice if it is slow, since restic retries a wrong key. */
+export async function withSlowNotice<T>(
+  terminal: DockerCommandContext["terminal"],
+  work: Promise<T>,
+): Promise<T> {
+  const done = new AbortController();
+  void sleepUnlessAborted(SLOW_NOTICE_DELAY_MS, done.signal).then(() => {
+    if (!done.signal.aborted)
+      terminal.error(
+        "Still working. If the repository's address or credentials are wrong, restic retries for a minute.",
+      );
+  });
+  return work.finally(() => done.abort());
+}
 
 /** Calls a route of the agent's HTTP API, and returns its JSON. */
 export async function callAgent<T>(

@@ -8,7 +8,7 @@ import type { DockerCommand } from "../docker/command.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { formatDockerTable } from "../docker/table.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
-import { callAgent, shortenBackupId, toResponseError } from "./api.ts";
+import { callAgent, shortenBackupId, toResponseError, withSlowNotice } from "./api.ts";
 
 export const backupInitCommand: DockerCommand = {
   usage: "backup init",
@@ -20,7 +20,7 @@ shared file system.`,
   minArgs: 0,
   maxArgs: 0,
   async run({ api, terminal }) {
-    await callAgent(api, "POST", "/v1/backup/init");
+    await withSlowNotice(terminal, callAgent(api, "POST", "/v1/backup/init"));
     terminal.print("Created the repository. Keep a copy of its password outside the cluster.");
     return 0;
   },
@@ -36,7 +36,10 @@ those of a lost cluster by the CLUSTER column.`,
   minArgs: 0,
   maxArgs: 1,
   async run({ args: [volume], api, flags, terminal }) {
-    const backups = await callAgent<StoredBackup[]>(api, "GET", "/v1/backups", { volume });
+    const backups = await withSlowNotice(
+      terminal,
+      callAgent<StoredBackup[]>(api, "GET", "/v1/backups", { volume }),
+    );
     const rows = backups.map(({ id, time, kind, name, node, clusterId, bytes }) => [
       shortenBackupId(id),
       formatGoJsonTime(Math.floor(time / 1000) * 1000),
@@ -62,7 +65,10 @@ A cluster's backup is a file for "kvorum snapshot restore". A volume's backup is
   minArgs: 2,
   maxArgs: 2,
   async run({ args: [id = "", path = ""], api, terminal }) {
-    const response = await api.client.open("GET", `/v1/backup/archive/${encodeURIComponent(id)}`);
+    const response = await withSlowNotice(
+      terminal,
+      api.client.open("GET", `/v1/backup/archive/${encodeURIComponent(id)}`),
+    );
     const { statusCode: status = 0, headers } = response;
     if (status !== 200)
       throw toResponseError({ status, headers, body: Buffer.concat(await response.toArray()) });

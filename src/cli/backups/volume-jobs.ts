@@ -9,7 +9,7 @@ import type {
 import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
 import { type EngineApiClient, EngineResponseError } from "../docker/engine-api.ts";
 import { FlagError } from "../flags.ts";
-import { callAgent, shortenBackupId } from "./api.ts";
+import { callAgent, shortenBackupId, withSlowNotice } from "./api.ts";
 
 const POLL_INTERVAL_MS = 300;
 /** Consecutive failed polls after which the command gives up. An election takes a few. */
@@ -173,7 +173,7 @@ async function runJobs(
   const batches = batchVolumes(volumes, ({ sharesStop }) =>
     kind === "backup" ? sharesStop === true : query["force"] === true,
   );
-  for (const batch of batches) await Promise.all(batch.map(runJob));
+  for (const batch of batches) await withSlowNotice(terminal, Promise.all(batch.map(runJob)));
   return exitCode;
 }
 

@@ -65,6 +65,8 @@ export interface AppliedObject extends ObjectReference {
   readonly id: string;
   /** `replace` removes and recreates a service whose mode changes. */
   readonly action: "create" | "update" | "replace" | "remove" | "unchanged";
+  /** True for a new volume whose data a node already has. */
+  readonly adoptsData?: boolean;
   readonly warnings: readonly string[];
   /**
    * For a dry run, the fields of an existing service that would change. Older leaders omit this

@@ -14,7 +14,7 @@ import type { VolumeBackupSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { MAX_BACKUP_DELAY_MS } from "./limits.ts";
 
-/** Describes the volumes that have backup labels. Yields after each volume. */
+/** Describes the volumes that have backup labels or a backup job. Yields after each volume. */
 export function* summarizeBackups(
   view: WorkloadStateView,
   now: number,
@@ -23,7 +23,8 @@ export function* summarizeBackups(
   const problems: ClusterProblem[] = [];
   for (const [, row] of view.volumes.entries()) {
     yield;
-    if (!hasBackupLabels(row) || row.removing === true) continue;
+    const isBackedUp = hasBackupLabels(row) || row.backup?.job?.kind === "backup";
+    if (!isBackedUp || row.removing === true) continue;
     // A local volume that has never had a node has no data.
     if (row.binding === undefined && isEngineManagedVolume(row)) continue;
     const volume = formatVolumeReference(row);
@@ -76,6 +77,8 @@ function explainMissedBackup(
     if (error instanceof BadRequestError) return error.message;
     throw error;
   }
+  if (row.backup?.job?.kind === "backup" && getActiveBackupJob(row, now) === undefined)
+    return `its last backup did not finish, because its node stopped responding. Run: kvorum volume backup ${formatVolumeReference(row)}`;
   if (dueAt === Number.POSITIVE_INFINITY) return undefined;
   const node = view.nodes.get(row.binding?.nodeId ?? "");
   if (node?.description !== undefined && node.description.HasBackupRepository !== true)

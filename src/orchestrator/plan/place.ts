@@ -27,7 +27,13 @@ import { getNodeRanking } from "./strategy.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 import { type DataLocation, listTaskVolumeNames, locateTaskData } from "./volume-placement.ts";
 import { attachVolumes } from "./volume-records.ts";
-import { hasPersistentVolumes, isStateful, resolveVolumeNode, usesVolumes } from "./volumes.ts";
+import {
+  hasPersistentVolumes,
+  isStateful,
+  listRemoteVolumeNames,
+  resolveVolumeNode,
+  usesVolumes,
+} from "./volumes.ts";
 
 const UNUSABLE_COPIES =
   "every suitable node has a stale, held or missing copy of its volumes; see kvorum volume ls";
@@ -109,13 +115,15 @@ function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
   const { service, planState, context } = draft;
   const { volumes, nodeLoads } = planState;
   const slot = draft.slot(getSlotKey(task));
+  const remote = checkRemovedRemoteUsers(draft, task);
+  if (remote !== undefined) return remote;
   const own = locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
   if (own.kind === "node") return checkRemovedUsers(draft, task, own.node) ?? own;
   return own.kind === "none" ? (locateSidecarData(draft, task) ?? own) : own;
 }
 
 /**
- * Blocks a Compose task while a removed service is still stopping on its data. Otherwise, renaming a
+ * Blocks a Docker task while a removed service is still stopping on its data. Otherwise, renaming a
  * database's service would run two servers on one volume.
  */
 function checkRemovedUsers(
@@ -123,7 +131,7 @@ function checkRemovedUsers(
   task: TaskRow,
   node: VolumeNodeRef,
 ): DataLocation | undefined {
-  if (!hasComposeStorage(service)) return undefined;
+  if (service.spec.Owner?.FrontEnd === "kubernetes") return undefined;
   const removed = planState.listRemovedTasks(node.nodeId);
   for (const name of listTaskVolumeNames(service, task)) {
     const row = planState.volumes.find(name) ?? planState.volumes.findPlace(name, node)?.row;
@@ -133,6 +141,20 @@ function checkRemovedUsers(
         volumes?.some(({ volumeId }) => volumeId === row?.id) ||
         getTaskView(spec).main.Mounts?.some(({ Source }) => Source === name),
     );
+    if (user === undefined) continue;
+    const error = `waiting for the removed service ${user.serviceName} to stop using ${name}`;
+    return { kind: "blocked", error, remedies: [] };
+  }
+  return undefined;
+}
+
+/** Like `checkRemovedUsers`, for volumes such as NFS, whose users can be on any node. */
+function checkRemovedRemoteUsers(
+  { planState }: ServiceDraft,
+  task: TaskRow,
+): DataLocation | undefined {
+  for (const name of listRemoteVolumeNames(task)) {
+    const user = planState.findRemovedRemoteUser(name);
     if (user === undefined) continue;
     const error = `waiting for the removed service ${user.serviceName} to stop using ${name}`;
     return { kind: "blocked", error, remedies: [] };

@@ -16,6 +16,7 @@ import { NodeLoadTracker } from "./node-loads.ts";
 import { IngressPortRegistry } from "./published-ports.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { VolumeRegistry } from "./volume-objects.ts";
+import { listRemoteVolumeNames } from "./volumes.ts";
 
 /**
  * Tracks cluster-wide usage of node resources, published ports and addresses. It reflects the
@@ -30,6 +31,8 @@ export class PlanState {
   view: WorkloadStateView | undefined;
   /** Unfinished tasks. */
   readonly #tasks = new Map<string, TaskRow>();
+  /** The unfinished, scheduled tasks that write to remote volumes. */
+  readonly #remoteWriters = new Map<string, TaskRow>();
   readonly #services = new Map<string, ServiceRow>();
   /** The services that join another one's network, by ID. */
   readonly #sidecars = new Map<string, ServiceRow>();
@@ -66,6 +69,9 @@ export class PlanState {
     if (before === after) return;
     if (after === undefined) this.#tasks.delete(id);
     else this.#tasks.set(id, after);
+    if (after?.nodeId && listRemoteVolumeNames(after).length > 0)
+      this.#remoteWriters.set(id, after);
+    else this.#remoteWriters.delete(id);
     this.nodeLoads.change(before, after);
     this.#recovering += countStarting(after, "node-down") - countStarting(before, "node-down");
     this.#rebalancing += countStarting(after, "rebalance") - countStarting(before, "rebalance");
@@ -82,6 +88,16 @@ export class PlanState {
     return [...(this.view?.tasksOfNode(nodeId) ?? [])].filter(
       ({ id, serviceId }) => this.#tasks.has(id) && !this.#services.has(serviceId),
     );
+  }
+
+  /** Finds a removed service's task that still writes to a remote volume from a ready node. */
+  findRemovedRemoteUser(name: string): TaskRow | undefined {
+    for (const task of this.#remoteWriters.values()) {
+      if (this.#services.has(task.serviceId)) continue;
+      const isReady = this.nodeLoads.host(task.nodeId)?.node.status.state === "ready";
+      if (isReady && listRemoteVolumeNames(task).includes(name)) return task;
+    }
+    return undefined;
   }
 
   /** Lists the services that join the network of the named service. */

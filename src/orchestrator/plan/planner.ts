@@ -185,8 +185,8 @@ export class Planner {
         (after === undefined || isTaskTerminal(after))
       ) {
         if (old.nodeId !== "" || old.networks.length > 0) woken.add(this.#awaitingCapacity);
-        if (old.volumes !== undefined && view.services.get(old.serviceId) === undefined)
-          woken.add(this.#waiting);
+        const hasStorage = old.volumes !== undefined || getTaskView(old.spec).storage.length > 0;
+        if (hasStorage && view.services.get(old.serviceId) === undefined) woken.add(this.#waiting);
         // Replan the service, because a user may have force-deleted a task that could not be
         // stopped.
         if (after === undefined && isTaskScheduled(old)) this.#queue.add(old.serviceId);

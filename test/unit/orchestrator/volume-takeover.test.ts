@@ -172,3 +172,36 @@ describe("a renamed Compose service", () => {
       assert.equal(swarm.hosts("postgres"), host);
     });
 });
+
+describe("a renamed Swarm service", () => {
+  const DriverConfig = { Name: "local", Options: { type: "nfs", device: ":/data" } };
+  const mounts = {
+    local: volume("data"),
+    NFS: { ...volume("data"), VolumeOptions: { DriverConfig } },
+  };
+  for (const [kind, mount] of Object.entries(mounts))
+    it(`waits until its old task has stopped using its ${kind} volume`, async () => {
+      await using swarm = await VolumeSwarm.create({ behaviour: { stopMs: 1_500 } });
+      await deploy(swarm, { mounts: [mount] });
+      await swarm.control("Service.Remove", { target: "db" });
+      await swarm.deploy("postgres", { mounts: [mount] });
+      await swarm.run(300);
+      assert.match(swarm.pending(), /waiting for the removed service db/);
+      await swarm.run(2_000);
+      assert.match(swarm.hosts("postgres"), /^h\d$/);
+    });
+});
+
+describe("a project's new volume", () => {
+  it("is reported as adopted only if a node has its data", async () => {
+    await using swarm = await VolumeSwarm.create();
+    swarm.seed("h2", "old");
+    await swarm.run(200);
+    const volumes = ["old", "new"].map((Name) => ({ Name, LocalName: Name, Labels: {} }));
+    const { objects } = await swarm.control("Workload.Apply", { apply: { volumes } });
+    assert.deepEqual(
+      objects.map(({ adoptsData }) => adoptsData),
+      [true, undefined],
+    );
+  });
+});

@@ -142,8 +142,9 @@ const PROGRESS_VERBS = {
 
 /** Prints a line for each change, and the leader's warnings. */
 export function printChanges(terminal: Terminal, { objects }: ApplyResult, isDryRun = false): void {
-  for (const { action, kind, name, warnings } of objects) {
-    if (action !== "unchanged")
+  for (const { action, kind, name, warnings, adoptsData } of objects) {
+    if (adoptsData) terminal.print(`${isDryRun ? "Would use" : "Using"} existing ${kind} ${name}`);
+    else if (action !== "unchanged")
       terminal.print(`${isDryRun ? `Would ${action}` : PROGRESS_VERBS[action]} ${kind} ${name}`);
     else if (kind === "service") terminal.print(`Service ${name} is up to date`);
     for (const warning of warnings) terminal.error(`Warning: ${kind} ${name}: ${warning}`);

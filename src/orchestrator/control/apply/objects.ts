@@ -32,7 +32,7 @@ import { isHostName } from "../services/model-checks.ts";
 import type { Transaction } from "../transaction.ts";
 
 export type ObjectApplyOutcome = Pick<AppliedObject, "id" | "action"> &
-  Partial<Pick<AppliedObject, "warnings" | "changes">>;
+  Partial<Pick<AppliedObject, "warnings" | "changes" | "adoptsData">>;
 
 const NAME = /^[a-zA-Z0-9][\w.-]{0,252}$/;
 const NETWORK_SETTINGS = ["Driver", "Options", "Internal", "Attachable", "EnableIPv6"] as const;
@@ -86,7 +86,12 @@ export function applyVolume(
 ): ObjectApplyOutcome {
   for (const name of [spec.Name, spec.LocalName ?? spec.Name])
     assertSpecCondition(NAME.test(name), `invalid volume name "${name}"`);
-  if (stored === undefined) return insert(tx, "volumes", spec);
+  if (stored === undefined) {
+    const adoptsData = [...tx.view.nodes.entries()].some(([, { inventory }]) =>
+      inventory?.volumes.some(({ localName, isEmpty }) => localName === spec.LocalName && !isEmpty),
+    );
+    return { ...insert(tx, "volumes", spec), ...(adoptsData && { adoptsData }) };
+  }
   if (stored.removing === true)
     throw createPreconditionError(
       `volume ${spec.Name} is being removed: try again when node ${stored.binding?.hostname} has deleted it, or has been removed`,

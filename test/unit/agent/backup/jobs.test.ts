@@ -381,8 +381,7 @@ describe("a volume's backup", () => {
     await fixture.stopAgent();
     await fixture.skip(BACKUP_LEASE_MS);
     assert.equal(fixture.swarm.hosts("db"), fixture.host);
-    await fixture.skip(7_200_000);
-    assert.match(fixture.problems, /is late/);
+    assert.match(fixture.problems, /did not finish.* kvorum volume backup data/);
   });
 
   it("is a problem while it stalls with the tasks stopped, and can be canceled", async () => {

@@ -74,6 +74,15 @@ export function withAnnotation<T extends KubeObject>(object: T, key: string, val
   return withMetadata(object, { annotations: { ...object.metadata.annotations, [key]: value } });
 }
 
+/** Removes an annotation, and the `annotations` field if it was the last one. */
+export function withoutAnnotation<T extends KubeObject>(object: T, key: string): T {
+  const { annotations: all = {}, ...metadata } = object.metadata;
+  const { [key]: value, ...annotations } = all;
+  if (value === undefined) return object;
+  const hasOthers = Object.keys(annotations).length > 0;
+  return { ...object, metadata: { ...metadata, ...(hasOthers && { annotations }) } };
+}
+
 /** Adds a finalizer, unless the object has it or is already terminating. */
 export function withFinalizer<T extends KubeObject>(object: T, name: string): T {
   const { finalizers = [] } = object.metadata;

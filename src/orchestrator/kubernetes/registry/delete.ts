@@ -55,7 +55,7 @@ export function commitDeletion(
     const row = getResource(view.resources, target.kind, target.namespace, target.name);
     if (row === undefined) throw createNotFoundError(target);
     checkPreconditions(request, row);
-    const denial = isOperator ? undefined : findDeletionDenial(row.object);
+    const denial = isOperator ? undefined : findDeletionDenial(view, row.object);
     if (denial !== undefined) throw createForbiddenError(target, denial);
     const seen = row.modifyIndex;
     const object = markTerminating(row.object, deletion, context.platform.clock.wall());

@@ -11,7 +11,7 @@ import {
   type PodSpec,
 } from "../../../model/kubernetes/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { withAnnotation } from "../objects.ts";
+import { withAnnotation, withoutAnnotation } from "../objects.ts";
 import {
   ENFORCED_ANNOTATION,
   findEnforcedPolicy,
@@ -62,12 +62,7 @@ function isSelfImposed(
 }
 
 function withMark(object: AnyKubeObject, key: string, isSet: boolean): AnyKubeObject {
-  if (isSet) return withAnnotation(object, key, "true");
-  const { annotations: all = {}, ...metadata } = object.metadata;
-  const { [key]: mark, ...annotations } = all;
-  if (mark === undefined) return object;
-  const hasOthers = Object.keys(annotations).length > 0;
-  return { ...object, metadata: { ...metadata, ...(hasOthers && { annotations }) } };
+  return isSet ? withAnnotation(object, key, "true") : withoutAnnotation(object, key);
 }
 
 /** Returns why the namespace refuses a Pod, or `undefined`. Other kinds are never refused. */

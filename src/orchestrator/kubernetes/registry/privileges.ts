@@ -1,6 +1,5 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { getOwnEntry } from "../../../lib/util/objects.ts";
-import { getResourceId, listResources, type ObjectWritePrivileges } from "../../../model/index.ts";
+import { getResourceId, type ObjectWritePrivileges } from "../../../model/index.ts";
 import {
   type AnyKubeObject,
   findHostAccessSetting,
@@ -10,21 +9,15 @@ import {
   NAME_SUFFIX_ANNOTATION,
   NAMESPACE_FINALIZED_ANNOTATION,
   NAMESPACE_HOSTS_ANNOTATION,
-  toLabelRequirements,
 } from "../../../model/kubernetes/index.ts";
-import {
-  getNestedField,
-  toArrayOrEmpty,
-  toObjectOrEmpty,
-} from "../../../model/kubernetes/schema/index.ts";
 import { findEscalation } from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
 import { hasOperatorPolicy, LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
 import { isPortOpen } from "./allocate.ts";
 import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
+import { findEscapedWebhook, findLabelRestriction, findPolicyLabel } from "./namespace-labels.ts";
 
-const NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name";
 const OPERATOR_RULE = 'a token with the ACL rule operator = "write"';
 const HOST_RULE = 'a token with the ACL rule host = "write"';
 
@@ -84,9 +77,23 @@ function findNewHostAccess(
 }
 
 /** Returns why a tenant may not delete an object in its namespace, or `undefined`. */
-export function findDeletionDenial(object: AnyKubeObject): string | undefined {
-  if (!hasOperatorPolicy(object)) return undefined;
-  return `deleting a namespace with an operator's ${LABEL_PREFIX}enforce label requires ${OPERATOR_RULE}, because it could be recreated without the label`;
+export function findDeletionDenial(
+  view: WorkloadStateView,
+  object: AnyKubeObject,
+): string | undefined {
+  const label = describeImposedLabel(view, object);
+  if (label === undefined) return undefined;
+  return `deleting a namespace with ${label} requires ${OPERATOR_RULE}, because it could be recreated without the label`;
+}
+
+/** Describes a label that restricts a namespace and that its tenants may not remove. */
+function describeImposedLabel(
+  view: WorkloadStateView,
+  object: AnyKubeObject | undefined,
+): string | undefined {
+  if (object?.kind !== "Namespace") return undefined;
+  if (hasOperatorPolicy(object)) return `an operator's ${LABEL_PREFIX}enforce label`;
+  return findLabelRestriction(view, object);
 }
 
 function findNamespaceDenial(
@@ -101,33 +108,16 @@ function findNamespaceDenial(
   if (relaxesPolicy(namespace, before))
     return `lowering or removing ${LABEL_PREFIX}enforce, or changing its version, requires ${OPERATOR_RULE}`;
   // The garbage collector would delete a namespace whose owner does not exist.
-  if (hasOperatorPolicy(before) && !deepEqual(ownerReferences, before?.metadata.ownerReferences))
-    return `changing the owners of a namespace with ${LABEL_PREFIX}enforce requires ${OPERATOR_RULE}`;
-  const label = findSelectedLabel(view, namespace, before);
+  const keepsOwners = deepEqual(ownerReferences, before?.metadata.ownerReferences);
+  const imposed = keepsOwners ? undefined : describeImposedLabel(view, before);
+  if (imposed !== undefined)
+    return `changing the owners of a namespace with ${imposed} requires ${OPERATOR_RULE}`;
+  const webhook = findEscapedWebhook(view, namespace, before);
+  if (webhook !== undefined)
+    return `these labels would exempt the namespace from the webhook "${webhook}", which requires ${OPERATOR_RULE}`;
+  const label = findPolicyLabel(view, namespace, before);
   if (label === undefined) return undefined;
   return `changing the label ${label} requires ${OPERATOR_RULE}, because a NetworkPolicy of another namespace selects by it`;
-}
-
-/** Returns a changed label of a namespace by which another namespace admits or blocks traffic. */
-function findSelectedLabel(
-  view: WorkloadStateView,
-  { metadata: { name, labels } }: AnyKubeObject,
-  before: AnyKubeObject | undefined,
-): string | undefined {
-  const previous = before?.metadata.labels ?? { [NAMESPACE_NAME_LABEL]: name };
-  const isChanged = (key: string) => getOwnEntry(labels, key) !== getOwnEntry(previous, key);
-  if (!Object.keys({ ...labels, ...previous }).some(isChanged)) return undefined;
-  const listField = (parent: unknown, path: string) => toArrayOrEmpty(getNestedField(parent, path));
-  return listResources(view.resources, "NetworkPolicy")
-    .filter(({ object }) => object.metadata.namespace !== name)
-    .flatMap(({ object }) => [
-      ...listField(object, "spec.ingress").flatMap((rule) => listField(rule, "from")),
-      ...listField(object, "spec.egress").flatMap((rule) => listField(rule, "to")),
-    ])
-    .flatMap((peer) =>
-      toLabelRequirements(toObjectOrEmpty(getNestedField(peer, "namespaceSelector"))),
-    )
-    .find(({ Key }) => isChanged(Key))?.Key;
 }
 
 /** Returns why a tenant may not open a port that the object adds, if there is such a port. */

@@ -38,6 +38,7 @@ import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
 import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
+import { withOptInMark } from "./namespace-labels.ts";
 import { findPodSecurityDenial, withPodSecurityMark } from "./pod-security.ts";
 import {
   bumpGenerationIfSpecChanged,
@@ -90,7 +91,8 @@ export function planWrite(
     findMissingPrivilege(view, allocated, before, privileges) ??
     findPodSecurityDenial(view, allocated, before);
   if (denial !== undefined) throw createForbiddenError(target, denial);
-  const marked = markPolicyEnforced(context, withNameSuffixMark(allocated, before, privileges));
+  const named = withNameSuffixMark(allocated, before, privileges);
+  const marked = markPolicyEnforced(context, withOptInMark(view, named, before, privileges));
   const object = bumpGenerationIfSpecChanged(
     withPodSecurityMark(context, marked, before, privileges),
     before,

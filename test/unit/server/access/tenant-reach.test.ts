@@ -9,6 +9,7 @@ import { KIND_NAMES, type Kind, RESOURCE_KINDS } from "../../../../src/model/kub
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { buildDeployment, buildPodSpec } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
+import { buildWebhook } from "../../../support/webhooks.ts";
 import { createServerConfig, WRITE } from "../cluster.ts";
 import { listTenantFields, OUTWARD_FIELDS, readLocalFields, TENANT_KINDS } from "./tenant-reach.ts";
 
@@ -122,6 +123,68 @@ describe("a namespace's token", { timeout: 120_000 }, () => {
     assert.equal(await write(ROOT, "NetworkPolicy", "other/a", policy), "");
     assert.match(await edit({ labels: { tier: "trusted" } }), /label tier requires/);
     assert.equal(await edit({ labels: { color: "red" } }), "");
+  });
+
+  const setLabels = (token: string, labels: object, metadata: object = {}) =>
+    write(token, "Namespace", "/shop", { metadata: { labels, ...metadata } });
+
+  async function configureWebhook(namespaceSelector: object): Promise<void> {
+    const service = { namespace: "other", name: "policy" };
+    const webhooks = [buildWebhook({ service }, ["leases"], { namespaceSelector })];
+    assert.equal(await write(ROOT, "ValidatingWebhookConfiguration", "/policy", { webhooks }), "");
+  }
+
+  /** Returns why the tenant cannot delete its namespace, or an empty string. */
+  async function tryDeletion(): Promise<string> {
+    const result = await node.backend.call("Kubernetes.Delete", {
+      target: { kind: "Namespace", namespace: "", name: "shop" },
+      deletion: {},
+      evict: false,
+      dryRun: true,
+      options: { ...WRITE, token: tenant },
+    });
+    return result.kind === "failed" ? result.failure.message : "";
+  }
+
+  it("cannot give a new or existing namespace a label that exempts it from a webhook", async () => {
+    await configureWebhook({ matchExpressions: [{ key: "exempt", operator: "DoesNotExist" }] });
+    const labels = { exempt: "yes" };
+    assert.match(await setLabels(tenant, labels), /would exempt/);
+    const token = await createToken("fresh", SHOP.replace("shop", "fresh"));
+    assert.match(
+      await write(token, "Namespace", "/fresh", { metadata: { labels } }),
+      /would exempt/,
+    );
+    assert.equal(await setLabels(ROOT, labels), "");
+    assert.equal(await setLabels(tenant, { ...labels, color: "blue" }), "");
+    assert.equal(await tryDeletion(), "");
+  });
+
+  it("can undo its own opt-in to a webhook, but not an operator's", async () => {
+    const labels = { checked: "yes" };
+    await configureWebhook({ matchLabels: labels });
+    assert.equal(await setLabels(tenant, labels), "");
+    assert.equal(await tryDeletion(), "");
+    assert.equal(await setLabels(tenant, {}), "");
+
+    assert.equal(await setLabels(ROOT, labels), "");
+    const annotations = { "kvorum.io/self-imposed-labels": "checked" };
+    assert.equal(await setLabels(tenant, labels, { annotations }), "");
+    assert.match(await setLabels(tenant, {}), /would exempt/);
+    assert.match(await tryDeletion(), /webhook "hook.example.com" selects/);
+    const ownerReferences = [{ apiVersion: "v1", kind: "Namespace", name: "gone", uid: "gone" }];
+    assert.match(await setLabels(tenant, labels, { ownerReferences }), /changing the owners/);
+  });
+
+  it("cannot delete its namespace to lose a label that another namespace's policy excludes", async () => {
+    assert.equal(await setLabels(ROOT, { untrusted: "yes" }), "");
+    const matchExpressions = [{ key: "untrusted", operator: "DoesNotExist" }];
+    const spec = {
+      podSelector: {},
+      ingress: [{ from: [{ namespaceSelector: { matchExpressions } }] }],
+    };
+    assert.equal(await write(ROOT, "NetworkPolicy", "other/b", { spec }), "");
+    assert.match(await tryDeletion(), /NetworkPolicy excludes/);
   });
 
   it("gets a catalog name without a suffix only if it may register that name", async () => {

@@ -38,6 +38,23 @@ function getScope({ group, resource, namespace, name }: ResourceAttributes): str
   return isClusterScoped ? "" : namespace;
 }
 
+/**
+ * Limits an RBAC rule to the verbs that ACL rules allow in a namespace, or returns `undefined` if
+ * none remain. Rules for reviews and for URLs do not depend on the namespace, and are kept.
+ */
+export function limitRule(
+  authorizer: Authorizer,
+  rule: PolicyRule,
+  namespace: string,
+): PolicyRule | undefined {
+  const { resources = [], verbs = [] } = rule;
+  if (resources.every((resource) => resource.startsWith("selfsubject"))) return rule;
+  const allowed = describeAclAsRules(authorizer, namespace)[0]?.verbs ?? [];
+  if (allowed.includes("*")) return rule;
+  const remaining = allowed.filter((verb) => verbs.includes(verb) || verbs.includes("*"));
+  return remaining.length === 0 ? undefined : { ...rule, verbs: remaining };
+}
+
 /** Summarizes a token's access to a namespace as RBAC rules, which cannot exclude Secrets. */
 export function describeAclAsRules(authorizer: Authorizer, namespace: string): PolicyRule[] {
   const allows = (access: "read" | "write"): boolean =>

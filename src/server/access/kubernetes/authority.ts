@@ -22,7 +22,7 @@ import type { StateStore } from "../../state/index.ts";
 import { encodeDelegation } from "../delegation.ts";
 import { canRunHostAccessPods } from "../resources.ts";
 import type { ServerAclSettings, TokenResolver } from "../tokens.ts";
-import { describeAclAsRules, isAllowedByAcl } from "./acl-attributes.ts";
+import { describeAclAsRules, isAllowedByAcl, limitRule } from "./acl-attributes.ts";
 import { type AclHolder, TenantIndex } from "./tenants.ts";
 
 /** A caller of the Kubernetes API. RBAC applies to it unless it has `acl`. */
@@ -109,10 +109,13 @@ export class KubernetesAuthority {
     return { isAllowed: true, reason: `RBAC: allowed by ${kind} "${metadata.name}" of ${role}` };
   }
 
-  /** Returns the rules of a caller in a namespace, without the limits that tenants impose. */
+  /** Returns the rules of a caller in a namespace, within the limits that tenants impose. */
   listRules({ user, acl }: KubernetesCaller, namespace: string): readonly PolicyRule[] {
     if (acl !== undefined) return describeAclAsRules(acl, namespace);
-    return this.#listBoundRules(user, namespace).flatMap(({ rules }) => rules);
+    let rules = this.#listBoundRules(user, namespace).flatMap((bound) => bound.rules);
+    for (const { authorizer } of this.listTenants(user))
+      rules = rules.flatMap((rule) => limitRule(authorizer, rule, namespace) ?? []);
+    return rules;
   }
 
   /** Returns the tenants that could act as a service account, and therefore limit it. */

@@ -434,6 +434,13 @@ describe("service accounts when ACLs deny by default", { timeout: 120_000 }, () 
     );
     assert.match(warnings, /subjects\[0\] gets no more access than an ACL token/);
     const request = (namespace: string) => `POST ${core(namespace)}/serviceaccounts/app/token`;
+    for (const namespace of ["shop", "store"]) {
+      const path = "/apis/authorization.k8s.io/v1/selfsubjectrulesreviews";
+      const headers = { "impersonate-user": "system:serviceaccount:shop:app" };
+      const rules = await cluster.api.send("POST", path, { spec: { namespace } }, headers);
+      const listsPods = JSON.stringify(rules.at("status.resourceRules")).includes('"pods"');
+      assert.equal(listsPods, namespace === "shop");
+    }
     const requests = [request("shop"), request("store"), `POST ${TOKEN_REVIEWS}`];
     assert.deepEqual(await cluster.probe(tenant, ...requests), [201, 403, 403]);
     for (const namespace of ["shop", "store"]) {

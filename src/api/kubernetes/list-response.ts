@@ -1,6 +1,6 @@
 import { encodeJsonList, sendJsonStream } from "../../lib/platform/index.ts";
 import { CancelledError } from "../../lib/util/errors.ts";
-import type { PageStream } from "../../lib/util/page-stream.ts";
+import { type PageStream, prependPages } from "../../lib/util/page-stream.ts";
 import type { VersionedObject } from "./client.ts";
 import type { ApiRequest } from "./request.ts";
 
@@ -27,10 +27,15 @@ export async function sendList(
     close: () => `],"metadata":${JSON.stringify({ ...metadata, ...getContinuation() })}}`,
     writeRow: (object) => JSON.stringify(toItem(object)) ?? "",
   });
+  // An early failure, such as that of a conversion webhook, can still be sent as a Status.
+  const first = await json.next().catch((error: unknown) => {
+    json[Symbol.dispose]();
+    throw error;
+  });
   http.respond = false;
   http.res.writeHead(200, { "Content-Type": "application/json; charset=utf-8" });
   try {
-    await sendJsonStream(clock, json, http.res);
+    await sendJsonStream(clock, prependPages(first ? [first] : [], json), http.res);
   } catch (error) {
     if (!(error instanceof CancelledError)) throw error;
   }

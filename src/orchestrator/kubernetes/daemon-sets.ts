@@ -3,7 +3,7 @@ import { matchesNodeSelectors } from "../../model/workload/index.ts";
 import { omitZeroCounters } from "./objects.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { REVISION_LABEL, recordRevision } from "./revisions.ts";
+import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import type { Steps } from "./steps.ts";
 import { TOPICS } from "./topics.ts";
 import { translatePlacement } from "./translate/placement.ts";
@@ -33,7 +33,10 @@ export function* reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): Ste
     },
     adjust: (task) => ({ ...task, Placement: { ...task.Placement, AllowPaused: true } }),
   });
-  const live = yield* syncPods(pass, tasks, () => ({ controller: set, template }));
+  const live = yield* syncPods(pass, tasks, (task) => ({
+    controller: set,
+    template: findTaskTemplate(pass, set, task),
+  }));
   yield* recordRevision(pass, set, live);
   // During a surge update, a node has both an old and a new pod. Count only the new pod, so that
   // the old pod does not make the rollout look complete.

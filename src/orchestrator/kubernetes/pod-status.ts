@@ -23,6 +23,7 @@ import {
 import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
 import { CLAIM_BINDING_GRACE_MS } from "./limits.ts";
 import { setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
+import { getTaskImage } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
 const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
@@ -175,11 +176,12 @@ function inferExit(
 }
 
 function buildContainerStatus(
-  { name, image }: Container,
+  container: Container,
   task: TaskRow,
   waitReason: string,
   inferredExit: ContainerState | undefined,
 ): ContainerStatus {
+  const { name } = container;
   const status = task.status.containers?.find((each) => each.name === name);
   const previous = status?.state === "exited" ? undefined : status?.lastExit;
   const containerID = status?.containerId ? `docker://${status.containerId}` : undefined;
@@ -187,7 +189,7 @@ function buildContainerStatus(
   const { terminated } = state;
   return {
     name,
-    image,
+    image: getTaskImage(task, container),
     imageID: status?.imageId ? `docker://${status.imageId}` : "",
     ...(containerID && { containerID }),
     // An init container that has succeeded stays ready.

@@ -1,7 +1,7 @@
 import { deriveUid } from "../../lib/platform/index.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
-import { type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
-import { getInstanceName, type TaskRow } from "../../model/workload/index.ts";
+import { type Container, type Pod, TASK_ID_ANNOTATION } from "../../model/kubernetes/index.ts";
+import { getInstanceName, listContainers, type TaskRow } from "../../model/workload/index.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
 /** Returns the task that runs a pod. */
@@ -20,6 +20,11 @@ export function isPodOfTask({ metadata }: Pod, task: TaskRow): boolean {
     task.spec.Namespace === metadata.namespace &&
     getInstanceName(task) === metadata.name
   );
+}
+
+/** Returns the image that a task runs in a container, which can differ from the Pod's spec. */
+export function getTaskImage({ spec }: TaskRow, { name, image }: Container): string {
+  return listContainers(spec).find(({ Name }) => Name === name)?.Image ?? image;
 }
 
 const derivedCache = new WeakMap<object, boolean>();

@@ -1,12 +1,15 @@
-import type {
-  Condition,
-  PodTemplateSpec,
-  ReplicaSet,
-  ReplicaStatus,
-  ReplicationController,
+import {
+  type Condition,
+  type Container,
+  listContainers,
+  type PodTemplateSpec,
+  type ReplicaSet,
+  type ReplicaStatus,
+  type ReplicationController,
 } from "../../model/kubernetes/index.ts";
 import { getTaskLabels, type TaskRow } from "../../model/workload/index.ts";
 import { omitZeroCounters, setConditionTransitionTimes } from "./objects.ts";
+import { getTaskImage } from "./pod-tasks.ts";
 import { countPods, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
@@ -34,8 +37,22 @@ export function* reconcileReplicaSet(
       UpdateConfig: buildUpdateConfig(set.spec, { Manual: true }),
     },
   });
-  const live = yield* syncPods(pass, tasks, () => ({ controller: set, template }));
+  const live = yield* syncPods(pass, tasks, (task) => ({
+    controller: set,
+    template: withTaskImages(template, task),
+  }));
   pass.put({ ...set, status: buildReplicaStatus(pass, set, live, listReplicaFailures(pass)) });
+}
+
+/** Shows a task's own images, because it runs an unrecorded template while a new one is refused. */
+function withTaskImages(template: PodTemplateSpec, task: TaskRow): PodTemplateSpec {
+  const { spec } = template;
+  if (listContainers(spec).every((each) => each.image === getTaskImage(task, each)))
+    return template;
+  const restore = (each: Container): Container => ({ ...each, image: getTaskImage(task, each) });
+  const containers = spec.containers.map(restore);
+  const initContainers = spec.initContainers?.map(restore);
+  return { ...template, spec: { ...spec, containers, ...(initContainers && { initContainers }) } };
 }
 
 /** Returns the `ReplicaFailure` condition if `syncService` found the pods refused in this pass. */

@@ -57,12 +57,12 @@ export function* recordRevision(
 }
 
 /**
- * Returns the pod template that a task runs. During a partitioned update, this can be the template
- * of an older revision.
+ * Returns the pod template that a task runs. During a partitioned or refused update, this can be
+ * the template of an older revision.
  */
 export function findTaskTemplate(
   pass: ReconcileContext,
-  set: StatefulSet,
+  set: StatefulSet | DaemonSet,
   task: TaskRow,
 ): PodTemplateSpec {
   const hash = getTaskRevision(task.spec);

@@ -105,7 +105,8 @@ function* buildServiceSpec(
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
   }
   const admitted = admitTemplate(pass, object, pod);
-  if (admitted === undefined) return undefined;
+  if (admitted === undefined)
+    return row && pass.creationFailure !== undefined ? scaleStoredSpec(row, workload) : undefined;
   const { mutated } = admitted;
   const translated = yield* translatePod(pass, { ...pod, template: mutated ?? pod.template });
   if (translated === undefined) return undefined;
@@ -115,6 +116,15 @@ function* buildServiceSpec(
     ...(mutated && { AdmittedTemplate: JSON.stringify(mutated) }),
   };
   return { ...header, ...translated, TaskTemplate };
+}
+
+/**
+ * Applies a workload's replica count to the revision that runs while its new one is refused. A
+ * stopped workload stays stopped, because its data may already be migrated for the new revision.
+ */
+function scaleStoredSpec({ spec }: ServiceRow, { service }: Workload): ServiceSpec {
+  const isRunning = (spec.Mode?.Replicated?.Replicas ?? 0) > 0;
+  return isRunning ? { ...spec, Mode: service.Mode } : spec;
 }
 
 /**

@@ -12,10 +12,13 @@ import {
   findPodSpec,
   isCustomKind,
   type Kind,
+  listContainers,
+  type Pod,
   withApiAccess,
 } from "../../../model/kubernetes/index.ts";
 import { createForbiddenError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import { isControllerCreatedPod } from "../pod-tasks.ts";
 import { hasApiAccess } from "../translate/api-access.ts";
 import { Admission, type ReviewCodec } from "../webhooks/admission.ts";
 import { listMatchingWebhooks } from "../webhooks/matching.ts";
@@ -96,8 +99,19 @@ export async function writeObject(
     return writeBuiltInObject(context, admitted, privileges);
   });
   if (result.kind === "stored" && !status && !scale)
-    warnings.push(...listPodSecurityWarnings(view, result.object, row?.object));
+    warnings.push(
+      ...listPodSecurityWarnings(view, result.object, row?.object),
+      ...listImageWarnings(result.object, row?.object),
+    );
   return warnings.length === 0 ? result : { ...result, warnings };
+}
+
+/** Warns about a new image for a workload's pod, whose containers follow only the template. */
+function listImageWarnings(object: AnyKubeObject, before: AnyKubeObject | undefined): string[] {
+  if (object.kind !== "Pod" || before?.kind !== "Pod" || !isControllerCreatedPod(before)) return [];
+  const listImages = ({ spec }: Pod) => listContainers(spec).map(({ image }) => image);
+  if (deepEqual(listImages(object), listImages(before))) return [];
+  return ["The pod keeps running its previous image. Change the image of its workload instead"];
 }
 
 /** Adds the token's mount to a new pod, because injectors copy it to their own containers. */

@@ -170,10 +170,11 @@ describe("custom resources", () => {
     );
     assert.equal(getNestedField((await listItems(getPath("rods", "v2")))[0], "mm"), 30);
     isBroken = true;
-    assert.match(
-      String((await api.send("GET", `${getPath("rods", "v2")}/a`)).at("message")),
-      /conversion webhook .* broken/,
-    );
+    for (const suffix of ["/a", ""])
+      assert.match(
+        String((await api.send("GET", getPath("rods", "v2") + suffix)).at("message")),
+        /conversion webhook .* broken/,
+      );
     assert.equal((await api.send("GET", `${getPath("rods")}/a`)).at("cm"), 3);
   });
 });
@@ -417,6 +418,30 @@ describe("admission webhooks", () => {
     assert.deepEqual(await listItems(path), []);
     await api.send("DELETE", `${MUTATING}/test`);
     await until("the pod exists", async () => (await listItems(path)).length === 1);
+  });
+
+  it("leave the running revision scalable, with its own image, while they refuse a new one", async () => {
+    const set = `${APPS}/replicasets/refused`;
+    const pods = `${CORE}/pods?labelSelector=app=refused`;
+    const { metadata, spec } = toObjectOrEmpty(
+      buildDeployment("refused", buildPodSpec({ image: "old" })),
+    );
+    const waitForPods = (count: number) =>
+      until(`${count} pods exist`, async () => (await listItems(pods)).length === count);
+    await api.create(`${APPS}/replicasets`, { metadata, spec });
+    await waitForPods(1);
+    const deny = hooks.serve((at) => ({ allowed: at("operation") === "UPDATE" }));
+    await configure(VALIDATING, buildWebhook(deny, ["pods"]));
+    const edit = { spec: buildPodSpec({ image: "forbidden" }) };
+    await api.patch(set, { spec: { replicas: 2, template: edit } });
+    await waitForPods(2);
+    const items = await listItems(pods);
+    assert.doesNotMatch(JSON.stringify(items), /forbidden/);
+    const pod = `${CORE}/pods/${getNestedField(items[0], "metadata.name")}`;
+    const edited = await api.patch(pod, edit, "strategic-merge-patch+json");
+    assert.match(edited.warnings, /keeps running its previous image/);
+    await api.patch(set, { spec: { replicas: 0 } });
+    await waitForPods(0);
   });
 
   it("run before Pod Security admission checks a pod or a template", async () => {

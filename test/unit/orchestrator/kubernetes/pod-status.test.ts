@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { buildEndedStatus } from "../../../../src/agent/tasks/restored.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
-import { buildTemplate, KubeSwarm } from "./support.ts";
+import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
 describe("the pod of a task that ended after the restored backup", () => {
   const CASES = [
@@ -37,4 +37,29 @@ describe("the pod of a task that ended after the restored backup", () => {
       );
       assert.deepEqual([pod.phase, ...exits], expected);
     });
+});
+
+describe("the image of a workload's pod", () => {
+  it("stays the running one in the status when the Pod's spec is edited", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("StatefulSet", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    swarm.apply("Pod", "web-0", { spec: buildTemplate("web:2").spec });
+    await swarm.run(1000);
+    assert.equal(swarm.get("Pod", "web-0")?.status?.containerStatuses?.[0]?.image, "web:1");
+  });
+
+  it("is the running one in a DaemonSet's new pod while the template is refused", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("DaemonSet", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
+    const annotations = { "kvorum.io/pod-security-enforced": "true" };
+    swarm.apply("Namespace", "default", {}, { labels, annotations });
+    swarm.apply("DaemonSet", "web", buildWorkload("web:2"));
+    swarm.addNode("n3");
+    await swarm.run(1000);
+    const images = swarm.list("Pod").map(({ spec }) => spec.containers[0]?.image);
+    assert.deepEqual(images, ["web:1", "web:1", "web:1"]);
+  });
 });

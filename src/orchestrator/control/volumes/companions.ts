@@ -4,6 +4,7 @@ import {
   getActiveBackupJob,
   getServiceView,
   getVolumeDisplayName,
+  getVolumeLocalName,
   isSameMachine,
   isTransferActive,
   listPersistentVolumes,
@@ -27,7 +28,9 @@ interface Companions {
 export function findCompanions(view: WorkloadStateView, row: VolumeRow): Companions {
   const replicas = new Map<string, { service: ServiceRow; rows: readonly VolumeRow[] }[]>();
   const claimSlot = (getClaimOrdinal(row) ?? 0) + 1;
-  for (const service of listRows(view.services)) {
+  const visited = new Set<ServiceRow>();
+  const addReplicas = (service: ServiceRow): void => {
+    visited.add(service);
     const boundSlots = Object.keys(service.volumeBindings ?? {}).map(Number);
     for (const slot of new Set([claimSlot, ...boundSlots])) {
       const rows = listReplicaVolumes(view, service, slot);
@@ -37,15 +40,18 @@ export function findCompanions(view: WorkloadStateView, row: VolumeRow): Compani
         replicas.set(id, users);
       }
     }
-  }
+  };
   const found = new Map([[row.id, row]]);
   const services = new Set<ServiceRow>();
   // The iterator also visits the keys that the loop adds.
-  for (const id of found.keys())
+  for (const [id, current] of found) {
+    for (const service of listPossibleUsers(view, current))
+      if (!visited.has(service)) addReplicas(service);
     for (const { service, rows } of replicas.get(id) ?? []) {
       services.add(service);
       for (const other of rows) found.set(other.id, other);
     }
+  }
   found.delete(row.id);
   return { rows: [...found.values()], services: [...services] };
 }
@@ -101,6 +107,42 @@ export function listPlacementWarnings(tx: Transaction, volumeId: string): readon
 
 export function meetsConstraints({ spec }: ServiceRow, node: NodeRow): boolean {
   return compilePlacement(getServiceView(spec).task.placement)(node);
+}
+
+/** The services by the lowercase names that they mount. Each version of the table has its own. */
+const mountIndexes = new WeakMap<object, ReadonlyMap<string, readonly ServiceRow[]>>();
+const ANY_NAME = "*";
+const ANY_DIRECTORY = "/";
+
+/** Lists the services that mount a volume, and possibly others. */
+function listPossibleUsers(view: WorkloadStateView, row: VolumeRow): readonly ServiceRow[] {
+  const index = mountIndexes.get(view.services) ?? indexMounts(view);
+  mountIndexes.set(view.services, index);
+  const { Name, HostPath } = row.spec;
+  const localName = HostPath === undefined ? getVolumeLocalName(row) : ANY_DIRECTORY;
+  const keys = [localName, Name, Name.replace(/-\d+$/, ""), ANY_NAME];
+  // No spec names an anonymous volume. Its row or its name identifies its service.
+  const owners = [row.service, localName.split(".")[0]].flatMap(
+    (name = "") => view.services.get(view.idOf("services", name) ?? "") ?? [],
+  );
+  return [...owners, ...keys.flatMap((key) => index.get(key.toLowerCase()) ?? [])];
+}
+
+function indexMounts(view: WorkloadStateView): ReadonlyMap<string, readonly ServiceRow[]> {
+  const index = new Map<string, ServiceRow[]>();
+  const add = (name: string, service: ServiceRow): void => {
+    const key = name.includes("{{") ? ANY_NAME : name.toLowerCase();
+    const users = index.get(key) ?? [];
+    users.push(service);
+    index.set(key, users);
+  };
+  for (const [, service] of view.services.entries())
+    for (const storage of getServiceView(service.spec).task.storage) {
+      if (storage.kind === "persistent") add(storage.volumeName, service);
+      else if (storage.kind === "local") add(storage.name, service);
+      else if (storage.kind === "writable-bind") add(ANY_DIRECTORY, service);
+    }
+  return index;
 }
 
 function listReplicaVolumes(

@@ -147,6 +147,13 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "model/kubernetes/schema",
   ],
   "daemon/config": ["lib/platform", "model", "lib/hcl"],
+  "daemon/dns-proxy": [
+    "lib/platform",
+    "model",
+    "agent/network/proxy",
+    "agent/network/proxy-process",
+    "api/dns",
+  ],
   "daemon/embed": [
     "lib/platform",
     "lib/platform/dial",
@@ -159,6 +166,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "daemon/lifecycle",
   ],
   "daemon/lifecycle": [
+    "daemon/dns-proxy",
     "api/docker/swarm",
     "lib/docker-client",
     "lib/platform",

@@ -30,7 +30,7 @@ export interface DnsOptions {
 }
 
 /** A running DNS server. */
-export interface DnsServer extends AsyncDisposable {
+export interface DnsServer extends AsyncDisposable, Pick<DnsResponder, "respond"> {
   /** The bound `ip:port` addresses, with ephemeral ports resolved. */
   readonly addresses: readonly string[];
   /** Applies new settings. */
@@ -98,6 +98,7 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
   return {
     addresses,
     clearCache,
+    respond: (query, client) => responder.respond(query, client),
     configure: (fresh) => responder.configure(fresh),
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };

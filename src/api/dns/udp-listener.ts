@@ -35,6 +35,6 @@ export async function listenDnsUdp(
 
 export interface DnsListenerOptions {
   readonly network: Network;
-  readonly responder: DnsResponder;
+  readonly responder: Pick<DnsResponder, "respond">;
   readonly metrics: DnsMetrics;
 }

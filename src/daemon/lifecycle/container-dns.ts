@@ -1,25 +1,25 @@
-import { Resolver } from "node:dns/promises";
 import { isIP } from "node:net";
+import { resolve } from "node:path";
 import type { OverlayNetworkManager } from "../../agent/network/overlay/index.ts";
-import type { EndpointDnsResolver, ServiceNameResolver } from "../../agent/network/proxy/index.ts";
-import { type AuthoritativeZone, startDnsServer } from "../../api/dns/index.ts";
+import { type DnsOptions, type DnsServer, startDnsServer } from "../../api/dns/index.ts";
 import type { FileSystem, Logger, Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { createEndpointZone, DnsProxySupervisor } from "../dns-proxy/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
-import { CONTAINER_DNS_ANSWER_LIMIT, EXTERNAL_NAME_LOOKUP_TIMEOUT_MS } from "./limits.ts";
+import { CONTAINER_DNS_ANSWER_LIMIT } from "./limits.ts";
+import type { RunTasksOptions } from "./task-runner.ts";
 
 /**
  * Files that list the system's name servers. With systemd-resolved, the first has only the local
  * stub and the second has the upstream servers.
  */
 const RESOLVER_FILES = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
+const LISTEN_ADDRESS = "0.0.0.0:53";
 
-export interface ContainerDnsOptions {
+export interface ContainerDnsOptions extends Pick<RunTasksOptions, "traffic" | "environment"> {
   readonly agent: RunningServer | RunningClient;
   readonly overlay: OverlayNetworkManager;
-  readonly names: ServiceNameResolver;
-  readonly endpointNames: EndpointDnsResolver;
   readonly platform: Platform;
   readonly logger: Logger;
 }
@@ -31,7 +31,7 @@ export interface ContainerDnsOptions {
  */
 export async function startContainerDns(
   scope: Scope,
-  { agent, overlay, names, endpointNames, platform, logger }: ContainerDnsOptions,
+  { agent, overlay, traffic, environment, platform, logger }: ContainerDnsOptions,
 ): Promise<readonly string[] | undefined> {
   const { config, ownBackend: backend } = agent;
   const { domain, altDomain, translateWanAddrs } = config.dns;
@@ -43,28 +43,58 @@ export async function startContainerDns(
     reachable.length > 0
       ? []
       : servers.map((server) => (server.includes(":") ? `[${server}]:53` : `${server}:53`));
-  try {
-    scope.use(
-      await startDnsServer({
-        identity: {
-          domain,
-          altDomain,
-          translateWanAddrs,
-          datacenter: config.datacenter,
-          nodeName: config.nodeName,
-        },
-        settings: { ...config.dns, recursors, udpAnswerLimit: CONTAINER_DNS_ANSWER_LIMIT },
-        listenAddresses: ["0.0.0.0:53"],
-        listenOn: overlay.network,
-        clientNames: names,
-        clientZone: createEndpointZone(scope, endpointNames),
-        local: undefined,
-        cache: undefined,
-        backend,
-        platform,
-      }),
-    );
+  const { datacenter, nodeName, dataDir } = config;
+  const identity = { domain, altDomain, translateWanAddrs, datacenter, nodeName };
+  const settings = { ...config.dns, recursors, udpAnswerLimit: CONTAINER_DNS_ANSWER_LIMIT };
+  const options: DnsOptions = {
+    identity,
+    settings,
+    listenAddresses: [LISTEN_ADDRESS],
+    listenOn: overlay.network,
+    clientNames: traffic.names,
+    clientZone: createEndpointZone(scope, traffic.endpointNames),
+    local: undefined,
+    cache: undefined,
+    backend,
+    platform,
+  };
+  const supervisor =
+    environment.isStandalone !== true || dataDir === ""
+      ? undefined
+      : new DnsProxySupervisor({
+          clock: platform.clock,
+          logger,
+          traffic,
+          isNeeded: () => overlay.hasContainers && !traffic.isLeaving,
+          proxy: {
+            identity,
+            settings,
+            namespace: overlay.namespace,
+            address: LISTEN_ADDRESS,
+            socketPath: resolve(dataDir, "proxy", "dns.sock"),
+            gracePeriodMs: config.engine.proxyGracePeriodMs,
+          },
+        });
+  if (supervisor?.hasPredecessor === true) {
+    // The takeover needs the node's assignments, which are read only after this function returns.
+    scope.spawn("DNS for containers", async (signal) => {
+      await supervisor.waitForTakeover(signal);
+      await using server = signal.aborted ? undefined : await tryStartServer(options, logger);
+      if (server !== undefined) await supervisor.run(server, signal);
+    });
     return reachable;
+  }
+  const server = await tryStartServer(options, logger);
+  if (server === undefined) return undefined;
+  scope.use(server);
+  if (supervisor !== undefined)
+    scope.spawn("DNS for containers", (signal) => supervisor.run(server, signal));
+  return reachable;
+}
+
+async function tryStartServer(options: DnsOptions, logger: Logger): Promise<DnsServer | undefined> {
+  try {
+    return await startDnsServer(options);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     logger.warn(
@@ -73,16 +103,6 @@ export async function startContainerDns(
     );
     return undefined;
   }
-}
-
-function createEndpointZone(scope: Scope, names: EndpointDnsResolver): AuthoritativeZone {
-  const resolver = new Resolver({ timeout: EXTERNAL_NAME_LOOKUP_TIMEOUT_MS, tries: 1 });
-  scope.defer(() => resolver.cancel());
-  return {
-    find: (name) => names.find(name),
-    resolveExternal: (name, version) =>
-      (version === 4 ? resolver.resolve4(name) : resolver.resolve6(name)).catch(() => []),
-  };
 }
 
 async function readNameServers(files: FileSystem): Promise<readonly string[]> {

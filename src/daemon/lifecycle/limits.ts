@@ -86,11 +86,6 @@ export const KUBERNETES_LISTENER_RESYNC_MS = 15_000;
  */
 export const MAX_QUEUED_LISTENER_RESYNCS = 256;
 /**
- * Timeout for the DNS lookup of an endpoint's external name. It is shorter than the 5 s after which
- * DNS clients retry.
- */
-export const EXTERNAL_NAME_LOOKUP_TIMEOUT_MS = 2_000;
-/**
  * How long the request that activates workloads waits for all agents to become nodes. They normally
  * need less than a second.
  */

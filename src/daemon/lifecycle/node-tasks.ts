@@ -20,7 +20,9 @@ type NodeTasksOptions = Omit<RunTasksOptions, "nodeId" | "work" | "nameServers">
 export class NodeTaskManager implements AsyncDisposable {
   readonly #options: NodeTasksOptions;
   readonly #logger: Logger;
-  readonly #dnsScope = new Scope();
+  readonly #dnsScope = new Scope((name, error) =>
+    this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }),
+  );
   #nameServers: RunTasksOptions["nameServers"] | undefined;
   #scope = new Scope();
   #runner: Promise<TaskRunnerHandle | undefined> = Promise.resolve(undefined);
@@ -88,14 +90,9 @@ export class NodeTaskManager implements AsyncDisposable {
   }
 
   #startContainerDns(): RunTasksOptions["nameServers"] {
-    const { overlay, traffic } = this.#options;
+    const { overlay } = this.#options;
     if (overlay === undefined) return Promise.resolve(undefined);
-    this.#nameServers ??= startContainerDns(this.#dnsScope, {
-      ...this.#options,
-      overlay,
-      names: traffic.names,
-      endpointNames: traffic.endpointNames,
-    });
+    this.#nameServers ??= startContainerDns(this.#dnsScope, { ...this.#options, overlay });
     return this.#nameServers;
   }
 

@@ -267,7 +267,7 @@ async function followNetworks(
     address: config.advertiseAddr,
     networks: async (minIndex, signal) => {
       const response = await fetchNodeNetworks(backend, { nodeId, minIndex, signal });
-      traffic.names.networks = response.value.networks.map(({ network }) => network);
+      traffic.setLocalNetworks(response.value.networks.map(({ network }) => network));
       await fence?.setNetworks(response.value);
       return response;
     },

@@ -22,7 +22,8 @@ const [kind, host, port] = process.argv.slice(1);
 const fail = (error) => process.send({ error: error.message }, () => process.exit(1));
 const give = (socket) => () => process.send({}, socket, () => process.exit(0));
 if (kind === "udp") {
-  const socket = require("node:dgram").createSocket(host.includes(":") ? "udp6" : "udp4").once("error", fail);
+  const type = host.includes(":") ? "udp6" : "udp4";
+  const socket = require("node:dgram").createSocket({ type, reuseAddr: true }).once("error", fail);
   socket.bind({ address: host, port: Number(port), exclusive: true }, give(socket));
 } else {
   const server = require("node:net").createServer().once("error", fail);
@@ -31,7 +32,7 @@ if (kind === "udp") {
 
 /**
  * Listens in another Linux network namespace, which requires privileges. Outgoing connections still
- * use this process's namespace.
+ * use this process's namespace. Several processes can bind a UDP port, and the last one receives.
  */
 export class NamespaceNetwork extends RealNetwork {
   readonly #path: string;

@@ -171,8 +171,14 @@ it("keeps a Compose service and an Ingress on HTTPS, and their databases private
   const output = await request(second, "https://nowhere.example.com/", "-k", "-w", "%{certs}");
   assert.match(new X509Certificate(output).subject, /Kvorum default certificate/);
 
+  const web = await second.engine("ps", "-q", "--filter=name=web");
+  await until("the current agent has started its DNS proxy", () => {
+    const log = second.readAgentLog();
+    return log.lastIndexOf("Started the DNS proxy") > log.lastIndexOf("Started DNS server");
+  });
   for (const host of hosts) {
     await host.stopAgent();
+    assert.equal(await second.engine("exec", web, "wget", "-qO-", "http://db"), "ok");
     const stoppedAt = Date.now();
     await host.startAgent();
     // Only an agent that has adopted the proxy and reached the leader can pass on a renewal.
@@ -187,7 +193,6 @@ it("keeps a Compose service and an Ingress on HTTPS, and their databases private
   for (const host of hosts)
     assert.equal(host.readAgentLog().match(/Started the proxy|Replacing the proxy/g)?.length, 1);
 
-  const web = await second.engine("ps", "-q", "--filter=name=web");
   const shopDatabase = await until("the shop reaches its database", async () => {
     const command = ["sh", "-c", "wget -O - http://tasks.db 2>&1"];
     return /\(([\d.]+):80\)/.exec(await second.engine("exec", web, ...command))?.[1];

@@ -19,7 +19,8 @@ export class ControlSocket {
     if (Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES)
       throw new Error(`${path} is longer than ${MAX_SOCKET_PATH_BYTES} bytes; shorten data_dir`);
     const directory = dirname(path);
-    if (!existsSync(directory)) mkdirSync(directory, { mode: 0o700 });
+    // The DNS proxy may create the directory at the same time. A deleted parent stays deleted.
+    mkdirSync(directory, { mode: 0o700, recursive: existsSync(dirname(directory)) });
     chmodSync(directory, 0o700);
     const temporary = join(directory, `${process.pid}.new`);
     rmSync(temporary, { force: true });

@@ -7,17 +7,18 @@ import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { CALL_TIMEOUT_MS } from "./limits.ts";
 import type { ProxyCalls } from "./protocol.ts";
 
-type Method = keyof ProxyCalls;
-type Result<M extends Method> = ReturnType<ProxyCalls[M]>;
+type CallTable<C> = Record<keyof C, (argument: never) => unknown>;
 
-export type CallHandlers = {
-  readonly [M in Method]?: (...args: Parameters<ProxyCalls[M]>) => Result<M> | Promise<Result<M>>;
+export type CallHandlers<C extends CallTable<C> = ProxyCalls> = {
+  readonly [M in keyof C]?: (
+    ...args: Parameters<C[M]>
+  ) => ReturnType<C[M]> | Promise<ReturnType<C[M]>>;
 };
 
 /** A call if it has a `method`, and otherwise the reply to the call with the same `id`. */
 interface Message {
   readonly id: number;
-  readonly method?: Method;
+  readonly method?: string;
   readonly value?: unknown;
   readonly error?: string;
 }
@@ -28,18 +29,18 @@ interface Transport {
 }
 
 /** Carries calls in both directions between two processes of the same user. */
-export class ProcessLink {
+export class ProcessLink<C extends CallTable<C> = ProxyCalls> {
   /** Resolves when either side has closed the link or exited. */
   readonly closed: Promise<void>;
   readonly #clock: Clock;
   readonly #transport: Transport;
-  readonly #handlers: CallHandlers;
+  readonly #handlers: CallHandlers<C>;
   readonly #pending = new Map<number, (reply: Message | Error) => void>();
   #nextId = 0;
   #isOpen = true;
   #resolveClosed: () => void = () => undefined;
 
-  private constructor(clock: Clock, transport: Transport, handlers: CallHandlers) {
+  private constructor(clock: Clock, transport: Transport, handlers: CallHandlers<C>) {
     this.#clock = clock;
     this.#transport = transport;
     this.#handlers = handlers;
@@ -52,7 +53,7 @@ export class ProcessLink {
       send: (message: Message) => void socket.write(`${JSON.stringify(message)}\n`),
       close: () => void socket.destroy(),
     };
-    const link = new ProcessLink(clock, transport, handlers);
+    const link = new ProcessLink<ProxyCalls>(clock, transport, handlers);
     const close = (): void => link.close();
     socket.on("error", close).on("close", close);
     createInterface({ input: socket })
@@ -66,18 +67,18 @@ export class ProcessLink {
   }
 
   /** Uses the IPC channel of Node.js between a parent and its child. */
-  static overIpc(
+  static overIpc<C extends CallTable<C> = ProxyCalls>(
     clock: Clock,
     peer: ChildProcess | NodeJS.Process,
-    handlers: CallHandlers,
-  ): ProcessLink {
+    handlers: NoInfer<CallHandlers<C>>,
+  ): ProcessLink<C> {
     const transport = {
       // A failure to send means that the peer is gone, which the `disconnect` event reports.
       send: (message: Message, socket?: Server) =>
         void peer.send?.(message, socket, {}, () => undefined),
       close: () => void (peer.connected && peer.disconnect()),
     };
-    const link = new ProcessLink(clock, transport, handlers);
+    const link = new ProcessLink<C>(clock, transport, handlers);
     const events: NodeJS.EventEmitter = peer;
     events.on("error", () => link.close()).on("disconnect", () => link.close());
     events.on("message", (message: Message, socket: Server | undefined) =>
@@ -91,7 +92,10 @@ export class ProcessLink {
   }
 
   /** Rejects with code `timeout`, or with `unavailable` if the link closes or the call fails. */
-  call<M extends Method>(method: M, ...[value]: Parameters<ProxyCalls[M]>): Promise<Result<M>> {
+  call<M extends keyof C & string>(
+    method: M,
+    ...[value]: Parameters<C[M]>
+  ): Promise<ReturnType<C[M]>> {
     return new Promise((resolve, reject) => {
       if (!this.#isOpen) return reject(createClosedError());
       const id = this.#nextId++;
@@ -99,7 +103,7 @@ export class ProcessLink {
         timeout[Symbol.dispose]();
         this.#pending.delete(id);
         if (reply instanceof Error) reject(reply);
-        else if (reply.error === undefined) resolve(reply.value as Result<M>);
+        else if (reply.error === undefined) resolve(reply.value as ReturnType<C[M]>);
         else reject(new KvorumError("unavailable", reply.error));
       };
       // Split the timeout in two, so that a process that resumes from suspension can read a pending
@@ -127,9 +131,11 @@ export class ProcessLink {
     else void this.#answer(message.id, message.method, message.value);
   }
 
-  async #answer(id: number, method: Method, argument: unknown): Promise<void> {
+  async #answer(id: number, method: string, argument: unknown): Promise<void> {
     try {
-      const handler = this.#handlers[method] as ((argument: unknown) => unknown) | undefined;
+      const handler = this.#handlers[method as keyof C] as
+        | ((argument: unknown) => unknown)
+        | undefined;
       if (handler === undefined) throw new Error(`the call ${method} is not supported`);
       const value = await handler(argument);
       if (value instanceof Server) this.#transport.send({ id }, value);

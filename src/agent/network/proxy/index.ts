@@ -17,5 +17,6 @@ export { type ListenFunction, listenOnPort } from "./listen.ts";
 export { LocalProxy } from "./local-proxy.ts";
 export { createTrafficMetrics, type TrafficMetrics } from "./metrics.ts";
 export type { PortForwardingMode } from "./path-selector.ts";
-export type { ServiceNameResolver } from "./service-names.ts";
+export type { LocalNameState, NameState } from "./service-names.ts";
+export { RoutingTable } from "./table.ts";
 export { TrafficRouter, type TrafficRouterOptions } from "./traffic.ts";

@@ -25,6 +25,20 @@ interface LocalTask extends Pick<TaskRoutingInfo, "networks"> {
   readonly status?: { readonly state: TaskState };
 }
 
+/** The inputs of a node's name resolution other than the routing table. */
+export interface LocalNameState {
+  readonly clients: readonly LocalTask[];
+  readonly networks: readonly Pick<NetworkRow, "id" | "containers">[];
+  readonly hasVirtualIps: boolean;
+  readonly hasEndpointClients: boolean;
+}
+
+/** Everything that another process needs to resolve names as this one does. */
+export interface NameState {
+  readonly services: readonly ServiceRoutingInfo[];
+  readonly local: LocalNameState;
+}
+
 /**
  * Resolves service names, task names and aliases for containers. Results contain only addresses on
  * networks that the client shares with the target. A service name resolves to the service's virtual

@@ -13,7 +13,7 @@ import { runInBackground } from "../../../lib/util/background.ts";
 import { Backoff } from "../../../lib/util/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
+import type { NetworkRow, RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";
 import { ApiRelay } from "./api-relay.ts";
 import type { EndpointDnsResolver } from "./endpoint-dns.ts";
 import { IngressController } from "./ingress-controller.ts";
@@ -43,7 +43,7 @@ import { createTrafficMetrics } from "./metrics.ts";
 import { ForwardingPathSelector, type PortForwardingMode } from "./path-selector.ts";
 import { PublishedPortPlanner } from "./published-ports.ts";
 import { type RoutingSnapshot, RoutingTableStore } from "./routing-table-store.ts";
-import type { ServiceNameResolver } from "./service-names.ts";
+import type { LocalNameState, NameState, ServiceNameResolver } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
 import { type GuardedTask, TaskPortFirewall } from "./task-port-firewall.ts";
 
@@ -121,6 +121,11 @@ export class TrafficRouter implements AsyncDisposable {
   /** The proxy's last report on the published ports, or `undefined` until a table is applied. */
   #portResults: ProxyStatus["ports"] | undefined;
   #podGateways: ReadonlyMap<string, string> = new Map();
+  #clients: LocalNameState["clients"] = [];
+  #networks: LocalNameState["networks"] = [];
+  /** The inputs of name resolution that no server has sent yet. */
+  readonly #missingNameInputs = new Set(["table", "tasks", "networks"] as const);
+  #nameState: NameState | undefined;
   #isLeaving = false;
   #disposing: Promise<void> | undefined;
 
@@ -155,10 +160,45 @@ export class TrafficRouter implements AsyncDisposable {
 
   /** Sets the tasks that are assigned to this node. */
   setLocalTasks(tasks: readonly TaskRow[]): void {
-    this.names.clients = tasks;
+    this.#setClients(tasks);
+    this.#missingNameInputs.delete("tasks");
     this.endpointNames.hasClients = tasks.some(
       ({ spec }) => spec.Domain !== undefined || spec.Instance !== undefined,
     );
+  }
+
+  /** Sets the networks that this node is on. */
+  setLocalNetworks(networks: readonly NetworkRow[]): void {
+    this.names.networks = networks;
+    this.#networks = networks;
+    this.#nameState = undefined;
+    this.#missingNameInputs.delete("networks");
+  }
+
+  /** Whether the servers have sent everything that name resolution needs. */
+  get hasCurrentNames(): boolean {
+    return this.#missingNameInputs.size === 0;
+  }
+
+  /** The inputs of name resolution. The object keeps its identity until one of them is set. */
+  get nameState(): NameState {
+    const hasVirtualIps = this.#options.virtualAddresses?.work === true;
+    if (this.#nameState?.local.hasVirtualIps === hasVirtualIps) return this.#nameState;
+    const clients = this.#clients.map(({ networks, serviceId = "", status }) => ({
+      networks,
+      serviceId,
+      ...(status && { status: { state: status.state } }),
+    }));
+    const hasEndpointClients = this.endpointNames.hasClients;
+    const local = { clients, networks: this.#networks, hasVirtualIps, hasEndpointClients };
+    this.#nameState = { services: this.#table.services, local };
+    return this.#nameState;
+  }
+
+  #setClients(clients: LocalNameState["clients"]): void {
+    this.names.clients = clients;
+    this.#clients = clients;
+    this.#nameState = undefined;
   }
 
   /** Restricts the node ports of these tasks to the cluster, and releases those of all others. */
@@ -221,6 +261,10 @@ export class TrafficRouter implements AsyncDisposable {
   /** Makes the proxy stop together with the agent. Called when the agent is not going to return. */
   prepareToLeave(): void {
     this.#isLeaving = true;
+  }
+
+  get isLeaving(): boolean {
+    return this.#isLeaving;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -301,6 +345,7 @@ export class TrafficRouter implements AsyncDisposable {
         await this.#options.virtualAddresses?.update(changes, port.nodeId);
         tookMs -= clock.now();
         this.#apply(changes, port.nodeId);
+        this.#missingNameInputs.delete("table");
         tookMs += clock.now();
         this.#save();
         // Update the proxy and the kernel first, because the next request tells the leader that
@@ -326,6 +371,7 @@ export class TrafficRouter implements AsyncDisposable {
 
   #apply(changes: Omit<RoutingTableUpdate, "seen">, nodeId: string): void {
     this.#table.apply(changes);
+    this.#nameState = undefined;
     const api = this.endpointNames.getEndpoint("kubernetes.default");
     this.#apiRelay?.setRoute(api?.apiServers && { address: api.address, servers: api.apiServers });
     this.#ingress.setConfig(changes);
@@ -359,9 +405,9 @@ export class TrafficRouter implements AsyncDisposable {
     await this.#options.virtualAddresses?.update(changes, saved.nodeId);
     if (this.#hasUpdate) return;
     this.#apply(changes, saved.nodeId);
-    this.names.clients = saved.services.flatMap(({ tasks }) =>
-      tasks.filter(({ nodeId }) => nodeId === saved.nodeId),
-    );
+    const savedTasks = saved.services.flatMap(({ tasks }) => tasks);
+    if (this.#missingNameInputs.has("tasks"))
+      this.#setClients(savedTasks.filter(({ nodeId }) => nodeId === saved.nodeId));
     await this.#updateDataPaths("disk");
   }
 

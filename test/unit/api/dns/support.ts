@@ -13,7 +13,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { InstanceWithChecks } from "../../../../src/model/index.ts";
 import { sampleService } from "../../../support/samples.ts";
 
-const SETTINGS: DnsSettings = {
+export const SETTINGS: DnsSettings = {
   allowStale: true,
   maxStaleMs: 1e12,
   nodeTtlS: 0,

@@ -1,0 +1,2 @@
+export { createEndpointZone } from "./endpoint-zone.ts";
+export { DnsProxySupervisor } from "./supervisor.ts";

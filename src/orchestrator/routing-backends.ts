@@ -19,6 +19,7 @@ import {
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { shouldTaskRun } from "./plan/index.ts";
+import { findPreviousRoutePorts } from "./previous-route-ports.ts";
 
 /** Reports whether a task's state allows it to be a backend of its service. */
 export function isRoutable(task: TaskRow): boolean {
@@ -49,6 +50,7 @@ export function toServiceBackend(
       host: node.status.address,
       ports: task.status.ports,
       networks: task.networks,
+      ...findPreviousRoutePorts(view.services.get(task.serviceId), task),
     }
   );
 }

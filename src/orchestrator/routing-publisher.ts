@@ -70,6 +70,7 @@ export class RoutingTablePublisher {
   #update: Promise<void> | undefined;
   /** The store index that the table reflects. */
   #appliedIndex = -1;
+  #appliedGeneration: number | undefined;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -313,6 +314,9 @@ export class RoutingTablePublisher {
     if (this.#appliedIndex >= index) return;
     const view = this.#context.view();
     const { version } = this.#table;
+    const generation = this.#context.stateGeneration?.();
+    if (generation !== (this.#appliedGeneration ?? generation)) this.#table.markRestore(view.index);
+    this.#appliedGeneration = generation;
     const slices = new TimeSlicer(this.#context.platform.clock);
     this.#update = slices.drive(this.#table.applyViewInSteps(view)).finally(() => {
       this.#update = undefined;

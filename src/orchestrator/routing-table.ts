@@ -81,6 +81,7 @@ export class VersionedRoutingTable {
   #view: WorkloadStateView | undefined;
   /** ID of the network that endpoints use, or empty if it does not exist. */
   #networkId = "";
+  #restoreIndex = 0;
 
   get version(): number {
     return this.#history.version;
@@ -113,7 +114,25 @@ export class VersionedRoutingTable {
     // The first call has loaded the tasks together with their services and endpoints.
     if (before !== undefined) yield* this.#applyTaskChanges(before, view);
     else for (const [id, task] of view.tasks.entries()) yield this.#readTaskPorts(view, id, task);
+    if (before !== undefined) yield* this.#applyRoutePortChanges(before, view);
     this.#commit();
+  }
+
+  /** Makes the next update tell the ingress proxies that a restore has replaced the tasks. */
+  markRestore(index: number): void {
+    this.#restoreIndex = index;
+    this.#history.add(INGRESS_ID, undefined);
+  }
+
+  /** Reads the tasks of updated services with routes again, because a port may have changed. */
+  *#applyRoutePortChanges(
+    before: WorkloadStateView,
+    view: WorkloadStateView,
+  ): Generator<void, void> {
+    for (const { key, before: old, after } of diffTrees(before.services, view.services)) {
+      if (!this.#routes.backendIds.has(key) || deepEqual(old?.spec, after?.spec)) continue;
+      for (const task of view.tasksOfService(key)) yield this.#readTask(view, task);
+    }
   }
 
   *#applyRouteChanges(
@@ -235,7 +254,9 @@ export class VersionedRoutingTable {
   /** Removes a task that is about to stop, and returns the first version without it. */
   retire(taskId: string): number {
     const task = this.#view?.tasks.get(taskId);
-    if (task === undefined || isTaskTerminal(task)) return 0;
+    // A restore or a forced deletion erases a task that nodes may still be routing to.
+    if (task === undefined) return this.lastRemoval;
+    if (isTaskTerminal(task)) return 0;
     const known = this.#leaving.get(taskId);
     if (known !== undefined) return known;
     this.#removeTask(task);
@@ -265,7 +286,9 @@ export class VersionedRoutingTable {
 
   #since(version: number, partial: boolean): Changes {
     const changes = version === 0 ? undefined : this.#history.since(version);
-    const { ingress } = this.#routes;
+    const restoreIndex = this.#restoreIndex;
+    const ingress =
+      restoreIndex > 0 ? { ...this.#routes.ingress, restoreIndex } : this.#routes.ingress;
     if (changes === undefined)
       return {
         whole: true,

@@ -223,6 +223,8 @@ export interface OrchestratorContext {
   logVersion(): number;
   /** Returns the current state of all swarm objects. */
   view(): WorkloadStateView;
+  /** Returns a number that rises whenever a snapshot replaces the state. */
+  stateGeneration?(): number;
   /**
    * Calls `changed` once, in the event-loop tick after a commit changes one of the specified
    * tables. By default, it watches every table except `resources`.

@@ -30,6 +30,7 @@ export function createOrchestratorContext(
     usage: context.usage,
     logVersion: () => logVersions.common,
     view: () => state.workloads.view(),
+    stateGeneration: () => state.generation,
     onceChanged: (changed, tables = PLANNED_TABLES) => {
       const watch = new WatchSet();
       state.workloads.watch(watch, ...tables);

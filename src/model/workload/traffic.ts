@@ -76,6 +76,8 @@ export interface IngressProxyConfig {
   readonly passwordFiles?: readonly PasswordFile[];
   /** Opens the HTTPS port even without a certificate. The proxy then uses a self-signed one. */
   readonly needsTls?: boolean;
+  /** The index at which the leader last saw a restore. When it rises, tasks may be restarting. */
+  readonly restoreIndex?: number;
   /**
    * The hosts whose routes redirect to HTTPS by default. Unlike a route option, this does not close
    * the routes on a node of an older release.
@@ -129,6 +131,8 @@ export interface TaskRoutingInfo {
   /** Ports on the node that forward to the task. */
   readonly ports: readonly PortConfig[];
   readonly networks: readonly TaskNetwork[];
+  /** The route ports that have changed since this outdated task was created. */
+  readonly previousRoutePorts?: readonly { readonly port: number; readonly previous: number }[];
 }
 
 /** A node's request for routing updates. */

@@ -21,7 +21,7 @@ export interface ConnectionUser {
  */
 export class TaskConnection {
   readonly socket: Socket;
-  /** The protocol and the task's host and port. */
+  /** The protocol and the task's ID, host and port. Another task may reuse the host and port. */
   readonly address: string;
   user: ConnectionUser | undefined;
   isConnected = false;
@@ -120,6 +120,6 @@ export class ConnectionPool implements Disposable {
   }
 }
 
-function formatAddress({ host, port }: ProxyBackend, protocol: Http1Protocol): string {
-  return `${protocol} ${host}:${port}`;
+function formatAddress({ taskId, host, port }: ProxyBackend, protocol: Http1Protocol): string {
+  return `${protocol} ${taskId} ${host}:${port}`;
 }

@@ -5,10 +5,20 @@ import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import type { ForwardedRequest, RequestOutcome } from "./forwarded-request.ts";
 import { Http2SessionPool } from "./http2-session-pool.ts";
 import { Http2TaskRequest } from "./http2-task-request.ts";
-import { MAX_BACKEND_ATTEMPTS } from "./limits.ts";
+import { MAX_BACKEND_ATTEMPTS, MAX_WAITING_REQUESTS, TASK_RETRY_INTERVAL_MS } from "./limits.ts";
 import { TaskRequest } from "./task-request.ts";
 
 const IDEMPOTENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
+
+/** The failed attempts to forward one request. */
+interface Attempts {
+  readonly tried: ReadonlySet<string>;
+  readonly count: number;
+  /** Whether a task took the request on a new connection and failed, so that waiting is futile. */
+  readonly wasDropped: boolean;
+}
+
+const NO_ATTEMPTS: Attempts = { tried: new Set(), count: 0, wasDropped: false };
 
 /** Sends requests to tasks over pooled connections, and tracks which tasks are still responding. */
 export class HttpRequestForwarder implements Disposable {
@@ -17,8 +27,15 @@ export class HttpRequestForwarder implements Disposable {
   readonly #sessions: Http2SessionPool;
   /** Number of requests in progress, by task ID. */
   readonly #active = new Map<string, number>();
+  /** The timers of the requests that wait for a task. */
+  readonly #waiting = new Set<Disposable>();
+  /** Until this time, a request waits if no task accepts its connection. */
+  #unreachableDeadline: number;
+  /** Until this time, a request waits if its route has no task. */
+  #emptyDeadline = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, startupWaitMs = 0) {
+    this.#unreachableDeadline = clock.now() + startupWaitMs;
     this.#clock = clock;
     this.#pool = new ConnectionPool(clock);
     this.#sessions = new Http2SessionPool(clock);
@@ -29,38 +46,75 @@ export class HttpRequestForwarder implements Disposable {
     return this.#active.keys();
   }
 
+  /** For the next `ms`, makes requests that no task accepts wait instead of failing. */
+  expectRestarts(ms: number): void {
+    this.#emptyDeadline = this.#clock.now() + ms;
+    this.#unreachableDeadline = this.#emptyDeadline;
+  }
+
   /**
-   * Forwards a request to a task that is not in `tried`. If the attempt fails and the request is
+   * Forwards a request to a task that it has not tried. If the attempt fails and the request is
    * safe to retry, tries another task.
    */
   forward(
     request: ForwardedRequest,
-    balancer: RoundRobinBalancer,
-    tried?: ReadonlySet<string>,
-    attempt = 1,
+    getBalancer: () => RoundRobinBalancer,
+    attempts = NO_ATTEMPTS,
   ): void {
     const { exchange } = request;
+    const { tried, count } = attempts;
+    const balancer = getBalancer();
     const backend = balancer.nextFor(request.clientAddress, tried);
-    if (backend === undefined || attempt > MAX_BACKEND_ATTEMPTS) {
-      sendStatusResponse(exchange, attempt === 1 ? 503 : 502);
+    if (backend === undefined || count >= MAX_BACKEND_ATTEMPTS) {
+      this.#waitOrFail(request, getBalancer, attempts);
       return;
     }
-    this.#count(backend.taskId, 1);
-    this.#send(request, backend, (outcome, wasPooled) => {
+    let { fallback } = backend;
+    const onOutcome = (outcome: RequestOutcome, wasPooled: boolean): void => {
+      if (outcome === "unsent" && fallback !== undefined) {
+        const previous = fallback;
+        fallback = undefined;
+        return this.#send(request, previous, onOutcome);
+      }
       this.#count(backend.taskId, -1);
       if (outcome === "finished" || outcome === "reusable") return;
-      if (outcome === "unanswered" && !isRepeatable(exchange)) sendStatusResponse(exchange, 502);
+      if (outcome === "unanswered" && !isRepeatable(exchange))
+        return sendStatusResponse(exchange, 502);
       // A closed pooled connection does not mean that the task has failed, so the task stays
       // eligible for the retry.
-      else if (wasPooled) this.forward(request, balancer, tried, attempt + 1);
-      else {
-        balancer.markFailed(backend);
-        this.forward(request, balancer, new Set([...(tried ?? []), backend.taskId]), attempt + 1);
-      }
+      if (!wasPooled) balancer.markFailed(backend);
+      this.forward(request, getBalancer, {
+        tried: wasPooled ? tried : new Set([...tried, backend.taskId]),
+        count: count + 1,
+        wasDropped: attempts.wasDropped || (outcome === "unanswered" && !wasPooled),
+      });
+    };
+    this.#count(backend.taskId, 1);
+    this.#send(request, backend, onOutcome);
+  }
+
+  #waitOrFail(
+    request: ForwardedRequest,
+    getBalancer: () => RoundRobinBalancer,
+    { count, wasDropped }: Attempts,
+  ): void {
+    const deadline = count === 0 ? this.#emptyDeadline : this.#unreachableDeadline;
+    if (wasDropped || this.#clock.now() >= deadline || this.#waiting.size >= MAX_WAITING_REQUESTS) {
+      sendStatusResponse(request.exchange, count === 0 ? 503 : 502);
+      return;
+    }
+    // Each attempt adds a listener. The deadline limits their number.
+    request.exchange.response.setMaxListeners(0);
+    const timer = this.#clock.after(TASK_RETRY_INTERVAL_MS, () => {
+      this.#waiting.delete(timer);
+      if (!request.exchange.isClosed) this.forward(request, getBalancer);
     });
+    this.#waiting.add(timer);
   }
 
   [Symbol.dispose](): void {
+    this.expectRestarts(0);
+    for (const timer of this.#waiting) timer[Symbol.dispose]();
     this.#pool[Symbol.dispose]();
     this.#sessions[Symbol.dispose]();
   }

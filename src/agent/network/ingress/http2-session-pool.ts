@@ -81,7 +81,7 @@ export class Http2SessionPool implements Disposable {
 
   /** Returns a session that may still be connecting. The caller must release it. */
   acquire(backend: ProxyBackend, protocol: Http2Protocol): TaskSession {
-    const address = `${protocol} ${backend.host}:${backend.port}`;
+    const address = `${protocol} ${backend.taskId} ${backend.host}:${backend.port}`;
     const sessions = this.#byAddress.get(address) ?? new Set();
     let session = [...sessions].find(({ hasCapacity }) => hasCapacity);
     if (session === undefined) {

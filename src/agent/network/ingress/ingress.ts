@@ -21,6 +21,7 @@ import { type Client, identifyClient } from "./client.ts";
 import { type HttpExchange, sendStatusResponse, sendTextResponse } from "./exchange.ts";
 import { HttpRequestForwarder } from "./forwarder.ts";
 import { buildRequestHeaders } from "./headers.ts";
+import { RESTORE_WAIT_MS } from "./limits.ts";
 import { INGRESS_HTTP_SERVER_OPTIONS, IngressListener } from "./listener.ts";
 import {
   hasDotSegment,
@@ -53,13 +54,14 @@ export class HttpIngressProxy implements IngressProxy {
   readonly #upstreams = new Map<string, Upstream>();
   #config: IngressProxyConfig | undefined;
   #configuring: Promise<void> | undefined;
+  #restoreIndex: number | undefined;
   #isDisposed = false;
   #matcher = new RouteMatcher([]);
   readonly #certificates: CertificateStore;
 
   constructor(options: IngressOptions) {
     this.#options = options;
-    this.#forwarder = new HttpRequestForwarder(options.clock);
+    this.#forwarder = new HttpRequestForwarder(options.clock, options.startupWaitMs);
     this.#guard = new RouteGuard(options.ports.https, options.logger);
     this.#trustedProxies = parseCidrs(options.trustedProxies);
     this.#certificates = new CertificateStore(options.logger);
@@ -105,6 +107,10 @@ export class HttpIngressProxy implements IngressProxy {
   }
 
   async #configure(config: IngressProxyConfig): Promise<void> {
+    const { restoreIndex = 0 } = config;
+    if (restoreIndex > (this.#restoreIndex ?? restoreIndex))
+      this.#forwarder.expectRestarts(RESTORE_WAIT_MS);
+    this.#restoreIndex = Math.max(this.#restoreIndex ?? 0, restoreIndex);
     this.#config = config;
     this.#matcher = new RouteMatcher(addDefaultRedirects(config));
     this.#guard.setPasswordFiles(config.passwordFiles ?? []);
@@ -168,7 +174,7 @@ export class HttpIngressProxy implements IngressProxy {
       protocol: options?.Protocol ?? "http",
       maxBodyBytes: options?.MaxBodyBytes ?? Number.POSITIVE_INFINITY,
     };
-    this.#forwarder.forward(request, this.#getBalancer(backend));
+    this.#forwarder.forward(request, () => this.#getBalancer(backend));
   }
 
   /** Returns a backend's balancer, with the tasks that the routing table lists now. */

@@ -45,3 +45,9 @@ export const MAX_PENDING_PASSWORDS = 256;
 export const MAX_PENDING_PASSWORDS_PER_CLIENT = 8;
 /** Number of correct passwords that are remembered, so that each is hashed only once. */
 export const MAX_CACHED_PASSWORDS = 4_096;
+/** How long after a snapshot restore requests wait for the tasks that are starting again. */
+export const RESTORE_WAIT_MS = 30_000;
+/** Interval at which a waiting request looks for a task. */
+export const TASK_RETRY_INTERVAL_MS = 200;
+/** Maximum number of requests that wait for a task. Further ones fail at once. */
+export const MAX_WAITING_REQUESTS = 4_096;

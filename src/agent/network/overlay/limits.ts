@@ -31,3 +31,5 @@ export const VETH_ATTACH_GRACE_MS = 120_000;
 export const IP_RELEASE_GRACE_PERIOD_MS = 60_000;
 /** How long the engine's requests to the plugin have to finish when the agent stops. */
 export const PLUGIN_SHUTDOWN_GRACE_MS = 1_000;
+/** Minimum time for which a released address stays reachable, so that its task can drain. */
+export const ADDRESS_LINGER_MS = 10_000;

@@ -54,6 +54,7 @@ import {
   TUNNEL_OVERHEAD_BYTES,
   VXLAN_OVERHEAD_BYTES,
 } from "./limits.ts";
+import { LingeringAddressTracker } from "./lingering-addresses.ts";
 import { type ClusterAddressAllocator, ContainerAddressTracker } from "./local-addresses.ts";
 import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
 import { OverlayNetworkStore } from "./network-store.ts";
@@ -128,6 +129,9 @@ export class OverlayNetworkManager {
   readonly #known: OverlayNetworkStore;
   /** Forwarding tables from the latest cluster update, by network ID. */
   #forwardingTables: ReadonlyMap<string, ForwardingTable> = new Map();
+  readonly #lingering = new LingeringAddressTracker();
+  /** The tables for the kernel, which also have the lingering addresses. */
+  #kernelTables: ReadonlyMap<string, ForwardingTable> = new Map();
   #source: OverlayClusterClient | undefined;
   #latest: NodeNetworks | undefined;
   #policies: NetworkPolicyEnforcer | undefined;
@@ -432,13 +436,21 @@ export class OverlayNetworkManager {
     if (after.length !== before.length || after.some((network) => !before.includes(network))) {
       await this.#updateForwardingTables();
       await this.virtualAddresses.renew();
-    }
+    } else if (this.#lingering.hasEntries) await this.#updateForwardingTables();
     return changed;
   }
 
   async #updateForwardingTables(): Promise<void> {
+    if (this.#latest === undefined || this.#source === undefined) return;
+    const now = this.#options.platform.clock.now();
+    this.#kernelTables = this.#lingering.extend(
+      this.#forwardingTables,
+      this.#latest,
+      this.#source.nodeId,
+      now,
+    );
     for (const { id, vxlanId } of this.#devices.networks) {
-      const forwarding = this.#forwardingTables.get(id);
+      const forwarding = this.#kernelTables.get(id);
       if (forwarding !== undefined) await this.#devices.setForwardingTable(vxlanId, forwarding);
     }
   }
@@ -567,7 +579,7 @@ export class OverlayNetworkManager {
     const device = await this.#devices.attach(
       network,
       endpointId,
-      this.#forwardingTables.get(network.id),
+      this.#kernelTables.get(network.id),
     );
     // the cluster may have changed while the devices were being created
     await this.#updateForwardingTables();

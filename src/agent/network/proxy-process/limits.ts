@@ -23,3 +23,5 @@ export const MAX_PENDING_LOG_LINES = 1_000;
 export const MAX_PENDING_SAMPLES = 10_000;
 /** Maximum length of a Unix socket's path on macOS. Linux allows 107 bytes. */
 export const MAX_SOCKET_PATH_BYTES = 103;
+/** How long a new ingress proxy waits for unreachable tasks, while its node joins their networks. */
+export const STARTUP_WAIT_MS = 10_000;

@@ -1,5 +1,6 @@
 import { type Logger, RealNetwork, realClock, SystemRandom } from "../../../lib/platform/index.ts";
 import { type ListenFunction, LocalProxy } from "../proxy/index.ts";
+import { STARTUP_WAIT_MS } from "./limits.ts";
 import type { ProxySettings } from "./protocol.ts";
 import type { Reporter } from "./reporter.ts";
 
@@ -17,6 +18,7 @@ export function createProcessProxy(
     network: new RealNetwork(),
     logger,
     listen,
+    startupWaitMs: STARTUP_WAIT_MS,
     getMetrics: (service) => reporter.getMetrics(service),
     loadIngress: async (options) => {
       const { HttpIngressProxy } = await import("../ingress/index.ts");

@@ -8,6 +8,8 @@ export interface ProxyBackend {
   readonly port: number;
   /** Whether the task runs on this node. */
   readonly isLocal: boolean;
+  /** The address for an HTTP request if the task does not accept a connection at this one. */
+  readonly fallback?: ProxyBackend;
 }
 
 /** Selects among the tasks behind one published port in round-robin order. */

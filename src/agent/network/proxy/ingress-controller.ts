@@ -91,13 +91,29 @@ export class IngressController {
 }
 
 /**
- * Returns the backends of a route. Each backend uses its task's host port if there is one, and
- * otherwise the task's overlay address.
+ * Returns the backends of a route. An outdated task falls back to the route's previous port. The
+ * current port goes first, because the task's label may have been wrong from the start.
  */
 export function getRouteBackends(
   service: ServiceRoutingInfo,
   port: number,
 ): readonly ProxyBackend[] {
+  const backends = new Map(listPortBackends(service, port).map((one) => [one.taskId, one]));
+  for (const task of service.tasks) {
+    const moved = task.previousRoutePorts?.find((one) => one.port === port);
+    const fallback = moved && listPortBackends({ ...service, tasks: [task] }, moved.previous)[0];
+    const current = backends.get(task.id);
+    if (fallback !== undefined)
+      backends.set(task.id, current ? { ...current, fallback } : fallback);
+  }
+  return [...backends.values()];
+}
+
+/**
+ * Returns the backends of a port. Each backend uses its task's host port if there is one, and
+ * otherwise the task's overlay address.
+ */
+function listPortBackends(service: ServiceRoutingInfo, port: number): readonly ProxyBackend[] {
   const mapped = getBackends(service, { TargetPort: port, Protocol: "tcp" }, "");
   const direct = listOverlayTargets(service, port).map(({ taskId, host }) => ({
     taskId,

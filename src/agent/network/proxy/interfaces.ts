@@ -52,6 +52,8 @@ export interface IngressOptions {
   readonly ports: IngressPorts;
   /** The networks (CIDRs) of the proxies whose forwarding headers are believed. */
   readonly trustedProxies: readonly string[];
+  /** How long after its start the proxy waits for tasks that it cannot reach. Defaults to 0. */
+  readonly startupWaitMs?: number;
   /** Returns the current routing table entry of a service or endpoint. */
   findService(id: string): ServiceRoutingInfo | undefined;
 }

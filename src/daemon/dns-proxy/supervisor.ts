@@ -51,12 +51,10 @@ export class DnsProxySupervisor {
       .on("error", () => undefined)
       .resume();
     const deadline = clock.now() + TAKEOVER_TIMEOUT_MS;
-    while (
-      !signal.aborted &&
-      !previous.destroyed &&
-      !traffic.hasCurrentNames &&
-      clock.now() < deadline
-    )
+    // Without a leader, the saved routing table has to do. A locked agent does not even have that.
+    const isReady = (): boolean =>
+      traffic.hasCurrentNames || (clock.now() >= deadline && traffic.nameState.services.length > 0);
+    while (!signal.aborted && !previous.destroyed && !isReady())
       await sleepUnlessAborted(clock, POLL_INTERVAL_MS, signal);
     previous.destroy();
   }

@@ -19,6 +19,8 @@ const LISTEN_ADDRESS = "0.0.0.0:53";
 
 export interface ContainerDnsOptions extends Pick<RunTasksOptions, "traffic" | "environment"> {
   readonly agent: RunningServer | RunningClient;
+  /** The node's data directory, which the configuration of a locked agent omits. */
+  readonly dataDir: string;
   readonly overlay: OverlayNetworkManager;
   readonly platform: Platform;
   readonly logger: Logger;
@@ -31,7 +33,7 @@ export interface ContainerDnsOptions extends Pick<RunTasksOptions, "traffic" | "
  */
 export async function startContainerDns(
   scope: Scope,
-  { agent, overlay, traffic, environment, platform, logger }: ContainerDnsOptions,
+  { agent, overlay, traffic, environment, dataDir, platform, logger }: ContainerDnsOptions,
 ): Promise<readonly string[] | undefined> {
   const { config, ownBackend: backend } = agent;
   const { domain, altDomain, translateWanAddrs } = config.dns;
@@ -43,7 +45,7 @@ export async function startContainerDns(
     reachable.length > 0
       ? []
       : servers.map((server) => (server.includes(":") ? `[${server}]:53` : `${server}:53`));
-  const { datacenter, nodeName, dataDir } = config;
+  const { datacenter, nodeName } = config;
   const identity = { domain, altDomain, translateWanAddrs, datacenter, nodeName };
   const settings = { ...config.dns, recursors, udpAnswerLimit: CONTAINER_DNS_ANSWER_LIMIT };
   const options: DnsOptions = {

@@ -11,7 +11,9 @@ import {
   type TaskRunnerHandle,
 } from "./task-runner.ts";
 
-type NodeTasksOptions = Omit<RunTasksOptions, "nodeId" | "work" | "nameServers">;
+type NodeTasksOptions = Omit<RunTasksOptions, "nodeId" | "work" | "nameServers"> & {
+  readonly dataDir: string;
+};
 
 /**
  * Manages this node's tasks for one run of the agent. The node ID may change during a run.

@@ -395,6 +395,7 @@ export class SwarmNode implements AsyncDisposable {
     const usage = startUsageMonitor(agent, platform, scope);
     const tasks = scope.use(
       new NodeTaskManager({
+        dataDir: this.#deps.dataDir,
         agent,
         platform,
         logger: this.#logger,

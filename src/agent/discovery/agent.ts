@@ -122,6 +122,7 @@ export class LocalAgent implements AsyncDisposable {
     });
     this.#sync = this.#scope.use(
       new AntiEntropy({
+        isTask: (id) => this.isTask(id),
         node,
         local,
         backend,

@@ -30,6 +30,7 @@ export interface AntiEntropyOptions {
   /** Returns the size of the LAN pool. Larger pools run full syncs less often. */
   readonly members: () => number;
   readonly intervalMs: number;
+  readonly isTask?: (serviceId: string) => boolean | undefined;
   /**
    * Returns the ACL token to use when a service or check was registered without one. If the result
    * is empty, the agent token is used.
@@ -84,6 +85,8 @@ export class AntiEntropy implements Disposable {
    */
   #readFromLeader = false;
   #stopped = false;
+  /** The time of the first denial since the last complete sync. */
+  #deniedSince: number | undefined;
   readonly #subscription: Disposable;
   /** Whether the catalog's node entry matches the local one. */
   #nodeInSync = false;
@@ -145,14 +148,32 @@ export class AntiEntropy implements Disposable {
     const ended = run().catch((error: unknown) => {
       crashOnBug(error);
       // Entries that the failed sync did not write stay out of sync until the next full sync.
+      const level = isDenial(error) && this.#mayHaveLostTasks() ? "debug" : "error";
       if (!this.#stopped)
-        this.#options.logger.error("Failed to sync with the catalog", {
+        this.#options.logger[level]("Failed to sync with the catalog", {
           state: this.#state,
           error: getErrorMessage(error),
         });
       this.#failed(error);
     });
     void ended.then(() => this.#ended());
+  }
+
+  /**
+   * Reports whether a denial may only mean that a restore has erased tasks, which the node is about
+   * to deregister. A denial that lasts until the retry has another cause.
+   */
+  #mayHaveLostTasks(): boolean {
+    const { local, isTask, platform } = this.#options;
+    const { services, checks, goneServices, goneChecks } = local.pending();
+    const ids = [
+      ...services.map(({ value }) => value.id),
+      ...checks.map(({ value }) => value.serviceId),
+    ];
+    const hasChanges = ids.length + goneServices.length + goneChecks.length > 0;
+    this.#deniedSince ??= platform.clock.now();
+    const isRecent = platform.clock.now() - this.#deniedSince < FULL_SYNC_RETRY_DELAY_MS;
+    return isRecent && hasChanges && this.#nodeInSync && ids.every((id) => isTask?.(id) === true);
   }
 
   #ended(): void {
@@ -301,6 +322,7 @@ export class AntiEntropy implements Disposable {
     // A service's token may lack permission to write the node, which its next write omits.
     if (includesNode && this.#nodeInSync && errors.some(isDenial)) return this.#write();
     if (errors.length > 0) throw errors[0];
+    this.#deniedSince = undefined;
     this.#options.logger.trace("Node is in sync", { node: this.#node.node });
   }
 

@@ -195,3 +195,37 @@ it("the routing table lists a task's backend ports until the task has ended", as
   assert.deepEqual(listChanges("running"), []);
   assert.deepEqual(listChanges("shutdown"), [[]]);
 });
+
+it("lists a route's previous port only for outdated tasks, and only under the same restrictions", async () => {
+  await using swarm = new FakeSwarm();
+  swarm.addCluster();
+  swarm.addNode("n1");
+  const allow = { "kvorum.route.allow": "10.0.0.0/8" };
+  swarm.addService("api", { Labels: { "kvorum.route": ":80", ...allow } });
+  await swarm.run(2_000);
+  const table = new VersionedRoutingTable();
+  table.applyView(swarm.view);
+  const update = (labels: object) => {
+    swarm.setService("api", {
+      Labels: { "kvorum.route": ":90", ...labels },
+      TaskTemplate: { ForceUpdate: 1 },
+    });
+    table.applyView(swarm.view);
+    return table.since(0, EXTENDED).services[0]?.tasks.map((task) => task.previousRoutePorts);
+  };
+  assert.deepEqual(update(allow), [[{ port: 90, previous: 80 }]]);
+  assert.deepEqual(update({}), [undefined]);
+});
+
+it("announces a restore, and drains the tasks that it has erased", async () => {
+  await using swarm = await createSwarm();
+  const table = new VersionedRoutingTable();
+  table.applyView(swarm.view);
+  const { version } = table;
+  const { id } = swarm.tasks("blue")[0] ?? assert.fail();
+  swarm.write([{ table: "tasks", seen: undefined, delete: id }]);
+  table.markRestore(7);
+  table.applyView(swarm.view);
+  assert.equal(table.since(version, EXTENDED).ingress?.restoreIndex, 7);
+  assert(table.retire(id) > version);
+});

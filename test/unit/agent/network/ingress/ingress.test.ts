@@ -115,6 +115,30 @@ describe("the ingress proxy", () => {
     assert.equal(await send(), "502 Bad Gateway");
   });
 
+  it("holds a POST after a restore until a task accepts it", async () => {
+    const [dead, live] = [await startTask("dead"), await startTask("live")];
+    dead.stop();
+    await route(live.info);
+    const restored = { routes: ROUTES, restoreIndex: 7 };
+    for (const tasks of [[], [dead.info]]) {
+      await node.set([buildEndpoint("web", tasks)], restored);
+      const held = send("/app", {}, "1");
+      assert.equal(await send("/other"), "404 Not Found");
+      await node.set([buildEndpoint("web", [live.info])], restored);
+      assert.equal(await held, "live1");
+    }
+  });
+
+  it("uses the previous port of an outdated task only if it refuses the current one", async () => {
+    const [current, old] = [await startTask("current"), await startTask("old")];
+    const ports = [...current.info.ports, { ...old.info.ports[0], TargetPort: 79 }];
+    await route({ ...current.info, ports, previousRoutePorts: [{ port: 80, previous: 79 }] });
+    assert.equal(await send(), "current");
+    current.stop();
+    assert.equal(await send(), "old");
+    assert.equal(await send("/app", {}, "1"), "old1");
+  });
+
   it("does not repeat a POST that a task has received", async () => {
     let received = 0;
     const crash: RequestListener = ({ socket }) => {

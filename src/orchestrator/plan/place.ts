@@ -19,6 +19,7 @@ import {
 import { claimGenericResources } from "./generic-resources.ts";
 import { MAX_AFFINITY_TASKS_PER_PLAN } from "./limits.ts";
 import type { SchedulerNodeInfo } from "./node-loads.ts";
+import { listRemoteVolumeNames } from "./plan-state.ts";
 import { findResumedTask } from "./resume.ts";
 import { getSlotKey } from "./service-tasks.ts";
 import { findOwnerTask, getSharedRequirements, locateSidecarData } from "./shared-network.ts";
@@ -27,13 +28,7 @@ import { getNodeRanking } from "./strategy.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 import { type DataLocation, listTaskVolumeNames, locateTaskData } from "./volume-placement.ts";
 import { attachVolumes } from "./volume-records.ts";
-import {
-  hasPersistentVolumes,
-  isStateful,
-  listRemoteVolumeNames,
-  resolveVolumeNode,
-  usesVolumes,
-} from "./volumes.ts";
+import { hasPersistentVolumes, isStateful, resolveVolumeNode, usesVolumes } from "./volumes.ts";
 
 const UNUSABLE_COPIES =
   "every suitable node has a stale, held or missing copy of its volumes; see kvorum volume ls";

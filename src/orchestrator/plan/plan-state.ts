@@ -1,5 +1,6 @@
 import {
   getServiceView,
+  getTaskView,
   type NodeRow,
   type ServiceRow,
   type TaskDecisionSource,
@@ -16,7 +17,6 @@ import { NodeLoadTracker } from "./node-loads.ts";
 import { IngressPortRegistry } from "./published-ports.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { VolumeRegistry } from "./volume-objects.ts";
-import { listRemoteVolumeNames } from "./volumes.ts";
 
 /**
  * Tracks cluster-wide usage of node resources, published ports and addresses. It reflects the
@@ -130,4 +130,11 @@ export class PlanState {
 function countStarting(task: TaskRow | undefined, by: TaskDecisionSource): 0 | 1 {
   if (task?.reason?.by !== by || !shouldTaskRun(task)) return 0;
   return isRunning(task) || task.status.state === "pending" ? 0 : 1;
+}
+
+/** Lists the Docker volumes that a task can write to, and whose data is not on its node. */
+export function listRemoteVolumeNames({ spec }: TaskRow): readonly string[] {
+  return getTaskView(spec).storage.flatMap((one) =>
+    one.kind === "non-local" && one.mount.ReadOnly !== true ? [one.name] : [],
+  );
 }

@@ -46,13 +46,6 @@ export function isStateful(service: StorageService): boolean {
   return requiresLocalVolumeNode(service, { slot: 1, spec: getServiceView(service.spec).taskSpec });
 }
 
-/** Lists the Docker volumes that a task can write to, and whose data is not on its node. */
-export function listRemoteVolumeNames({ spec }: TaskRow): readonly string[] {
-  return getTaskView(spec).storage.flatMap((one) =>
-    one.kind === "non-local" && one.mount.ReadOnly !== true ? [one.name] : [],
-  );
-}
-
 /** Reports whether a service's own volume has its data on a node that all its slots have left. */
 export function isLeftBehindBy(service: ServiceRow, row: VolumeRow): boolean {
   const { binding, data, removing, spec } = row;

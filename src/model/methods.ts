@@ -66,7 +66,7 @@ import type {
   RaftServerState,
   ServerStats,
 } from "./operator.ts";
-import type { ClusterOverview } from "./overview.ts";
+import type { ClusterOverview, ClusterProblem } from "./overview.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
 import { RESOURCE_METHODS } from "./resource-methods.ts";
 import {
@@ -730,6 +730,12 @@ export const RPC_METHODS = {
       options: writeOptionsSchema,
     },
     declareResponseType<ClusterOverview>(),
+    { isReadOnly: true },
+  ),
+  /** Lists the nodes that cannot open a port. Only the leader knows any. */
+  "Internal.PortProblems": defineLocalMethod(
+    { options: writeOptionsSchema },
+    declareResponseType<readonly ClusterProblem[]>(),
     { isReadOnly: true },
   ),
 

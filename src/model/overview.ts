@@ -85,6 +85,7 @@ export type ProblemCode =
   | "update-rolled-back"
   | "rollback-paused"
   | "job-failed"
+  | "port-closed"
   | "route-broken"
   | "route-closed"
   | "route-conflict"

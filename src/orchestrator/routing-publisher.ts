@@ -116,6 +116,11 @@ export class RoutingTablePublisher {
     return errors;
   }
 
+  /** Returns the errors of each node's closed ports, by node ID. */
+  listClosedPorts(): ReadonlyMap<string, Subscriber["closed"]> {
+    return new Map([...this.#subscribers].map(([nodeId, { closed }]) => [nodeId, closed]));
+  }
+
   /** Calls `listener` with each port whose errors change, until the result is disposed of. */
   watchPortErrors(listener: (port: string) => void): Disposable {
     this.#portListeners.add(listener);

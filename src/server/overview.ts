@@ -23,6 +23,7 @@ import {
   MAX_PROBLEM_EFFECTS,
 } from "./limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
+import { fetchPortProblems, listPortProblems } from "./port-problems.ts";
 import { describeQuotaUsage } from "./quota/messages.ts";
 import { type IndexedResult, PageScan, type StateStore } from "./state/index.ts";
 
@@ -71,7 +72,8 @@ export async function readClusterOverview(
   const isTenant = !canReadOperator && authorizer && canReadSomeNamespace({ authorizer, state });
   const scheduled = summary ?? NO_WORKLOADS;
   const { rollouts, services, runningTasks } = scheduled;
-  const found = await inspectCluster(context, summary, { canRead, canReadOperator });
+  const ports = summary ? await fetchPortProblems(context, orchestrator, options) : [];
+  const found = await inspectCluster(context, summary, ports, { canRead, canReadOperator });
   const problems =
     service === "" ? found.problems : found.problems.flatMap((each) => narrow(each, service));
   const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));
@@ -106,7 +108,8 @@ export async function listClusterProblems(
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly ReportedProblem[]> {
   const summary = await orchestrator?.summarize();
-  const { problems } = await inspectCluster(context, summary, FULL_VISIBILITY);
+  const ports = await listPortProblems(context, orchestrator);
+  const { problems } = await inspectCluster(context, summary, ports, FULL_VISIBILITY);
   return problems.map(shortenMessage);
 }
 
@@ -114,6 +117,7 @@ export async function listClusterProblems(
 async function inspectCluster(
   context: ServerContext,
   summary: WorkloadSummary | undefined,
+  portProblems: readonly ClusterProblem[],
   { canRead, canReadOperator }: Visibility,
 ): Promise<{
   readonly quorum: OverviewQuorum;
@@ -147,6 +151,7 @@ async function inspectCluster(
       : []),
     ...agents.filter(isDown).map(buildAgentDownProblem),
     ...scheduled.problems,
+    ...portProblems,
     ...checkProblems,
   ];
   const grouped = await slices.drive(groupByCause(context, found));

@@ -104,6 +104,8 @@ export function createOnDemandOrchestrator(
     convertObjects: async (request) => (await load()).convertObjects(request),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,
+    listClosedPorts: async () =>
+      areWorkloadsActive(context.view()) ? (await load()).listClosedPorts() : new Map(),
     report: async (report) => (await get()).report(report),
     admit: async (admission) => (await get()).admit(admission),
     publishLogs: async (session, chunks) => (await get()).publishLogs(session, chunks),

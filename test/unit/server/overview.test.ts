@@ -105,6 +105,7 @@ describe("the notifier's view of the cluster", () => {
     } as unknown as ServerContext;
     const orchestrator = {
       summarize: async () => ({ nodes: [], problems: [cause, ...effects] }),
+      listClosedPorts: async () => new Map(),
     } as unknown as OrchestratorService;
     const problems = await listClusterProblems(context, orchestrator);
     const sightings = await new TimeSlicer(realClock).drive(listSightings(problems));

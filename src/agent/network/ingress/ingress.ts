@@ -87,6 +87,10 @@ export class HttpIngressProxy implements IngressProxy {
     return this.#http.connections + this.#https.connections;
   }
 
+  get portErrors(): Readonly<Record<string, string>> {
+    return { ...this.#http.portErrors, ...this.#https.portErrors };
+  }
+
   async update({ config, openPorts }: IngressState): Promise<void> {
     if (config !== this.#config) this.#configuring = this.#configure(config);
     const { http, https } = this.#options.ports;

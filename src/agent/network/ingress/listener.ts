@@ -46,7 +46,8 @@ export class IngressListener implements Disposable {
   /** Number of pipelined requests that are waiting, by client connection. */
   readonly #waiting = new WeakMap<Socket, number>();
   #isWanted = false;
-  #hasWarned = false;
+  /** Why the last attempt to open the port failed. */
+  #error: string | undefined;
   /** Set once the listener is draining. */
   #drainTimer: Disposable | undefined;
   #retryTimer: Disposable | undefined;
@@ -82,11 +83,17 @@ export class IngressListener implements Disposable {
     return this.#sockets.size;
   }
 
+  /** The reason why the port is closed, if it should be open, under a name such as `80/tcp`. */
+  get portErrors(): Readonly<Record<string, string>> {
+    if (!this.#isWanted || this.#error === undefined) return {};
+    return { [`${this.#options.port}/tcp`]: this.#error };
+  }
+
   /** Opens or closes the port. Requests in progress continue. Resolves after the first attempt. */
   setOpen(isWanted: boolean): Promise<void> {
     if (isWanted === this.#isWanted || this.#drainTimer !== undefined) return this.#changing;
     this.#isWanted = isWanted;
-    this.#hasWarned = false;
+    this.#error = undefined;
     return this.#enqueue();
   }
 
@@ -157,14 +164,15 @@ export class IngressListener implements Disposable {
     }
     try {
       await this.#listen();
+      this.#error = undefined;
       logger.info("Opened an ingress port", { port });
     } catch (error) {
-      if (!this.#hasWarned)
+      if (this.#error === undefined)
         logger.warn("Cannot open an ingress port on this node; trying again", {
           port,
           error: getErrorMessage(error),
         });
-      this.#hasWarned = true;
+      this.#error = getErrorMessage(error);
       this.#retryTimer = clock.after(LISTEN_RETRY_MS, () => void this.#enqueue());
     }
   }

@@ -175,6 +175,7 @@ export class MainProcess {
     const all = [own, ...workers, ...(predecessor ? [predecessor] : [])];
     return {
       ports: this.#isTakingOver ? { ...predecessor?.ports, ...own.ports } : own.ports,
+      ingressErrors: own.ingressErrors,
       activeTasks: all.flatMap(({ activeTasks }) => activeTasks),
       connections: all.reduce((sum, { connections }) => sum + connections, 0),
     };

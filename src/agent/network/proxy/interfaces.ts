@@ -65,6 +65,7 @@ export interface IngressState {
 
 /** Serves HTTP routes. */
 export interface IngressProxy extends Disposable {
+  readonly portErrors: Readonly<Record<string, string>>;
   /** IDs of the tasks that have requests in progress. */
   readonly activeTasks: Iterable<string>;
   /** The number of client connections. */
@@ -107,6 +108,8 @@ export const EMPTY_PROXY_STATE: ProxyState = {
 export interface ProxyStatus {
   /** For each key of a published port, the reason why it is closed, or empty if it is open. */
   readonly ports: Readonly<Record<string, string>>;
+  /** Why each ingress port, such as `80/tcp`, is closed. A proxy of an older release omits it. */
+  readonly ingressErrors?: Readonly<Record<string, string>> | undefined;
   /** IDs of the tasks that a client is waiting for. */
   readonly activeTasks: readonly string[];
   /** The number of client connections. */

@@ -47,6 +47,7 @@ export class LocalProxy implements TrafficProxy {
   async getStatus(): Promise<ProxyStatus> {
     return {
       ports: this.#ports.results,
+      ingressErrors: this.#ingress?.portErrors,
       activeTasks: [...this.#relays.activeTasks, ...(this.#ingress?.activeTasks ?? [])],
       connections: this.#relays.size + (this.#ingress?.connections ?? 0),
     };

@@ -292,7 +292,7 @@ export class TrafficRouter implements AsyncDisposable {
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
     while (!signal.aborted) {
       try {
-        const { activeTasks, ports } = await this.#proxy.getStatus();
+        const { activeTasks, ports, ingressErrors } = await this.#proxy.getStatus();
         // The proxy opens a port by itself once another program has released it.
         if (this.#portResults !== undefined && !deepEqual(ports, this.#portResults))
           await this.#updateKernelRoutes(ports);
@@ -301,7 +301,7 @@ export class TrafficRouter implements AsyncDisposable {
           ...(this.#pathSelector?.busy ?? []),
         ];
         if (this.#ingress.releaseDrainedTasks(busy)) this.#updateHostLinks();
-        const closed = this.#ports.listErrors(ports);
+        const closed = { ...ingressErrors, ...this.#ports.listErrors(ports) };
         const pauseMs =
           busy.length > 0
             ? DRAIN_POLL_TIMEOUT_MS

@@ -127,6 +127,7 @@ const METHODS = {
   `,
   managers: `
     Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge; Kubernetes.Announce;
+    Internal.PortProblems;
   `,
   own: `
     Transfer.Sync; Delivery.Request; Delivery.Offer; Delivery.Keep;

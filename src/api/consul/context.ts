@@ -9,6 +9,7 @@ import type { RouteContext } from "./route.ts";
 import { HTTP_API_ROUTES } from "./routes/index.ts";
 import type { ResponseOptions } from "./send.ts";
 import { type HttpEndpoint, RouteTable } from "./table.ts";
+import { WriteQueue } from "./write-queue.ts";
 
 /** State shared by all request handlers. */
 export interface HttpContext {
@@ -62,6 +63,7 @@ export function createHttpContext({
       platform,
       log: platform.log.logger.named("http"),
       routes: HTTP_API_ROUTES,
+      writes: new WriteQueue(platform.clock, config.datacenter),
     },
     table,
     gate: new RequestAccessPolicy(config, clientLimits),

@@ -4,12 +4,14 @@ import type { Authorizer } from "../../model/acl/index.ts";
 import type { AgentAclService, HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { HttpApiRequest } from "./request.ts";
 import type { RouteResponse } from "./route-response.ts";
+import type { WriteQueue } from "./write-queue.ts";
 
 /** The dependencies available to route handlers. */
 export type RouteContext = Pick<
   HttpOptions,
   "backend" | "agent" | "callers" | "cache" | "config" | "platform"
 > & {
+  readonly writes: WriteQueue;
   readonly access: AgentAclService;
   /**
    * The authorizer for the request's token. Set only for routes that the agent authorizes locally.

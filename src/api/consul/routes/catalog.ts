@@ -138,7 +138,9 @@ export const catalogRoutes: readonly Route[] = [
       const options = { datacenter, token: input.token || call.token };
       if (registration.service?.ports !== undefined)
         await requireUpgradedServers(call, context, "Ports");
-      await context.backend.call("Catalog.Register", { registration, options });
+      await context.writes.run(call, datacenter, () =>
+        context.backend.call("Catalog.Register", { registration, options }),
+      );
       return addLiveAgentWarning(TRUE_RESPONSE, context, [registration.node.node], options);
     },
   },

@@ -205,10 +205,11 @@ const kvPutRoute: Route = {
     const key = requireKey(call.rest);
     if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
-    const done = await context.backend.call("KV.Apply", {
-      write: parseKvWrite(key, call),
-      options: parseWriteOptions(call, context),
-    });
+    const write = parseKvWrite(key, call);
+    const options = parseWriteOptions(call, context);
+    const done = await context.writes.run(call, options.datacenter, () =>
+      context.backend.call("KV.Apply", { write, options }),
+    );
     return done ? TRUE_RESPONSE : FALSE_RESPONSE;
   },
 };

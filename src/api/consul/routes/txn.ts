@@ -62,10 +62,9 @@ export const txnRoutes: readonly Route[] = [
       if (request.writes) {
         const options = parseWriteOptions(call, context);
         const paged = { datacenter: options.datacenter, token: options.token, acceptsPages: true };
-        const { results, errors, more } = await context.backend.call("Txn.Apply", {
-          ops: request.ops,
-          options: paged,
-        });
+        const { results, errors, more } = await context.writes.run(call, options.datacenter, () =>
+          context.backend.call("Txn.Apply", { ops: request.ops, options: paged }),
+        );
         if (errors.length > 0) return jsonResponse(formatTxnErrors(errors, ""), [], 409);
         return addLiveAgentWarning(
           respondWithList(context, { value: results, more }, createResultsFormat(""), []),

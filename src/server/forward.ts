@@ -1,6 +1,11 @@
 import type { Deadline, DeadlineScheduler } from "../cluster/rpc/index.ts";
 import type { Clock, Counter, RandomSource } from "../lib/platform/index.ts";
-import { type ErrorCode, KvorumError, NoLeaderError } from "../lib/util/errors.ts";
+import {
+  type ErrorCode,
+  KvorumError,
+  LEADER_OVERLOADED_DETAIL,
+  NoLeaderError,
+} from "../lib/util/errors.ts";
 import type { NodeId } from "../lib/util/ids.ts";
 import { CallCancellation, createCancelledError } from "./cancel.ts";
 import type { LeadershipTracker } from "./leadership.ts";
@@ -96,7 +101,7 @@ export class LeaderForwarder {
         if (!call.reads) failingSince = start;
         else if (failingSince === undefined || now - attemptStart > HOLD_RESET_MS)
           failingSince = now;
-        if (now - failingSince >= this.#holdMs) throw new NoLeaderError();
+        if (now - failingSince >= this.#holdMs) throw createHoldTimeoutError(error);
         await this.#pause(failingSince + this.#holdMs - now, call.cancel);
       }
     }
@@ -187,4 +192,14 @@ export class LeaderForwarder {
       cancel.onCancel(done);
     });
   }
+}
+
+/**
+ * Returns the error for a call that has run out of retries. An overload has the same code as a
+ * missing leader, which tells callers that nothing was applied and that they may try again later.
+ */
+function createHoldTimeoutError(lastError: unknown): NoLeaderError {
+  return lastError instanceof KvorumError && lastError.detail === LEADER_OVERLOADED_DETAIL
+    ? new NoLeaderError("The leader has too many pending writes. Retry later, or write less")
+    : new NoLeaderError();
 }

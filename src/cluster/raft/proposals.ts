@@ -1,5 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, LEADER_OVERLOADED_DETAIL } from "../../lib/util/errors.ts";
 import type { LogIndex, Term } from "../../lib/util/ids.ts";
 import {
   MAX_ENTRY_BYTES,
@@ -52,7 +52,9 @@ export class ProposalTracker {
       (waiting > 0 && this.#bytes + data.length > this.#maxBytes)
     ) {
       return Promise.reject(
-        new KvorumError("unavailable", `Cannot propose: ${waiting} proposals are already waiting`),
+        new KvorumError("unavailable", `Cannot propose: ${waiting} proposals are already waiting`, {
+          detail: LEADER_OVERLOADED_DETAIL,
+        }),
       );
     }
     this.#bytes += data.length;

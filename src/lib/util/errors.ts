@@ -68,6 +68,9 @@ export class KvorumError extends Error {
   }
 }
 
+/** The `detail` of an `unavailable` error from a leader whose proposal queue is full. */
+export const LEADER_OVERLOADED_DETAIL = "leader-overloaded";
+
 /** No leader is known. The message matches Consul's. */
 export class NoLeaderError extends KvorumError {
   override readonly name = "NoLeaderError";

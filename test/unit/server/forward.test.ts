@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LeadershipStatus, RaftNode } from "../../../src/cluster/raft/index.ts";
+import { ProposalTracker } from "../../../src/cluster/raft/proposals.ts";
 import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
@@ -79,6 +80,20 @@ const failing = (code: ConstructorParameters<typeof KvorumError>[0]) => () =>
   Promise.reject(new KvorumError(code, `${code} there`));
 
 describe("Forwarder", () => {
+  it("reports an overload when the leader's proposal queue stays full", async () => {
+    const follower = new Follower(A);
+    const proposals = new ProposalTracker(1);
+    const propose = () => proposals.add(Uint8Array.of(1), follower.clock.now()).then(String);
+    void propose();
+    const { call } = createCall(false, { a: propose });
+    const failed = assert.rejects(follower.forwarder.run(call), {
+      code: "no-leader",
+      message: /too many pending writes/,
+    });
+    await follower.advanceTo(7_000);
+    await failed;
+  });
+
   it("waits for a leader until the hold timeout, then fails with No cluster leader", async () => {
     const follower = new Follower(undefined);
     const { call, asked: requested } = createCall(false, {});

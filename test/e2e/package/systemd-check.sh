@@ -77,7 +77,7 @@ upgrade() {
 }
 
 features() {
-  local since agent process proxy
+  local since agent process proxy container
   since=$(date +%s)
   printf hunter2 | kvorum secret create password - > /dev/null
   kvorum network create --subnet 10.80.1.0/24 plain > /dev/null
@@ -119,7 +119,10 @@ features() {
   eventually "a crashed agent is restarted and adopts the proxy" 'journal_since $since | grep "running proxy: pid=$proxy" && running web'
   printf 'engine_api = "unix:///run/kvorum/docker.sock"\npublish_path = "kernel"\n' >> /etc/kvorum/check.hcl
   since=$(date +%s)
+  eventually "the DNS proxy runs" 'pgrep -P "$(agent_pid)" -f "^kvorum: dns"'
+  container=$(container_of web)
   systemctl stop kvorum
+  check "service names resolve without the agent" '[ "$(docker exec $container timeout 30 wget -qO- http://web/password)" = hunter2 ]'
   check "the proxy serves without the agent" '[ "$(curl -m 5 -s http://127.0.0.1:8080/password)" = hunter2 ]'
   systemctl start --no-block kvorum
   until journal_since "$since" | grep -q '==> Starting'; do sleep 0.1; done

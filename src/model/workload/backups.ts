@@ -3,9 +3,10 @@
 import { getBackoffMs } from "../../lib/util/backoff.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { BackupJob, VolumeRow } from "./rows.ts";
+import type { BackupJob, ServiceRow, VolumeRow } from "./rows.ts";
+import { listSlotStorage } from "./slot-storage.ts";
 import type { Labels } from "./spec.ts";
-import { formatVolumeReference, isEngineManagedVolume } from "./volumes.ts";
+import { formatVolumeReference, getVolumeLocalName, isEngineManagedVolume } from "./volumes.ts";
 
 export const BACKUP_LABELS = {
   schedule: "kvorum.backup",
@@ -121,6 +122,26 @@ export function getActiveBackupJob(row: VolumeRow, now: number): BackupJob | und
   if (job === undefined || job.nodeId !== row.binding?.nodeId) return undefined;
   const isRestoring = job.kind === "restore" && row.hold?.id === job.id;
   return isRestoring || job.expiresAt > now ? job : undefined;
+}
+
+/**
+ * Describes a directory that a volume's backups omit because the image of a Compose service declares
+ * a `VOLUME` there, if there is one. Unlike a nested mount, it does not appear in the project's files.
+ */
+export function explainOmittedDirectory(
+  row: VolumeRow,
+  service: ServiceRow | undefined,
+): string | undefined {
+  if (service?.imageVolumes === undefined) return undefined;
+  const task = { slot: 1, serviceId: service.id, spec: service.spec.TaskTemplate };
+  const storage = listSlotStorage(service, task);
+  const target = storage.find(({ localName }) => localName === getVolumeLocalName(row))?.mount
+    ?.Target;
+  if (target === undefined) return undefined;
+  const prefix = target.endsWith("/") ? target : `${target}/`;
+  const nested = storage.find(({ imagePath }) => imagePath?.startsWith(prefix));
+  if (nested === undefined) return undefined;
+  return `its backups omit ${nested.imagePath}, which is a VOLUME of the image. Export ${nested.localName}, mount a named volume at that path, and import the data into it`;
 }
 
 export function isHeldAfterFailedRestore({ hold }: VolumeRow): boolean {

@@ -3,6 +3,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { ClusterProblem } from "../../model/index.ts";
 import {
   BACKUP_LABELS,
+  explainOmittedDirectory,
   formatVolumeReference,
   getActiveBackupJob,
   getBackupDueTime,
@@ -29,7 +30,9 @@ export function* summarizeBackups(
     if (row.binding === undefined && isEngineManagedVolume(row)) continue;
     const volume = formatVolumeReference(row);
     const outage = explainStalledBackup(view, row, now);
-    const reason = outage ?? explainMissedBackup(view, row, now);
+    const service = view.services.get(view.idOf("services", row.service ?? "") ?? "");
+    const reason =
+      outage ?? explainMissedBackup(view, row, now) ?? explainOmittedDirectory(row, service);
     const { savedAt = row.createdAt } = row.backup ?? {};
     backups.push({ volume, savedAt, isMissed: reason !== undefined });
     if (reason === undefined) continue;

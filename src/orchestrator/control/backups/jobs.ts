@@ -11,6 +11,7 @@ import {
   type BackupResult,
   type ControlRequest,
   describeFailedRestore,
+  explainOmittedDirectory,
   formatVolumeReference,
   getContainerName,
   getNextBackupAttemptTime,
@@ -134,12 +135,19 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
 
 function completeJob(tx: Transaction, row: VolumeRow, job: BackupJob, result: BackupResult): void {
   const isBackup = job.kind === "backup";
-  const advice = isBackup ? listScheduleWarnings(tx.view, row) : listPlacementWarnings(tx, row.id);
+  const advice = isBackup ? listBackupAdvice(tx.view, row) : listPlacementWarnings(tx, row.id);
   recordOutcome(tx, row, job, { ...result, warnings: [...advice, ...(result.warnings ?? [])] });
   if (row.hold?.id !== job.id) return;
   // A retry begins alone. Now that it has succeeded, the companions need backups that match it.
   if (isBackup && row.backup?.failures) requestCompanionBackups(tx, requireVolume(tx.view, row.id));
   handOverHold(tx, row, job.kind);
+}
+
+function listBackupAdvice(view: WorkloadStateView, row: VolumeRow): readonly string[] {
+  const omissions = listVolumeServices(view, row).flatMap(
+    (service) => explainOmittedDirectory(row, service) ?? [],
+  );
+  return [...omissions, ...listScheduleWarnings(view, row)];
 }
 
 /** Keeps the tasks stopped if a companion has been restored, or else cancels the waiting restores. */

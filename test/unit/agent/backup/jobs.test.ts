@@ -741,3 +741,22 @@ describe("a restore", () => {
       assert.throws(denied, { code: "permission-denied" });
   });
 });
+
+describe("a VOLUME of a Compose service's image", () => {
+  for (const [path, isOmitted] of [
+    ["/data/pg", true],
+    ["/data", false],
+    ["/database", false],
+  ] as const)
+    it(`at ${path} is ${isOmitted ? "" : "not "}reported as missing from a backup of /data`, async () => {
+      await using fixture = await Fixture.create({ "kvorum.backup": "1h" });
+      const { swarm } = fixture;
+      const service = omitStoreMetadata(listRows(swarm.view.services)[0] ?? assert.fail());
+      const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
+      const put = { ...service, spec: { ...service.spec, Owner }, imageVolumes: [path] };
+      swarm.write([{ table: "services", seen: undefined, put }]);
+      assert.equal(await fixture.request("backup"), undefined);
+      for (const text of [fixture.problems, String(fixture.row.backup?.outcome?.warnings)])
+        assert.equal(text.includes(`its backups omit ${path},`), isOmitted, text);
+    });
+});

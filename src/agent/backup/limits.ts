@@ -6,6 +6,8 @@ export const RESTIC_IDLE_TIMEOUT_MS = 300_000;
 export const STALL_REPORT_DELAY_MS = 30_000;
 /** Time allowed for deleting backups and their data. The next prune continues the work. */
 export const RESTIC_PRUNE_TIMEOUT_MS = 3_600_000;
+/** Time allowed for checking the repository's structure. */
+export const RESTIC_CHECK_TIMEOUT_MS = 3_600_000;
 /** Time that restic gets to remove its lock after an interrupt. */
 export const RESTIC_STOP_GRACE_MS = 2_000;
 /** Maximum length of restic's standard error that is kept for a message. */

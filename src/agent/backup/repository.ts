@@ -8,6 +8,7 @@ import type { StoredBackup } from "../../model/workload/index.ts";
 import {
   LOCK_RETRY_DELAY_MS,
   LONG_LOCK_WAIT_MS,
+  RESTIC_CHECK_TIMEOUT_MS,
   RESTIC_PRUNE_TIMEOUT_MS,
   RESTIC_QUERY_TIMEOUT_MS,
   SHORT_LOCK_WAIT_MS,
@@ -98,6 +99,12 @@ export class BackupRepository {
     await this.#retryWhileLocked(0, signal, () =>
       this.#restic.run(args, RESTIC_PRUNE_TIMEOUT_MS, signal),
     );
+  }
+
+  /** Throws if a backup needs a file that is missing or truncated. Does not read the archives. */
+  async verify(signal: AbortSignal): Promise<void> {
+    // The lock would block backups, and restic tolerates the files that they add meanwhile.
+    await this.#restic.run(["check", "--no-lock", "--quiet"], RESTIC_CHECK_TIMEOUT_MS, signal);
   }
 
   /** Removes the locks of this machine's dead processes, and any that is 30 minutes old. */

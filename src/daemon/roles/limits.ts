@@ -86,6 +86,8 @@ export const HOST_METRICS_INTERVAL_MS = 10_000;
  */
 export const REQUEST_LIMIT_BURST_SECONDS = 10;
 export const REQUEST_LIMIT_LOG_INTERVAL_MS = 10_000;
+/** Verifying the repository downloads its index and lists its files, so it runs once a day. */
+export const BACKUP_VERIFY_INTERVAL_MS = 86_400_000;
 /** Pruning reads the repository's whole index and blocks backups, so it runs once a day. */
 export const BACKUP_PRUNE_INTERVAL_MS = 86_400_000;
 /** A running restic renews its lock every five minutes, so one that lasts this long is abandoned. */

@@ -14,6 +14,7 @@ import {
   BACKUP_CHECK_INTERVAL_MS,
   BACKUP_PRUNE_INTERVAL_MS,
   BACKUP_RETRY_MS,
+  BACKUP_VERIFY_INTERVAL_MS,
   MAX_EXPIRED_BACKUPS_PER_RUN,
   MAX_QUEUED_BACKUP_LISTINGS,
 } from "./limits.ts";
@@ -36,7 +37,13 @@ export interface RepositorySchedulerOptions
   readonly nodeName: string;
   readonly repository: Pick<
     BackupRepository,
-    "list" | "save" | "remove" | "findExclusiveLock" | "removeStaleLocks" | "removeAllLocks"
+    | "list"
+    | "save"
+    | "verify"
+    | "remove"
+    | "findExclusiveLock"
+    | "removeStaleLocks"
+    | "removeAllLocks"
   >;
   /** Returns `undefined` until the first leader has created the cluster. */
   readonly getClusterId: () => string | undefined;
@@ -55,6 +62,7 @@ export class RepositoryScheduler {
   /** Monotonic times. */
   #nextRunAt = 0;
   #nextPruneAt = 0;
+  #nextVerifyAt = 0;
   /** The repository's exclusive lock at the last check, and the monotonic time of its discovery. */
   #exclusiveLock: { readonly id: string; readonly since: number } | undefined;
 
@@ -85,7 +93,7 @@ export class RepositoryScheduler {
   /** Does the work that is due. Logs and counts failures. */
   async check(signal: AbortSignal): Promise<void> {
     const { platform, settings, isLeader, getClusterId } = this.#options;
-    const { clock, metrics } = platform;
+    const { clock } = platform;
     const clusterId = getClusterId();
     if (!isLeader() || clusterId === undefined) {
       this.#newestAt = undefined;
@@ -100,7 +108,7 @@ export class RepositoryScheduler {
       await this.#checkExclusiveLock(signal);
       const savedAt = await this.#saveIfDue(backups, clusterId, signal);
       this.#newestAt = savedAt;
-      await this.#removeExpired(backups, signal);
+      if (await this.#verifyIfDue(signal)) await this.#removeExpired(backups, signal);
       this.#nextRunAt = clock.now() + savedAt + settings.intervalMs - clock.wall();
     } catch (error) {
       crashOnBug(error);
@@ -109,9 +117,36 @@ export class RepositoryScheduler {
       const fields = { error: getErrorMessage(error) };
       if (error instanceof KvorumError && error.code === "conflict")
         return this.#logger.info("The backup repository is in use; retrying", fields);
-      metrics.counter("backup.failures", "Scheduled backups that failed").add(1);
-      this.#logger.error("Scheduled backup to the repository failed", fields);
+      this.#reportFailure("Scheduled backup to the repository failed", error);
     }
+  }
+
+  #reportFailure(message: string, error: unknown): void {
+    const { metrics } = this.#options.platform;
+    metrics.counter("backup.failures", "Scheduled backups that failed").add(1);
+    this.#logger.error(message, { error: getErrorMessage(error) });
+  }
+
+  /**
+   * Returns false if the repository may be damaged. Restic does not upload data that its index
+   * lists, so after the loss of a file, new backups succeed although they cannot be restored.
+   */
+  async #verifyIfDue(signal: AbortSignal): Promise<boolean> {
+    const { platform, repository } = this.#options;
+    if (platform.clock.now() < this.#nextVerifyAt) return true;
+    try {
+      await repository.verify(signal);
+    } catch (error) {
+      crashOnBug(error);
+      if (signal.aborted) return false;
+      this.#reportFailure(
+        'Backups may be damaged, and none expire until "restic check" passes',
+        error,
+      );
+      return false;
+    }
+    this.#nextVerifyAt = platform.clock.now() + BACKUP_VERIFY_INTERVAL_MS;
+    return true;
   }
 
   /**

@@ -195,4 +195,30 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     assert.ok(!stored.equals(archive));
     assert.ok(archive.equals(await buffer(decryptBackup(Readable.from([stored]), [master]))));
   });
+
+  it("expires no backup after it has lost a file, and the leader logs the damage", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    const listPacks = (): string[] =>
+      readdirSync(join(settings.repository, "data"), { recursive: true, encoding: "utf8" }).filter(
+        (path) => path.includes("/"),
+      );
+    const intact = listPacks();
+    await save(randomBytes(1_000));
+    const added = listPacks().find((path) => !intact.includes(path)) ?? assert.fail();
+    rmSync(join(settings.repository, "data", added));
+    const snapshotCount = countFiles("snapshots");
+    const lines: unknown[] = [];
+    const write = (line: unknown): void => void lines.push(line);
+    await new RepositoryScheduler({
+      ...{ repository, datacenter: "dc1", nodeName: "n1" },
+      platform: createRealPlatform(scope, { log: { level: "error", write } }),
+      settings: { directory: "", intervalMs: 3_600_000, retain: 1 },
+      isLeader: () => true,
+      getClusterId: () => "new",
+      saveSnapshot: () => assert.fail("no snapshot is due"),
+      getMasterKey: () => undefined,
+    }).check(signal);
+    assert.equal(countFiles("snapshots"), snapshotCount);
+    await until("the damage is logged", () => lines.join().includes("Backups may be damaged"));
+  });
 });

@@ -25,7 +25,7 @@ import { type BackupRepository, findBackup } from "./repository.ts";
 const LABEL_RESTORE = "io.kvorum.volume.restore";
 const MAX_SUGGESTED_BACKUPS = 4;
 const LOCK_ADVICE =
-  "The leader removes a dead machine's lock after 7 minutes. If no restic is running, remove it with: restic unlock --remove-all";
+  "The leader removes a dead machine's lock within 15 minutes. If no restic is running, remove it with: restic unlock --remove-all";
 
 export interface JobContext {
   readonly nodeName: string;

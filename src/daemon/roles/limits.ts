@@ -88,6 +88,8 @@ export const REQUEST_LIMIT_BURST_SECONDS = 10;
 export const REQUEST_LIMIT_LOG_INTERVAL_MS = 10_000;
 /** Verifying the repository downloads its index and lists its files, so it runs once a day. */
 export const BACKUP_VERIFY_INTERVAL_MS = 86_400_000;
+/** How often the leader looks for an exclusive lock between snapshots. Each look starts restic. */
+export const BACKUP_LOCK_CHECK_INTERVAL_MS = 300_000;
 /** Pruning reads the repository's whole index and blocks backups, so it runs once a day. */
 export const BACKUP_PRUNE_INTERVAL_MS = 86_400_000;
 /** A running restic renews its lock every five minutes, so one that lasts this long is abandoned. */

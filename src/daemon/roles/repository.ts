@@ -12,6 +12,7 @@ import type { BackupOptions } from "./backups.ts";
 import {
   ABANDONED_LOCK_AGE_MS,
   BACKUP_CHECK_INTERVAL_MS,
+  BACKUP_LOCK_CHECK_INTERVAL_MS,
   BACKUP_PRUNE_INTERVAL_MS,
   BACKUP_RETRY_MS,
   BACKUP_VERIFY_INTERVAL_MS,
@@ -61,6 +62,7 @@ export class RepositoryScheduler {
   #newestAt: number | undefined;
   /** Monotonic times. */
   #nextRunAt = 0;
+  #nextLockCheckAt = 0;
   #nextPruneAt = 0;
   #nextVerifyAt = 0;
   /** The repository's exclusive lock at the last check, and the monotonic time of its discovery. */
@@ -102,8 +104,11 @@ export class RepositoryScheduler {
       return;
     }
     this.#newestAt ??= clock.wall();
-    if (clock.now() < this.#nextRunAt) return;
+    if (clock.now() < Math.min(this.#nextRunAt, this.#nextLockCheckAt)) return;
+    this.#nextLockCheckAt = clock.now() + BACKUP_LOCK_CHECK_INTERVAL_MS;
     try {
+      // A lock also blocks the backups of volumes, which can be due long before the next snapshot.
+      if (clock.now() < this.#nextRunAt) return await this.#checkExclusiveLock(signal);
       const backups = await this.#options.repository.list(signal);
       await this.#checkExclusiveLock(signal);
       const savedAt = await this.#saveIfDue(backups, clusterId, signal);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/roles/backups.ts";
 import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/rejoin-age.ts";
+import { RepositoryScheduler } from "../../../../src/daemon/roles/repository.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -174,5 +175,39 @@ describe("server_rejoin_age_max", () => {
     await assert.rejects(start(7 * HOUR_MS), { code: "config", message: /server_rejoin_age_max/ });
     await start(0, 0);
     await start(0);
+  });
+});
+
+describe("the repository's scheduler", () => {
+  it("removes a lock that is abandoned between two snapshots within 15 minutes", async (t) => {
+    const { platform, state } = createFixture(t);
+    let lock: string | undefined;
+    const scheduler = new RepositoryScheduler({
+      ...{ platform, datacenter: "dc1", nodeName: "n1" },
+      settings: { directory: "", intervalMs: HOUR_MS, retain: 0 },
+      repository: {
+        list: async () => [],
+        save: async () => "1",
+        verify: async () => undefined,
+        remove: async () => undefined,
+        findExclusiveLock: async () => lock,
+        removeStaleLocks: async () => undefined,
+        removeAllLocks: async () => {
+          lock = undefined;
+        },
+      },
+      isLeader: () => true,
+      getClusterId: () => "cluster",
+      saveSnapshot: async () => stream(ARCHIVE),
+      getMasterKey: () => undefined,
+    });
+    await scheduler.check(t.signal);
+    lock = "abandoned";
+    for (let minute = 1; minute <= 15; minute++) {
+      state.now += 60_000;
+      await scheduler.check(t.signal);
+      if (minute === 7) assert.equal(lock, "abandoned");
+    }
+    assert.equal(lock, undefined);
   });
 });

@@ -6,7 +6,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { BackupJob, ServiceRow, VolumeRow } from "./rows.ts";
 import { listSlotStorage } from "./slot-storage.ts";
 import type { Labels } from "./spec.ts";
-import { formatVolumeReference, getVolumeLocalName, isEngineManagedVolume } from "./volumes.ts";
+import { formatVolumeReference, isEngineManagedVolume } from "./volumes.ts";
 
 export const BACKUP_LABELS = {
   schedule: "kvorum.backup",
@@ -125,23 +125,24 @@ export function getActiveBackupJob(row: VolumeRow, now: number): BackupJob | und
 }
 
 /**
- * Describes a directory that a volume's backups omit because the image of a Compose service declares
- * a `VOLUME` there, if there is one. Unlike a nested mount, it does not appear in the project's files.
+ * Describes the directories that backups omit because the image of a Compose service declares a
+ * `VOLUME` below a mount. The keys are the local names of the mounted volumes.
  */
-export function explainOmittedDirectory(
-  row: VolumeRow,
-  service: ServiceRow | undefined,
-): string | undefined {
-  if (service?.imageVolumes === undefined) return undefined;
-  const task = { slot: 1, serviceId: service.id, spec: service.spec.TaskTemplate };
-  const storage = listSlotStorage(service, task);
-  const target = storage.find(({ localName }) => localName === getVolumeLocalName(row))?.mount
-    ?.Target;
-  if (target === undefined) return undefined;
-  const prefix = target.endsWith("/") ? target : `${target}/`;
-  const nested = storage.find(({ imagePath }) => imagePath?.startsWith(prefix));
-  if (nested === undefined) return undefined;
-  return `its backups omit ${nested.imagePath}, which is a VOLUME of the image. Export ${nested.localName}, mount a named volume at that path, and import the data into it`;
+export function describeOmittedDirectories(service: ServiceRow): ReadonlyMap<string, string> {
+  const omissions = new Map<string, string>();
+  if (service.imageVolumes === undefined) return omissions;
+  const spec = service.spec.TaskTemplate;
+  const storage = listSlotStorage(service, { slot: 1, serviceId: service.id, spec });
+  for (const { Source = "", Target = "" } of spec.ContainerSpec?.Mounts ?? []) {
+    const prefix = Target.endsWith("/") ? Target : `${Target}/`;
+    const nested = storage.find(({ imagePath }) => imagePath?.startsWith(prefix));
+    if (nested === undefined) continue;
+    omissions.set(
+      Source,
+      `its backups omit ${nested.imagePath}, which is a VOLUME of the image. Export ${nested.localName}, mount a named volume at that path, and import the data into it`,
+    );
+  }
+  return omissions;
 }
 
 export function isHeldAfterFailedRestore({ hold }: VolumeRow): boolean {

@@ -3,10 +3,11 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { ClusterProblem } from "../../model/index.ts";
 import {
   BACKUP_LABELS,
-  explainOmittedDirectory,
+  describeOmittedDirectories,
   formatVolumeReference,
   getActiveBackupJob,
   getBackupDueTime,
+  getVolumeLocalName,
   hasBackupLabels,
   isEngineManagedVolume,
   type VolumeRow,
@@ -22,6 +23,7 @@ export function* summarizeBackups(
 ): Generator<void, { backups: VolumeBackupSummary[]; problems: ClusterProblem[] }> {
   const backups: VolumeBackupSummary[] = [];
   const problems: ClusterProblem[] = [];
+  let omissions: ReadonlyMap<string, string> | undefined;
   for (const [, row] of view.volumes.entries()) {
     yield;
     const isBackedUp = hasBackupLabels(row) || row.backup?.job?.kind === "backup";
@@ -30,9 +32,9 @@ export function* summarizeBackups(
     if (row.binding === undefined && isEngineManagedVolume(row)) continue;
     const volume = formatVolumeReference(row);
     const outage = explainStalledBackup(view, row, now);
-    const service = view.services.get(view.idOf("services", row.service ?? "") ?? "");
+    omissions ??= yield* collectOmissions(view);
     const reason =
-      outage ?? explainMissedBackup(view, row, now) ?? explainOmittedDirectory(row, service);
+      outage ?? explainMissedBackup(view, row, now) ?? omissions.get(getVolumeLocalName(row));
     const { savedAt = row.createdAt } = row.backup ?? {};
     backups.push({ volume, savedAt, isMissed: reason !== undefined });
     if (reason === undefined) continue;
@@ -47,6 +49,16 @@ export function* summarizeBackups(
     });
   }
   return { backups, problems };
+}
+
+/** Returns what the backups of each volume omit, by its local name. Yields after each service. */
+function* collectOmissions(view: WorkloadStateView): Generator<void, ReadonlyMap<string, string>> {
+  const omissions = new Map<string, string>();
+  for (const [, service] of view.services.entries()) {
+    for (const [name, text] of describeOmittedDirectories(service)) omissions.set(name, text);
+    yield;
+  }
+  return omissions;
 }
 
 /** Returns why a backup keeps a volume's tasks stopped without making progress, if it does. */

@@ -11,10 +11,11 @@ import {
   type BackupResult,
   type ControlRequest,
   describeFailedRestore,
-  explainOmittedDirectory,
+  describeOmittedDirectories,
   formatVolumeReference,
   getContainerName,
   getNextBackupAttemptTime,
+  getVolumeLocalName,
   getVolumeTenant,
   isVolumeHeld,
   RESTORE_HOLD_REASONS,
@@ -145,7 +146,7 @@ function completeJob(tx: Transaction, row: VolumeRow, job: BackupJob, result: Ba
 
 function listBackupAdvice(view: WorkloadStateView, row: VolumeRow): readonly string[] {
   const omissions = listVolumeServices(view, row).flatMap(
-    (service) => explainOmittedDirectory(row, service) ?? [],
+    (service) => describeOmittedDirectories(service).get(getVolumeLocalName(row)) ?? [],
   );
   return [...omissions, ...listScheduleWarnings(view, row)];
 }

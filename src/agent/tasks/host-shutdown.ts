@@ -66,7 +66,9 @@ export class HostShutdownTracker {
    * if this run of the agent has not seen the workload running.
    */
   async explain(exit: TaskExit, isInherited: boolean): Promise<TaskExit> {
-    if ((exit.info.exitCode ?? 0) === 0 || exit.info.outOfMemory || exit.isUnhealthy) return exit;
+    // Many servers exit with status 0 when the engine stops them. The driver then sets an error.
+    const hasCompleted = (exit.info.exitCode ?? 0) === 0 && exit.error === "";
+    if (hasCompleted || exit.info.outOfMemory || exit.isUnhealthy) return exit;
     const isCause = (isInherited && this.#hasRebooted) || (await this.#checkShutdown());
     return isCause ? { ...exit, error: NODE_SHUTDOWN_REASON } : exit;
   }

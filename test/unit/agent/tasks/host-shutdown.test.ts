@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { ENGINE_STOPPED_REASON } from "../../../../src/agent/tasks/docker/engine-restart.ts";
+import { HostShutdownTracker } from "../../../../src/agent/tasks/host-shutdown.ts";
+import type { TaskExit } from "../../../../src/agent/tasks/interfaces.ts";
+import { type FileSystem, realClock } from "../../../../src/lib/platform/index.ts";
+import { NODE_SHUTDOWN_REASON } from "../../../../src/model/workload/index.ts";
+
+/** Returns the error that an agent reports, if its previous run had the boot ID `first`. */
+async function explainCleanExit(bootId: string, error: string): Promise<string> {
+  const files = { read: async () => Buffer.from("first"), replace: async () => undefined };
+  const tracker = new HostShutdownTracker({
+    probe: { getBootId: async () => bootId, isShuttingDown: async () => false },
+    files: files as unknown as FileSystem,
+    path: "boot-id",
+    clock: realClock,
+  });
+  await tracker.load();
+  return (await tracker.explain({ info: { exitCode: 0 }, error } as TaskExit, true)).error;
+}
+
+describe("an exit with status 0 while the agent is down", () => {
+  it("is attributed to a reboot if the engine stopped the container", async () => {
+    assert.equal(await explainCleanExit("second", ENGINE_STOPPED_REASON), NODE_SHUTDOWN_REASON);
+  });
+
+  it("remains a failure if only the engine restarted", async () => {
+    assert.equal(await explainCleanExit("first", ENGINE_STOPPED_REASON), ENGINE_STOPPED_REASON);
+  });
+
+  it("remains a completion if the driver reports no error", async () => {
+    assert.equal(await explainCleanExit("second", ""), "");
+  });
+});

@@ -365,22 +365,32 @@ function* listAgentNodes(
   return nodes;
 }
 
-/** Returns one problem per service or node with failing checks. Skips nodes that are absent. */
+/**
+ * Returns one problem per service or node with failing checks. The service checks of a node that is
+ * down are effects of that, so that they do not count as resolved. Skips other checks of absent
+ * nodes.
+ */
 function* groupFailingChecks(
   checks: readonly Check[],
   nodes: readonly OverviewNode[],
   { omitsTasks }: { readonly omitsTasks: boolean },
 ): Generator<void, readonly ClusterProblem[]> {
   const absent = new Set(nodes.filter(isAbsent).map(({ Name }) => Name));
+  const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
   const groups = new Map<string, ClusterProblem>();
   for (const check of checks) {
     yield;
-    if (absent.has(check.node) || (omitsTasks && check.name === TASK_CHECK_NAME)) continue;
-    const key = check.serviceName === "" ? `node ${check.node}` : `service ${check.serviceName}`;
+    const { node, serviceName, name } = check;
+    const isEffect = down.has(node) && serviceName !== "";
+    if ((absent.has(node) && !isEffect) || (omitsTasks && name === TASK_CHECK_NAME)) continue;
+    const cause = isEffect && { CausedBy: getProblemId(buildNodeProblem("node-down", node)) };
+    const key = JSON.stringify([serviceName, serviceName === "" || isEffect ? node : ""]);
     const group = groups.get(key);
     groups.set(
       key,
-      group === undefined ? buildCheckProblem(check) : { ...group, Count: group.Count + 1 },
+      group === undefined
+        ? { ...buildCheckProblem(check), ...cause }
+        : { ...group, Count: group.Count + 1 },
     );
   }
   return [...groups.values()];

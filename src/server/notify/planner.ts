@@ -31,6 +31,15 @@ interface History {
 
 type Policy = Pick<ReceiverSpec, "delayMs" | "severity">;
 
+/** The causes in problem IDs that keep replicas from serving. One often replaces another. */
+const REPLICA_CAUSES: readonly string[] = [
+  "failing",
+  "image-pull-failed",
+  "replicas-missing",
+  "task-unready",
+  "unschedulable",
+];
+
 /**
  * Decides what one receiver must be told. A problem is due when it has been active for the delay
  * in total, and ends when it has been absent for the delay. A flapping problem therefore starts and
@@ -82,11 +91,25 @@ export class NoticePlanner {
         const since = this.#endedAt.get(problem.id) ?? now;
         endedAt.set(problem.id, since);
         if (now - since >= MAX_UNDELIVERED_MS) changes.push({ phase: "deleted", problem });
-      } else if (hasWatchedForDelay && !this.#histories.has(problem.id))
+      } else if (hasWatchedForDelay && !this.#histories.has(problem.id) && !this.#isMasked(problem))
         changes.push({ phase: "ending", problem });
     }
     this.#endedAt = endedAt;
     return changes;
+  }
+
+  /**
+   * Reports whether a problem may be absent only because another one hides it: its node is down, or
+   * its service lacks replicas for another reason that is at least as severe.
+   */
+  #isMasked({ id, severity }: NotifiedProblem): boolean {
+    const prefix = id.slice(0, id.lastIndexOf("/") + 1);
+    if (id.startsWith("node/")) return this.#histories.has(`${prefix}node-down`);
+    if (!REPLICA_CAUSES.includes(id.slice(prefix.length))) return false;
+    return REPLICA_CAUSES.some((cause) => {
+      const other = this.#histories.get(prefix + cause)?.sighting.problem;
+      return other?.severity === "critical" || other?.severity === severity;
+    });
   }
 
   #planStarts(

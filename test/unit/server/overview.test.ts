@@ -76,6 +76,20 @@ describe("the overview of a cluster without the orchestrator", () => {
   });
 });
 
+function createLeaderContext(state: object): ServerContext {
+  return {
+    platform: { clock: realClock },
+    problemStarts: new ProblemStartTracker(),
+    quota: { getStatus: () => ({ level: "ok" }) },
+    raft: {
+      status: () => ({ configuration: { servers: [] }, leader: { address: "s1" } }),
+      listLowDisks: () => [],
+    },
+    members: { servers: () => [] },
+    state,
+  } as unknown as ServerContext;
+}
+
 describe("the notifier's view of the cluster", () => {
   it("lists all effects of a problem, so that none is reported as resolved", async () => {
     const cause = {
@@ -92,17 +106,7 @@ describe("the notifier's view of the cluster", () => {
       Service: `web${at}`,
       CausedBy: "node/n1/node-down",
     }));
-    const context = {
-      platform: { clock: realClock },
-      problemStarts: new ProblemStartTracker(),
-      quota: { getStatus: () => ({ level: "ok" }) },
-      raft: {
-        status: () => ({ configuration: { servers: [] }, leader: { address: "s1" } }),
-        listLowDisks: () => [],
-      },
-      members: { servers: () => [] },
-      state: new StateStore({ pause: async () => undefined }),
-    } as unknown as ServerContext;
+    const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
     const orchestrator = {
       summarize: async () => ({ nodes: [], problems: [cause, ...effects] }),
       listClosedPorts: async () => new Map(),
@@ -110,6 +114,28 @@ describe("the notifier's view of the cluster", () => {
     const problems = await listClusterProblems(context, orchestrator);
     const sightings = await new TimeSlicer(realClock).drive(listSightings(problems));
     assert.equal(sightings.filter(({ isActive }) => !isActive).length, effects.length);
+  });
+
+  it("keeps the failing check of a service as an effect when its node is down", async () => {
+    const check = { node: "n1", status: "critical", name: "", output: "", notes: "" };
+    const checks = [
+      { ...check, checkId: "serfHealth", serviceName: "" },
+      { ...check, checkId: "http", serviceName: "web" },
+    ];
+    const view = {
+      health: { state: (status: string) => ({ value: status === "critical" ? checks : [] }) },
+      catalog: { nodes: () => ({ value: [{ node: "n1" }] }) },
+    };
+    const state = { freeze: () => view, notifications: { listReceivers: () => [] } };
+    const problems = await listClusterProblems(createLeaderContext(state), undefined);
+    const sightings = await new TimeSlicer(realClock).drive(listSightings(problems));
+    assert.deepEqual(
+      sightings.map(({ problem, isActive }) => [problem.id, isActive]),
+      [
+        ["node/n1/node-down", true],
+        ["service/web/check-failing", false],
+      ],
+    );
   });
 
   it("tells a mistyped silence from one for a healthy node", async () => {

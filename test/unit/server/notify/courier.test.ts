@@ -157,6 +157,34 @@ describe("the messages to a receiver", () => {
     assert.equal(bench.notices.get(WEB.problem.id)?.problem.severity, "warning");
   });
 
+  for (const [first, second] of [
+    ["node/n1/engine-down", "node/n1/node-down"],
+    ["node/n1/disk-pressure", "node/n1/node-down"],
+    ["service/web/failing", "service/web/unschedulable"],
+    ["service/web/image-pull-failed", "service/web/failing"],
+  ] as const)
+    it(`do not end ${first} while ${second} hides it, even under a new leader`, async () => {
+      const bench = new Bench();
+      await bench.run(100, sightFailure({ ID: first, Service: "first" }));
+      const successor = sightFailure({ ID: second, Service: "second" });
+      await bench.run(100, successor);
+      bench.changeLeader();
+      await bench.run(100, successor);
+      await bench.run(100);
+      assert.deepEqual(bench.messages, ["60 +first", "160 +second", "355 -first -second"]);
+    });
+
+  it("end an outage although a warning or an unrelated problem remains", async () => {
+    const bench = new Bench();
+    await bench.run(100, [WEB]);
+    await bench.run(60, [
+      ...sightFailure({ ID: "service/web/unschedulable", Severity: "warning" }),
+      ...sightFailure({ ID: "service/web/update-rolled-back" }),
+      sight("db"),
+    ]);
+    assert.deepEqual(bench.messages, ["60 +web", "155 -web"]);
+  });
+
   it("neither start nor end a problem that is inactive", async () => {
     const bench = new Bench();
     await bench.run(100, [WEB]);

@@ -90,7 +90,8 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   if (state.service.spec.Mode.Replicated?.Replicas === 0) return [];
   const failures = jobFailures ?? listTaskFailureProblems(state);
   const blocked = findDependencyProblem(state) ?? findUnschedulable(state);
-  const known = [blocked, findLostReplicas(state), ...failures].filter(
+  const attributed = failures.map((failure) => attributeToOutage(state, failure, blocked));
+  const known = [blocked, findLostReplicas(state), ...attributed].filter(
     (each) => each !== undefined,
   );
   const knownCause = known.find(({ Recovered }) => Recovered !== true);
@@ -109,6 +110,18 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
     symptom,
     isEffect ? { ...update, CausedBy: cause.CausedBy ?? getProblemId(cause) } : update,
   ].filter((each) => each !== undefined);
+}
+
+/** Makes a failure an effect of its node's outage, if that outage also blocks the replacement. */
+function attributeToOutage(
+  { view }: ServiceState,
+  failure: ClusterProblem,
+  blocked: ClusterProblem | undefined,
+): ClusterProblem {
+  const CausedBy = blocked?.CausedBy;
+  if (CausedBy === undefined || failure.Code !== "task-failed" || failure.Recovered) return failure;
+  const node = view.nodes.get(view.tasks.get(failure.TaskID ?? "")?.nodeId ?? "");
+  return node && findOutageId(node) === CausedBy ? { ...failure, CausedBy } : failure;
 }
 
 /** Finds a dependency that has failed or does not exist. To wait for any other is normal. */
@@ -131,7 +144,7 @@ function findUnschedulable(state: ServiceState): ClusterProblem | undefined {
     const task = slot.find((each) => needsScheduling(each) && isOverdue(each, state.now));
     if (task === undefined || isTaskNodeUnreachable(task, state.view.nodes.get(task.nodeId)))
       return [];
-    const node = findAwaitedNode(state.view, task, slot);
+    const node = findAwaitedNode(state, task, slot);
     return node !== undefined && getNodeCondition(node) === "restarting" ? [] : { task, node };
   });
   const [first] = pending;
@@ -154,15 +167,19 @@ function isOverdue(task: TaskRow, now: number): boolean {
   return wait === undefined || (wait === "brief" && now - task.status.at >= BRIEF_WAIT_MS);
 }
 
-/** Returns the node on which a pending task's slot last ran, if unavailable nodes hold it back. */
+/**
+ * Returns the node on which a pending task's slot last ran, or else the node of its volumes, if
+ * unavailable nodes hold it back.
+ */
 function findAwaitedNode(
-  view: WorkloadStateView,
-  { nodeId, reason }: TaskRow,
+  { view, service }: ServiceState,
+  { nodeId, reason, slot: slotNumber }: TaskRow,
   slot: readonly TaskRow[],
 ): NodeRow | undefined {
   const { ready = 0, capabilities = 0 } = reason?.excluded ?? {};
   if (ready + capabilities === 0) return undefined;
-  return view.nodes.get(nodeId || (slot.find(isTaskScheduled)?.nodeId ?? ""));
+  const previous = slot.find(isTaskScheduled) ?? service.volumeBindings?.[slotNumber];
+  return view.nodes.get(nodeId || (previous?.nodeId ?? ""));
 }
 
 /** Finds the replicas that are not replaced, because they may still run on an unreachable node. */

@@ -43,6 +43,39 @@ async function endTask(swarm: ApiSwarm, service: string, end: Partial<TaskStatus
   await swarm.run(600);
 }
 
+describe("the problems of a replica that waits for its node", () => {
+  it("include its last failure as an effect of the outage", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { TaskTemplate: ON_N2 });
+    await swarm.run(1_000);
+    await endTask(swarm, "db", { exitCode: 0, error: "the Docker Engine stopped" });
+    swarm.setMemberStatus("n2", "failed");
+    await swarm.run(2_000);
+    assert.deepEqual(listProblems(swarm), [
+      "service/db/unschedulable <- node/n2/node-down",
+      "service/db/failing <- node/n2/node-down",
+      "node/n2/node-down",
+    ]);
+  });
+
+  it("name the node of its volume if the slot has no earlier task", async () => {
+    await using swarm = createCluster();
+    const Mounts = [{ Type: "volume", Source: "data", Target: "/data" }] as const;
+    swarm.addService("db", {
+      TaskTemplate: { ...ON_N2, ContainerSpec: { Image: "app:1", Mounts } },
+    });
+    await swarm.run(1_000);
+    swarm.setService("db", replicas(0));
+    await swarm.run(2_000);
+    assert.deepEqual(swarm.tasks("db"), []);
+    swarm.setMemberStatus("n2", "failed");
+    await swarm.run(2_000);
+    swarm.setService("db", replicas(1));
+    await swarm.run(1_000);
+    assert.equal(listProblems(swarm)[0], "service/db/unschedulable <- node/n2/node-down");
+  });
+});
+
 describe("the condition of a service", () => {
   it("is the same in every view before and after a node fails, which is one problem", async () => {
     await using swarm = createCluster();

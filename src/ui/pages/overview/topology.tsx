@@ -38,6 +38,7 @@ export function ClusterTopologyView({
 }) {
   const [filter] = useQueryParam("filter");
   const [sort, setSort] = useQueryParam("sort");
+  if (nodes.length === 0) return null;
   const found = nodes.filter(({ Name, Tasks }) =>
     matchesFilter(filter, [Name, ...Tasks.map(({ Service }) => Service)]),
   );

@@ -8,6 +8,7 @@ import {
   isTaskNodeUnreachable,
   isTaskPaused,
   isTaskReady,
+  listPersistentVolumes,
   NODE_SHUTDOWN_REASON,
   type NodeRow,
   type ServiceCondition,
@@ -173,13 +174,16 @@ function isOverdue(task: TaskRow, now: number): boolean {
  */
 function findAwaitedNode(
   { view, service }: ServiceState,
-  { nodeId, reason, slot: slotNumber }: TaskRow,
+  task: TaskRow,
   slot: readonly TaskRow[],
 ): NodeRow | undefined {
-  const { ready = 0, capabilities = 0 } = reason?.excluded ?? {};
+  const { ready = 0, capabilities = 0 } = task.reason?.excluded ?? {};
   if (ready + capabilities === 0) return undefined;
-  const previous = slot.find(isTaskScheduled) ?? service.volumeBindings?.[slotNumber];
-  return view.nodes.get(nodeId || (previous?.nodeId ?? ""));
+  const claimed = listPersistentVolumes(task)
+    .map(({ volumeName }) => view.volumes.get(view.idOf("volumes", volumeName) ?? "")?.binding)
+    .find((binding) => binding?.nodeId);
+  const previous = slot.find(isTaskScheduled) ?? service.volumeBindings?.[task.slot] ?? claimed;
+  return view.nodes.get(task.nodeId || (previous?.nodeId ?? ""));
 }
 
 /** Finds the replicas that are not replaced, because they may still run on an unreachable node. */

@@ -11,7 +11,7 @@ import { listTaskEvents } from "../../../src/server/state/objects/journal-events
 import { ApiSwarm } from "./control/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import { readConditions, summarize } from "./support/views.ts";
-import { listActive, replicas, SECOND, template } from "./support/workloads.ts";
+import { addVolume, listActive, replicas, SECOND, template } from "./support/workloads.ts";
 
 const behaviour: Partial<Behaviour> = {
   ready: () => undefined,
@@ -58,22 +58,25 @@ describe("the problems of a replica that waits for its node", () => {
     ]);
   });
 
-  it("name the node of its volume if the slot has no earlier task", async () => {
-    await using swarm = createCluster();
-    const Mounts = [{ Type: "volume", Source: "data", Target: "/data" }] as const;
-    swarm.addService("db", {
-      TaskTemplate: { ...ON_N2, ContainerSpec: { Image: "app:1", Mounts } },
+  const Mounts = [{ Type: "volume", Source: "local", Target: "/data" }] as const;
+  for (const [kind, storage] of Object.entries({
+    mount: { ContainerSpec: { Image: "app:1", Mounts } },
+    "persistent volume": { Volumes: [{ Name: "data", Persistent: { Name: "data" } }] },
+  }))
+    it(`name the node of its ${kind} if the slot has no earlier task`, async () => {
+      await using swarm = createCluster();
+      addVolume(swarm, "data");
+      swarm.addService("db", { TaskTemplate: { ...ON_N2, ...storage } });
+      await swarm.run(1_000);
+      swarm.setService("db", replicas(0));
+      await swarm.run(2_000);
+      assert.deepEqual(swarm.tasks("db"), []);
+      swarm.setMemberStatus("n2", "failed");
+      await swarm.run(2_000);
+      swarm.setService("db", replicas(1));
+      await swarm.run(1_000);
+      assert.equal(listProblems(swarm)[0], "service/db/unschedulable <- node/n2/node-down");
     });
-    await swarm.run(1_000);
-    swarm.setService("db", replicas(0));
-    await swarm.run(2_000);
-    assert.deepEqual(swarm.tasks("db"), []);
-    swarm.setMemberStatus("n2", "failed");
-    await swarm.run(2_000);
-    swarm.setService("db", replicas(1));
-    await swarm.run(1_000);
-    assert.equal(listProblems(swarm)[0], "service/db/unschedulable <- node/n2/node-down");
-  });
 });
 
 describe("the condition of a service", () => {

@@ -20,6 +20,7 @@ import {
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { IngressIsolation } from "./ingress-isolation.ts";
+import { readLooseMatch } from "./loose-paths.ts";
 import {
   affectsProxy,
   findHostsWithoutSecret,
@@ -141,7 +142,8 @@ export class IngressResolver {
     this.#references.clear();
     for (const spec of specs) {
       for (const rule of spec.Rules) {
-        const route = protectPassword(view, resolveRule(view, rule));
+        const resolved = { ...resolveRule(view, rule), ...readLooseMatch(spec.Labels, rule) };
+        const route = protectPassword(view, resolved);
         routes.push(route);
         isolation.add(spec, route);
         this.#references.add(getReferenceKey(rule.Backend.Kind, rule.Backend.Name));

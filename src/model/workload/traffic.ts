@@ -104,6 +104,11 @@ export interface IngressRoute {
   readonly backend?: { readonly id: string; readonly port: number };
   /** Treats matching requests as having no route, so that no less specific route gets them. */
   readonly isUnrouted?: boolean;
+  /**
+   * Widens a restricted route to requests that an open route would otherwise get. With
+   * `isPartial`, the path may end within a segment, so that `/admin` covers `/admin.php`.
+   */
+  readonly loose?: { readonly ignoresCase: boolean; readonly isPartial: boolean };
   readonly options?: RouteOptions;
 }
 

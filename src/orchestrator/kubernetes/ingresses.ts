@@ -10,6 +10,7 @@ import {
   restrictsAccess,
 } from "../../model/workload/index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
+import { buildLoosePathLabels } from "../loose-paths.ts";
 import { recordWarning } from "./events.ts";
 import { admitIngressClass } from "./ingress-classes.ts";
 import { claimHosts } from "./ingress-hosts.ts";
@@ -121,7 +122,7 @@ function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labe
   };
   return {
     Name: qualifyName(namespace, ingress.metadata.name),
-    Labels: labels,
+    Labels: { ...labels, ...(restrictsAccess(shared) && buildLoosePathLabels(ingress, settings)) },
     Namespace: namespace,
     Owner: toObjectOwner(ingress),
     Rules: [

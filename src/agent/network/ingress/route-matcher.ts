@@ -1,4 +1,4 @@
-import type { IngressRoute } from "../../../model/workload/index.ts";
+import { type IngressRoute, restrictsAccess } from "../../../model/workload/index.ts";
 import { toCanonicalPath } from "./paths.ts";
 
 /** Lists the host patterns that match a host name, from the most specific to the least. */
@@ -35,12 +35,30 @@ export class RouteMatcher {
   /** `authority` is the Host header, and `path` is a result of `toCanonicalPath`. */
   find(authority: string, path: string): IngressRoute | undefined {
     const patterns = listHostPatterns(authority.toLowerCase().replace(/\.?(:\d*)?$/, ""));
+    let looseMatch: IngressRoute | undefined;
     for (const pattern of patterns) {
-      const route = this.#byHost.get(pattern)?.find((one) => matchesPath(one, path));
-      if (route !== undefined) return route.isUnrouted === true ? undefined : route;
+      for (const route of this.#byHost.get(pattern) ?? []) {
+        if (matchesPath(route, path)) return chooseRoute(route, looseMatch);
+        if (matchesLoosely(route, path)) looseMatch ??= route;
+      }
     }
-    return patterns.map((pattern) => this.#defaults.get(pattern)).find(Boolean);
+    const fallback = patterns.map((pattern) => this.#defaults.get(pattern)).find(Boolean);
+    return fallback && chooseRoute(fallback, looseMatch);
   }
+}
+
+/** Lets a loose match replace only an open route, so that it never lifts another restriction. */
+function chooseRoute(route: IngressRoute, looseMatch?: IngressRoute): IngressRoute | undefined {
+  if (route.isUnrouted === true) return undefined;
+  return looseMatch === undefined || restrictsAccess(route.options) ? route : looseMatch;
+}
+
+function matchesLoosely({ loose, match, path: own }: IngressRoute, path: string): boolean {
+  if (loose === undefined) return false;
+  const start = path.slice(0, own.length);
+  const isEqual = loose.ignoresCase ? start.toLowerCase() === own.toLowerCase() : start === own;
+  const next = path[own.length];
+  return isEqual && (loose.isPartial || next === undefined || (match === "prefix" && next === "/"));
 }
 
 function comparePrecedence(a: IngressRoute, b: IngressRoute): number {

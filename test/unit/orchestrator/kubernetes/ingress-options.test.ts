@@ -126,6 +126,33 @@ describe("the annotations of an Ingress", () => {
       assert.equal(closes(key, value), expected, `${key}=${value}`);
   });
 
+  it("restrict the longer segments and other cases that nginx matches", async () => {
+    await using swarm = await start();
+    await applyIngress(swarm, "a");
+    const backend = { service: { name: "web", port: { number: 80 } } };
+    const allow = { "allowlist-source-range": "::1" };
+    const regex = { ...allow, "use-regex": "true" };
+    for (const [name, path, pathType, annotations] of [
+      ["b", "/admin", "ImplementationSpecific", allow],
+      ["c", "/prefix", "Prefix", allow],
+      ["d", "/regex", "Prefix", regex],
+      ["e", "/api(/|$)(.*)", "ImplementationSpecific", regex],
+      ["f", "/admin-help", "Prefix", {}],
+      ["g", "/prefix/a", "ImplementationSpecific", { "denylist-source-range": "::2" }],
+      ["h", "/dir/", "ImplementationSpecific", allow],
+    ] as const) {
+      const rules = [{ host: "a.test", http: { paths: [{ path, pathType, backend }] } }];
+      await applyIngress(swarm, name, annotations, { rules });
+    }
+    const matcher = new RouteMatcher(resolve(swarm).routes);
+    const restricted = ["/admin.php", "/REGEX.php", "/API", "/API/x", "/prefix/ab"];
+    const open = ["/ADMIN", "/prefixes", "/apiary", "/admin-help", "/directory"];
+    assert.deepEqual(
+      [...restricted, ...open].filter((path) => matcher.find("a.test", path)?.options?.Allow),
+      restricted,
+    );
+  });
+
   it("translate the usual rewrites, and close everything that a restricted pattern may match", () => {
     for (const [Path, rewriteTarget, isRestricted, expected] of [
       ["/api(/|$)(.*)", "/$2", true, "/api RewritePrefix /"],

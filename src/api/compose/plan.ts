@@ -32,6 +32,7 @@ import {
   type Diagnostic,
   DiagnosticCollector,
 } from "./diagnostics.ts";
+import { keepRouteIfInvalid } from "./invalid-route.ts";
 import {
   dropUnstartedDependencies,
   getForceUpdate,
@@ -134,7 +135,11 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
     };
     warnAboutLocalProvider(translated, options, diagnostics);
     warnAboutClientAddress(translated, diagnostics);
-    return { ...spec, Labels: withoutDormantRoute(translated, row, diagnostics), TaskTemplate };
+    const Labels = {
+      ...withoutDormantRoute(translated, row, diagnostics),
+      ...keepRouteIfInvalid(translated, row, diagnostics),
+    };
+    return { ...spec, Labels, TaskTemplate };
   });
   const defined = new Set(
     Object.keys(project.allServices).map((key) => getServiceName(project, key)),

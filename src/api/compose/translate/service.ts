@@ -3,6 +3,7 @@ import {
   EXPOSED_PORTS_LABEL,
   isRestrictingRouteLabel,
   type PortConfig,
+  parseOptionLabel,
   ROUTE_LABEL,
   type ServiceDependency,
   type ServiceSpec,
@@ -85,11 +86,14 @@ export async function buildServiceSpec(
 function warnAboutMisplacedLabels(context: ServiceTranslationContext): void {
   const { service, diagnostics } = context;
   const applied = getServiceLabels(context);
-  for (const name of Object.keys(service.labels ?? {})) {
+  for (const [name, text] of Object.entries(service.labels ?? {})) {
     if (applied[name] !== undefined) continue;
     const at = getKeyLocation(service, "labels");
+    const parsed = name.startsWith(ROUTE_LABEL) ? parseOptionLabel(name, text) : undefined;
     if (ROUTE_LABEL in applied && isRestrictingRouteLabel(name))
       diagnostics.warn(at, `${name} has an invalid name or value, so the route stays closed`);
+    else if (parsed !== undefined && "error" in parsed)
+      diagnostics.warn(at, `${name} is ignored: ${parsed.error}`);
     else if (SERVICE_LABEL.test(name))
       diagnostics.warn(at, `${name} has no effect on a container: move it to deploy.labels`);
   }

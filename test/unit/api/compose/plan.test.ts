@@ -206,6 +206,24 @@ describe("planComposeUp", () => {
     assert.equal(getSpec(await readStack(yaml)).Labels["kvorum.route"], undefined);
   });
 
+  it("keeps the deployed route if the one in labels is malformed, but not if it is empty", async () => {
+    const read = (route: string) => readCompose(app(`labels: { kvorum.route: '${route}' }`));
+    const services = [{ spec: getSpec(await read("a.test:80")) } as ServiceRow];
+    const up = async (route: string) => {
+      const plan = planComposeUp(await read(route), { current: { ...EMPTY, services } });
+      return plan.request.services?.[0]?.Labels["kvorum.route"];
+    };
+    assert.equal(await up("a.test:80,b.test"), "a.test:80");
+    assert.equal(await up(""), undefined);
+    assert.match(getWarnings(await read("b.test")), /is ignored: expected .* not "b.test"/);
+  });
+
+  it("rejects a malformed route in labels if it is restricted", async () => {
+    const labels = "labels: { kvorum.route: a.test/admin, kvorum.route.allow: '::1' }";
+    const workload = await readCompose(app(labels));
+    assert.throws(() => planComposeUp(workload, CLUSTER), /cannot restrict an invalid/);
+  });
+
   it("warns about Traefik's container labels and a DNS port that hides the client's address", async () => {
     const warn = async (line: string) =>
       getWarnings(planComposeUp(await readCompose(app(line)), CLUSTER));

@@ -732,8 +732,8 @@ export const RPC_METHODS = {
     declareResponseType<ClusterOverview>(),
     { isReadOnly: true },
   ),
-  /** Lists the nodes that cannot open a port. Only the leader knows any. */
-  "Internal.PortProblems": defineLocalMethod(
+  /** Lists closed ports and failing backups, which only the leader knows of. */
+  "Internal.LeaderProblems": defineLocalMethod(
     { options: writeOptionsSchema },
     declareResponseType<readonly ClusterProblem[]>(),
     { isReadOnly: true },

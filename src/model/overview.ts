@@ -85,6 +85,7 @@ export type ProblemCode =
   | "update-rolled-back"
   | "rollback-paused"
   | "job-failed"
+  | "backup-failing"
   | "port-closed"
   | "route-broken"
   | "route-closed"

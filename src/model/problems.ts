@@ -27,6 +27,7 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "update-rolled-back": "Update rolled back",
   "rollback-paused": "Rollback paused",
   "job-failed": "Job failed",
+  "backup-failing": "Backups failing",
   "port-closed": "Port closed",
   "route-broken": "Route broken",
   "route-closed": "Route closed",

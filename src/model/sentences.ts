@@ -304,6 +304,8 @@ export const RECOGNIZED_SENTENCES = {
   // The outcomes of backups and transfers.
   "backup-check-hook":
     "check that the node has the data and a running task for the hook, and see the node's log",
+  "backup-snapshot-failed": "The scheduled backup of the cluster failed: {text}",
+  "backup-damaged": "Backups may be damaged, and none expire until restic check passes: {text}",
   "backup-no-snapshot": "The repository has no snapshot of this cluster yet",
   "backup-snapshot-interval":
     "the leader saves one shortly after backup init, and then every backup.interval.",

@@ -2,6 +2,7 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
+import type { Explanation } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
@@ -49,6 +50,8 @@ export interface ServerContext {
   readonly logVersions: LogVersionTracker;
   readonly quota: StoreQuota;
   readonly problemStarts: ProblemStartTracker;
+  /** Why each kind of scheduled backup last failed. The schedulers clear it on a follower. */
+  readonly backupFailures: Map<string, Explanation>;
   /** Resource usage samples. Only the leader stores any. */
   readonly usage: UsageStore;
 }

@@ -284,5 +284,5 @@ export const FIRST_SAMPLE_POLL_INTERVAL_MS = 100;
 export const MAX_REGISTRATION_CHECK_TAGS = 500_000;
 /** Maximum length of a login's bearer token. Tokens with many group claims reach tens of kB. */
 export const MAX_BEARER_TOKEN_LENGTH = 256 * 1024;
-/** How long the overview waits for the leader's list of closed ports. */
-export const PORT_PROBLEMS_TIMEOUT_MS = 1_000;
+/** How long the overview waits for the problems that only the leader knows of. */
+export const LEADER_PROBLEMS_TIMEOUT_MS = 1_000;

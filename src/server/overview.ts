@@ -15,6 +15,7 @@ import {
 import { TASK_CHECK_NAME } from "../model/workload/index.ts";
 import { canReadSomeNamespace } from "./access/volumes.ts";
 import type { ServerContext } from "./context.ts";
+import { fetchLeaderProblems, listLeaderProblems } from "./leader-problems.ts";
 import {
   MAX_OVERVIEW_ITEMS,
   MAX_OVERVIEW_MESSAGE_LENGTH,
@@ -23,7 +24,6 @@ import {
   MAX_PROBLEM_EFFECTS,
 } from "./limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
-import { fetchPortProblems, listPortProblems } from "./port-problems.ts";
 import { describeQuotaUsage } from "./quota/messages.ts";
 import { type IndexedResult, PageScan, type StateStore } from "./state/index.ts";
 
@@ -72,8 +72,12 @@ export async function readClusterOverview(
   const isTenant = !canReadOperator && authorizer && canReadSomeNamespace({ authorizer, state });
   const scheduled = summary ?? NO_WORKLOADS;
   const { rollouts, services, runningTasks } = scheduled;
-  const ports = summary ? await fetchPortProblems(context, orchestrator, options) : [];
-  const found = await inspectCluster(context, summary, ports, { canRead, canReadOperator });
+  const leaderProblems =
+    workloads && canReadOperator ? await fetchLeaderProblems(context, orchestrator, options) : [];
+  const found = await inspectCluster(context, summary, leaderProblems, {
+    canRead,
+    canReadOperator,
+  });
   const problems =
     service === "" ? found.problems : found.problems.flatMap((each) => narrow(each, service));
   const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));
@@ -108,8 +112,8 @@ export async function listClusterProblems(
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly ReportedProblem[]> {
   const summary = await orchestrator?.summarize();
-  const ports = await listPortProblems(context, orchestrator);
-  const { problems } = await inspectCluster(context, summary, ports, FULL_VISIBILITY);
+  const leaderProblems = await listLeaderProblems(context, orchestrator);
+  const { problems } = await inspectCluster(context, summary, leaderProblems, FULL_VISIBILITY);
   return problems.map(shortenMessage);
 }
 
@@ -117,7 +121,7 @@ export async function listClusterProblems(
 async function inspectCluster(
   context: ServerContext,
   summary: WorkloadSummary | undefined,
-  portProblems: readonly ClusterProblem[],
+  leaderProblems: readonly ClusterProblem[],
   { canRead, canReadOperator }: Visibility,
 ): Promise<{
   readonly quorum: OverviewQuorum;
@@ -151,7 +155,7 @@ async function inspectCluster(
       : []),
     ...agents.filter(isDown).map(buildAgentDownProblem),
     ...scheduled.problems,
-    ...portProblems,
+    ...leaderProblems,
     ...checkProblems,
   ];
   const grouped = await slices.drive(groupByCause(context, found));

@@ -72,6 +72,7 @@ export interface Server extends AsyncDisposable {
   setStoreQuota(bytes: number): void;
   /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
   saveBackup(): Promise<AsyncIterable<Uint8Array>>;
+  readonly backupFailures: ServerContext["backupFailures"];
   loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }
 
@@ -156,6 +157,7 @@ export function createServer(options: ServerOptions): Server {
     handOver: () => handOver(context),
     setStoreQuota: (bytes) => context.quota.configure(bytes),
     loadKubernetesAuthority: () => context.access.loadKubernetes(),
+    backupFailures: context.backupFailures,
     saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,
     [Symbol.asyncDispose]: () => scope[Symbol.asyncDispose](),
   };
@@ -207,6 +209,7 @@ function createContext({
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
     problemStarts: new ProblemStartTracker(),
+    backupFailures: new Map(),
     usage: new UsageStore({
       clock,
       view: () => hub.state.workloads.view(),

@@ -12,6 +12,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
+import { type Explanation, explain } from "../../model/index.ts";
 import { inspectArchive, readFileChunks } from "../../server/snapshot-archive/index.ts";
 import type { BackupSettings } from "../config/index.ts";
 import { BACKUP_CHECK_INTERVAL_MS, BACKUP_RETRY_MS } from "./limits.ts";
@@ -26,6 +27,8 @@ export interface BackupOptions {
   readonly dataDir: string;
   /** Returns the disk space that Raft needs for its next snapshot. */
   readonly getSnapshotBytes: () => number;
+  /** The current failures by their source, which the server lists as a problem. */
+  readonly failures: Map<string, Explanation>;
   readonly isLeader: () => boolean;
   /** Streams a snapshot archive that includes every acknowledged write. */
   readonly saveSnapshot: () => Promise<AsyncIterable<Uint8Array>>;
@@ -86,17 +89,25 @@ export class BackupScheduler {
 
   /** Saves a backup if one is due, and updates the age metric. Logs and counts failures. */
   async check(signal: AbortSignal): Promise<void> {
-    const { platform, settings } = this.#options;
+    const { platform, settings, failures, isLeader } = this.#options;
     const { clock } = platform;
     try {
-      if (clock.now() >= this.#retryAt) await this.#saveIfDue(signal);
+      if (clock.now() >= this.#retryAt) {
+        await this.#saveIfDue(signal);
+        failures.delete("directory");
+      }
     } catch (error) {
       crashOnBug(error);
       if (signal.aborted) return;
       this.#retryAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
       this.#failures.add(1);
       this.#logger.error("Scheduled backup failed", { error: getErrorMessage(error) });
+      failures.set(
+        "directory",
+        explain("backup-snapshot-failed", { text: getErrorMessage(error) }),
+      );
     }
+    if (!isLeader()) failures.delete("directory");
     this.#age.set(Math.max(0, Math.floor((clock.wall() - this.#newestAt) / 1000)));
   }
 

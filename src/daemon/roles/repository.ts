@@ -1,4 +1,5 @@
 // The agent's access to `backup.repository`. Loaded only if that setting is present.
+
 import { type BackupRepository, findBackup, listExpiredBackups } from "../../agent/backup/index.ts";
 import type { BackupStore } from "../../api/consul/index.ts";
 import { encryptBackup } from "../../cluster/storage/index.ts";
@@ -7,6 +8,7 @@ import { createChildAbortController } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
+import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 import type { BackupOptions } from "./backups.ts";
 import {
@@ -94,13 +96,17 @@ export class RepositoryScheduler {
 
   /** Does the work that is due. Logs and counts failures. */
   async check(signal: AbortSignal): Promise<void> {
-    const { platform, settings, isLeader, getClusterId } = this.#options;
+    const { platform, settings, isLeader, getClusterId, failures } = this.#options;
     const { clock } = platform;
     const clusterId = getClusterId();
     if (!isLeader() || clusterId === undefined) {
       this.#newestAt = undefined;
       this.#nextRunAt = 0;
       this.#exclusiveLock = undefined;
+      // Another leader may have found damage, and the problem must not end with its term.
+      this.#nextVerifyAt = 0;
+      failures.delete("repository");
+      failures.delete("verification");
       return;
     }
     this.#newestAt ??= clock.wall();
@@ -115,6 +121,7 @@ export class RepositoryScheduler {
       this.#newestAt = savedAt;
       if (await this.#verifyIfDue(signal)) await this.#removeExpired(backups, signal);
       this.#nextRunAt = clock.now() + savedAt + settings.intervalMs - clock.wall();
+      failures.delete("repository");
     } catch (error) {
       crashOnBug(error);
       if (signal.aborted) return;
@@ -123,6 +130,7 @@ export class RepositoryScheduler {
       if (error instanceof KvorumError && error.code === "conflict")
         return this.#logger.info("The backup repository is in use; retrying", fields);
       this.#reportFailure("Scheduled backup to the repository failed", error);
+      failures.set("repository", explain("backup-snapshot-failed", { text: fields.error }));
     }
   }
 
@@ -137,7 +145,7 @@ export class RepositoryScheduler {
    * lists, so after the loss of a file, new backups succeed although they cannot be restored.
    */
   async #verifyIfDue(signal: AbortSignal): Promise<boolean> {
-    const { platform, repository } = this.#options;
+    const { platform, repository, failures } = this.#options;
     if (platform.clock.now() < this.#nextVerifyAt) return true;
     try {
       await repository.verify(signal);
@@ -148,8 +156,10 @@ export class RepositoryScheduler {
         'Backups may be damaged, and none expire until "restic check" passes',
         error,
       );
+      failures.set("verification", explain("backup-damaged", { text: getErrorMessage(error) }));
       return false;
     }
+    failures.delete("verification");
     this.#nextVerifyAt = platform.clock.now() + BACKUP_VERIFY_INTERVAL_MS;
     return true;
   }

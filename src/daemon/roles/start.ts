@@ -379,6 +379,7 @@ async function startBackups(
     platform,
     isLeader: () => raft.status().role === "leader",
     saveSnapshot: () => server.saveBackup(),
+    failures: server.backupFailures,
     getMasterKey: () => encryption?.masterKey,
   };
   if (config.backup.directory !== "") {

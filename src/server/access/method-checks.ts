@@ -324,7 +324,7 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Notify.SetSilence": operatorWrite,
   "Notify.DeleteSilence": operatorWrite,
   "Operator.Usage": operatorRead,
-  "Internal.PortProblems": operatorRead,
+  "Internal.LeaderProblems": operatorRead,
   "Operator.RaftServers": operatorRead,
   "Operator.RaftTrace": operatorRead,
   "Operator.RaftConfiguration": operatorRead,

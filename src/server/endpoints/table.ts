@@ -16,10 +16,10 @@ import type { Autopilot } from "../leader/autopilot.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
+import { listLeaderProblems } from "../leader-problems.ts";
 import type { OnDemandNotifier } from "../notifications.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { readClusterOverview } from "../overview.ts";
-import { listPortProblems } from "../port-problems.ts";
 import type { ReadStreamLimiter } from "../read-streams.ts";
 import { createUpgradeRequiredError } from "../state/index.ts";
 import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
@@ -106,8 +106,8 @@ export const LOCAL_HANDLERS: {
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,
   "Internal.Overview": readClusterOverview,
-  "Internal.PortProblems": (context, _request, orchestrator) =>
-    listPortProblems(context, orchestrator),
+  "Internal.LeaderProblems": (context, _request, orchestrator) =>
+    listLeaderProblems(context, orchestrator),
   "Journal.Read": readJournal,
   "Operator.RaftServers": fetchRaftServerStates,
   "Operator.RaftTrace": traceEntry,

@@ -526,6 +526,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "проверьте, что на узле есть данные и работающая задача для хука, и посмотрите журнал узла",
     zh: "请确认节点上有数据和可执行钩子的运行中任务，并查看节点日志",
   },
+  "backup-snapshot-failed": {
+    ru: "Плановое резервное копирование кластера не удалось: {text}",
+    zh: "集群的定时备份失败：{text}",
+  },
+  "backup-damaged": {
+    ru: "Резервные копии могут быть повреждены и не удаляются, пока не пройдёт restic check: {text}",
+    zh: "备份可能已损坏，在 restic check 通过之前不会过期：{text}",
+  },
   "backup-no-snapshot": {
     ru: "В репозитории ещё нет снимка этого кластера",
     zh: "仓库中尚无此集群的快照",

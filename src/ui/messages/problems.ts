@@ -46,6 +46,7 @@ export const PROBLEM_MESSAGES = {
   "update-rolled-back": { en: "Update rolled back", ru: "Обновление отменено", zh: "更新已回滚" },
   "rollback-paused": { en: "Rollback paused", ru: "Откат приостановлен", zh: "回滚已暂停" },
   "job-failed": { en: "Job failed", ru: "Сбой задания", zh: "作业失败" },
+  "backup-failing": { en: "Backups failing", ru: "Сбой резервного копирования", zh: "备份失败" },
   "port-closed": { en: "Port closed", ru: "Порт закрыт", zh: "端口未开放" },
   "route-broken": { en: "Route broken", ru: "Маршрут не работает", zh: "路由不可用" },
   "route-closed": { en: "Route closed", ru: "Маршрут закрыт", zh: "路由已关闭" },

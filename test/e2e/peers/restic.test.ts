@@ -153,6 +153,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     const scheduler = new RepositoryScheduler({
       ...{ repository, platform: { ...platform, clock }, datacenter: "dc1", nodeName: "n1" },
       settings: { directory: "", intervalMs: 3_600_000, retain: 1 },
+      failures: new Map(),
       isLeader: () => true,
       getClusterId: () => "unlocked",
       saveSnapshot: () => Promise.reject(new KvorumError("conflict", "no snapshot is needed")),
@@ -175,6 +176,7 @@ describe("a restic repository", { timeout: 240_000 }, () => {
       new RepositoryScheduler({
         ...{ repository, platform, datacenter: "dc1", nodeName: "n1" },
         settings: { directory: "", intervalMs, retain: 1 },
+        failures: new Map(),
         isLeader: () => true,
         getClusterId: () => clusterId,
         saveSnapshot: async () => Readable.from([archive]),
@@ -209,16 +211,19 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     const snapshotCount = countFiles("snapshots");
     const lines: unknown[] = [];
     const write = (line: unknown): void => void lines.push(line);
+    const failures = new Map();
     await new RepositoryScheduler({
       ...{ repository, datacenter: "dc1", nodeName: "n1" },
       platform: createRealPlatform(scope, { log: { level: "error", write } }),
       settings: { directory: "", intervalMs: 3_600_000, retain: 1 },
+      failures,
       isLeader: () => true,
       getClusterId: () => "new",
       saveSnapshot: () => assert.fail("no snapshot is due"),
       getMasterKey: () => undefined,
     }).check(signal);
     assert.equal(countFiles("snapshots"), snapshotCount);
+    assert.equal(failures.get("verification")?.Code, "backup-damaged");
     await until("the damage is logged", () => lines.join().includes("Backups may be damaged"));
   });
 });

@@ -55,6 +55,7 @@ describe("the overview of a cluster without the orchestrator", () => {
     const context = {
       access: { settings: { enabled: false } },
       platform: { clock: realClock },
+      backupFailures: new Map(),
       problemStarts: new ProblemStartTracker(),
       quota: { getStatus: () => ({ level: "ok" }) },
       raft: {
@@ -79,6 +80,7 @@ describe("the overview of a cluster without the orchestrator", () => {
 function createLeaderContext(state: object): ServerContext {
   return {
     platform: { clock: realClock },
+    backupFailures: new Map(),
     problemStarts: new ProblemStartTracker(),
     quota: { getStatus: () => ({ level: "ok" }) },
     raft: {

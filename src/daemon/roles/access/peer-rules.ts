@@ -105,7 +105,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "ConfigEntry.Delete": open,
   "Journal.Read": adminForWorkloads,
   "Internal.Overview": adminForWorkloads,
-  "Internal.PortProblems": managers,
+  "Internal.LeaderProblems": managers,
   "Event.Fire": ({ name }) =>
     name.startsWith(USER_EVENT_PREFIX) && name !== USER_EVENT_PREFIX + REMOTE_EXEC_EVENT
       ? open()

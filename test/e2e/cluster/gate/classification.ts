@@ -127,7 +127,7 @@ const METHODS = {
   `,
   managers: `
     Acl.Bootstrap; Acl.Introduce; Swarm.Admit; Status.Pledge; Kubernetes.Announce;
-    Internal.PortProblems;
+    Internal.LeaderProblems;
   `,
   own: `
     Transfer.Sync; Delivery.Request; Delivery.Offer; Delivery.Keep;

@@ -347,7 +347,7 @@ const DEFAULTS: Required<Script> = {
     hasGap: false,
     events: [{ id: 1, at: 0, what: { kind: "restore" } }],
   }),
-  "Internal.PortProblems": () => [],
+  "Internal.LeaderProblems": () => [],
   "Operator.RaftServers": () => [
     { id: SESSION.id, name: "n1", address: "10.0.0.1:8300", voter: true, stats: undefined },
   ],

@@ -42,6 +42,7 @@ function createFixture(t: TestContext) {
       dataDir: root,
       getSnapshotBytes: () => 0,
       platform,
+      failures: new Map(),
       isLeader: () => true,
       saveSnapshot: async () => stream(ARCHIVE),
       getMasterKey: () => undefined,
@@ -119,11 +120,12 @@ describe("scheduled backups", () => {
       stream(ARCHIVE.subarray(0, 900)),
       stream(ARCHIVE),
     ];
-    const check = create({ saveSnapshot: async () => attempts.shift() ?? assert.fail() });
+    const failures = new Map();
+    const check = create({ failures, saveSnapshot: async () => attempts.shift() ?? assert.fail() });
     for (const ms of [HOUR_MS, 1000, 60_000]) await check(ms);
-    assert.deepEqual([list(), state.failures], [before, 2]);
+    assert.deepEqual([list(), state.failures, failures.size], [before, 2, 1]);
     await check(60_000);
-    assert.deepEqual([list()[0], state.age], [before[1], 0]);
+    assert.deepEqual([list()[0], state.age, failures.size], [before[1], 0, 0]);
   });
 
   it("recreates a deleted directory, and cleans up after a crash", async (t) => {
@@ -196,6 +198,7 @@ describe("the repository's scheduler", () => {
           lock = undefined;
         },
       },
+      failures: new Map(),
       isLeader: () => true,
       getClusterId: () => "cluster",
       saveSnapshot: async () => stream(ARCHIVE),

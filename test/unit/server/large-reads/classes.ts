@@ -193,7 +193,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.RaftConfiguration",
     "Operator.AutopilotHealth",
   ],
-  "has a limited number of rows": ["Notify.List", "Internal.PortProblems"],
+  "has a limited number of rows": ["Notify.List", "Internal.LeaderProblems"],
   "returns the objects of its request": ["Kubernetes.Convert"],
   "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
   "describes the work of one node": [

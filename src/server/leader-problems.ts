@@ -1,13 +1,28 @@
-// Nodes report the ports that they cannot open only to the leader, so a follower must ask it.
+// The problems that are not in the replicated state, so that a follower must ask the leader.
 import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { crashOnBug } from "../lib/util/assert.ts";
 import { type ClusterProblem, explain, type WriteOptions } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
-import { MAX_OVERVIEW_ITEMS, PORT_PROBLEMS_TIMEOUT_MS } from "./limits.ts";
+import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "./limits.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
 
-/** Returns a problem for each node that has reported closed ports to this server. */
-export async function listPortProblems(
+/** Returns the problems that this server knows of because it is the leader. */
+export async function listLeaderProblems(
+  context: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+): Promise<readonly ClusterProblem[]> {
+  return [...listBackupProblems(context), ...(await listPortProblems(context, orchestrator))];
+}
+
+function listBackupProblems({ backupFailures }: ServerContext): readonly ClusterProblem[] {
+  const [Reason] = backupFailures.values();
+  if (Reason === undefined) return [];
+  const subject = { Code: "backup-failing", Severity: "warning", Service: "", Node: "" } as const;
+  return [{ ...subject, Message: Reason.Text, Reason, Count: backupFailures.size }];
+}
+
+/** Returns a problem for each node that has reported closed ports. */
+async function listPortProblems(
   { state }: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly ClusterProblem[]> {
@@ -33,19 +48,19 @@ export async function listPortProblems(
   return problems;
 }
 
-/** Returns the leader's port problems, or none if it is unreachable or runs an older release. */
-export async function fetchPortProblems(
+/** Returns the leader's problems, or none if it is unreachable or runs an older release. */
+export async function fetchLeaderProblems(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
   options: WriteOptions,
 ): Promise<readonly ClusterProblem[]> {
   const { raft, rpc, platform } = context;
   const { id, leader } = raft.status();
-  if (leader === undefined || leader.id === id) return listPortProblems(context, orchestrator);
+  if (leader === undefined || leader.id === id) return listLeaderProblems(context, orchestrator);
   const done = new AbortController();
   try {
-    const timeout = sleepUnlessAborted(platform.clock, PORT_PROBLEMS_TIMEOUT_MS, done.signal);
-    const call = rpc.call(leader, "Internal.PortProblems", { options });
+    const timeout = sleepUnlessAborted(platform.clock, LEADER_PROBLEMS_TIMEOUT_MS, done.signal);
+    const call = rpc.call(leader, "Internal.LeaderProblems", { options });
     return await Promise.race([call, timeout.then(() => [])]);
   } catch (error) {
     crashOnBug(error);

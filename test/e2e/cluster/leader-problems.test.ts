@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
+import { rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
+import { join } from "node:path";
 import { it } from "node:test";
 import { promisify } from "node:util";
 import type { ClusterOverview } from "../../../src/model/index.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -26,9 +29,7 @@ it("every server reports a node's ports while another program holds them", async
   const waitForClosedPorts = async (expected: readonly (readonly unknown[])[]) => {
     for (const { address } of [leader, follower])
       await until(`${address} lists the closed ports`, async () => {
-        const response = await fetch(`http://${address}:8500/v1/internal/ui/overview`);
-        const { Problems } = (await response.json()) as ClusterOverview;
-        const closed = Problems.filter(({ Code }) => Code === "port-closed");
+        const closed = await listProblems(address, "port-closed");
         assert.deepEqual(
           closed.map(({ Node, Count, Message }) => [Node, Count, Message.split(" ")[1]]),
           expected,
@@ -47,3 +48,24 @@ it("every server reports a node's ports while another program holds them", async
   holders[1]?.close();
   await waitForClosedPorts([]);
 });
+
+it("a follower reports the leader's failing backups until one succeeds", async (t) => {
+  const parent = createTempDirectory("backups");
+  t.after(() => removeDirectory(parent));
+  const directory = join(parent, "snapshots");
+  writeFileSync(directory, "not a directory");
+  const config = { engine: "none", backup: { directory, interval: "1s" } };
+  await using cluster = await Cluster.form({ servers: 2, config });
+  const [follower = assert.fail("no follower")] = await cluster.followers();
+  const isReported = async () =>
+    (await listProblems(follower.address, "backup-failing")).length === 1;
+  await until("the failure is reported", isReported);
+  rmSync(directory);
+  await until("the problem has ended", async () => !(await isReported()));
+});
+
+async function listProblems(address: string, code: string) {
+  const response = await fetch(`http://${address}:8500/v1/internal/ui/overview`);
+  const { Problems } = (await response.json()) as ClusterOverview;
+  return Problems.filter(({ Code }) => Code === code);
+}

@@ -101,8 +101,14 @@ function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labe
     rule: Pick<RouteRule, "Host" | "Path" | "Match">,
   ): readonly RouteRule[] => {
     const port = service?.port?.name ?? service?.port?.number;
-    if (service === undefined || port === undefined) return [];
     const { Options: rewriting, ...path } = translatePath(rule, settings, restrictsAccess(shared));
+    if (service === undefined || port === undefined) {
+      if (rule.Match === "default" || !restrictsAccess(shared)) return [];
+      // Without a rule, the requests for this restricted path would go to an open route.
+      const Backend = { Kind: "endpoint", Name: getEndpointName(namespace, ""), Port: 80 } as const;
+      const Options = { Closed: "only Service backends are supported" };
+      return [{ Host: rule.Host, ...path, Backend, Options }];
+    }
     const declared = inspectBackend(pass, ingress, service.name, port);
     const Protocol = settings.Protocol ?? declared;
     const Options = {

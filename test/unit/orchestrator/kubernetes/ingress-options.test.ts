@@ -153,6 +153,18 @@ describe("the annotations of an Ingress", () => {
     );
   });
 
+  it("close a restricted path whose backend is not a Service", async () => {
+    await using swarm = await start();
+    await applyIngress(swarm, "a");
+    const backend = { resource: { kind: "Bucket", name: "files" } };
+    const paths = [{ path: "/files", pathType: "Prefix", backend }];
+    const rules = [{ host: "a.test", http: { paths } }];
+    await applyIngress(swarm, "b", { "allowlist-source-range": "::1" }, { rules });
+    const matcher = new RouteMatcher(resolve(swarm).routes);
+    assert.equal(matcher.find("a.test", "/files/x")?.backend, undefined);
+    assert.notEqual(matcher.find("a.test", "/other")?.backend, undefined);
+  });
+
   it("translate the usual rewrites, and close everything that a restricted pattern may match", () => {
     for (const [Path, rewriteTarget, isRestricted, expected] of [
       ["/api(/|$)(.*)", "/$2", true, "/api RewritePrefix /"],

@@ -173,6 +173,8 @@ export interface WorkloadSummary {
   readonly nodes: readonly OverviewNode[];
   readonly services: number;
   readonly conditions: readonly NamedCondition<ServiceCondition>[];
+  /** The names of the services that should have a ready task, and have none. */
+  readonly unavailable: ReadonlySet<string>;
   readonly runningTasks: number;
   readonly backups: readonly VolumeBackupSummary[];
 }

@@ -33,6 +33,7 @@ const NO_WORKLOADS: WorkloadSummary = {
   nodes: [],
   services: 0,
   conditions: [],
+  unavailable: new Set(),
   runningTasks: 0,
   backups: [],
 };

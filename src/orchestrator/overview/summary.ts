@@ -38,11 +38,14 @@ export function* summarizeWorkloads(
   const rollouts: Rollout[] = [];
   const conditions: NamedCondition<ServiceCondition>[] = [];
   const tasksByNode = new Map<string, TaskRow[]>();
+  const unavailable = new Set<string>();
   let runningTasks = 0;
   for (const [, service] of view.services.entries()) {
     const { state, problems: own, rollout, condition } = assessService(view, service, now);
     problems.push(...own);
     conditions.push({ Name: service.spec.Name, Condition: condition });
+    if (state.desired > 0 && state.ready === 0 && condition !== "completed")
+      unavailable.add(service.spec.Name);
     if (rollout !== undefined) rollouts.push(rollout);
     runningTasks += state.running.length;
     for (const task of state.tasks) {
@@ -70,6 +73,7 @@ export function* summarizeWorkloads(
     backups,
     services: view.services.size,
     conditions,
+    unavailable,
     runningTasks,
   };
 }

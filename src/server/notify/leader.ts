@@ -43,12 +43,19 @@ export async function notifyAsLeader(
       .listReceivers()
       .some(({ spec }) => spec.type !== "heartbeat");
     const problems = needsProblems ? await listClusterProblems(context, deps.orchestrator) : [];
+    const { unavailable } = (needsProblems && (await deps.orchestrator?.summarize())) || {};
     const sightings = await new TimeSlicer(clock).drive(listSightings(problems));
     if (signal.aborted) return;
     logged = needsProblems ? logChanges(logger, logged, sightings) : new Map();
     const receivers = state.notifications.listReceivers();
     const silences = listActiveSilences(context);
-    couriers.advance(receivers, { now: clock.now(), wall: clock.wall(), sightings, silences });
+    couriers.advance(receivers, {
+      now: clock.now(),
+      wall: clock.wall(),
+      sightings,
+      silences,
+      unavailable,
+    });
   };
   while (!signal.aborted) {
     const startedAt = clock.now();

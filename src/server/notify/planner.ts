@@ -17,6 +17,8 @@ export interface Scan {
   /** The Unix time in milliseconds. */
   readonly wall: number;
   readonly sightings: readonly Sighting[];
+  /** The services without a ready task, including those that are still starting. */
+  readonly unavailable?: ReadonlySet<string> | undefined;
   /** The patterns of the active silences. */
   readonly silences: readonly string[];
 }
@@ -82,7 +84,11 @@ export class NoticePlanner {
     return [...this.#planEnds(scan, policy, notices), ...this.#planStarts(scan, policy, notices)];
   }
 
-  #planEnds({ now }: Scan, { delayMs }: Policy, notices: readonly Notice[]): NoticeChange[] {
+  #planEnds(
+    { now, unavailable }: Scan,
+    { delayMs }: Policy,
+    notices: readonly Notice[],
+  ): NoticeChange[] {
     const changes: NoticeChange[] = [];
     const endedAt = new Map<string, number>();
     const hasWatchedForDelay = now - (this.#firstScanAt ?? now) >= delayMs;
@@ -91,7 +97,11 @@ export class NoticePlanner {
         const since = this.#endedAt.get(problem.id) ?? now;
         endedAt.set(problem.id, since);
         if (now - since >= MAX_UNDELIVERED_MS) changes.push({ phase: "deleted", problem });
-      } else if (hasWatchedForDelay && !this.#histories.has(problem.id) && !this.#isMasked(problem))
+      } else if (
+        hasWatchedForDelay &&
+        !this.#histories.has(problem.id) &&
+        !this.#isMasked(problem, unavailable)
+      )
         changes.push({ phase: "ending", problem });
     }
     this.#endedAt = endedAt;
@@ -102,10 +112,12 @@ export class NoticePlanner {
    * Reports whether a problem may be absent only because another one hides it: its node is down, or
    * its service lacks replicas for another reason that is at least as severe.
    */
-  #isMasked({ id, severity }: NotifiedProblem): boolean {
+  #isMasked({ id, subject, severity }: NotifiedProblem, unavailable: Scan["unavailable"]): boolean {
     const prefix = id.slice(0, id.lastIndexOf("/") + 1);
     if (id.startsWith("node/")) return this.#histories.has(`${prefix}node-down`);
     if (!REPLICA_CAUSES.includes(id.slice(prefix.length))) return false;
+    // A new version clears the old failures, and may take five minutes to become a problem itself.
+    if (unavailable?.has(subject) === true) return true;
     return REPLICA_CAUSES.some((cause) => {
       const other = this.#histories.get(prefix + cause)?.sighting.problem;
       return other?.severity === "critical" || other?.severity === severity;

@@ -28,6 +28,7 @@ class Bench {
     uiUrl: "",
   };
   silences: string[] = [];
+  unavailable = new Set<string>();
   failure: string | undefined;
   isReachable = true;
   isWritable = true;
@@ -45,7 +46,13 @@ class Bench {
       const receiver = { id: "ops", spec: this.spec } as ReceiverRow;
       const wall = START + this.#now + this.wallOffsetMs;
       await this.#courier
-        .advance(receiver, { now: this.#now, wall, sightings, silences: this.silences })
+        .advance(receiver, {
+          now: this.#now,
+          wall,
+          sightings,
+          silences: this.silences,
+          unavailable: this.unavailable,
+        })
         .catch((error: unknown) => assert.ok(!this.isWritable, String(error)));
     }
   }
@@ -173,6 +180,16 @@ describe("the messages to a receiver", () => {
       await bench.run(100);
       assert.deepEqual(bench.messages, ["60 +first", "160 +second", "355 -first -second"]);
     });
+
+  it("do not end an outage until a redeployed service has a ready task", async () => {
+    const bench = new Bench();
+    bench.unavailable.add("web");
+    await bench.run(100, [WEB]);
+    await bench.run(200);
+    bench.unavailable.clear();
+    await bench.run(100);
+    assert.deepEqual(bench.messages, ["60 +web", "300 -web"]);
+  });
 
   it("end an outage although a warning or an unrelated problem remains", async () => {
     const bench = new Bench();

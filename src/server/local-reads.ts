@@ -55,13 +55,13 @@ interface LocalReadsOptions {
 /** Creates the local state reader. */
 export function createLocalStateReader(
   { state, access }: LocalReadsOptions,
-  router: Pick<ReadRouter, "contact" | "isReplaying">,
+  router: Pick<ReadRouter, "contact" | "lacksDataFor">,
   executions: PreparedQueryExecutor,
 ): LocalStateReader {
   const contact = (): Omit<ReadMeta, "index"> => router.contact();
   return {
     read(method, request) {
-      if (router.isReplaying) return undefined;
+      if (router.lacksDataFor(method)) return undefined;
       const watch = new WatchSet();
       const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
       const guarded = access.guard(method, request, (watchSet) =>
@@ -82,6 +82,7 @@ export function createLocalStateReader(
     },
     contact,
     isGuarded: access.settings.enabled,
-    execute: (request) => (router.isReplaying ? undefined : executions.now(request, contact())),
+    execute: (request) =>
+      router.lacksDataFor("Query.Resolve") ? undefined : executions.now(request, contact()),
   };
 }

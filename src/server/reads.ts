@@ -36,6 +36,8 @@ import {
 } from "./state/index.ts";
 
 const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
+/** Reads for which clients take an empty result to mean that the data was deleted. */
+const DATA_METHODS = /^(KV|Txn|Catalog|Health|Session|Query|Snapshot)\./;
 
 export interface ReadRouterOptions {
   readonly state: StateStore;
@@ -63,6 +65,7 @@ export class ReadRouter {
   #lastResponse: ReadResponse<unknown> | undefined;
   /** The end of the log at startup, or 0 once that has been applied. */
   #replayEndIndex: number;
+  #hasCaughtUp = false;
 
   constructor(options: ReadRouterOptions) {
     this.#deps = options;
@@ -71,15 +74,28 @@ export class ReadRouter {
   }
 
   /**
-   * Whether this server's state is older than before its restart, while a leader could serve reads
-   * instead. Without a leader, the log cannot be applied, and stale reads use the last snapshot.
+   * Whether this server's state is older than before its restart, or than the cluster's when it
+   * joined, while a leader could serve reads instead. Without a leader, the log cannot be applied,
+   * and stale reads use the last snapshot.
    */
   get isReplaying(): boolean {
-    if (this.#replayEndIndex === 0) return false;
-    const { appliedIndex, lastLogIndex, leader } = this.#deps.raft.status();
-    if (appliedIndex < Math.min(this.#replayEndIndex, lastLogIndex)) return leader !== undefined;
+    if (this.#hasCaughtUp) return false;
+    const { appliedIndex, catchUpIndex, lastLogIndex, leader } = this.#deps.raft.status();
+    const wantedIndex = Math.max(1, catchUpIndex, Math.min(this.#replayEndIndex, lastLogIndex));
+    if (appliedIndex < wantedIndex) return leader !== undefined;
     this.#replayEndIndex = 0;
+    this.#hasCaughtUp = true;
     return false;
+  }
+
+  /**
+   * Returns true if this server cannot serve a stale read yet: it is replaying, or it has applied
+   * nothing and would report an empty store. Diagnostic reads still work without a leader.
+   */
+  lacksDataFor(method: ReadMethodName | "Snapshot.Save"): boolean {
+    if (this.isReplaying) return true;
+    if (this.#hasCaughtUp) return false;
+    return this.#deps.raft.status().appliedIndex === 0 && DATA_METHODS.test(method);
   }
 
   /**
@@ -122,7 +138,7 @@ export class ReadRouter {
     const { consistency } = options;
     if (
       consistency === "consistent" ||
-      (consistency === "stale" ? !this.#freshEnough(options) : !this.#holdsLease()) ||
+      (consistency === "stale" ? !this.#freshEnough(method, options) : !this.#holdsLease()) ||
       this.#mustDefer(method)
     )
       return undefined;
@@ -278,15 +294,15 @@ export class ReadRouter {
   }
 
   /** Returns true if local state satisfies the read's staleness bound. */
-  #freshEnough({ maxStaleMs, token }: ReadOptions): boolean {
-    if (this.needsReplay(token)) return false;
+  #freshEnough(method: ReadMethodName, { maxStaleMs, token }: ReadOptions): boolean {
+    if (this.lacksDataFor(method) || this.needsReplay(token)) return false;
     return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 
   async #route<M extends ReadMethodName>(
     call: RoutedRead<M>,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
-    if (call.options.consistency === "stale" && this.#freshEnough(call.options))
+    if (call.options.consistency === "stale" && this.#freshEnough(call.method, call.options))
       return this.#readStale(call);
     if (call.forwarded) return this.#readAsLeader(call, call.options, call.onCancel);
     const { clock, forwarder, rpc, blocking } = this.#deps;

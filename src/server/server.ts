@@ -440,7 +440,8 @@ class Dispatcher {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
     if (remote !== undefined) return remote.saveSnapshot(request);
-    if (forwarded || request.options.consistency === "stale") return this.#snapshots.save(request);
+    const isLocal = this.#allowsStaleRead(request) && !this.#reads.lacksDataFor("Snapshot.Save");
+    if (forwarded || isLocal) return this.#snapshots.save(request);
     return this.#forwarder.run({
       runLocally: () => this.#snapshots.save(request),
       runOnLeader: (leader) => context.rpc.saveSnapshot(leader, request),

@@ -16,6 +16,8 @@ export interface RaftStatus {
   readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
+  /** The first commit index that a leader's append reported since startup, or 0. */
+  readonly catchUpIndex: number;
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
   readonly snapshotIndex: LogIndex;

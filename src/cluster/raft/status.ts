@@ -25,6 +25,7 @@ export function buildRaftStatus(
     leader: getRaftLeader(core),
     commitIndex: core.commitIndex,
     appliedIndex: applier.appliedIndex,
+    catchUpIndex: core.catchUpIndex,
     lastLogIndex: core.lastIndex,
     lastLogTerm: core.lastTerm,
     snapshotIndex: core.snapshotIndex,

@@ -187,6 +187,10 @@ export class RaftCore {
     );
   }
 
+  get catchUpIndex(): number {
+    return this.#state.catchUpIndex;
+  }
+
   /** Number of ticks by which an idle leader is postponing its next heartbeat, or 0. */
   get postponedTicks(): number {
     const { timing, lead } = this.#state;

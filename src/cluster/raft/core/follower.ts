@@ -21,6 +21,7 @@ export function handleAppend(
   message: AppendEntriesRequest,
 ): void {
   if (!acceptLeader(state, from, message.term)) return;
+  state.catchUpIndex ||= message.commit;
   const { log } = state;
   const last = asLogIndex(message.prevIndex + message.entries.length);
   if (message.prevIndex < state.commit && log.termAt(message.prevIndex) === undefined) {

@@ -69,6 +69,8 @@ export class RaftCoreState {
   disconnectTimeout: number | undefined;
   /** The `sent` time of the latest heartbeat received in this term. */
   lastHeartbeatSent = -1;
+  /** The first commit index that a leader's append reported since startup, or 0. */
+  catchUpIndex = 0;
 
   /** Set only on a candidate or pre-candidate. */
   votes: VoteTracker | undefined;

@@ -33,16 +33,24 @@ export function* planVolumeUpkeep(
     } else if (
       row.data === "removable" &&
       !isVolumeHeld(row, clock.now) &&
-      staleCopies.length === 0 &&
       isAbsentFromNode(row, node)
     ) {
-      const { binding: _binding, data: _data, ...unbound } = row;
-      if (row.service === undefined) volumes.write(unbound);
+      const emptied = endBackupSeries(row);
+      const { binding: _binding, data: _data, ...unbound } = emptied;
+      if (staleCopies.length > 0) {
+        if (emptied !== row) volumes.write(emptied);
+      } else if (row.service === undefined) volumes.write(unbound);
       else volumes.delete(row);
     }
     yield;
   }
   return true;
+}
+
+/** Keeps the backups of a volume's next contents from expiring those of its deleted data. */
+function endBackupSeries(row: VolumeRow): VolumeRow {
+  const { series, ...backup } = row.backup ?? {};
+  return series === undefined ? row : { ...row, backup };
 }
 
 /** Finds the nodes that have taken the place of removed ones. */

@@ -164,12 +164,40 @@ describe("a claim that has lost its data after a move", () => {
       await swarm.run(500);
       const removal = swarm.control("Volume.Remove", { target: `${claim}@${from}` });
       await assert.rejects(removal, hasCopy ? /only copy/ : /new on h\d is unmanaged/);
-      const choice = hasCopy ? { from: "new" } : { node: from };
+      const choice = hasCopy ? { from: "new" } : {};
       await swarm.control("Volume.Adopt", { targets: [claim], ...choice });
       await swarm.run(1_000);
       const kept = hasCopy ? [`${claim} ${from} unmanaged`] : [];
       assert.deepEqual(swarm.ls(), [`${claim} ${from} in-use`, ...kept]);
       assert.equal(swarm.disk(from).get("new")?.markers.size, 2);
+    });
+});
+
+describe("a backed-up volume of a project that is down", () => {
+  for (const event of ["kept", "pruned", "moved and pruned"])
+    it(`${event === "kept" ? "continues" : "ends"} its backup series if it is ${event}`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", { project: "shop", mounts: [volume("a")] });
+      await swarm.run(500);
+      const getRow = () => findVolume(swarm.view, "a");
+      if (event === "moved and pruned")
+        assert(await swarm.move(getRow().id, swarm.hosts("db") === "h1" ? "h2" : "h1"));
+      await swarm.run(500);
+      const { agentId, hostname } = getRow().binding ?? assert.fail();
+      const backup = { savedAt: 1, series: { id: "first", agentId } };
+      swarm.write([
+        { table: "volumes", seen: undefined, put: { ...omitStoreMetadata(getRow()), backup } },
+      ]);
+      await swarm.composeDown("shop", false);
+      await swarm.run(500);
+      if (event !== "kept") swarm.disk(hostname).clear();
+      swarm.counts.clear();
+      await swarm.run(500);
+      assert.equal(getRow().backup?.series?.id, event === "kept" ? "first" : undefined);
+      const { spec } = getRow();
+      const apply = { namespace: "shop", owner: spec.Owner ?? assert.fail(), volumes: [spec] };
+      const result = JSON.stringify(await swarm.control("Workload.Apply", { apply }));
+      assert.equal(result.includes("starts empty"), event !== "kept");
     });
 });
 

@@ -100,7 +100,16 @@ export function applyVolume(
     spec.LocalName === stored.spec.LocalName && deepEqual(spec.Driver, stored.spec.Driver),
     `the driver and local name of volume ${spec.Name} cannot change: remove the volume first`,
   );
-  return updateSpec(tx, "volumes", stored, spec);
+  return { ...updateSpec(tx, "volumes", stored, spec), warnings: warnAboutDeletedData(stored) };
+}
+
+/** Warns if the planner has ended a volume's backup series because its data was deleted. */
+function warnAboutDeletedData({ spec, data, backup }: VolumeRow): readonly string[] {
+  if (data === "required" || backup?.savedAt === undefined || backup.series !== undefined)
+    return [];
+  return [
+    `Volume ${spec.Name} was deleted through Docker, and starts empty. To get its data back, run: kvorum volume restore --force ${spec.Name}`,
+  ];
 }
 
 export function applyRoute(

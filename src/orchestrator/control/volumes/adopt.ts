@@ -125,9 +125,17 @@ function chooseNode(
     if (shared !== undefined) return shared;
   }
   const localName = from ?? (row === undefined ? target : getVolumeLocalName(row));
-  const holders = listRows(view.nodes).filter(({ inventory }) =>
-    inventory?.volumes.some((volume) => volume.localName === localName),
-  );
+  const listHolders = (field: "localName" | "name", value: string): readonly NodeRow[] =>
+    listRows(view.nodes).filter(({ inventory }) =>
+      inventory?.volumes.some((volume) => volume[field] === value),
+    );
+  const own = listHolders("localName", localName);
+  // Another claim of the same name has left its data under a different local name.
+  const isLostClaim = row?.spec.Owner?.FrontEnd === "kubernetes" && hasLostData(view, row);
+  const holders =
+    own.length === 0 && from === undefined && isLostClaim
+      ? listHolders("name", row.spec.Name)
+      : own;
   const [only] = holders;
   if (only !== undefined && holders.length === 1 && empty !== true) return only;
   if (row === undefined && only === undefined)

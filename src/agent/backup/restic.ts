@@ -262,7 +262,10 @@ function describeOutput(stderr: string, secrets: readonly string[]): string {
     const [, json] = /^\{.*"message":("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
     return json === undefined ? line : String(JSON.parse(json));
   });
-  const text = [...new Set(lines)].slice(-8).join(" ");
+  // A Go panic gives its cause first, and then a long stack trace.
+  const panicAt = lines.findIndex((line) => /^(panic|fatal error): /.test(line));
+  const messages = panicAt === -1 ? lines : lines.slice(0, panicAt + 1);
+  const text = [...new Set(messages)].slice(-8).join(" ");
   return secrets
     .reduce((redacted, secret) => redacted.replaceAll(secret, "***"), text)
     .replace(/:\/\/\S*@/g, "://***@")

@@ -9,14 +9,39 @@ import { MAX_CLOCK_SKEW_MS } from "./limits.ts";
 export function listExpiredBackups(backups: readonly StoredBackup[], now: number): StoredBackup[] {
   const bySeries = new Map<string, StoredBackup[]>();
   // A backup from a clock that ran ahead must not push out those that were saved after it.
-  for (const backup of backups.filter(({ time }) => time < now + MAX_CLOCK_SKEW_MS)) {
-    const key = `${backup.volumeId} ${backup.series}`;
+  const past = backups.filter(({ time }) => time < now + MAX_CLOCK_SKEW_MS);
+  for (const backup of past) {
+    const key = getSeriesKey(backup);
     const series = bySeries.get(key) ?? [];
     series.push(backup);
     bySeries.set(key, series);
   }
+  const matching = findLastMatchingBackups(past);
   return [...bySeries.values()].flatMap((series) => {
     const retain = series.at(-1)?.retain ?? 0;
-    return retain > 0 ? series.slice(0, -retain) : [];
+    return retain > 0 ? series.slice(0, -retain).filter((backup) => !matching.has(backup)) : [];
   });
+}
+
+/**
+ * Returns, for each pair of series, their newest backups from one stop. A database on both volumes
+ * can be restored only from these, so later backups of one volume alone must not expire them.
+ */
+function findLastMatchingBackups(backups: readonly StoredBackup[]): ReadonlySet<StoredBackup> {
+  const bySet = new Map<string, Map<string, StoredBackup>>();
+  const byPair = new Map<string, readonly StoredBackup[]>();
+  for (const backup of backups) {
+    if (backup.set === undefined) continue;
+    const key = getSeriesKey(backup);
+    const members = bySet.get(backup.set) ?? new Map<string, StoredBackup>();
+    for (const [otherKey, other] of members)
+      if (other.volumeId !== backup.volumeId)
+        byPair.set([key, otherKey].sort().join(), [backup, other]);
+    bySet.set(backup.set, members.set(key, backup));
+  }
+  return new Set([...byPair.values()].flat());
+}
+
+function getSeriesKey({ volumeId, series }: StoredBackup): string {
+  return `${volumeId} ${series}`;
 }

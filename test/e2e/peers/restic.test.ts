@@ -55,6 +55,14 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     await assert.rejects(open({ env: { PATH: directory } }).list(signal), /apt install restic/);
   });
 
+  it("reports the cause of a panic instead of its stack trace", async () => {
+    const bin = createTempDirectory("restic-panic");
+    const script = "#!/bin/sh\n{ echo 'panic: out of range'; seq 20; } >&2; exit 2\n";
+    writeFileSync(join(bin, "restic"), script, { mode: 0o755 });
+    const crashing = open({ env: { PATH: `${bin}:/usr/bin:/bin` } });
+    await assert.rejects(crashing.list(signal), /restic: panic: out of range$/);
+  });
+
   it("is created only on request, and errors show no credentials", async (t) => {
     if (RESTIC === undefined) return cannotRun(t, "restic");
     const environmentFile = join(directory, "env");

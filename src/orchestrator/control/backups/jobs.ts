@@ -17,6 +17,7 @@ import {
   getNextBackupAttemptTime,
   getVolumeLocalName,
   getVolumeTenant,
+  isHeldAfterFailedRestore,
   isVolumeHeld,
   RESTORE_HOLD_REASONS,
   type ServiceRow,
@@ -37,6 +38,7 @@ import { checkCanStartJob, releaseFailedRestore, requireVolume } from "./request
 import {
   buildHold,
   handOverHold,
+  listBackupCompanions,
   listScheduleWarnings,
   requestCompanionBackups,
 } from "./shared-stop.ts";
@@ -55,6 +57,14 @@ export function beginBackupJob(tx: Transaction, request: NodeJob): BackupGrant {
     checkCanStartJob(row, now);
     if (getNextBackupAttemptTime(row, getNextCronTime) > now)
       throw createPreconditionError("no backup is due");
+    // A backup would erase the record of this volume's restore, which the repeated one must match.
+    const unrestored = listBackupCompanions(view, row).find(isHeldAfterFailedRestore);
+    if (
+      unrestored !== undefined &&
+      row.backup?.outcome?.kind === "restore" &&
+      listVolumeTasks(view, row).length === 0
+    )
+      throw createPreconditionError(describeFailedRestore(unrestored));
     if (row.spec.Labels[BACKUP_LABELS.hook]) checkHookCanStart(view, row, now);
     requestCompanionBackups(tx, row);
   } else if (requested.expiresAt <= now) throw createLostJobError();

@@ -337,6 +337,16 @@ describe("the volumes of one task", () => {
       assert.equal(swarm.hosts("db"), fixture.host);
     });
 
+  it("still match if a backup falls due before a failed restore is repeated", async () => {
+    await using fixture = await Fixture.create(STOP, others);
+    await runJobs(fixture, "backup");
+    const outcomes = await runJobs(fixture, "restore", ALL, 3);
+    const failed = ALL[outcomes.findIndex(({ error }) => error)] ?? assert.fail();
+    await fixture.skip(3_700_000);
+    assert.equal(fixture.backups.length, 3);
+    assert.doesNotMatch(JSON.stringify(await runJobs(fixture, "restore", [failed])), /also use/);
+  });
+
   it("are all backed up when the first of them is due", async () => {
     await using fixture = await Fixture.create(STOP, others);
     await fixture.skip(1_800_000);

@@ -63,6 +63,16 @@ describe("backup retention", () => {
     assert.equal(expire([...old, createBackup(4, { retain: 1, series: "empty" })]), "1");
   });
 
+  it("keeps the last matching backups of two volumes until they have newer ones", () => {
+    const createSet = (time: number): StoredBackup[] =>
+      ["v", "wal"].map((volumeId, at) =>
+        createBackup(time + at, { volumeId, set: `${time}`, retain: 1 }),
+      );
+    const alone = [3, 4].map((time) => createBackup(time, { set: `${time}`, retain: 1 }));
+    assert.equal(expire([...createSet(1), ...alone]), "3");
+    assert.equal(expire([...createSet(1), ...alone, ...createSet(5)]), "1,3,4,2");
+  });
+
   it("does not count a backup from a clock that ran ahead", () => {
     assert.equal(expire([1, HOUR_MS].map((time) => createBackup(time, { retain: 1 }))), "");
   });

@@ -108,7 +108,7 @@ function warnAboutDeletedData({ spec, data, backup }: VolumeRow): readonly strin
   if (data === "required" || backup?.savedAt === undefined || backup.series !== undefined)
     return [];
   return [
-    `Volume ${spec.Name} was deleted through Docker, and starts empty. To get its data back, run: kvorum volume restore --force ${spec.Name}`,
+    `its data was deleted through Docker, so it starts empty. To use its backup, run: kvorum volume restore --force ${spec.Name}`,
   ];
 }
 

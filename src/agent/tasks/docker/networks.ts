@@ -354,7 +354,8 @@ export class DockerNetworkManager {
 
   /** Removes networks left by this node's previous swarm, whose names or subnets may conflict. */
   async #removeLeftOvers(): Promise<void> {
-    for (const { Id, Labels } of await this.#list(LABEL_NETWORK)) {
+    for (const network of await this.#list(LABEL_NETWORK)) {
+      const { Labels } = network;
       const id = isJsonObject(Labels) ? String(Labels[LABEL_NETWORK]) : "";
       if (
         this.#pending.has(id) ||
@@ -362,17 +363,28 @@ export class DockerNetworkManager {
         (this.#used ?? this.#localNames).has(id)
       )
         continue;
-      // Docker Engine rejects this request while a container uses the network.
-      await this.#engine.call({ method: "DELETE", path: `/networks/${String(Id)}` });
+      await this.#remove(network);
     }
   }
 
+  /** Removes a local network. Returns false if the engine refuses, as it does for one in use. */
+  async #remove({ Id, Labels }: JsonObject): Promise<boolean> {
+    const path = `/networks/${String(Id)}`;
+    const { status } = await this.#engine.call({ method: "DELETE", path });
+    if (status >= 400 && status !== 404) return false;
+    // `keepOnly` removes by name, and a new network may now take this name.
+    this.#localNames.delete(String(asJsonObject(Labels)[LABEL_NETWORK]));
+    return true;
+  }
+
   /**
-   * Rejects with code `unavailable` if task containers still use a deleted network with the same
-   * name. The caller retries, and the name becomes free once those containers are removed.
+   * Removes the local copy of a deleted network with this name. Rejects with code `unavailable`
+   * while task containers still run on it. The caller retries.
    */
-  async #checkNameReleased(name: string): Promise<void> {
-    if (!(await this.#list(LABEL_NETWORK)).some(({ Name }) => Name === name)) return;
+  async #releaseName(name: string): Promise<void> {
+    const previous = (await this.#list(LABEL_NETWORK)).find(({ Name }) => Name === name);
+    // `keepOnly` retains a deleted network for as long as a task in the history refers to it.
+    if (previous === undefined || (await this.#remove(previous))) return;
     const filters = encodeURIComponent(JSON.stringify({ network: [name], label: [LABEL_TASK_ID] }));
     const path = `/containers/json?all=1&filters=${filters}`;
     if ((await this.#engine.list({ method: "GET", path })).length > 0)
@@ -381,7 +393,7 @@ export class DockerNetworkManager {
 
   async #create(network: NetworkRow): Promise<LocalNetwork> {
     const { id, spec } = network;
-    await this.#checkNameReleased(spec.Name);
+    await this.#releaseName(spec.Name);
     const resolvers = chooseNameServers(
       this.#getResolvers(network),
       this.#shared?.nameServers ?? [],

@@ -86,6 +86,8 @@ export async function buildServiceSpec(
 function warnAboutMisplacedLabels(context: ServiceTranslationContext): void {
   const { service, diagnostics } = context;
   const applied = getServiceLabels(context);
+  const route = service.labels?.[ROUTE_LABEL];
+  const hasInvalidRoute = !!route && "error" in (parseOptionLabel(ROUTE_LABEL, route) ?? {});
   for (const [name, text] of Object.entries(service.labels ?? {})) {
     if (applied[name] !== undefined) continue;
     const at = getKeyLocation(service, "labels");
@@ -94,6 +96,8 @@ function warnAboutMisplacedLabels(context: ServiceTranslationContext): void {
       diagnostics.warn(at, `${name} has an invalid name or value, so the route stays closed`);
     else if (parsed !== undefined && "error" in parsed)
       diagnostics.warn(at, `${name} is ignored: ${parsed.error}`);
+    else if (hasInvalidRoute && name.startsWith(ROUTE_LABEL))
+      diagnostics.warn(at, `${name} has no effect until ${ROUTE_LABEL} is valid`);
     else if (SERVICE_LABEL.test(name))
       diagnostics.warn(at, `${name} has no effect on a container: move it to deploy.labels`);
   }

@@ -222,6 +222,7 @@ describe("planComposeUp", () => {
     const labels = "labels: { kvorum.route: a.test/admin, kvorum.route.allow: '::1' }";
     const workload = await readCompose(app(labels));
     assert.throws(() => planComposeUp(workload, CLUSTER), /cannot restrict an invalid/);
+    assert.match(getWarnings(workload), /allow has no effect until kvorum.route is valid/);
   });
 
   it("warns about Traefik's container labels and a DNS port that hides the client's address", async () => {

@@ -122,7 +122,7 @@ export class ReconcileContext extends ObjectEditor {
       if (Operator !== "in") continue;
       const listKeys = <L extends SelectedKind>(of: L): readonly IndexKey<L>[] =>
         Values.map((value) => INDEXES.label(of, this.namespace, [Key, value]));
-      // Ownerless ReplicaSets are rare, so the pods show better which labels are common.
+      // Orphans are rare, so the pods show better which labels are common.
       const count = [...listKeys(kind), ...listKeys("Pod")].reduce(
         (sum, key) => sum + members.count(key),
         0,

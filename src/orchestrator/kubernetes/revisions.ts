@@ -7,7 +7,7 @@ import {
 } from "../../model/kubernetes/schema/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import { deleteIfAdmitted } from "./admitted-deletions.ts";
-import { hashValue, toControllerReference } from "./objects.ts";
+import { hashValue, isTerminating, toControllerReference, withMetadata } from "./objects.ts";
 import { filterByRevision } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
@@ -26,6 +26,7 @@ export function* recordRevision(
   set: StatefulSet | DaemonSet,
   live: readonly TaskRow[],
 ): Steps {
+  yield* adoptRevisions(pass, set);
   const { metadata, spec } = set;
   const hash = getTemplateRevision(spec.template);
   const name = `${metadata.name}-${hash}`;
@@ -52,6 +53,18 @@ export function* recordRevision(
       getOwnEntry(revision.metadata.labels, REVISION_LABEL) ?? "",
     );
     if (users.length === 0) deleteIfAdmitted(pass, revision);
+    yield;
+  }
+}
+
+/** Takes over the matching revisions that a deletion with the orphan policy left behind. */
+function* adoptRevisions(pass: ReconcileContext, set: StatefulSet | DaemonSet): Steps {
+  const ownerReferences = [toControllerReference(set)];
+  for (const revision of yield* pass.select("ControllerRevision", set.spec.selector)) {
+    // Another set with the same selector must not take these, because sets find revisions by name.
+    const hash = getOwnEntry(revision.metadata.labels, REVISION_LABEL);
+    if (revision.metadata.name === `${set.metadata.name}-${hash}` && !isTerminating(revision))
+      pass.put(withMetadata(revision, { ownerReferences }));
     yield;
   }
 }

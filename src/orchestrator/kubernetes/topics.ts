@@ -22,8 +22,8 @@ export type ListedKind =
   | "IngressClass"
   | "Service"
   | "StorageClass";
-/** The kinds that controllers can select by label. Only ownerless ReplicaSets are indexed. */
-export type SelectedKind = "Pod" | "ReplicaSet";
+/** The kinds that controllers can select by label. Except for pods, only orphans are indexed. */
+export type SelectedKind = "ControllerRevision" | "Pod" | "ReplicaSet";
 
 /** Builds index keys. Each key is also a topic, which fires when a member changes or leaves. */
 export const INDEXES = {
@@ -111,8 +111,9 @@ function listKindSpecificKeys(object: AnyKubeObject, namespace: string): readonl
       );
       return [...listSelectorKeys("Pod"), ...claims];
     }
+    case "ControllerRevision":
     case "ReplicaSet":
-      return findController(object) === undefined ? listSelectorKeys("ReplicaSet") : [];
+      return findController(object) === undefined ? listSelectorKeys(object.kind) : [];
     case "PersistentVolume":
       return [getVolumeKey(object)];
     case "Service": {

@@ -197,6 +197,24 @@ describe("StatefulSets", () => {
   });
 });
 
+describe("ControllerRevisions", () => {
+  for (const kind of ["StatefulSet", "DaemonSet"] as const)
+    it(`continues the history of a ${kind} that is recreated after an orphan deletion`, async () => {
+      await using swarm = await KubeSwarm.start();
+      swarm.apply(kind, "db", buildWorkload("db:1"));
+      await swarm.run(1000);
+      swarm.delete(kind, "db", ["orphan"]);
+      await swarm.run(1000);
+      swarm.apply(kind, "db", buildWorkload("db:2"));
+      await swarm.run(1000);
+      const uid = swarm.get(kind, "db")?.metadata.uid;
+      const history = swarm
+        .list("ControllerRevision")
+        .filter(({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid);
+      assert.deepEqual(history.map(({ revision }) => revision).sort(), [1, 2]);
+    });
+});
+
 describe("Jobs", () => {
   const template = buildTemplate("job:1", { restartPolicy: "Never" });
 

@@ -52,13 +52,13 @@ export class Courier {
       for (const { phase, problem } of changes)
         if (phase === "deleted")
           this.#deps.logger.warn("Gave up a notification", { receiver: id, id: problem.id });
-      await this.#sendIfDue(receiver);
+      await this.#sendIfDue(receiver, scan);
     } finally {
       this.#isBusy = false;
     }
   }
 
-  async #sendIfDue(receiver: ReceiverRow): Promise<void> {
+  async #sendIfDue(receiver: ReceiverRow, scan: Scan): Promise<void> {
     const { clock, logger } = this.#deps;
     const { id, spec } = receiver;
     const settings = JSON.stringify(spec);
@@ -69,7 +69,9 @@ export class Courier {
       this.#nextAttemptAt = 0;
     }
     const isHeartbeat = spec.type === "heartbeat";
-    const pending = this.#deps.listNotices(id).filter(({ phase }) => phase !== "open");
+    const pending = this.#deps
+      .listNotices(id)
+      .filter((notice) => this.#planner.isSendable(notice, scan));
     if (clock.now() < this.#nextAttemptAt || (pending.length === 0 && !isHeartbeat)) return;
 
     const { Delivered, Response } = await this.#deps.send(receiver, pending);

@@ -84,6 +84,16 @@ export class NoticePlanner {
     return [...this.#planEnds(scan, policy, notices), ...this.#planStarts(scan, policy, notices)];
   }
 
+  /**
+   * Reports whether a notice may be sent now. A queued start is held back while its problem is
+   * absent, until the problem returns or ends.
+   */
+  isSendable({ phase, problem }: Notice, { now, unavailable }: Scan): boolean {
+    if (phase !== "starting") return phase === "ending";
+    const history = this.#histories.get(problem.id);
+    return (history !== undefined && history.seenAt >= now) || this.#isMasked(problem, unavailable);
+  }
+
   #planEnds(
     { now, unavailable }: Scan,
     { delayMs }: Policy,
@@ -114,11 +124,13 @@ export class NoticePlanner {
    */
   #isMasked({ id, subject, severity }: NotifiedProblem, unavailable: Scan["unavailable"]): boolean {
     const prefix = id.slice(0, id.lastIndexOf("/") + 1);
-    if (id.startsWith("node/")) return this.#histories.has(`${prefix}node-down`);
+    if (id.startsWith("node/"))
+      return id !== `${prefix}node-down` && this.#histories.has(`${prefix}node-down`);
     if (!REPLICA_CAUSES.includes(id.slice(prefix.length))) return false;
     // A new version clears the old failures, and may take five minutes to become a problem itself.
     if (unavailable?.has(subject) === true) return true;
     return REPLICA_CAUSES.some((cause) => {
+      if (prefix + cause === id) return false;
       const other = this.#histories.get(prefix + cause)?.sighting.problem;
       return other?.severity === "critical" || other?.severity === severity;
     });

@@ -135,6 +135,19 @@ describe("the messages to a receiver", () => {
     assert.deepEqual(bench.messages, ["60 +web +db", "120 +late"]);
   });
 
+  for (const [outcome, later, message] of [
+    ["is repaired", [], "165 -late"],
+    ["returns", [sight("late")], "140 +late"],
+  ] as const)
+    it(`hold back a queued problem that is absent, and then ${outcome}`, async () => {
+      const bench = new Bench();
+      await bench.run(40, [WEB]);
+      await bench.run(70, [WEB, sight("late")]);
+      await bench.run(30, [WEB]);
+      await bench.run(200, [WEB, ...later]);
+      assert.deepEqual(bench.messages, ["60 +web", message]);
+    });
+
   it("repeat a warning that has become critical, but not the reverse", async () => {
     const bench = new Bench();
     for (const severity of ["warning", "critical", "warning", "critical"] as const)
@@ -232,7 +245,7 @@ describe("the messages to a receiver", () => {
     await bench.run(200);
     bench.isReachable = true;
     await bench.run(400);
-    assert.deepEqual(bench.messages, ["320 -web"]);
+    assert.deepEqual(bench.messages, ["355 -web"]);
     assert.equal(bench.failure, undefined);
   });
 

@@ -153,6 +153,7 @@ describe("the overview and the service page", { timeout: 600_000 }, () => {
     await page.getByRole("row", { name: "process Env Current" }).waitFor();
     await assertAccessible(page);
     await page.getByRole("button", { name: "Roll back to 1" }).click();
+    await page.getByRole("dialog").getByRole("button", { name: "Roll back to 1" }).click();
     await until("the first version is restored", async () => {
       const { Spec } = (await send(server, `GET ${path}`)) as EngineService;
       return Spec.TaskTemplate.ContainerSpec.Env === undefined;

@@ -1,7 +1,7 @@
 import type { ServiceDetails, ServiceRoute, ServiceVolume } from "../../../model/workload/index.ts";
-import { useMutation } from "../../api.ts";
-import { ErrorMessage, PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
+import { PropertyList, Section, StatusBadge, Table } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
+import { ActionButton } from "../../dialog.tsx";
 import { IfWritable } from "../../permissions.tsx";
 import { ReplicaCount } from "../../replica-count.tsx";
 import { shortenImage } from "../../rules.ts";
@@ -114,7 +114,6 @@ export function VolumeTable({ volumes }: { readonly volumes: readonly ServiceVol
 
 /** Lists the versions of a service's spec, with a button to roll back to each earlier one. */
 export function VersionTable({ details }: { readonly details: ServiceDetails }) {
-  const [run, error] = useMutation();
   const heads = [t("version"), t("image"), t("changedFields"), t("replacedAt"), ""];
   return (
     <Section title={t("versions")}>
@@ -133,16 +132,19 @@ export function VersionTable({ details }: { readonly details: ServiceDetails }) 
             <td>
               {ReplacedAt === null || isServiceReadOnly(details.Owner) ? null : (
                 <IfWritable>
-                  <button type="button" onClick={() => run(() => rollBackService(details, number))}>
-                    {t("rollBackTo", { version: number })}
-                  </button>
+                  <ActionButton
+                    label={t("rollBackTo", { version: number })}
+                    title={t("rollBackTitle", { name: details.Name })}
+                    onSubmit={() => rollBackService(details, number)}
+                  >
+                    <p>{t("rollBackEffect")}</p>
+                  </ActionButton>
                 </IfWritable>
               )}
             </td>
           </tr>
         ))}
       </Table>
-      <ErrorMessage text={error} />
     </Section>
   );
 }

@@ -80,9 +80,14 @@ function describeCrashLoop(
   const latest = findLatestFailure(failures);
   // A crash loop may have no recorded failure, because the program can keep exiting with code 0.
   const task = first.tasks.find(isTaskTerminal) ?? first.tasks[0];
+  const container = task?.status.containers?.find((each) => isContainerLooping(each, now));
   const details = latest
     ? getFailureDetails(latest)
-    : task && { task, ExitCode: task.status.exitCode ?? 0 };
+    : task && {
+        task,
+        ExitCode: task.status.exitCode ?? 0,
+        ...(container && { Container: container.name }),
+      };
   const isTotal = desired > 0 && slots.length >= desired;
   // The history holds only the last few tasks, but a version that has never worked has been failing
   // since it was deployed.
@@ -113,15 +118,27 @@ function hasRecovered({ tasks, failures }: FailingSlot, now: number): boolean {
   if (task === undefined || failures.some(({ isOngoing }) => isOngoing)) return false;
   const { state, startedAt = now, readyChangedAt = 0 } = task.status;
   if (state === "complete") return true;
-  const failedAt = findLatestFailure(failures)?.at ?? now;
+  const latest = findLatestFailure(failures);
+  const failedAt = latest?.at ?? now;
   const requiredMs = getRecoveryTimeMs(failures);
-  // A recovery stays valid while the replica restarts for a drain or a reboot.
-  const hadRecovered = tasks
-    .filter(isTaskTerminal)
-    .some(({ status: { startedAt: from = 0, at } }) => from > failedAt && at - from >= requiredMs);
+  // A recovery stays valid while the replica is replaced for a drain, a reboot or a lost node.
+  const hadRecovered =
+    latest !== undefined &&
+    tasks.some((each) => getRunTimeAfterMs(each, latest, now) >= requiredMs);
   const wasReady = isTaskReady(task) || readyChangedAt > failedAt + RECOVERED_AFTER_MS;
   const hasRunLong = now - Math.max(startedAt, failedAt) >= requiredMs;
   return hadRecovered || (isRunning(task) && wasReady && hasRunLong);
+}
+
+/** Returns how long a task has run since it replaced or restarted a failed container, or else 0. */
+function getRunTimeAfterMs(task: TaskRow, failure: TaskFailure, now: number): number {
+  const { startedAt = 0, at, state } = task.status;
+  const hasRestarted =
+    failure.task === task && failure.isPreviousRun === true && state !== "failed";
+  if (startedAt <= failure.at && !hasRestarted) return 0;
+  const since = Math.max(startedAt, failure.at);
+  if (isTaskTerminal(task)) return at - since;
+  return isTaskReady(task) ? now - since : 0;
 }
 
 /** Returns how long a slot must run to recover. It must clearly outlast repeated failures. */

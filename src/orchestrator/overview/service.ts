@@ -330,7 +330,11 @@ function findFailedUpdate(state: ServiceState): ClusterProblem | undefined {
   // Report a rollback only if the update failed, because users also roll back healthy versions.
   const hasFailed = failure !== undefined || service.versions[0]?.unhealthy === true;
   return hasFailed && isWithinWindow(At, RECENT_ROLLBACK_WINDOW_MS, now)
-    ? buildServiceProblem(state, "update-rolled-back", details)
+    ? buildServiceProblem(state, "update-rolled-back", {
+        ...details,
+        // A later outage has another cause.
+        ...(status.state === "rollback_completed" && { Severity: "warning" }),
+      })
     : undefined;
 }
 

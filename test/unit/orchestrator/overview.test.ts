@@ -239,6 +239,19 @@ describe("the workload summary", () => {
       assert.deepEqual(listCodes(swarm), []);
     });
 
+  it("keeps a completed rollback a warning when the node dies later", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    const UpdateConfig = updateConfig({ FailureAction: "rollback" });
+    swarm.addService("web", { TaskTemplate: template(), UpdateConfig });
+    await swarm.run(1_000);
+    swarm.setImage("web", "crash");
+    await swarm.run(12_000);
+    swarm.setMemberStatus("n1", "failed");
+    await swarm.run(2_000);
+    const { Severity, Ready } = findProblem(swarm, "update-rolled-back");
+    assert.deepEqual([Severity, Ready], ["warning", 0]);
+  });
+
   it("reports a rollback that has paused because the previous version fails too", async () => {
     let isBroken = false;
     await using swarm = createSwarm(1, {

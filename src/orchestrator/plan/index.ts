@@ -19,6 +19,7 @@ export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
 export { listHostPortClaims, listHostPortConflicts } from "./published-ports.ts";
 export { RelocationChecker } from "./relocation.ts";
+export { isRestartAllowed } from "./restart-policy.ts";
 export {
   applyServiceSpecUpdate,
   buildNewService,

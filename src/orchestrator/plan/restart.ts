@@ -107,11 +107,13 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
   // The scheduler only relocates tasks that have not started, so the restart policy does not apply
   // to those moves.
   if (by !== "scheduler" && !isRestartAllowed(task, draft.context.now)) {
-    // If the node returns, it continues or restarts the containers of such a task by itself.
+    // If the node returns, it continues or restarts the containers of such a task by itself. A job
+    // must reach a result, but stopping a replica that nothing replaces only prolongs the outage.
+    const isRunningReplica = isRunning(task) && task.jobIteration === undefined;
     const resumesInPlace =
       fitness.kind === "lost" &&
       !fitness.gone &&
-      getTaskView(task.spec).restart.kind === "in-place";
+      (isRunningReplica || getTaskView(task.spec).restart.kind === "in-place");
     if (!awaitsNode && !resumesInPlace)
       draft.stop(task, {
         by: "policy",

@@ -7,6 +7,7 @@ import {
   type ServiceDetails,
   type TaskStatus,
 } from "../../../src/model/workload/index.ts";
+import { handleControlRequest } from "../../../src/orchestrator/control/index.ts";
 import { listTaskEvents } from "../../../src/server/state/objects/journal-events.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
@@ -192,6 +193,39 @@ describe("the condition of a service", () => {
     ]);
     assert.equal((await readConditions(swarm))["agent"], "failing");
   });
+
+  it("does not blame a recovered failure when the node dies later", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { TaskTemplate: ON_N2 });
+    await swarm.run(600);
+    await endTask(swarm, "db", { exitCode: 137, outOfMemory: true });
+    swarm.setMemberStatus("n2", "failed");
+    await swarm.run(2_000);
+    const current = summarize(swarm, 60_000).problems.filter(({ Recovered }) => !Recovered);
+    assert.deepEqual(
+      current.map(({ Code }) => Code),
+      ["unschedulable", "node-down"],
+    );
+  });
+
+  for (const repair of ["its node returns", "it is started", "an update is forced"])
+    it(`is running again without a restart policy when ${repair}`, async () => {
+      await using swarm = createCluster();
+      const TaskTemplate = template({ RestartPolicy: { Condition: "none" } });
+      swarm.addService("once", { ...replicas(2), TaskTemplate });
+      await swarm.run(600);
+      swarm.setMemberStatus("n2", "failed");
+      await swarm.run(2_000);
+      assert.deepEqual(await readConditions(swarm), { once: "degraded" });
+      if (repair === "its node returns") swarm.setMemberStatus("n2", "alive");
+      else if (repair === "it is started")
+        await handleControlRequest(swarm.context, "Service.SetRunState", {
+          change: { serviceIds: ["once"], action: "start" },
+        });
+      else swarm.setService("once", { TaskTemplate: { ...TaskTemplate, ForceUpdate: 1 } });
+      await swarm.run(12_000);
+      assert.deepEqual(await readConditions(swarm), { once: "running" });
+    });
 
   it("is degraded in every view while a replica of the first version is paused", async () => {
     await using swarm = createCluster();

@@ -34,6 +34,7 @@ import {
 } from "./project.ts";
 import { republishFiles, warnAboutEditedFiles } from "./publish-files.ts";
 import { isTaskRunning, type Selection, selectServices, waitForTasks } from "./selection.ts";
+import { findStrandedServices } from "./stranded.ts";
 import { checkDependencies, waitForServices } from "./wait.ts";
 import { callWorkloadApi, printChanges, readNamespace, sendApplyRequest } from "./workload-api.ts";
 
@@ -335,7 +336,10 @@ async function startServices(
 ): Promise<number> {
   const { api, flags, terminal } = call;
   const before = await readNamespace(api, project);
-  const affected = services.filter((row) => action === "restart" || needsStart(row, before));
+  const stranded = await findStrandedServices(api, before.tasks);
+  const affected = services.filter(
+    (row) => action === "restart" || stranded.has(row.id) || needsStart(row, before),
+  );
   report(call, affected, action);
   if (flags.bool("dry-run")) return 0;
   await setRunState(api, services, action, getGraceMs(call));

@@ -28,6 +28,7 @@ import { setRunState } from "./run-state.ts";
 import { isTaskRunning, waitForTasks } from "./selection.ts";
 import { waitForSpareCopies } from "./spare-copies.ts";
 import { listStaleJobs } from "./stale-jobs.ts";
+import { findStrandedServices } from "./stranded.ts";
 import { pollNamespace, waitForServices } from "./wait.ts";
 import {
   checkExternalNetworks,
@@ -295,18 +296,18 @@ export async function planDeployment(
   return { request, workload, before: current };
 }
 
-/** Starts the replicas that had exited before the deployment, and that it has not replaced. */
+/** Starts the replicas that had exited or were lost, and that the deployment has not replaced. */
 async function startExitedReplicas(
   { api, terminal }: DockerCommandContext,
   request: ApplyRequest,
   before: NamespaceContents,
   after: NamespaceContents,
 ): Promise<void> {
+  const stranded = await findStrandedServices(api, after.tasks);
   const exited = after.services.filter(
     (row) =>
       request.services?.some(({ Name }) => Name === row.spec.Name) &&
-      hasExitedReplica(row, before) &&
-      hasExitedReplica(row, after),
+      (stranded.has(row.id) || (hasExitedReplica(row, before) && hasExitedReplica(row, after))),
   );
   for (const { spec } of exited) terminal.print(`Starting service ${spec.Name}`);
   try {

@@ -2,6 +2,8 @@ import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type ControlRequest,
   getServiceView,
+  getTaskView,
+  isTaskNodeUnreachable,
   type JobRun,
   type RunStateChange,
   type ServiceRow,
@@ -11,6 +13,7 @@ import {
   getJobSchedule,
   groupBySlot,
   hasSlotExhaustedRestarts,
+  isRestartAllowed,
   isTaskTerminal,
   omitStoreMetadata,
   shouldTaskRun,
@@ -52,7 +55,7 @@ export function setRunState(
     const spec = action === "stop" ? { ...running, Suspended: true } : running;
     // The row is written even if it is unchanged, because that is what the `host` rule checks.
     applyServiceUpdate(tx, service, () => ({ ...service, spec, job }));
-    for (const task of [...groupBySlot(tasks).values()].flatMap((slot) => select(slot, action)))
+    for (const task of [...groupBySlot(tasks).values()].flatMap((slot) => select(tx, slot, action)))
       tx.put("tasks", {
         ...omitStoreMetadata(task),
         ...(graceMs !== undefined && { stopGraceMs: graceMs }),
@@ -77,10 +80,22 @@ function listStoppedTasks({ spec }: ServiceRow, tasks: readonly TaskRow[]): read
 }
 
 /** Returns the tasks of a slot that an action stops, or that would keep the slot from refilling. */
-function select(slot: readonly TaskRow[], action: RunStateChange["action"]): readonly TaskRow[] {
+function select(
+  tx: Transaction,
+  slot: readonly TaskRow[],
+  action: RunStateChange["action"],
+): readonly TaskRow[] {
   if (hasSlotExhaustedRestarts(slot))
     return slot.filter(({ desiredState }) => desiredState !== "remove").slice(0, 1);
-  return action === "start" ? [] : slot.filter(isActive);
+  if (action !== "start") return slot.filter(isActive);
+  return slot.slice(0, 1).filter((task) => isActive(task) && isStranded(tx, task));
+}
+
+/** Reports whether a replica is unreachable, and its restart policy allows no replacement. */
+function isStranded({ view, now }: Transaction, task: TaskRow): boolean {
+  if (task.slot === 0 || task.jobIteration !== undefined) return false;
+  if (getTaskView(task.spec).restart.kind === "in-place") return false;
+  return isTaskNodeUnreachable(task, view.nodes.get(task.nodeId)) && !isRestartAllowed(task, now);
 }
 
 function isActive(task: TaskRow): boolean {

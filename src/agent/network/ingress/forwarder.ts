@@ -6,6 +6,7 @@ import type { ForwardedRequest, RequestOutcome } from "./forwarded-request.ts";
 import { Http2SessionPool } from "./http2-session-pool.ts";
 import { Http2TaskRequest } from "./http2-task-request.ts";
 import { MAX_BACKEND_ATTEMPTS, MAX_WAITING_REQUESTS, TASK_RETRY_INTERVAL_MS } from "./limits.ts";
+import { LostTaskDetector } from "./lost-task-detector.ts";
 import { TaskRequest } from "./task-request.ts";
 
 const IDEMPOTENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
@@ -25,6 +26,7 @@ export class HttpRequestForwarder implements Disposable {
   readonly #clock: Clock;
   readonly #pool: ConnectionPool;
   readonly #sessions: Http2SessionPool;
+  readonly #lostTasks: LostTaskDetector;
   /** Number of requests in progress, by task ID. */
   readonly #active = new Map<string, number>();
   /** The timers of the requests that wait for a task. */
@@ -39,6 +41,7 @@ export class HttpRequestForwarder implements Disposable {
     this.#clock = clock;
     this.#pool = new ConnectionPool(clock);
     this.#sessions = new Http2SessionPool(clock);
+    this.#lostTasks = new LostTaskDetector(clock);
   }
 
   /** IDs of the tasks that have requests in progress. Upgraded connections do not count. */
@@ -74,7 +77,7 @@ export class HttpRequestForwarder implements Disposable {
       if (outcome === "unsent" && fallback !== undefined) {
         const previous = fallback;
         fallback = undefined;
-        return this.#send(request, previous, onOutcome);
+        return this.#send(request, previous, getBalancer, onOutcome);
       }
       this.#count(backend.taskId, -1);
       if (outcome === "finished" || outcome === "reusable") return;
@@ -90,7 +93,7 @@ export class HttpRequestForwarder implements Disposable {
       });
     };
     this.#count(backend.taskId, 1);
-    this.#send(request, backend, onOutcome);
+    this.#send(request, backend, getBalancer, onOutcome);
   }
 
   #waitOrFail(
@@ -117,11 +120,13 @@ export class HttpRequestForwarder implements Disposable {
     for (const timer of this.#waiting) timer[Symbol.dispose]();
     this.#pool[Symbol.dispose]();
     this.#sessions[Symbol.dispose]();
+    this.#lostTasks[Symbol.dispose]();
   }
 
   #send(
     request: ForwardedRequest,
     backend: ProxyBackend,
+    getBalancer: () => RoundRobinBalancer,
     onOutcome: (outcome: RequestOutcome, wasPooled: boolean) => void,
   ): void {
     const { protocol, exchange } = request;
@@ -129,7 +134,10 @@ export class HttpRequestForwarder implements Disposable {
     if ((protocol === "h2" || protocol === "h2c") && !exchange.isUpgrade) {
       const session = this.#sessions.acquire(backend, protocol);
       const wasPooled = session.isConnected;
+      const active = { socket: session.socket, backend, getBalancer };
+      this.#lostTasks.add(active);
       new Http2TaskRequest(this.#clock, request, (outcome) => {
+        this.#lostTasks.delete(active);
         this.#sessions.release(session);
         onOutcome(outcome, wasPooled);
       }).start(session);
@@ -138,7 +146,10 @@ export class HttpRequestForwarder implements Disposable {
     const usesTls = protocol === "https" || protocol === "h2";
     const connection = this.#pool.acquire(backend, usesTls ? "https" : "http");
     const wasPooled = connection.isConnected;
+    const active = { socket: connection.socket, backend, getBalancer };
+    this.#lostTasks.add(active);
     new TaskRequest(this.#clock, request, connection, (outcome) => {
+      this.#lostTasks.delete(active);
       if (outcome === "reusable") this.#pool.release(connection);
       onOutcome(outcome, wasPooled);
     }).start();

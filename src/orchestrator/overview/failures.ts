@@ -23,7 +23,7 @@ import {
   RECENT_FAILURE_WINDOW_MS,
   RECOVERED_AFTER_MS,
 } from "./limits.ts";
-import { buildServiceProblem, type ServiceState } from "./service-state.ts";
+import { buildServiceProblem, isSlowToStart, type ServiceState } from "./service-state.ts";
 
 const PROBLEM_CODES: Readonly<Record<TaskFailure["cause"], ProblemCode>> = {
   "out-of-memory": "out-of-memory",
@@ -157,13 +157,22 @@ function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readon
   if (failures.length === 0) return failures;
   const isExhausted = hasSlotExhaustedRestarts(slot) && state.service.job === undefined;
   const hasStarted = slot.some((task) => shouldTaskRun(task) && isRunning(task));
+  const blocked = slot.find((task) => isBlockedOnNode(task, state.now));
   return failures.filter(({ task, cause, at, isOngoing }) => {
     if (task.desiredState === "remove" || !(shouldTaskRun(task) || state.isCurrent(task)))
       return false;
     if (isOngoing || isExhausted) return true;
+    // An earlier task's failure must not hide the reason why its replacement cannot start.
+    if (blocked !== undefined && task !== blocked && cause !== "image-pull-failed") return false;
     const isResolved = hasStarted && isCreationFailure(cause);
     return !isResolved && isWithinWindow(at, RECENT_FAILURE_WINDOW_MS, state.now);
   });
+}
+
+/** Reports whether a task is overdue, and its node has reported why it cannot prepare the task. */
+function isBlockedOnNode(task: TaskRow, now: number): boolean {
+  const { state, error } = task.status;
+  return shouldTaskRun(task) && state === "preparing" && error !== "" && isSlowToStart(task, now);
 }
 
 function isCreationFailure(cause: TaskFailure["cause"]): boolean {

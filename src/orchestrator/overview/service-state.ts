@@ -11,9 +11,11 @@ import {
   groupBySlot,
   isRunning,
   isTaskTerminal,
+  needsScheduling,
   shouldTaskRun,
   TaskSpecMatcher,
 } from "../plan/index.ts";
+import { BRIEF_WAIT_MS, TASK_STARTUP_GRACE_PERIOD_MS } from "./limits.ts";
 import { getNodeName } from "./node.ts";
 
 /** A service and its tasks, grouped in the ways that the overview needs. */
@@ -102,4 +104,12 @@ function hasNeverStarted({ status }: TaskRow, container: string | undefined): bo
   const named = containers.filter(({ name }) => container === undefined || name === container);
   if (named.length === 0) return state === "rejected" || state === "pending";
   return named.every((each) => each.state === "waiting" && each.lastExit === undefined);
+}
+
+/** Reports whether a task that has a node should have been running by now. */
+export function isSlowToStart(task: TaskRow, now: number): boolean {
+  const { status, reason, createdAt, notBefore = 0 } = task;
+  if (needsScheduling(task) || status.state === "running") return false;
+  const since = Math.max(notBefore, reason?.kind === "placed" ? reason.at : createdAt);
+  return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
 }

@@ -34,7 +34,12 @@ import {
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./limits.ts";
 import { findOutageId, getNodeCondition } from "./node.ts";
-import { buildServiceProblem, getServiceState, type ServiceState } from "./service-state.ts";
+import {
+  buildServiceProblem,
+  getServiceState,
+  isSlowToStart,
+  type ServiceState,
+} from "./service-state.ts";
 
 interface ServiceAssessment {
   readonly state: ServiceState;
@@ -302,14 +307,6 @@ function findStuckStart(state: ServiceState): ClusterProblem | undefined {
       Message: task.status.error || task.status.message,
     })
   );
-}
-
-/** Reports whether a task that has a node should have been running by now. */
-function isSlowToStart(task: TaskRow, now: number): boolean {
-  const { status, reason, createdAt, notBefore = 0 } = task;
-  if (needsScheduling(task) || status.state === "running") return false;
-  const since = Math.max(notBefore, reason?.kind === "placed" ? reason.at : createdAt);
-  return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
 }
 
 function findFailedUpdate(state: ServiceState): ClusterProblem | undefined {

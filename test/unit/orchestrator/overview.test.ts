@@ -192,6 +192,19 @@ describe("the workload summary", () => {
       ]);
   });
 
+  it("reports why a replacement cannot start instead of the earlier task's failure", async () => {
+    await using swarm = createSwarm(1, { startMs: 60_000 });
+    swarm.addService("db", { TaskTemplate: template({ RestartPolicy: { Delay: SECOND / 10 } }) });
+    await swarm.run(500);
+    await report(swarm, "db", { state: "failed", error: "the data is missing" });
+    await swarm.run(1_000);
+    await report(swarm, "db", { state: "preparing", error: "waits for the image" });
+    const listMessages = (afterMs: number) =>
+      summarize(swarm, afterMs).problems.map(({ Message }) => Message);
+    assert.deepEqual(listMessages(0), ["the data is missing"]);
+    assert.deepEqual(listMessages(31_000), ["waits for the image"]);
+  });
+
   it("reports tasks that do not start or become ready in time", async () => {
     await using swarm = createSwarm(1, { startMs: 60_000 });
     swarm.addService("slow", { TaskTemplate: template() });

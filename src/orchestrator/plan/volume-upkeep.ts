@@ -92,8 +92,10 @@ class SuccessorFinder {
     const left = binding.hostname === hostname ? [] : [{ nodeId, agentId, hostname, since: now }];
     const copies = [...staleCopies, ...left];
     const wasUsed = row.data !== undefined || row.service === undefined;
+    // A volume that only has the same name may be a database that was initialized on this machine.
+    const mayBeOtherData = copy !== undefined && copy.id !== row.id;
     return {
-      ...row,
+      ...(mayBeOtherData ? endBackupSeries(row) : row),
       binding,
       ...(wasUsed && { data: "required" }),
       ...(copies.length > 0 && { staleCopies: copies }),

@@ -28,13 +28,16 @@ export function* describeRestoreLosses(
     else if (is < was) stopped.push(`${describeWorkload(service)} (from ${was} replicas to ${is})`);
   }
   const forgotten: string[] = [];
+  const substituted: string[] = [];
   for (const [id, row] of before.volumes.entries()) {
     yield;
     const { binding, removing } = row;
     if (binding === undefined || removing === true || after.volumes.get(id)?.binding) continue;
     const namesakes = after.volumesOfLocalName(getVolumeLocalName(row));
-    if (!namesakes.some((one) => one.binding?.nodeId === binding.nodeId))
-      forgotten.push(`${getVolumeDisplayName(row)} on ${binding.hostname}`);
+    if (namesakes.some((one) => one.binding?.nodeId === binding.nodeId)) continue;
+    const isSuccessor = namesakes.some((one) => one.binding?.hostname === binding.hostname);
+    const names = isSuccessor ? substituted : forgotten;
+    names.push(`${getVolumeDisplayName(row)} on ${binding.hostname}`);
   }
   return [
     ...formatWarning("Stopping workloads that are not in the snapshot", stopped, ""),
@@ -42,6 +45,11 @@ export function* describeRestoreLosses(
       "Forgetting volumes that are not in the snapshot",
       forgotten,
       ". Their data stays on the nodes, and a workload that is deployed again adopts it. If a claim waits for missing data instead, use kvorum volume adopt",
+    ),
+    ...formatWarning(
+      "Keeping existing volumes in place of the snapshot's",
+      substituted,
+      ". Their data may differ, and kvorum volume restore --missing skips them. To replace it from a backup, run kvorum volume restore --force VOLUME",
     ),
     ...formatWarning(
       "Returning services to their earlier anonymous volumes",

@@ -201,6 +201,37 @@ describe("a backed-up volume of a project that is down", () => {
     });
 });
 
+describe("a backed-up volume whose machine is replaced", () => {
+  for (const found of ["no volume", "the same volume", "another volume"]) {
+    const isOther = found === "another volume";
+    it(`${isOther ? "ends" : "continues"} its series if the new one has ${found}`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", { project: "shop", mounts: [volume("a")] });
+      await swarm.run(500);
+      await swarm.deploy("db", { project: "shop", mounts: [volume("a")], replicas: 0 });
+      await swarm.run(500);
+      const row = findVolume(swarm.view, "a");
+      const binding = row.binding ?? assert.fail();
+      swarm.disk(binding.hostname).clear();
+      if (found !== "no volume")
+        swarm.seed(binding.hostname, "a", { id: isOther ? "other" : row.id });
+      swarm.counts.clear();
+      await swarm.run(500);
+      const put = {
+        ...omitStoreMetadata(row),
+        binding: { ...binding, nodeId: "lost", agentId: "lost" },
+        backup: { savedAt: 1, series: { id: "first", agentId: "lost" } },
+      };
+      swarm.write([{ table: "volumes", seen: undefined, put }]);
+      swarm.join(binding.hostname);
+      await swarm.run(500);
+      const followed = findVolume(swarm.view, row.id);
+      assert.equal(followed.binding?.nodeId, swarm.findNodeId(binding.hostname));
+      assert.equal(followed.backup?.series?.id, isOther ? undefined : "first");
+    });
+  }
+});
+
 describe("a service that is stopped for a backup", () => {
   for (const [frontEnd, options] of Object.entries(FRONT_ENDS))
     it(`is failing while the node of its ${frontEnd} volume is down`, async () => {

@@ -48,8 +48,10 @@ export interface RpcBackend {
     request: MethodRequest<M>,
     onCancel?: (cancel: () => void) => void,
   ): MaybeAsync<MethodResponse<M>>;
+  /** After a cancellation, the caller must also stop iterating over the archive. */
   saveSnapshot(
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]>;
   restoreSnapshot(
     request: StreamingRpcMethods["Snapshot.Restore"]["request"],

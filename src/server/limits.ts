@@ -286,3 +286,6 @@ export const MAX_REGISTRATION_CHECK_TAGS = 500_000;
 export const MAX_BEARER_TOKEN_LENGTH = 256 * 1024;
 /** How long the overview waits for the problems that only the leader knows of. */
 export const LEADER_PROBLEMS_TIMEOUT_MS = 1_000;
+
+/** Maximum number of snapshot saves that wait for their archive to start. */
+export const MAX_PENDING_SNAPSHOT_SAVES = 1024;

@@ -296,7 +296,7 @@ class Dispatcher {
           this.#call(method, request, onCancel, forwarded)
         );
       },
-      saveSnapshot: (request) => this.#saveSnapshot(request, forwarded),
+      saveSnapshot: (request, onCancel) => this.#saveSnapshot(request, onCancel, forwarded),
       restoreSnapshot: (request) => this.#restoreSnapshot(request, forwarded),
     };
   }
@@ -435,19 +435,23 @@ class Dispatcher {
 
   async #saveSnapshot(
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
+    onCancel: CancelCallbackRegistrar,
     forwarded: boolean,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
-    if (remote !== undefined) return remote.saveSnapshot(request);
+    if (remote !== undefined) return remote.saveSnapshot(request, onCancel);
     const isLocal = this.#allowsStaleRead(request) && !this.#reads.lacksDataFor("Snapshot.Save");
-    if (forwarded || isLocal) return this.#snapshots.save(request);
+    const cancel = new CallCancellation();
+    onCancel?.(cancel.fire);
+    if (forwarded || isLocal) return this.#snapshots.save(request, cancel);
     return this.#forwarder.run({
-      runLocally: () => this.#snapshots.save(request),
-      runOnLeader: (leader) => context.rpc.saveSnapshot(leader, request),
+      runLocally: () => this.#snapshots.save(request, cancel),
+      runOnLeader: (leader, onCancelRemote) =>
+        context.rpc.saveSnapshot(leader, request, onCancelRemote),
       reads: true,
       plain: true,
-      cancel: new CallCancellation(),
+      cancel,
     });
   }
 

@@ -192,9 +192,12 @@ export class RpcConnection {
   /** See `OutgoingCalls.download`. */
   download(
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const refused = this.#getSendError();
-    return refused === undefined ? this.#calls.download(request) : Promise.reject(refused);
+    return refused === undefined
+      ? this.#calls.download(request, onCancel)
+      : Promise.reject(refused);
   }
 
   /** See `OutgoingCalls.upload`. */

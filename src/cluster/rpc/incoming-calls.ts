@@ -87,10 +87,7 @@ export class IncomingCalls {
       return;
     }
     this.#cancels.set(id, noop);
-    const onCancel = (cancel: () => void): void => {
-      if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
-      else cancel(); // The caller gave up before the handler started to wait.
-    };
+    const onCancel = this.#createCancelRegistrar(id);
     if (isPagedMethod(method)) {
       const { options } = decoded as { readonly options: { acceptsPages?: boolean } };
       // The decoded request belongs to this call, so it need not be copied.
@@ -114,6 +111,13 @@ export class IncomingCalls {
       },
       (error: unknown) => this.#fail(id, error),
     );
+  }
+
+  #createCancelRegistrar(id: number): (cancel: () => void) => void {
+    return (cancel) => {
+      if (this.#cancels.has(id)) this.#cancels.set(id, cancel);
+      else cancel(); // The caller gave up before the handler started to wait.
+    };
   }
 
   #respondWithList(id: number, value: unknown): void {
@@ -174,7 +178,10 @@ export class IncomingCalls {
     this.#cancels.set(id, noop);
     switch (decoded.name) {
       case "Snapshot.Save":
-        return this.#send(id, handler.saveSnapshot(decoded.request));
+        return this.#send(
+          id,
+          handler.saveSnapshot(decoded.request, this.#createCancelRegistrar(id)),
+        );
       case "Snapshot.Restore":
         return this.#receive(id, handler, decoded.request);
       default:

@@ -80,6 +80,7 @@ export class OutgoingCalls {
    */
   download(
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
@@ -95,6 +96,13 @@ export class OutgoingCalls {
         });
       this.#downloads.set(id, { resolve: started, reject, body, deadline: undefined });
       this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Save", request]));
+      onCancel?.(() => {
+        if (!this.#downloads.has(id)) return;
+        this.#cancel(id);
+        const error = new CancelledError();
+        body.end(error);
+        reject(error);
+      });
     });
   }
 

@@ -268,8 +268,9 @@ export class RpcTransport implements AsyncDisposable {
   async saveSnapshot(
     to: RpcTarget,
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
-    return (await this.#getLink(to)).download(request);
+    return (await this.#getLink(to)).download(request, onCancel);
   }
 
   async restoreSnapshot(

@@ -61,7 +61,8 @@ export class ApiMetricsBackend implements RpcBackend {
     });
   }
 
-  saveSnapshot: RpcBackend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
+  saveSnapshot: RpcBackend["saveSnapshot"] = (request, onCancel) =>
+    this.#inner.saveSnapshot(request, onCancel);
   restoreSnapshot: RpcBackend["restoreSnapshot"] = (request) =>
     this.#inner.restoreSnapshot(request);
 }

@@ -55,8 +55,9 @@ export class RateLimitedBackend implements RpcBackend {
 
   saveSnapshot(
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
-    return this.#tryAcquire() ? this.#backend.saveSnapshot(request) : rejectRateLimited();
+    return this.#tryAcquire() ? this.#backend.saveSnapshot(request, onCancel) : rejectRateLimited();
   }
 
   restoreSnapshot(

@@ -65,20 +65,11 @@ export class RemoteBackend implements RpcBackend {
   ): Promise<MethodResponse<M>> {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
-    let gone = false;
-    let stop: (() => void) | undefined;
-    onCancel?.(() => {
-      gone = true;
-      stop?.();
-    });
+    const { gone, registerCancel } = trackCancellation(onCancel);
     return this.#callWithRetries(
-      { isIdempotent: RPC_METHODS[method].isReadOnly, gone: () => gone },
+      { isIdempotent: RPC_METHODS[method].isReadOnly, gone },
       ({ address }) => {
         const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
-        const registerCancel = (cancel: () => void): void => {
-          stop = cancel;
-          if (gone) cancel();
-        };
         return rpc.call({ address, datacenter }, method, adjusted.request, {
           waitMs: adjusted.waitMs,
           ...this.#getTimeoutOverride(method, adjusted.waitMs),
@@ -90,11 +81,12 @@ export class RemoteBackend implements RpcBackend {
 
   saveSnapshot(
     request: StreamingRpcMethods["Snapshot.Save"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     const { rpc, datacenter } = this.#options;
-    return this.#callWithRetries(
-      { isIdempotent: true, gone: () => false, plain: true },
-      ({ address }) => rpc.saveSnapshot({ address, datacenter }, request),
+    const { gone, registerCancel } = trackCancellation(onCancel);
+    return this.#callWithRetries({ isIdempotent: true, gone, plain: true }, ({ address }) =>
+      rpc.saveSnapshot({ address, datacenter }, request, registerCancel),
     );
   }
 
@@ -194,4 +186,24 @@ export class RemoteBackend implements RpcBackend {
     const left = Math.max(1, Math.ceil(wanted - elapsedMs));
     return { request: { ...request, options: { ...options, maxWaitMs: left } }, waitMs: left };
   }
+}
+
+/** Passes the caller's cancellation on to the current attempt, and to any later one. */
+function trackCancellation(onCancel: ((cancel: () => void) => void) | undefined): {
+  readonly gone: () => boolean;
+  readonly registerCancel: (cancel: () => void) => void;
+} {
+  let isGone = false;
+  let stop: (() => void) | undefined;
+  onCancel?.(() => {
+    isGone = true;
+    stop?.();
+  });
+  return {
+    gone: () => isGone,
+    registerCancel: (cancel) => {
+      stop = cancel;
+      if (isGone) cancel();
+    },
+  };
 }

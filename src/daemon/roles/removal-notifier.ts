@@ -56,7 +56,8 @@ export class CatalogRemovalNotifier implements RpcBackend {
       : response;
   };
 
-  saveSnapshot: RpcBackend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
+  saveSnapshot: RpcBackend["saveSnapshot"] = (request, onCancel) =>
+    this.#inner.saveSnapshot(request, onCancel);
   restoreSnapshot: RpcBackend["restoreSnapshot"] = (request) =>
     this.#inner.restoreSnapshot(request);
 

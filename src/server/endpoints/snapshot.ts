@@ -10,10 +10,15 @@ import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
 import type { StreamingRpcMethods } from "../../model/index.ts";
+import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
-import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
+import {
+  MAX_PENDING_SNAPSHOT_SAVES,
+  MAX_RESTORE_CHUNKS_IN_FLIGHT,
+  RESTORE_CHUNK_BYTES,
+} from "../limits.ts";
 import { createDiskShortageError } from "../quota/messages.ts";
 import type { ReadRouter } from "../reads.ts";
 import {
@@ -38,6 +43,9 @@ export class SnapshotEndpoint {
   readonly #duties: LeaderTaskRunner;
   readonly #reads: ReadRouter;
   readonly #spoolDirectory: string;
+  #pendingSaves = 0;
+  /** Resolves when the latest client's save has been measured or has failed. */
+  #lastSave: Promise<void> = Promise.resolve();
 
   constructor(
     {
@@ -55,19 +63,33 @@ export class SnapshotEndpoint {
 
   /**
    * Streams an archive of the current state. Iterates over the snapshot twice, because the archive
-   * header contains the content size.
+   * header contains the content size. The first passes run one at a time, because each takes a
+   * share of the time slice from large catalog reads.
    */
-  async save({
-    options,
-  }: StreamingRpcMethods["Snapshot.Save"]["request"]): Promise<
-    StreamingRpcMethods["Snapshot.Save"]["response"]
-  > {
+  async save(
+    { options }: StreamingRpcMethods["Snapshot.Save"]["request"],
+    cancel: CallCancellation,
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
-    return this.saveUnchecked(options.consistency === "stale");
+    if (this.#pendingSaves >= MAX_PENDING_SNAPSHOT_SAVES)
+      throw new KvorumError("too-many-requests", "Too many snapshots are being saved. Retry later");
+    this.#pendingSaves += 1;
+    const saving = this.#lastSave.then(() => {
+      if (cancel.fired) throw createCancelledError();
+      return this.saveUnchecked(options.consistency === "stale", cancel);
+    });
+    const finish = (): void => {
+      this.#pendingSaves -= 1;
+    };
+    this.#lastSave = saving.then(finish, finish);
+    return saving;
   }
 
-  /** Like `save`, without an ACL check, for the server's own backups. */
-  async saveUnchecked(isStale: boolean): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
+  /** Like `save`, without an ACL check or a queue, for the server's own backups. */
+  async saveUnchecked(
+    isStale: boolean,
+    cancel?: CallCancellation,
+  ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     if (!isStale) await this.#reads.confirmLeadership(true);
     const { raft, state, platform, logger } = this.#context;
     const { configuration, configurationIndex, term } = raft.status();
@@ -76,8 +98,10 @@ export class SnapshotEndpoint {
     const snapshot = state.snapshot();
     try {
       let sizeBytes = 0;
-      for await (const chunk of chunksWithYield(snapshot, platform.clock))
+      for await (const chunk of chunksWithYield(snapshot, platform.clock)) {
+        if (cancel?.fired === true) throw createCancelledError();
         sizeBytes += chunk.byteLength;
+      }
       logger.info("Saving a snapshot", { index, bytes: sizeBytes });
       const meta = {
         index: asLogIndex(index),

@@ -25,9 +25,10 @@ export const snapshotRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A gzipped archive with checksums" },
     async handle(call, context) {
-      const { chunks, meta } = await context.backend.saveSnapshot({
-        options: snapshotOptions(call, context),
-      });
+      const { chunks, meta } = await context.backend.saveSnapshot(
+        { options: snapshotOptions(call, context) },
+        call.onGone,
+      );
       return bytesResponse("application/x-gzip", { chunks }, buildQueryMetaHeaders(meta));
     },
   },

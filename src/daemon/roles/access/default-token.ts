@@ -7,7 +7,8 @@ export function withDefaultToken(backend: RpcBackend, token: () => string): RpcB
   return {
     call: (method, request, onCancel) =>
       backend.call(method, applyDefaultToken(request, token()), onCancel),
-    saveSnapshot: (request) => backend.saveSnapshot(applyDefaultToken(request, token())),
+    saveSnapshot: (request, onCancel) =>
+      backend.saveSnapshot(applyDefaultToken(request, token()), onCancel),
     restoreSnapshot: (request) => backend.restoreSnapshot(applyDefaultToken(request, token())),
   };
 }

@@ -87,8 +87,8 @@ class SwarmPeerGuard implements PeerAuthorizer {
           backend.call(method, request, onCancel),
         );
       },
-      saveSnapshot: (request) =>
-        this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request)),
+      saveSnapshot: (request, onCancel) =>
+        this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request, onCancel)),
       restoreSnapshot: (request) =>
         this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request)),
     };

@@ -9,7 +9,11 @@ import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
 import type { DockerCommandContext } from "../../../src/cli/docker/command.ts";
 import { findEngineAddress } from "../../../src/cli/docker/compose/local-engine.ts";
-import { STACK_SERVICE_LABEL, withDeliveredFiles } from "../../../src/model/workload/index.ts";
+import {
+  CONTAINER_PAUSED_REASON,
+  STACK_SERVICE_LABEL,
+  withDeliveredFiles,
+} from "../../../src/model/workload/index.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { kvorum } from "./support.ts";
 
@@ -91,6 +95,22 @@ async function compose(args: string, project: object, missing = /^$/) {
   agent.close();
   return { ...outcome, applied, actions };
 }
+
+describe("a paused container", () => {
+  const containers = [{ state: "running", message: CONTAINER_PAUSED_REASON }];
+  for (const [source, fields] of Object.entries({
+    task: { error: CONTAINER_PAUSED_REASON },
+    container: { error: "", containers },
+  }))
+    it(`is paused in ps if the status of its ${source} says so`, async () => {
+      const status = { state: "running", at: 0, ...fields };
+      const { out } = await compose("ps --status paused --format {{.Status}}", {
+        services: [{ ...createService("app"), endpoint: { ports: [] } }],
+        tasks: [createTask("app", { status, createdAt: 0 })],
+      });
+      assert.match(out, /^Up .* \(Paused\)\n$/);
+    });
+});
 
 describe("a service with an edited project file", () => {
   it("makes restart fail with the reason if a failed dependency holds the update", async () => {

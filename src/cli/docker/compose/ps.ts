@@ -8,6 +8,7 @@ import {
   getTaskView,
   isOneOff,
   isTaskAwaitingHealth,
+  isTaskPaused,
   type PortConfig,
   parseDeliveredImage,
   type ServiceRow,
@@ -51,7 +52,7 @@ export const composePsCommand: DockerCommand = {
     {
       name: "status",
       kind: "strings",
-      help: "Show only this state: created, restarting, running, exited or unknown",
+      help: "Show only this state: created, restarting, running, paused, exited or unknown",
     },
     { name: "filter", kind: "string", help: "Filter by status=STATE" },
     { name: "format", kind: "string", help: 'Output format: "table", "json" or a Go template' },
@@ -129,8 +130,9 @@ export const composePsCommand: DockerCommand = {
 };
 
 /** Maps a task's state to that of a container in docker compose. */
-function getState(task: TaskRow): "created" | "restarting" | "running" | "exited" {
+function getState(task: TaskRow): "created" | "restarting" | "running" | "paused" | "exited" {
   if (!isTaskLive(task)) return "exited";
+  if (isTaskPaused(task)) return "paused";
   if (task.status.state === "running" || isTaskAwaitingHealth(task)) return "running";
   return task.restarts === undefined ? "created" : "restarting";
 }
@@ -153,6 +155,7 @@ function findLastExit(task: TaskRow, tasks: readonly TaskRow[]): TaskStatus | un
 /** Returns the result of the health check that the files define, or an empty string. */
 function getHealth(task: TaskRow): "starting" | "healthy" | "unhealthy" | "" {
   const { state, cause } = task.status;
+  if (isTaskPaused(task)) return "";
   if (isTaskAwaitingHealth(task)) return cause === "unhealthy" ? "unhealthy" : "starting";
   const { healthCheck } = getContainerView(getTaskView(task.spec).main);
   return state === "running" && healthCheck !== undefined ? "healthy" : "";
@@ -164,11 +167,12 @@ function formatAge(time: number): string {
 
 function formatStatus(task: TaskRow, lastExit: TaskStatus | undefined): string {
   const { state, at, startedAt = at, exitCode, error } = task.status;
-  if (state === "running" && error !== "") return capitalize(error);
+  const isPaused = isTaskPaused(task);
+  if (state === "running" && error !== "" && !isPaused) return capitalize(error);
   if (state === "pending")
     return `${capitalize(getTaskCondition(task, false))}${error === "" ? "" : `: ${error}`}`;
-  if (getState(task) === "running") {
-    const health = getHealth(task).replace("starting", "health: starting");
+  if (isPaused || getState(task) === "running") {
+    const health = isPaused ? "Paused" : getHealth(task).replace("starting", "health: starting");
     const container = task.status.containers?.find((one) => one.state === "running");
     return `Up ${formatAge(container?.startedAt ?? startedAt)}${health && ` (${health})`}`;
   }

@@ -77,7 +77,11 @@ export function buildPodStatus(
     return { ...base, phase: "Pending", conditions: withTransitionTimes([unschedulable]) };
   }
   const node = pass.getNode(task.nodeId);
-  const isReady = isTaskReady(task) && !isTaskNodeUnreachable(task, node);
+  const isUnreachable = isTaskNodeUnreachable(task, node);
+  const isReady = isTaskReady(task) && !isUnreachable;
+  // The READY column of kubectl counts containers, whose last report may be out of date.
+  const withCurrentReadiness = (status: ContainerStatus): ContainerStatus =>
+    isUnreachable && status.state?.running !== undefined ? { ...status, ready: false } : status;
   const { initContainers = [], containers } = pod.spec;
   const init = initContainers.map((container) =>
     buildContainerStatus(container, task, "PodInitializing", inferExit(pod.spec, container, task)),
@@ -122,10 +126,12 @@ export function buildPodStatus(
     ...(hostIP && { hostIP, hostIPs: [{ ip: hostIP }] }),
     ...(podIP && { podIP, podIPs: [{ ip: podIP }] }),
     startTime: pod.status?.startTime ?? formatTime(pass.now),
-    ...(init.length > 0 && { initContainerStatuses: init }),
-    containerStatuses: containers.map((container) =>
-      buildContainerStatus(container, task, waitReason, inferExit(pod.spec, container, task)),
-    ),
+    ...(init.length > 0 && { initContainerStatuses: init.map(withCurrentReadiness) }),
+    containerStatuses: containers
+      .map((container) =>
+        buildContainerStatus(container, task, waitReason, inferExit(pod.spec, container, task)),
+      )
+      .map(withCurrentReadiness),
   };
 }
 

@@ -39,6 +39,23 @@ describe("the pod of a task that ended after the restored backup", () => {
     });
 });
 
+describe("a pod on an unreachable node", () => {
+  it("has no ready containers", async () => {
+    await using swarm = await KubeSwarm.start({ behaviour: { ready: () => true } });
+    swarm.apply("DaemonSet", "web", buildWorkload("web:1"));
+    const listReadiness = () =>
+      swarm
+        .list("Pod")
+        .map(({ status }) => status?.containerStatuses?.[0]?.ready)
+        .sort();
+    await swarm.run(1000);
+    assert.deepEqual(listReadiness(), [true, true]);
+    swarm.setMemberStatus("n2", "failed");
+    await swarm.run(2000);
+    assert.deepEqual(listReadiness(), [false, true]);
+  });
+});
+
 describe("the image of a workload's pod", () => {
   it("stays the running one in the status when the Pod's spec is edited", async () => {
     await using swarm = await KubeSwarm.start();

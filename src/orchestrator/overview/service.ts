@@ -274,9 +274,11 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   const isStarting = starting.length > 0 || isStopping || now - service.updatedAt < BRIEF_WAIT_MS;
   if (overdue === undefined && isStarting) return undefined;
   const stopped = state.slots.find(hasSlotExhaustedRestarts)?.[0];
-  // A replica is not missing if its task completed successfully and the restart policy forbids a
-  // restart.
-  if (overdue === undefined && stopped?.status.state === "complete") return undefined;
+  // A replica that has completed for good may be a one-time command. One that publishes a port is a
+  // server, and servers commonly exit with status 0 on SIGTERM.
+  const hasCompleted = overdue === undefined && stopped?.status.state === "complete";
+  const isServer = service.job === undefined && (service.spec.EndpointSpec?.Ports?.length ?? 0) > 0;
+  if (hasCompleted && !isServer) return undefined;
   const task = overdue ?? stopped;
   const node = task && view.nodes.get(task.nodeId);
   const CausedBy = node && findOutageId(node);
@@ -287,6 +289,7 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
       stopped?.reason?.message ??
       "",
     ...(task && { task }),
+    ...(hasCompleted && { ExitCode: 0 }),
     ...(CausedBy !== undefined && { CausedBy }),
   });
 }

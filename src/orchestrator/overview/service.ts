@@ -11,6 +11,7 @@ import {
   listPersistentVolumes,
   NODE_SHUTDOWN_REASON,
   type NodeRow,
+  ROUTE_LABEL,
   type ServiceCondition,
   type ServiceRow,
   type TaskRow,
@@ -274,10 +275,11 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   const isStarting = starting.length > 0 || isStopping || now - service.updatedAt < BRIEF_WAIT_MS;
   if (overdue === undefined && isStarting) return undefined;
   const stopped = state.slots.find(hasSlotExhaustedRestarts)?.[0];
-  // A replica that has completed for good may be a one-time command. One that publishes a port is a
+  // A replica that has completed for good may be a one-time command. One with a port or route is a
   // server, and servers commonly exit with status 0 on SIGTERM.
   const hasCompleted = overdue === undefined && stopped?.status.state === "complete";
-  const isServer = service.job === undefined && (service.spec.EndpointSpec?.Ports?.length ?? 0) > 0;
+  const hasPorts = (service.spec.EndpointSpec?.Ports?.length ?? 0) > 0;
+  const isServer = service.job === undefined && (hasPorts || ROUTE_LABEL in service.spec.Labels);
   if (hasCompleted && !isServer) return undefined;
   const task = overdue ?? stopped;
   const node = task && view.nodes.get(task.nodeId);

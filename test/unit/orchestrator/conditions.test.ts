@@ -194,7 +194,7 @@ describe("the condition of a service", () => {
     assert.equal((await readConditions(swarm))["agent"], "failing");
   });
 
-  it("is failing after a final exit with status 0 only if it publishes a port", async () => {
+  it("is failing after a final exit with status 0 only if it has a port or route", async () => {
     await using swarm = new ApiSwarm({ behaviour: { ...behaviour, ends: () => "complete" } });
     swarm.addNode("n1");
     const TaskTemplate = template({ RestartPolicy: { Condition: "on-failure" } });
@@ -202,9 +202,14 @@ describe("the condition of a service", () => {
       { Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "ingress" },
     ] as const;
     swarm.addService("web", { TaskTemplate, EndpointSpec: { Mode: "vip", Ports } });
+    swarm.addService("site", { TaskTemplate, Labels: { "kvorum.route": "/:80" } });
     swarm.addService("seed", { TaskTemplate });
     await swarm.run(31_000);
-    assert.deepEqual(await readConditions(swarm), { web: "failing", seed: "completed" });
+    assert.deepEqual(await readConditions(swarm), {
+      web: "failing",
+      site: "failing",
+      seed: "completed",
+    });
   });
 
   it("does not blame a recovered failure when the node dies later", async () => {

@@ -205,6 +205,7 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
     tenant: read("tenant"),
     ...(fields.has("namespaceUid") && { namespaceUid: read("namespaceUid") }),
     series: read("series"),
+    ...(fields.has("dataId") && { dataId: read("dataId") }),
     ...(fields.has("set") && { set: read("set") }),
     retain: Number(read("retain")) || 0,
     bytes: typeof bytes === "number" ? bytes : undefined,

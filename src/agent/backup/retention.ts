@@ -2,6 +2,27 @@ import type { StoredBackup } from "../../model/workload/index.ts";
 import { MAX_CLOCK_SKEW_MS } from "./limits.ts";
 
 /**
+ * Returns the series for a volume's next backup. The leader proposes one, but cannot see that the
+ * volume has started over. That series belongs to the first data ID in it, and any other data gets
+ * a series of its own. `stored` is ordered from oldest to newest.
+ */
+export function chooseSeries(
+  stored: readonly StoredBackup[],
+  proposed: Pick<StoredBackup, "volumeId" | "clusterId" | "series" | "dataId">,
+): string {
+  const { volumeId, clusterId, series, dataId } = proposed;
+  const own = stored.filter((backup) => backup.volumeId === volumeId);
+  const separate = `${series}.${dataId ?? clusterId}`;
+  if (own.some((backup) => backup.series === separate)) return separate;
+  const members = own.filter((backup) => backup.series === series);
+  const identified = members.find((backup) => backup.dataId !== undefined);
+  if (identified !== undefined) return identified.dataId === dataId ? series : separate;
+  // Backups of 0.3.1 have no data ID. They must keep expiring in the cluster that saved them.
+  const newest = members.at(-1);
+  return newest === undefined || newest.clusterId === clusterId ? series : separate;
+}
+
+/**
  * Returns the backups that newer ones of their series have replaced. `backups` is ordered from
  * oldest to newest. Only a new backup can expire an old one, so a series that has ended, or whose
  * backups fail, keeps what it has.

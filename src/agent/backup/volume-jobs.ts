@@ -20,6 +20,7 @@ import type { VolumeWorkerLauncher } from "../transfer/index.ts";
 import { chooseMatchingBackup, listSetWarnings } from "./backup-sets.ts";
 import type { JobLease } from "./job-lease.ts";
 import { type BackupRepository, findBackup } from "./repository.ts";
+import { chooseSeries } from "./retention.ts";
 
 /** Holds the ID of the restore that created an engine volume. */
 const LABEL_RESTORE = "io.kvorum.volume.restore";
@@ -84,17 +85,18 @@ export async function backUpVolume(
     });
     await lease.reportWait("");
     await volumes.prepare();
+    const dataId = await identifyData(context, localName, lease);
+    const proposed = { volumeId: volume.id, clusterId, series, ...(dataId && { dataId }) };
     const set = policy.stopsTasks ? await stopForBackup(context, volume, lease) : undefined;
     const description = {
+      ...proposed,
       kind: "volume" as const,
       name: getVolumeDisplayName(volume),
       node: context.nodeName,
-      volumeId: volume.id,
       tenant: getVolumeTenant(volume),
       namespaceUid: getVolumeNamespaceUid(volume) ?? "",
       retain: policy.retain ?? context.retain,
-      clusterId,
-      series,
+      series: chooseSeries(stored, proposed),
       ...(set && { set }),
     };
     let warnings: readonly string[] = [];
@@ -211,6 +213,19 @@ export async function cleanUpRestore(
     isEmpty ||= progress.isEmpty === true;
   });
   if (isEmpty && labels[LABEL_RESTORE] === jobId) await volumes.remove(localName);
+}
+
+/** Returns a volume's data ID, or `undefined` if the volume cannot store one. */
+async function identifyData(
+  { volumes }: JobContext,
+  localName: string,
+  { jobId, signal }: JobLease,
+): Promise<string | undefined> {
+  let dataId: string | undefined;
+  await volumes.run(localName, { kind: "identify", newId: jobId }, signal, (progress) => {
+    dataId ??= progress.dataId;
+  });
+  return dataId;
 }
 
 /** Runs a job after the earlier ones of its kind, and reports the wait. */

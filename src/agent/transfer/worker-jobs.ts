@@ -7,11 +7,13 @@ import {
   dialLink,
   digestTree,
   discardStagedContents,
+  ensureDataId,
   InvalidArchiveError,
   type LinkEndpoint,
   type LinkMessage,
   LinkPeerError,
   measureTree,
+  replaceDataId,
   stageContents,
   type Tree,
   TreeExtractor,
@@ -34,6 +36,8 @@ export type WorkerJob =
   | { readonly kind: "stage"; readonly id: string; readonly keepsSetuid: boolean }
   /** Replaces the volume's contents with the staged ones. */
   | { readonly kind: "commit"; readonly id: string }
+  /** Reports the volume's data ID, and assigns `newId` if it has none. */
+  | { readonly kind: "identify"; readonly newId: string }
   /** Removes staged contents. */
   | { readonly kind: "discard" };
 
@@ -53,6 +57,8 @@ export interface WorkerProgress {
   readonly totalBytes?: number;
   /** Whether `discard` left the volume without files. */
   readonly isEmpty?: boolean;
+  /** The result of `identify`. Absent if the volume cannot store an ID. */
+  readonly dataId?: string | undefined;
 }
 
 /** A line of JSON on a worker's standard output. The last one has `warnings` or `error`. */
@@ -111,6 +117,9 @@ export class WorkerJobRunner {
       case "commit":
         commitStagedContents(this.#context.tree, job.id);
         return [];
+      case "identify":
+        this.#context.emit({ dataId: ensureDataId(this.#context.tree, job.newId) });
+        return [];
       case "discard":
         discardStagedContents(this.#context.tree);
         this.#context.emit({ isEmpty: readdirSync(this.#context.tree.root).length === 0 });
@@ -155,6 +164,8 @@ export class WorkerJobRunner {
     await link.receiveMessage();
     let warnings: readonly string[] = [];
     await stageContents(this.#context.tree, id, async (staged) => {
+      // An archive without a data ID must not inherit that of the contents it replaces.
+      replaceDataId(staged, id);
       const extractor = this.#track(new TreeExtractor(staged, { keepsSetuid }));
       await extractFrom(link, extractor);
       if (extractor.entries === 0)

@@ -1,4 +1,5 @@
 export { createPathPacker, unpackPath } from "./copy.ts";
+export { ensureDataId, replaceDataId } from "./data-id.ts";
 export { InvalidArchiveError } from "./entry.ts";
 export { checkFreeSpace, TreeExtractor } from "./extract.ts";
 export { loadFileCalls } from "./file-calls.ts";

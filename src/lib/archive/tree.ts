@@ -20,6 +20,8 @@ import { formatSeconds, NS_PER_SECOND } from "./tar-header.ts";
 export const STAGING_PREFIX = ".kvorum-import-";
 /** Grants capabilities to a program, much like setuid. */
 export const CAPABILITY_XATTR = "security.capability";
+/** See `data-id.ts`. */
+export const DATA_ID_XATTR = "user.kvorum.data-id";
 
 const GONE_CODES = ["ENOENT", "ENOTDIR", "ELOOP", "EINVAL"];
 
@@ -159,7 +161,14 @@ export function writeAttributes(
   const file = resolvePath(root, path);
   lchownSync(file, uid + idOffset.uid, gid + idOffset.gid);
   if (type !== "symlink") {
-    for (const [name, value] of xattrs) calls?.writeXattr(file, name, value);
+    for (const [name, value] of xattrs) {
+      try {
+        calls?.writeXattr(file, name, value);
+      } catch (error) {
+        // The data ID must not prevent a restore onto a file system without extended attributes.
+        if (name !== DATA_ID_XATTR || getSystemErrorCode(error) !== "ENOTSUP") throw error;
+      }
+    }
     chmodSync(file, mode);
   }
   // Node passes the time as a double, which can round down into the previous microsecond, so aim

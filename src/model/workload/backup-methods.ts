@@ -32,6 +32,8 @@ export interface StoredBackup {
   readonly namespaceUid?: string;
   /** Backups replace only older ones of the same series. */
   readonly series: string;
+  /** Identifies a volume's data across moves and restores. See `lib/archive/data-id.ts`. */
+  readonly dataId?: string;
   /** Equal for the backups that were saved during one stop of their tasks. */
   readonly set?: string;
   /** How many backups of the series to keep, or 0 for all. */

@@ -26,7 +26,7 @@ import { until } from "../../support/until.ts";
 const RESTIC = process.env["KVORUM_TEST_RESTIC"] ?? findCurrentProgram("restic");
 const VOLUME: BackupDescription = {
   ...{ kind: "volume", name: "team/a,b=c", node: "n1", clusterId: "old", volumeId: "v1" },
-  ...{ tenant: "team", series: "s1", retain: 1 },
+  ...{ tenant: "team", series: "s1", dataId: "d1", retain: 1 },
 };
 
 describe("a restic repository", { timeout: 240_000 }, () => {

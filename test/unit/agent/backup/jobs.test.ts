@@ -46,6 +46,8 @@ class Fixture implements AsyncDisposable {
   /** Called before a job stops any task, to delay it. */
   onList = (): Promise<void> => Promise.resolve();
   hookFailure: string | undefined;
+  /** The data ID that the worker finds. */
+  dataId: string | undefined;
   isLocked = false;
   unlocks = 0;
   #agent = new Scope();
@@ -193,8 +195,13 @@ class Fixture implements AsyncDisposable {
         staged = String(await buffer(archive));
         return [];
       },
-      run: async (name, { kind }, _signal, onProgress) => {
+      run: async (name, job, _signal, onProgress) => {
+        const { kind } = job;
         if (agent.closed) throw new KvorumError("unavailable", "crashed");
+        if (kind === "identify") {
+          this.dataId ??= job.newId;
+          onProgress?.({ dataId: this.dataId });
+        }
         if (kind === "commit") disk.set(name, { labels: {}, markers: new Map(JSON.parse(staged)) });
         onProgress?.({ isEmpty: disk.get(name)?.markers.size === 0 });
         return [];
@@ -475,6 +482,23 @@ describe("a volume's backup", () => {
   it("runs no hook in a container with host privileges", async () => {
     await using fixture = await Fixture.create({ "kvorum.backup.hook": "id" }, [bind("/", "/h")]);
     assert.match((await fixture.request("backup")) ?? "", /service db has host privileges/);
+  });
+});
+
+describe("a volume that starts over without the leader's knowledge", () => {
+  it("gets a new series, which continues after a restart", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    fixture.dataId = undefined;
+    await fixture.request("backup");
+    await fixture.startAgent();
+    await fixture.request("backup");
+    const series = fixture.backups.map((backup) => backup.series);
+    assert.deepEqual(
+      series.map((one) => series.indexOf(one)),
+      [0, 1, 1],
+    );
+    assert.match((await fixture.request("restore", { replaces: true })) ?? "", /started over/);
   });
 });
 

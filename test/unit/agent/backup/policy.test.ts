@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { listExpiredBackups } from "../../../../src/agent/backup/index.ts";
+import { chooseSeries, listExpiredBackups } from "../../../../src/agent/backup/retention.ts";
 import { getNextCronTime } from "../../../../src/lib/platform/index.ts";
 import {
   getNextBackupAttemptTime,
@@ -75,6 +75,38 @@ describe("backup retention", () => {
 
   it("does not count a backup from a clock that ran ahead", () => {
     assert.equal(expire([1, HOUR_MS].map((time) => createBackup(time, { retain: 1 }))), "");
+  });
+});
+
+describe("a backup series", () => {
+  /** Saves a backup for each data ID ("-" is none), and returns the IDs of those that are kept. */
+  function listKept(dataIds: string, clusterIds = ""): string {
+    let stored: StoredBackup[] = [];
+    for (const [time, dataId] of [...dataIds].entries()) {
+      const clusterId = clusterIds[time] ?? "c";
+      const next = createBackup(time, { retain: 1, clusterId, ...(dataId !== "-" && { dataId }) });
+      stored.push({ ...next, series: chooseSeries(stored, next) });
+      const expired = listExpiredBackups(stored, 100);
+      stored = stored.filter((backup) => !expired.includes(backup));
+    }
+    return listIds(stored);
+  }
+
+  it("continues for the same data, even in another cluster", () => {
+    assert.equal(listKept("aaa", "xxy"), "2");
+  });
+
+  it("is not continued by other or unidentified data", () => {
+    assert.equal(listKept("aabb--"), "1,3,5");
+  });
+
+  it("continues when its data is restored", () => {
+    assert.equal(listKept("aba"), "1,2");
+  });
+
+  it("continues backups without a data ID only in the cluster that saved them", () => {
+    assert.equal(listKept("--ab"), "2,3");
+    assert.equal(listKept("-aa", "xyy"), "0,2");
   });
 });
 

@@ -6,7 +6,12 @@ import {
   type WorkerJob,
   WorkerJobRunner,
 } from "../../../../src/agent/transfer/worker-jobs.ts";
-import { dialLink, type LinkEndpoint, type Tree } from "../../../../src/lib/archive/index.ts";
+import {
+  dialLink,
+  type LinkEndpoint,
+  type Tree,
+  TreePacker,
+} from "../../../../src/lib/archive/index.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { until } from "../../../support/until.ts";
 import { describeTree, runIn, Scratch, toChunks } from "../../lib/archive/support.ts";
@@ -22,6 +27,10 @@ class Job {
     const request = { job, nodeName, listen, idOffset: tree.idOffset };
     const runner = new WorkerJobRunner(request, { tree, clock: realClock, emit });
     this.result = runner.run().then(() => this.#events.at(-1));
+  }
+
+  get dataId(): string | undefined {
+    return this.#events.find((each) => each.dataId)?.dataId;
   }
 
   async getEndpoint(): Promise<LinkEndpoint> {
@@ -87,5 +96,60 @@ describe("a volume worker", { concurrency: true }, () => {
     }
     assert.match((await job.result)?.error ?? "", /connection broke/);
     assert.deepEqual(readdirSync(tree.root), ["old"]);
+  });
+});
+
+describe("a volume's data ID", { concurrency: true }, () => {
+  async function identify(tree: Tree, newId: string): Promise<string | undefined> {
+    const job = new Job("a", tree, { kind: "identify", newId });
+    assert.deepEqual((await job.result)?.warnings, []);
+    return job.dataId;
+  }
+
+  async function move(source: Tree, target: Tree): Promise<void> {
+    const sender = new Job("a", source, { kind: "send", isCopy: true });
+    const receiver = new Job("b", target, { kind: "copy", from: await sender.getEndpoint() });
+    for (const { result } of [sender, receiver]) assert.deepEqual((await result)?.warnings, []);
+  }
+
+  async function stage(source: Tree, target: Tree): Promise<void> {
+    const job = new Job("a", target, { kind: "stage", id: "import", keepsSetuid: true });
+    using link = await dialLink(await job.getEndpoint());
+    await link.sendArchive(new TreePacker(source).pack({ isMarked: true }));
+    assert.deepEqual((await job.result)?.warnings, []);
+  }
+
+  it("survives writes and a move", async () => {
+    using scratch = new Scratch();
+    const [source, target] = [scratch.createTree("source"), scratch.createTree("target")];
+    assert.equal(await identify(source, "first"), "first");
+    runIn(source, "touch new; chmod 700 .");
+    await move(source, target);
+    assert.equal(await identify(target, "second"), "first");
+  });
+
+  for (const hasId of [true, false])
+    it(`is replaced when an archive ${hasId ? "with" : "without"} one is committed`, async () => {
+      using scratch = new Scratch();
+      const [source, target] = [scratch.createTree("source", "touch a"), scratch.createTree("b")];
+      if (hasId) await identify(source, "saved");
+      await identify(target, "current");
+      await stage(source, target);
+      assert.equal(await identify(target, "unused"), "current");
+      await new Job("a", target, { kind: "commit", id: "import" }).result;
+      assert.equal(await identify(target, "unused"), hasId ? "saved" : "import");
+    });
+
+  it("fails no job on a file system without extended attributes", async () => {
+    using scratch = new Scratch();
+    const source = scratch.createTree("source");
+    const writeXattr = (): never => {
+      throw Object.assign(new Error("setxattr failed"), { code: "ENOTSUP" });
+    };
+    const calls = { ...(source.calls ?? assert.fail()), writeXattr };
+    const target = { ...scratch.createTree("target"), calls };
+    await identify(source, "first");
+    await move(source, target);
+    assert.equal(await identify(target, "second"), undefined);
   });
 });

@@ -89,6 +89,19 @@ describe("the volumes of one task", () => {
     assert.equal(swarm.hosts("db"), "h2");
   });
 
+  it("are restored with a warning onto a cordoned node", async () => {
+    await using swarm = await createSwarm();
+    await swarm.deploy("db", STOPPED);
+    const nodeId = swarm.findNodeId("h1") ?? "";
+    const node = omitStoreMetadata(swarm.view.nodes.get(nodeId) ?? assert.fail());
+    const spec = { ...node.spec, Availability: "pause" as const };
+    swarm.write([{ table: "nodes", seen: undefined, put: { ...node, spec } }]);
+    await restore(swarm, "a", "h1");
+    const { id: volumeId, backup } = findVolume(swarm.view, "a");
+    await swarm.control("Backup.Finish", { volumeId, jobId: backup?.job?.id, nodeId, result: {} });
+    assert.match(String(findVolume(swarm.view, "a").backup?.outcome?.warnings), /h1 is cordoned/);
+  });
+
   it("are restored with a warning if their task cannot start", async () => {
     await using swarm = await createSwarm();
     await swarm.deploy("db", { ...STOPPED, constraints: ["node.labels.disk==ssd"] });
@@ -248,5 +261,23 @@ describe("a service that is stopped for a backup", () => {
         const { condition } = assessService(swarm.view, service, swarm.clock.wall());
         assert.equal(condition, isOn ? "waiting" : "failing", swarm.pending());
       }
+    });
+});
+
+describe("a named volume that replaces an anonymous one", () => {
+  for (const isDown of [false, true])
+    it(`causes one warning if the project is ${isDown ? "down" : "up"}`, async () => {
+      await using swarm = await createSwarm();
+      const deploy = async (target?: string): Promise<string> => {
+        const named = target === undefined ? [] : [volume("named", target)];
+        await swarm.deploy("db", { project: "shop", image: "stateful", mounts: named });
+        await swarm.run(1_000, () => swarm.counts.clear());
+        return JSON.stringify(swarm.applied);
+      };
+      await deploy();
+      if (isDown) await swarm.composeDown("shop", false);
+      await swarm.run(500);
+      assert.match(await deploy("/image"), /named replaces the anonymous .* in db\.1_image/);
+      assert.doesNotMatch(await deploy("/image"), /replaces/);
     });
 });

@@ -7,7 +7,10 @@ import {
 } from "../../../model/workload/index.ts";
 import { applyServiceSpecUpdate } from "../../plan/index.ts";
 import { wrapErrorsWithObjectRef } from "../errors.ts";
-import { warnAboutAnonymousVolumes } from "../services/anonymous-volumes.ts";
+import {
+  warnAboutAnonymousVolumes,
+  warnAboutReplacedVolumes,
+} from "../services/anonymous-volumes.ts";
 import { retainAutoscaledReplicas } from "../services/autoscaling.ts";
 import { resolveNetworks, resolveSecretAndConfigIds } from "../services/dependencies.ts";
 import {
@@ -31,7 +34,11 @@ export function applyService(
   const resolved = resolveSecretAndConfigIds(tx.view, resolveNetworks(tx.view, input));
   const scaled = retainAutoscaledReplicas(resolved, stored?.spec);
   const spec = stored === undefined ? scaled.spec : inheritState(scaled.spec, stored.spec);
-  const warnings = [...validateService(tx, spec, stored), ...scaled.warnings];
+  const warnings = [
+    ...validateService(tx, spec, stored),
+    ...scaled.warnings,
+    ...warnAboutReplacedVolumes(tx.view, spec),
+  ];
   const changes =
     tx.isDryRun && stored !== undefined
       ? listSpecChanges(tx.view, serviceSpecSchema(stored.spec, "spec"), spec)

@@ -99,9 +99,18 @@ export function listPlacementWarnings(tx: Transaction, volumeId: string): readon
     ];
   }
   const excluding = services.find((service) => !meetsConstraints(service, node));
-  if (excluding === undefined) return [];
+  if (excluding === undefined) return listAvailabilityWarnings(node, formatCommand("NODE"));
   return [
     `Service ${excluding.spec.Name} cannot start, because ${getNodeHostname(node)} does not meet its constraints. Change them or the node's labels, or run: ${formatCommand("NODE")}`,
+  ];
+}
+
+function listAvailabilityWarnings(node: NodeRow, moveCommand: string): readonly string[] {
+  const { Availability } = node.spec;
+  if (Availability === "active") return [];
+  const hostname = getNodeHostname(node);
+  return [
+    `Its tasks cannot start while ${hostname} is cordoned (availability ${Availability}). Run: kvorum node update --availability active ${hostname}, or: ${moveCommand}`,
   ];
 }
 

@@ -57,6 +57,8 @@ export class VolumeSwarm extends KubeSwarm {
   readonly mute = new Set<string>();
   /** The containers outside the cluster that write to volumes, by host. */
   readonly writers = new Map<string, readonly VolumeWriter[]>();
+  /** The response to the last `deploy`. */
+  applied: ControlResponseValue<"Workload.Apply"> | undefined;
   #joins = 0;
 
   static async create(options: FakeSwarmOptions = {}): Promise<VolumeSwarm> {
@@ -150,7 +152,9 @@ export class VolumeSwarm extends KubeSwarm {
       namespace: project,
       owner: { FrontEnd: "compose", Kind: "project", Name: project },
     };
-    await this.control("Workload.Apply", { apply: { ...ownership, services: [service], volumes } });
+    this.applied = await this.control("Workload.Apply", {
+      apply: { ...ownership, services: [service], volumes },
+    });
   }
 
   async composeDown(project: string, removesVolumes: boolean): Promise<void> {

@@ -6,6 +6,7 @@ import type { Explanation } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
+import type { ComputedReadLimiter } from "./computed-reads.ts";
 import type { Journal } from "./event-log/index.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";
@@ -50,6 +51,7 @@ export interface ServerContext {
   readonly logVersions: LogVersionTracker;
   readonly quota: StoreQuota;
   readonly problemStarts: ProblemStartTracker;
+  readonly computedReads: ComputedReadLimiter;
   /** Why each kind of scheduled backup last failed. The schedulers clear it on a follower. */
   readonly backupFailures: Map<string, Explanation>;
   /** Resource usage samples. Only the leader stores any. */

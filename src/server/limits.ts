@@ -289,3 +289,8 @@ export const LEADER_PROBLEMS_TIMEOUT_MS = 1_000;
 
 /** Maximum number of snapshot saves that wait for their archive to start. */
 export const MAX_PENDING_SNAPSHOT_SAVES = 1024;
+
+/** Reads of one kind that compute at once. They share a time slice, so more would be no faster. */
+export const MAX_COMPUTED_READS_PER_KIND = 8;
+/** Reads of one kind that wait to compute. Leaves room for a burst of DNS queries. */
+export const MAX_WAITING_COMPUTED_READS = 4096;

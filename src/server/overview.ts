@@ -14,6 +14,7 @@ import {
 } from "../model/index.ts";
 import { TASK_CHECK_NAME } from "../model/workload/index.ts";
 import { canReadSomeNamespace } from "./access/volumes.ts";
+import { CallCancellation, type CancelCallbackRegistrar } from "./cancel.ts";
 import type { ServerContext } from "./context.ts";
 import { fetchLeaderProblems, listLeaderProblems } from "./leader-problems.ts";
 import {
@@ -59,7 +60,10 @@ export async function readClusterOverview(
   context: ServerContext,
   { service, workloads, conditions, options }: MethodRequest<"Internal.Overview">,
   orchestrator: OrchestratorService | undefined,
+  onCancel?: CancelCallbackRegistrar,
 ): Promise<ClusterOverview> {
+  const cancel = new CallCancellation();
+  onCancel?.(cancel.fire);
   const { access, platform, state } = context;
   const authorizer = access.settings.enabled ? access.tokens.authorizer(options.token) : undefined;
   const canReadOperator = authorizer?.allowsGlobal("operator", "read") ?? true;
@@ -75,10 +79,9 @@ export async function readClusterOverview(
   const { rollouts, services, runningTasks } = scheduled;
   const leaderProblems =
     workloads && canReadOperator ? await fetchLeaderProblems(context, orchestrator, options) : [];
-  const found = await inspectCluster(context, summary, leaderProblems, {
-    canRead,
-    canReadOperator,
-  });
+  const found = await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
+    inspectCluster(context, summary, leaderProblems, { canRead, canReadOperator }),
+  );
   const problems =
     service === "" ? found.problems : found.problems.flatMap((each) => narrow(each, service));
   const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));

@@ -21,6 +21,7 @@ import { BlockingQueryManager } from "./blocking.ts";
 import { BootstrapVoteTracker } from "./bootstrap-votes.ts";
 import { ClusterBootstrapper } from "./bootstrapper.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "./cancel.ts";
+import { ComputedReadLimiter, getComputedReadKind } from "./computed-reads.ts";
 import type { ServerContext } from "./context.ts";
 import { createNoopGossipPoolService } from "./endpoints/pools.ts";
 import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
@@ -208,6 +209,7 @@ function createContext({
     journal: createServerJournal({ settings, platform }),
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
+    computedReads: new ComputedReadLimiter(platform.clock),
     problemStarts: new ProblemStartTracker(),
     backupFailures: new Map(),
     usage: new UsageStore({
@@ -327,6 +329,7 @@ class Dispatcher {
       return (await this.#callLocal(
         method,
         request as MethodRequest<typeof method>,
+        onCancel,
       )) as MethodResponse<M>;
     const isUrgent = URGENT_METHODS.has(method);
     if (isUrgent) this.#longWork.beginUrgentRequest();
@@ -374,10 +377,11 @@ class Dispatcher {
   async #callLocal<M extends LocalMethodName>(
     method: M,
     request: MethodRequest<M>,
+    onCancel: CancelCallbackRegistrar,
   ): Promise<MethodResponse<M>> {
     const { context, orchestrator } = this.#leaderDeps;
     return context.access.call(method, request, () =>
-      LOCAL_HANDLERS[method](context, request, orchestrator),
+      LOCAL_HANDLERS[method](context, request, orchestrator, onCancel),
     );
   }
 
@@ -389,14 +393,14 @@ class Dispatcher {
   ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
     const { isReadOnly } = RPC_METHODS[method];
-    if (forwarded) return this.#runAsLeader(method, request);
+    if (forwarded) return this.#runAsLeader(method, request, onCancel);
     if (isReadOnly && method !== "Operator.AutopilotHealth" && this.#allowsStaleRead(request))
       return context.access.call(method, request, () =>
-        LEADER_HANDLERS[method](this.#leaderDeps, request),
+        this.#runEndpoint(method, request, onCancel),
       );
     if (context.leadership.isLeader && onCancel === undefined) {
       try {
-        return await this.#runAsLeader(method, request);
+        return await this.#runAsLeader(method, request, onCancel);
       } catch (error) {
         // A `not-leader` error means that the call had no effect, so the forwarder can safely retry
         // the call on the new leader.
@@ -406,7 +410,7 @@ class Dispatcher {
     const cancel = new CallCancellation();
     onCancel?.(cancel.fire);
     return this.#forwarder.run({
-      runLocally: () => this.#runAsLeader(method, request),
+      runLocally: () => this.#runAsLeader(method, request, cancel.onCancel),
       runOnLeader: (leader, onCancelRemote) =>
         context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
       reads: isReadOnly,
@@ -422,15 +426,27 @@ class Dispatcher {
   async #runAsLeader<M extends LeaderMethodName>(
     method: M,
     request: MethodRequest<M>,
+    onCancel: CancelCallbackRegistrar,
   ): Promise<MethodResponse<M>> {
     if (!this.#leaderDeps.context.leadership.isLeader)
       throw new KvorumError("not-leader", "Not the leader");
     const { access } = this.#leaderDeps.context;
-    const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
-    if (!access.settings.enabled) return await endpoint(this.#leaderDeps, request);
+    if (!access.settings.enabled) return await this.#runEndpoint(method, request, onCancel);
     // After a restart, the caller's token may be in the part of the log that is not applied yet.
     if (this.#reads.isReplaying) await this.#reads.confirmLeadership(true);
-    return await access.call(method, request, () => endpoint(this.#leaderDeps, request));
+    return await access.call(method, request, () => this.#runEndpoint(method, request, onCancel));
+  }
+
+  #runEndpoint<M extends LeaderMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    onCancel: CancelCallbackRegistrar,
+  ): MethodResponse<M> | Promise<MethodResponse<M>> {
+    const deps = this.#leaderDeps;
+    const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
+    const kind = getComputedReadKind(method, request);
+    if (kind === undefined) return endpoint(deps, request);
+    return deps.context.computedReads.run(kind, onCancel, () => endpoint(deps, request));
   }
 
   async #saveSnapshot(

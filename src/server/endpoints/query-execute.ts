@@ -12,7 +12,7 @@ import type {
   ReadMeta,
   ResolvedPreparedQuery,
 } from "../../model/index.ts";
-import type { CancelCallbackRegistrar } from "../cancel.ts";
+import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
 import { MAX_LOCAL_READ_ROWS, MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
@@ -64,7 +64,9 @@ export class PreparedQueryExecutor {
   async execute(request: Request, onCancel: CancelCallbackRegistrar): Promise<QueryExecution> {
     const { metrics, platform } = this.#context;
     const startedAt = platform.clock.now();
-    const execution = await this.#execute(request, onCancel);
+    const cancel = new CallCancellation();
+    onCancel?.(cancel.fire);
+    const execution = await this.#execute(request, cancel.onCancel);
     metrics.queryExecute.observe(platform.clock.now() - startedAt);
     const { found } = execution;
     if (
@@ -79,12 +81,14 @@ export class PreparedQueryExecutor {
 
   /** Runs `orderQueryResults`, in time slices if there are many instances. */
   #order(
+    onCancel: CancelCallbackRegistrar,
     ...[instances, options]: Parameters<typeof orderQueryResults>
   ): readonly InstanceWithChecks[] | Promise<readonly InstanceWithChecks[]> {
+    const { computedReads, platform } = this.#context;
     const steps = orderQueryResults(instances, options);
     return instances.length <= MAX_WHOLE_QUERY_INSTANCES
       ? runAllSteps(steps)
-      : runPageSteps(this.#context.platform.clock, steps);
+      : computedReads.run("Query.Execute", onCancel, () => runPageSteps(platform.clock, steps));
   }
 
   /**
@@ -117,7 +121,7 @@ export class PreparedQueryExecutor {
     const { state, platform, settings } = this.#context;
     const { random } = platform;
     const { datacenter } = settings;
-    const instances = await this.#order(value.instances, {
+    const instances = await this.#order(onCancel, value.instances, {
       state,
       random,
       query: value.query,
@@ -202,7 +206,8 @@ export class PreparedQueryExecutor {
           ?.of(datacenter)
           .call("Query.Instances", { query, connect: request.connect, options });
         if (remoteResult === undefined) continue;
-        const instances = await this.#order(remoteResult.value.instances, {
+        // Not canceled, because an error here would count as a failure of the datacenter.
+        const instances = await this.#order(undefined, remoteResult.value.instances, {
           state: this.#context.state,
           random: this.#context.platform.random,
           query: { ...query, service: { ...query.service, near: "" } },

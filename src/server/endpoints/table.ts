@@ -8,6 +8,7 @@ import {
   TASK_STREAM_REQUEST_EVENT,
 } from "../../model/index.ts";
 import { buildControlMethodTable, type ControlMethod } from "../../model/workload/index.ts";
+import type { CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import { watchRetainedMemory } from "../large-reads.ts";
@@ -100,6 +101,7 @@ export const LOCAL_HANDLERS: {
     context: ServerContext,
     request: MethodRequest<M>,
     orchestrator: OrchestratorService | undefined,
+    onCancel: CancelCallbackRegistrar,
   ) => MethodResponse<M> | Promise<MethodResponse<M>>;
 } = {
   "Catalog.Datacenters": ({ pools }) => pools.datacenters(),

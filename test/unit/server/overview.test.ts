@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
 import type { ClusterOverview } from "../../../src/model/index.ts";
+import { ComputedReadLimiter } from "../../../src/server/computed-reads.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { MAX_PROBLEM_EFFECTS } from "../../../src/server/limits.ts";
 import { listSightings } from "../../../src/server/notify/sightings.ts";
@@ -57,6 +58,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       platform: { clock: realClock },
       backupFailures: new Map(),
       problemStarts: new ProblemStartTracker(),
+      computedReads: new ComputedReadLimiter(realClock),
       quota: { getStatus: () => ({ level: "ok" }) },
       raft: {
         status: () => ({ ...status, configuration: { servers } }),

@@ -14,7 +14,7 @@ export const listApplicationRows: UiListHandler = async (call, context, add) => 
   if (!isActive) return meta;
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
   const result = await queryApplications(async () =>
-    context.backend.call("Application.List", { options }),
+    context.backend.call("Application.List", { options }, call.onGone),
   );
   await forEachRow(context, { value: unwrapControlResult(result), more: result.more }, (row) => {
     const { ID, Condition, Examples } = row;

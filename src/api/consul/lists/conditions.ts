@@ -25,7 +25,9 @@ export async function readConditions(
 ): Promise<Conditions> {
   const request = { service: "", conditions: true, options: parseWriteOptions(call, context) };
   const overview = await withWorkloadAccess(call, context, async (workloads) =>
-    workloads ? context.backend.call("Internal.Overview", { ...request, workloads }) : undefined,
+    workloads
+      ? context.backend.call("Internal.Overview", { ...request, workloads }, call.onGone)
+      : undefined,
   ).catch(ignoreOperationalError);
   const { Services = [], Nodes = [] } = overview?.Conditions ?? {};
   return {

@@ -39,7 +39,11 @@ export async function readSummaries(
 ): Promise<ListRows<ObjectSummary>> {
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
   try {
-    const result = await context.backend.call("Workload.Summarize", { ...query, options });
+    const result = await context.backend.call(
+      "Workload.Summarize",
+      { ...query, options },
+      call.onGone,
+    );
     return { value: unwrapControlResult(result), more: result.more };
   } catch (error) {
     if (!isUnknownMethodError(error)) throw error;
@@ -51,7 +55,7 @@ export const listVolumeRows: UiListHandler = async (call, context, add) => {
   const { value: isActive, meta } = await readWorkloadsActive(call, context);
   if (!isActive) return meta;
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  const result = await context.backend.call("Volume.List", { options });
+  const result = await context.backend.call("Volume.List", { options }, call.onGone);
   const pages = { value: unwrapControlResult(result), more: result.more };
   const rows = selectListRows(pages, ({ volumes }) => volumes);
   await forEachRow(context, rows, (volume) => {

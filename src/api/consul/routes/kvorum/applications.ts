@@ -84,7 +84,7 @@ async function readApplication(
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
   const request = { target: call.name, includesObjects, options };
   const result = await queryApplications(async () =>
-    context.backend.call("Application.Describe", request),
+    context.backend.call("Application.Describe", request, call.onGone),
   );
   return unwrapControlResult(await gatherPages("Application.Describe", result));
 }

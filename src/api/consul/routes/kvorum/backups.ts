@@ -46,7 +46,9 @@ export const backupRoutes: readonly Route[] = [
       if (call.query.get("volume") === "")
         return toResponse(await (await openWholeRepository(call, context)).list());
       const request = { target: call.query.get("volume"), options: getOptions(call) };
-      const [volume] = unwrapControlResult(await context.backend.call("Backup.Status", request));
+      const [volume] = unwrapControlResult(
+        await context.backend.call("Backup.Status", request, call.onGone),
+      );
       const backups = await requireRepository(context).list();
       return toResponse(volume === undefined ? [] : listVolumeBackups(backups, volume));
     },
@@ -115,7 +117,7 @@ function getOptions({ token }: HttpApiRequest): WriteOptions {
 async function listStatuses(call: HttpApiRequest, context: RouteContext): Promise<RouteResponse> {
   const options = { ...getOptions(call), acceptsPages: true };
   const target = call.query.get("volume");
-  const result = await context.backend.call("Backup.Status", { target, options });
+  const result = await context.backend.call("Backup.Status", { target, options }, call.onGone);
   const rows = { value: unwrapControlResult(result), more: result.more };
   // Only the page of one volume shows an outcome, and recognizing thousands would be slow.
   const writeRow = ({ outcome, ...status }: VolumeBackupStatus): string =>

@@ -73,7 +73,7 @@ function readOverview(
   };
   return withWorkloadAccess(call, context, async (workloads) =>
     completeOverview(
-      await context.backend.call("Internal.Overview", { ...request, workloads }),
+      await context.backend.call("Internal.Overview", { ...request, workloads }, call.onGone),
       workloads,
     ),
   ).catch(explainOlderServer);

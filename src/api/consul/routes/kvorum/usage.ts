@@ -39,10 +39,14 @@ export const usageRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The services, each with the sum over its measured tasks" },
     async handle(call, context) {
-      const services = await context.backend.call("Usage.Services", {
-        namespace: call.query.get("namespace"),
-        options: parseWriteOptions(call, context),
-      });
+      const services = await context.backend.call(
+        "Usage.Services",
+        {
+          namespace: call.query.get("namespace"),
+          options: parseWriteOptions(call, context),
+        },
+        call.onGone,
+      );
       return respond(services);
     },
   },
@@ -59,12 +63,16 @@ export const usageRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "The tasks. `usage` is null for a task without a recent sample" },
     async handle(call, context) {
-      const tasks = await context.backend.call("Usage.Tasks", {
-        service: call.query.get("service"),
-        node: call.query.get("node"),
-        namespace: call.query.get("namespace"),
-        options: parseWriteOptions(call, context),
-      });
+      const tasks = await context.backend.call(
+        "Usage.Tasks",
+        {
+          service: call.query.get("service"),
+          node: call.query.get("node"),
+          namespace: call.query.get("namespace"),
+          options: parseWriteOptions(call, context),
+        },
+        call.onGone,
+      );
       return respond(tasks);
     },
   },
@@ -98,11 +106,15 @@ export const usageRoutes: readonly Route[] = [
       404: "The service does not exist",
     },
     async handle(call, context) {
-      const history = await context.backend.call("Usage.ServiceHistory", {
-        service: call.name,
-        windowMs: parseWindowMs(call),
-        options: parseWriteOptions(call, context),
-      });
+      const history = await context.backend.call(
+        "Usage.ServiceHistory",
+        {
+          service: call.name,
+          windowMs: parseWindowMs(call),
+          options: parseWriteOptions(call, context),
+        },
+        call.onGone,
+      );
       return respond(history ?? throwNotFound("Service", call.name));
     },
   },

@@ -101,7 +101,7 @@ async function listVolumes(
   context: RouteContext,
 ): Promise<{ rows: ListRows<VolumeDetails>; incompleteNodes: readonly string[] }> {
   const options = { ...parseWriteOptions(call, context), acceptsPages: true };
-  const result = await context.backend.call("Volume.List", { options });
+  const result = await context.backend.call("Volume.List", { options }, call.onGone);
   const value = unwrapControlResult(result);
   const rows = selectListRows({ value, more: result.more }, ({ volumes }) => volumes);
   return { rows, incompleteNodes: value.incompleteNodes };

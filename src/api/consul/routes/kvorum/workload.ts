@@ -67,7 +67,7 @@ export const workloadRoutes: readonly Route[] = [
       const options = parseWriteOptions(call, context);
       const request = { target: call.name, includesSpec: true, options };
       const { Stored } = unwrapControlResult(
-        await context.backend.call("Service.Describe", request),
+        await context.backend.call("Service.Describe", request, call.onGone),
       );
       if (Stored !== undefined) return jsonResponse(toJson(Stored));
       throw new KvorumError(
@@ -119,7 +119,7 @@ export const workloadRoutes: readonly Route[] = [
     responses: { 200: "`nodes`, `networks`, and this agent's node ID in `localNodeId`" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
-      const result = await context.backend.call("Cluster.Inventory", { options });
+      const result = await context.backend.call("Cluster.Inventory", { options }, call.onGone);
       // Read the ID last, because the query may have made this agent a node.
       const localNodeId = context.agent.swarm?.nodeId ?? "";
       const inventory: AgentClusterInventory = { ...unwrapControlResult(result), localNodeId };
@@ -135,7 +135,7 @@ export const workloadRoutes: readonly Route[] = [
     responses: { 200: "Each `name`, with its `created`, `running` and `exited` replicas" },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
-      return toResponse(await context.backend.call("Project.List", { options }));
+      return toResponse(await context.backend.call("Project.List", { options }, call.onGone));
     },
   },
   {

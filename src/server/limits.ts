@@ -294,6 +294,3 @@ export const MAX_PENDING_SNAPSHOT_SAVES = 1024;
 export const MAX_COMPUTED_READS_PER_KIND = 8;
 /** Reads of one kind that wait to compute. Leaves room for a burst of DNS queries. */
 export const MAX_WAITING_COMPUTED_READS = 4096;
-
-/** A staleness bound this large accepts state of unknown age. It is the default of DNS: 87600h. */
-export const UNLIMITED_STALENESS_MS = 87_600 * 3_600_000;

@@ -23,7 +23,7 @@ import { compileFilterAndPagination, supportsFilterOrPagination } from "./endpoi
 import type { LeaderForwarder } from "./forward.ts";
 import { type LargeRead, readLargeList } from "./large-reads.ts";
 import type { LeadershipTracker } from "./leadership.ts";
-import { LEADER_CONTACT_TIMEOUT_MS, MAX_QUERY_WAIT_MS, UNLIMITED_STALENESS_MS } from "./limits.ts";
+import { MAX_QUERY_WAIT_MS } from "./limits.ts";
 import type { ServerMetrics } from "./metrics.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
 import {
@@ -62,7 +62,6 @@ export class ReadRouter {
   readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
   readonly #shared: CatalogReadCache;
-  readonly #startedAt: number;
   #lastResponse: ReadResponse<unknown> | undefined;
   /** The end of the log at startup, or 0 once that has been applied. */
   #replayEndIndex: number;
@@ -70,7 +69,6 @@ export class ReadRouter {
 
   constructor(options: ReadRouterOptions) {
     this.#deps = options;
-    this.#startedAt = options.clock.now();
     this.#shared = new CatalogReadCache(options.state);
     this.#replayEndIndex = options.raft.status().lastLogIndex;
   }
@@ -298,11 +296,7 @@ export class ReadRouter {
   /** Returns true if local state satisfies the read's staleness bound. */
   #freshEnough(method: ReadMethodName, { maxStaleMs, token }: ReadOptions): boolean {
     if (this.lacksDataFor(method) || this.needsReplay(token)) return false;
-    if (maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs) return true;
-    // The age of the state is unknown until a leader makes contact. Wait for one at first, so that
-    // a restart in a healthy cluster does not answer DNS queries from an old snapshot.
-    const uptimeMs = this.#deps.clock.now() - this.#startedAt;
-    return maxStaleMs >= UNLIMITED_STALENESS_MS && uptimeMs >= LEADER_CONTACT_TIMEOUT_MS;
+    return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 
   async #route<M extends ReadMethodName>(

@@ -194,6 +194,10 @@ export class Normalizer {
     text = text.replace(/(?<=by the following services?: )[\w-]+(?:, [\w-]+)+/g, (names) =>
       names.split(", ").sort().join(", "),
     );
+    // The docker CLI prints `{{.Name}} {{.Labels}}` in the random order of a Go map.
+    text = text.replace(/(?<=^\w+ )[a-z]+=[a-z\d]*(?:,[a-z]+=[a-z\d]*)+$/, (labels) =>
+      labels.split(",").sort().join(","),
+    );
     // The docker CLI prints no line break between an ID and the error that follows, so insert a
     // space.
     text = text.replace(/([0-9a-z]{25})(?=Failed to )/g, "$1 ");

@@ -63,6 +63,7 @@ function findLastMatchingBackups(backups: readonly StoredBackup[]): ReadonlySet<
   return new Set([...byPair.values()].flat());
 }
 
-function getSeriesKey({ volumeId, series }: StoredBackup): string {
-  return `${volumeId} ${series}`;
+/** A cluster that was restored from another's backups has the same series, and both may be running. */
+function getSeriesKey({ clusterId, volumeId, series }: StoredBackup): string {
+  return `${clusterId} ${volumeId} ${series}`;
 }

@@ -19,6 +19,7 @@ import {
 import type { VolumeWorkerLauncher } from "../transfer/index.ts";
 import { chooseMatchingBackup, listSetWarnings } from "./backup-sets.ts";
 import type { JobLease } from "./job-lease.ts";
+import { listClusterWarnings, omitOtherClusters } from "./other-clusters.ts";
 import { type BackupRepository, findBackup } from "./repository.ts";
 import { chooseSeries } from "./retention.ts";
 
@@ -125,7 +126,7 @@ export async function backUpVolume(
  */
 export function restoreVolume(
   context: JobContext,
-  { volume, job, notBefore = 0 }: BackupGrant,
+  { volume, job, clusterId, notBefore = 0 }: BackupGrant,
   lease: JobLease,
 ): Promise<BackupResult> {
   const { repository, volumes } = context;
@@ -139,7 +140,9 @@ export function restoreVolume(
   };
   return runInTurn(context, "restore", lease, async () => {
     const exists = await checkExists();
-    const stored = await repository.list(signal);
+    const all = await repository.list(signal);
+    // Lost data was this cluster's. A user who replaces data may be migrating from another one.
+    const stored = exists || job.backupId ? all : omitOtherClusters(all, clusterId);
     const { backup: newest, alternatives } = chooseBackup(stored, volume, job.backupId);
     const { companions = [] } = await lease.renew({ listsCompanions: true });
     const backup = job.backupId ? newest : chooseMatchingBackup(stored, newest, companions);
@@ -176,7 +179,11 @@ export function restoreVolume(
     );
     await lease.renew();
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
-    const warnings = [...listSetWarnings(stored, { backup, newest }, companions), ...fileWarnings];
+    const warnings = [
+      ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId)),
+      ...listSetWarnings(stored, { backup, newest }, companions),
+      ...fileWarnings,
+    ];
     if (alternatives.length > 0) {
       const warning = `This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: ${describeBackups(alternatives)}`;
       return { backupId: backup.id, warnings: [warning, ...warnings] };

@@ -563,6 +563,21 @@ describe("a volume on a new machine", () => {
 });
 
 describe("a restore", () => {
+  it("gives a lost volume its own cluster's backup, although a drill has a newer one", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    const [own = assert.fail()] = fixture.backups;
+    fixture.backups.push({ ...own, id: "0001", clusterId: "drill", time: own.time + 1 });
+    await fixture.replaceMachine();
+    await fixture.request("restore");
+    const getOutcome = () => fixture.row.backup?.outcome ?? assert.fail();
+    assert.equal(getOutcome().backupId, "0000");
+    assert.match(String(getOutcome().warnings), /cluster drill has also .* --backup 0001/);
+    fixture.onTransfer = async () => fixture.swarm.counts.clear();
+    await fixture.request("restore", { replaces: true });
+    assert.match(String(getOutcome().warnings), /is from cluster drill, .* --backup 0000/);
+  });
+
   it("needs consent to replace data, and never abandons data on a live node", async () => {
     await using fixture = await Fixture.create(STOP);
     await fixture.request("backup");

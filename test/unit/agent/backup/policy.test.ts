@@ -92,8 +92,9 @@ describe("a backup series", () => {
     return listIds(stored);
   }
 
-  it("continues for the same data, even in another cluster", () => {
-    assert.equal(listKept("aaa", "xxy"), "2");
+  it("expires separately in each cluster that has the data", () => {
+    assert.equal(listKept("aaaa", "xxyy"), "1,3");
+    assert.equal(listKept("aaaa", "xyxy"), "2,3");
   });
 
   it("is not continued by other or unidentified data", () => {

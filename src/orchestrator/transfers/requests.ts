@@ -2,6 +2,7 @@ import { assertNever } from "../../lib/util/assert.ts";
 import {
   formatVolumeReference,
   generateSwarmId,
+  getActiveBackupJob,
   getVolumeDisplayName,
   getVolumeLocalName,
   isEngineManagedVolume,
@@ -46,8 +47,10 @@ export function startTransfers(
       ? findVolumeCopy(tx.view, request.volume)
       : { row: findVolume(tx.view, request.volume), copy: undefined };
   switch (request.kind) {
-    case "move":
-      return { volumeIds: startMove(tx, row, request.node), warnings: [] };
+    case "move": {
+      const volumeIds = startMove(tx, row, request.node);
+      return { volumeIds, warnings: describeAwaitedJobs(tx, volumeIds) };
+    }
     case "export":
       if (copy === undefined) startExport(tx, row, request.stopsTasks);
       else startStaleCopyExport(tx, row, copy);
@@ -120,7 +123,16 @@ function startDrain(tx: Transaction, node: NodeRow): ReturnType<typeof startTran
     }
   }
   if (volumeIds.length === 0) drainNode(tx, node.id);
-  return { volumeIds, warnings };
+  return { volumeIds, warnings: [...warnings, ...describeAwaitedJobs(tx, volumeIds)] };
+}
+
+function describeAwaitedJobs({ view, now }: Transaction, volumeIds: readonly string[]): string[] {
+  return volumeIds.flatMap((id) => {
+    const row = view.volumes.get(id);
+    const job = row && getActiveBackupJob(row, now);
+    if (row === undefined || job === undefined) return [];
+    return `the move of ${formatVolumeReference(row)} waits until its ${job.kind} has ended`;
+  });
 }
 
 function isKnownToBeMissing(row: VolumeRow, { inventory }: NodeRow): boolean {

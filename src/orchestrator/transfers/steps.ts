@@ -1,7 +1,10 @@
 // The state machine of a transfer. See README.md.
 import { assertNever } from "../../lib/util/assert.ts";
 import {
+  describeFailedRestore,
+  getActiveBackupJob,
   interruptTransfer,
+  isHeldAfterFailedRestore,
   isTransferActive,
   isVolumeHeld,
   type NodeRow,
@@ -63,9 +66,7 @@ export function advanceTransfer(
     case "preparing":
       if (failure !== undefined) return failTransfer(tx, active, failure);
       if (!jobs.every(hasSucceeded)) return;
-      if (!transfer.stopsTasks) return enter("copying");
-      if (!rows.some((row) => isVolumeHeld(row, tx.now))) enter("stopping");
-      return;
+      return transfer.stopsTasks ? holdWhenIdle(tx, active) : enter("copying");
     case "stopping":
       if (failure !== undefined) return failTransfer(tx, active, failure);
       if (rows.every((row) => isQuiet(tx.view, row))) enter("copying");
@@ -91,6 +92,20 @@ export function advanceTransfer(
     default:
       assertNever(transfer.phase);
   }
+}
+
+/** Stops the tasks once no other operation needs the volumes. The hold would fail a running job. */
+function holdWhenIdle(tx: Transaction, active: ActiveTransfer): void {
+  const { transfer, rows } = active;
+  const unrestored = rows.find(isHeldAfterFailedRestore);
+  if (unrestored !== undefined) return failTransfer(tx, active, describeFailedRestore(unrestored));
+  const isBusy = (row: VolumeRow): boolean => {
+    const job = getActiveBackupJob(row, tx.now);
+    // The client of an import or export has an open request, so it does not wait for a backup.
+    const awaitsJob = job !== undefined && (transfer.kind === "move" || job.kind === "restore");
+    return awaitsJob || isVolumeHeld(row, tx.now);
+  };
+  if (!rows.some(isBusy)) putPhase(tx, rows, { phase: "stopping" });
 }
 
 /** Ends a transfer and leaves its volumes as they were. An import first removes what it wrote. */

@@ -45,8 +45,9 @@ export function requestCompanionBackups(tx: Transaction, row: VolumeRow): void {
   if (node === undefined || !canShareStop(row) || row.backup?.failures) return;
   const schedule = row.spec.Labels[BACKUP_LABELS.schedule];
   if (schedule === undefined) return;
-  for (const other of listIdleCompanions(tx, row)) {
+  for (const other of listUnheldCompanions(tx, row)) {
     if (!canShareStop(other) || other.spec.Labels[BACKUP_LABELS.schedule] !== schedule) continue;
+    if (isTransferActive(other)) continue;
     if (getActiveBackupJob(other, tx.now) !== undefined || isAbsentFromNode(other, node)) continue;
     const job: BackupJob = {
       id: generateSwarmId(tx.context.platform.random),
@@ -77,7 +78,7 @@ export function listScheduleWarnings(view: WorkloadStateView, row: VolumeRow): r
 
 /** Holds the companions that have a job of this kind, as the job of `row` releases its own hold. */
 export function handOverHold(tx: Transaction, row: VolumeRow, kind: BackupJob["kind"]): void {
-  for (const other of listIdleCompanions(tx, row)) {
+  for (const other of listUnheldCompanions(tx, row)) {
     const job = getActiveBackupJob(other, tx.now);
     if (job?.kind !== kind || job.holds === true) continue;
     if (kind === "backup" && !canShareStop(other)) continue;
@@ -97,8 +98,8 @@ export function buildHold({ id, kind }: BackupJob, until: number): NonNullable<V
   return { id, reason: `a ${kind}`, ...(kind === "backup" && { until }) };
 }
 
-function listIdleCompanions({ view, now }: Transaction, row: VolumeRow): readonly VolumeRow[] {
+function listUnheldCompanions({ view, now }: Transaction, row: VolumeRow): readonly VolumeRow[] {
   return listBackupCompanions(view, row).filter(
-    (other) => other.removing !== true && !isTransferActive(other) && !isVolumeHeld(other, now),
+    (other) => other.removing !== true && !isVolumeHeld(other, now),
   );
 }

@@ -235,6 +235,8 @@ describe("the volumes of one task", () => {
       fixture.onList = () => new Promise((resolve) => (resume = resolve));
       for (const { id } of listRows(swarm.view.volumes))
         await swarm.control("Backup.Request", { volumeId: id, kind, replaces: true });
+      // A waiting move must not interrupt the stop.
+      await new VolumeTransferManager(swarm.context).start({ kind: "move", volume: "data" });
       await fixture.run(500);
       for (const expected of ["", "", fixture.host]) {
         // A restore discards later writes on purpose.

@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { isTransferActive, type TransferRequest } from "../../../../src/model/workload/index.ts";
+import {
+  isTransferActive,
+  type TransferRequest,
+  type VolumeRow,
+} from "../../../../src/model/workload/index.ts";
 import { runTransaction } from "../../../../src/orchestrator/control/transaction.ts";
 import { rebindVolumes } from "../../../../src/orchestrator/control/volumes/rebind.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
@@ -54,6 +58,33 @@ const takeSnapshot = ({ swarm }: TransferWorld): Buffer =>
   Buffer.concat([...swarm.store.snapshot().chunks()]);
 
 describe("a move", () => {
+  function changeWal(world: TransferWorld, fields: Partial<VolumeRow>): void {
+    const put = { ...omitStoreMetadata(world.row("wal")), ...fields };
+    world.swarm.write([{ table: "volumes", seen: undefined, put }]);
+  }
+
+  for (const kind of ["backup", "restore"] as const)
+    it(`waits for a queued ${kind} while the tasks keep running`, async () => {
+      await using world = await startDatabase();
+      const expiresAt = world.swarm.clock.wall() + 60_000;
+      changeWal(world, { backup: { job: { id: "job", kind, nodeId: "n1", expiresAt } } });
+      const { warnings } = await world.transfers.start({ kind: "drain", node: "n1" });
+      assert.match(String(warnings), /wal@n1 waits until its/);
+      await world.run(3_000);
+      assert.equal(world.row("wal").transfer?.phase, "preparing");
+      assert.deepEqual(world.swarm.running("db"), ["1@n1"]);
+      changeWal(world, { backup: {} });
+      assert.notEqual(await settle(world), "n1");
+    });
+
+  it("ends if the restore that it waits for leaves mixed data", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    changeWal(world, { hold: { id: "job", reason: "a failed restore" } });
+    await reachPhase(world, "failed");
+    assert.equal(world.row("wal").hold?.id, "job");
+  });
+
   it("takes all volumes of a replica along, keeps the source, and can return", async () => {
     await using world = await startDatabase();
     assert.equal((await world.transfers.start(MOVE)).transfers.length, 2);

@@ -145,7 +145,7 @@ export class VolumeBackupRunner {
       // If this fails too, the volume stays held, and `#recover` tries again.
       if (job.kind === "restore" && lease.hasStoppedTasks)
         await cleanUpRestore(this.#options, volume, job.id, signal);
-      result = { error };
+      result = { error, mayHaveCommitted: lease.hasBegunCommit };
     }
     if (job.kind === "restore") await this.#options.refreshInventory().catch(crashOnBug);
     await lease.finish(result);
@@ -156,12 +156,14 @@ export class VolumeBackupRunner {
 
   /** Ends a job that an earlier run of the agent began, or that a restored snapshot shows. */
   async #recover(row: VolumeRow, job: BackupJob, lease: JobLease): Promise<void> {
-    if (job.kind === "restore" && row.hold?.id === job.id) {
+    const mayHaveCommitted = job.kind === "restore" && row.hold?.id === job.id;
+    if (mayHaveCommitted) {
       // The assignments may be older than the end of the job.
       await lease.renew();
       await cleanUpRestore(this.#options, row, job.id, lease.signal);
+      await this.#options.refreshInventory().catch(crashOnBug);
     }
-    await lease.finish({ error: `the ${job.kind} was interrupted` });
+    await lease.finish({ error: `the ${job.kind} was interrupted`, mayHaveCommitted });
   }
 }
 

@@ -36,6 +36,7 @@ export class JobLease {
   readonly #job: ControlRequest<"Backup.Begin">;
   readonly #ended = new AbortController();
   #hasStoppedTasks = false;
+  #hasBegunCommit = false;
   #waitsFor = "";
   /** When the repository last accepted data, once the upload has begun. */
   #progressAt: number | undefined;
@@ -53,6 +54,16 @@ export class JobLease {
   /** True once no task uses the volume. A restore changes nothing before that. */
   get hasStoppedTasks(): boolean {
     return this.#hasStoppedTasks;
+  }
+
+  get hasBegunCommit(): boolean {
+    return this.#hasBegunCommit;
+  }
+
+  /** Confirms the lease before a restore replaces the volume's contents. */
+  async beginCommit(): Promise<void> {
+    await this.renew();
+    this.#hasBegunCommit = true;
   }
 
   async begin(): Promise<BackupGrant> {

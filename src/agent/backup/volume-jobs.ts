@@ -177,7 +177,7 @@ export function restoreVolume(
       repository.read(backup, signal),
       staging,
     );
-    await lease.renew();
+    await lease.beginCommit();
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
     const warnings = [
       ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId)),

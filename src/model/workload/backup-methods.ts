@@ -97,7 +97,10 @@ export interface BackupRenewal {
   readonly companions?: readonly BackupCompanion[];
 }
 
-export type BackupResult = Pick<BackupOutcome, "backupId" | "error" | "warnings">;
+export interface BackupResult extends Pick<BackupOutcome, "backupId" | "error" | "warnings"> {
+  /** True if a restore failed so late that the volume may have the backup's data. Not stored. */
+  readonly mayHaveCommitted?: boolean;
+}
 
 const yields = <T>() => declareResponseType<ControlResult<T>>();
 const nodeJob = { nodeId: stringSchema, volumeId: stringSchema, jobId: stringSchema };
@@ -143,6 +146,7 @@ export const BACKUP_CONTROL_METHODS = {
         backupId: optional(stringSchema),
         error: optional(stringSchema),
         warnings: optional(list(stringSchema)),
+        mayHaveCommitted: optional(booleanSchema),
       }),
     },
     yields<void>(),

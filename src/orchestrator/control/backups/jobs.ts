@@ -33,7 +33,12 @@ import type { Transaction } from "../transaction.ts";
 import { listPlacementWarnings } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
-import { describeCompanions, leavesMixedData, listWaitingRestores } from "./joint-restore.ts";
+import {
+  describeCompanions,
+  hasUnrestoredCompanion,
+  leavesMixedData,
+  listWaitingRestores,
+} from "./joint-restore.ts";
 import { checkCanStartJob, releaseFailedRestore, requireVolume } from "./requests.ts";
 import {
   buildHold,
@@ -164,7 +169,9 @@ function listBackupAdvice(view: WorkloadStateView, row: VolumeRow): readonly str
 /** Keeps the tasks stopped if a companion has been restored, or else cancels the waiting restores. */
 function failRestore(tx: Transaction, row: VolumeRow, job: BackupJob, result: BackupResult): void {
   const mayHold = row.hold?.id === job.id || !isVolumeHeld(row, tx.now);
-  if (mayHold && leavesMixedData(tx, row, job)) {
+  const isUncertain = result.mayHaveCommitted === true && job.replaces === true;
+  const isMixed = leavesMixedData(tx, row, job) || (isUncertain && hasUnrestoredCompanion(tx, row));
+  if (mayHold && isMixed) {
     recordOutcome(tx, row, job, { ...result, warnings: [describeFailedRestore(row)] });
     const hold = { id: job.id, reason: RESTORE_HOLD_REASONS.failed };
     tx.put("volumes", { ...omitStoreMetadata(requireVolume(tx.view, row.id)), hold });
@@ -173,7 +180,8 @@ function failRestore(tx: Transaction, row: VolumeRow, job: BackupJob, result: Ba
   const error = `the volume keeps its data, because the restore of ${formatVolumeReference(row)} failed and tasks use both`;
   for (const other of listWaitingRestores(tx, row))
     if (other.backup?.job !== undefined) recordOutcome(tx, other, other.backup.job, { error });
-  recordOutcome(tx, row, job, result);
+  const warnings = ["The volume has either its earlier data or the whole backup."];
+  recordOutcome(tx, row, job, isUncertain ? { ...result, warnings } : result);
   returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
 }
 

@@ -56,6 +56,14 @@ export function leavesMixedData(tx: Transaction, row: VolumeRow, job: BackupJob)
   });
 }
 
+/** Reports whether a volume has data, and the restore of a companion is unfinished or has failed. */
+export function hasUnrestoredCompanion({ view }: Transaction, row: VolumeRow): boolean {
+  // A waiting job expires while its node is down, so an expired one counts too.
+  const isUnrestored = ({ backup: { job, outcome } = {} }: VolumeRow): boolean =>
+    job?.kind === "restore" || (outcome?.kind === "restore" && outcome.error !== undefined);
+  return hasData(view, row) && listBackupCompanions(view, row).some(isUnrestored);
+}
+
 /** Lists the companions whose restores would replace data that still matches that of `row`. */
 export function listWaitingRestores(
   { view, now }: Transaction,

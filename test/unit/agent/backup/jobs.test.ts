@@ -45,6 +45,8 @@ class Fixture implements AsyncDisposable {
   onTransfer = (_signal: AbortSignal): Promise<void> => Promise.resolve();
   /** Called before a job stops any task, to delay it. */
   onList = (): Promise<void> => Promise.resolve();
+  /** Called after a restore has replaced the files. */
+  onCommit = (_signal: AbortSignal): Promise<void> => Promise.resolve();
   hookFailure: string | undefined;
   /** The data ID that the worker finds. */
   dataId: string | undefined;
@@ -195,7 +197,7 @@ class Fixture implements AsyncDisposable {
         staged = String(await buffer(archive));
         return [];
       },
-      run: async (name, job, _signal, onProgress) => {
+      run: async (name, job, signal, onProgress) => {
         const { kind } = job;
         if (agent.closed) throw new KvorumError("unavailable", "crashed");
         if (kind === "identify") {
@@ -203,6 +205,7 @@ class Fixture implements AsyncDisposable {
           onProgress?.({ dataId: this.dataId });
         }
         if (kind === "commit") disk.set(name, { labels: {}, markers: new Map(JSON.parse(staged)) });
+        if (kind === "commit") await this.onCommit(signal);
         onProgress?.({ isEmpty: disk.get(name)?.markers.size === 0 });
         return [];
       },
@@ -325,6 +328,22 @@ describe("the volumes of one task", () => {
     assert.equal(outcomes.filter(({ error }) => error?.includes("keeps its data")).length, 2);
     assert.equal(fixture.swarm.hosts("db"), fixture.host);
   });
+
+  for (const [event, onCommit] of Object.entries({ fails: fail, "is interrupted": hang }))
+    it(`keep it stopped if the first restore ${event} after replacing files`, async () => {
+      await using fixture = await Fixture.create(STOP, others);
+      await runJobs(fixture, "backup");
+      fixture.onCommit = onCommit;
+      await runJobs(fixture, "restore");
+      await fixture.stopAgent();
+      await fixture.skip(2 * BACKUP_LEASE_MS);
+      await fixture.startAgent();
+      await fixture.run(1_000);
+      assert.equal(fixture.swarm.hosts("db"), "");
+      fixture.onCommit = async () => undefined;
+      await runJobs(fixture, "restore");
+      assert.equal(fixture.swarm.hosts("db"), fixture.host);
+    });
 
   for (const remedy of ["repeated", "canceled"])
     it(`keep it stopped after a later restore fails, until that is ${remedy}`, async () => {

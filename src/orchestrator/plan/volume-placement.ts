@@ -6,6 +6,7 @@ import {
   getTaskView,
   getVolumeDisplayName,
   getVolumeLocalName,
+  hasComposeStorage,
   isDockerAnonymousName,
   isHeldAfterFailedRestore,
   isSameMachine,
@@ -101,6 +102,10 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
         ? describeVolumeNodeConflict(own, dataNode)
         : `its volumes are on node ${dataNode.hostname}`,
       ...listConflictRemedies(rows),
+      ...listSlotStorage(service, task)
+        .filter(({ kind }) => kind !== "named")
+        .flatMap(({ localName }) => volumes.findPlace(localName, own) ?? [])
+        .flatMap(({ row }) => listAdoptionRemedies(row, dataNode)),
     );
   const bound = own ?? dataNode;
   if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
@@ -197,7 +202,7 @@ function checkInheritedData(
 
 /**
  * Makes a slot wait if it has followed one restored or adopted volume to a new node, where it would
- * create its other volumes empty.
+ * create its other volumes or directories empty.
  */
 function checkLeftBehind(
   { service, volumes, nodeLoads }: VolumeContext,
@@ -208,20 +213,36 @@ function checkLeftBehind(
   const storage = listSlotStorage(service, task, nodeLoads.host(own.nodeId)?.node);
   const names = storage.map(({ localName }) => localName);
   if (!names.some((name) => volumes.findPlace(name, own)?.row.generation)) return undefined;
+  const origins = names.flatMap((name) => volumes.findPlace(name, own)?.row.staleCopies ?? []);
+  // The row of data that Compose services share names only one of them.
+  const isSharedOnLostOrigin = ({ row, node }: VolumePlace): boolean =>
+    hasComposeStorage(service) &&
+    row.data === "required" &&
+    origins.some((origin) => origin.isSuperseded !== true && isSameMachine(origin, node)) &&
+    (nodeLoads.host(node.nodeId)?.node.status.state ?? "down") === "down";
   const left = names
     .filter((name) => volumes.findPlace(name, own) === undefined)
     .flatMap((name) => volumes.listPlaces(name))
-    .find(({ row, isStale }) => !isStale && isLeftBehindBy(service, row));
+    .find((one) => !one.isStale && (isLeftBehindBy(service, one.row) || isSharedOnLostOrigin(one)));
   if (left === undefined) return undefined;
+  const error = describeVolumeNodeConflict(own, left.node);
+  if (left.row.spec.HostPath !== undefined)
+    return block(error, ...listAdoptionRemedies(left.row, own));
   const reference = formatVolumeReference(left.row);
-  const target = `--node ${own.hostname} ${reference}`;
   return block(
-    describeVolumeNodeConflict(own, left.node),
+    error,
     `If ${left.node.hostname} is up, run: kvorum volume move ${reference} ${own.hostname}`,
-    `If it is lost, run: kvorum volume restore ${target}`,
-    `If ${own.hostname} has a copy, run: kvorum volume adopt ${target}`,
-    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+    `If it is lost, run: kvorum volume restore --node ${own.hostname} ${reference}`,
+    ...listAdoptionRemedies(left.row, own),
   );
+}
+
+function listAdoptionRemedies(row: VolumeRow, { hostname }: VolumeNodeRef): readonly string[] {
+  const target = `--node ${hostname} ${formatVolumeReference(row)}`;
+  return [
+    `If ${hostname} has a copy, run: kvorum volume adopt ${target}`,
+    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+  ];
 }
 
 /**

@@ -48,9 +48,9 @@ export function isStateful(service: StorageService): boolean {
 
 /** Reports whether a service's own volume has its data on a node that all its slots have left. */
 export function isLeftBehindBy(service: ServiceRow, row: VolumeRow): boolean {
-  const { binding, data, removing, spec } = row;
+  const { binding, data, removing } = row;
   if (row.service !== service.spec.Name || !binding?.nodeId) return false;
-  if (data !== "required" || removing === true || spec.HostPath !== undefined) return false;
+  if (data !== "required" || removing === true) return false;
   return !Object.values(service.volumeBindings ?? {}).some(
     (bound) => isSameMachine(bound, binding) || bound.hostname === binding.hostname,
   );

@@ -8,7 +8,8 @@ import { findVolume } from "../../../src/orchestrator/control/volumes/references
 import { assessService } from "../../../src/orchestrator/overview/service.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { startTransfers } from "../../../src/orchestrator/transfers/requests.ts";
-import { buildStatefulSet, CLAIM_SPEC, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+import { bind, buildStatefulSet, CLAIM_SPEC, VolumeSwarm, volume } from "./support/volume-swarm.ts";
+import { explain } from "./support/workloads.ts";
 
 const mounts = [volume("a", "/a"), volume("b", "/b")];
 const STOPPED = { project: "shop", mounts, replicas: 0 };
@@ -279,5 +280,32 @@ describe("a named volume that replaces an anonymous one", () => {
       await swarm.run(500);
       assert.match(await deploy("/image"), /named replaces the anonymous .* in db\.1_image/);
       assert.doesNotMatch(await deploy("/image"), /replaces/);
+    });
+});
+
+describe("a directory on a lost node", () => {
+  for (const [kind, external, isShared] of [
+    ["a project's volume", [], false],
+    ["an external volume", ["a"], false],
+    ["an external volume, if another service used the directory first", ["a"], true],
+  ] as const)
+    it(`keeps its task waiting after the restore of ${kind}`, async () => {
+      await using swarm = await createSwarm();
+      const directory = bind("/srv/files", "/files");
+      if (isShared) await swarm.deploy("web", { project: "shop", mounts: [directory] });
+      await swarm.run(500);
+      await swarm.deploy("db", { project: "shop", mounts: [volume("a"), directory], external });
+      await swarm.run(500);
+      const lost = swarm.hosts("db");
+      const target = lost === "h1" ? "h2" : "h1";
+      swarm.setPower(lost, false);
+      await swarm.run(500);
+      await restore(swarm, "a", target);
+      assert.equal(swarm.disk(target).has("/srv/files"), false);
+      const text = explain(swarm, swarm.view.idOf("services", "db") ?? "");
+      assert.match(text, new RegExp(`adopt --empty --node ${target} /srv/files@${lost}`));
+      await adoptEmpty(swarm, `/srv/files@${lost}`, target);
+      await swarm.run(500);
+      assert.equal(swarm.hosts("db"), target);
     });
 });

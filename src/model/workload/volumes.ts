@@ -212,3 +212,12 @@ export function isRemovedFromNode(
   if (stale !== undefined) return removing === true || stale.removing === true;
   return removing === true && binding?.nodeId === nodeId;
 }
+
+/**
+ * Keeps moves from replacing the stale copies of a volume that has lost its data, because they may
+ * be all that remains of it. Returns the same row if no move would replace one.
+ */
+export function protectStaleCopies(row: VolumeRow): VolumeRow {
+  if (!row.staleCopies?.some(({ isSuperseded }) => isSuperseded)) return row;
+  return { ...row, staleCopies: row.staleCopies.map(({ isSuperseded: _, ...copy }) => copy) };
+}

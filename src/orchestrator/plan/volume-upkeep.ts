@@ -3,6 +3,7 @@ import {
   getVolumeLocalName,
   isVolumeHeld,
   type NodeRow,
+  protectStaleCopies,
   type StaleVolumeCopy,
   toVolumeNodeRef,
   type VolumeNodeRef,
@@ -35,7 +36,7 @@ export function* planVolumeUpkeep(
       !isVolumeHeld(row, clock.now) &&
       isAbsentFromNode(row, node)
     ) {
-      const emptied = endBackupSeries(row);
+      const emptied = protectStaleCopies(endBackupSeries(row));
       const { binding: _binding, data: _data, ...unbound } = emptied;
       if (staleCopies.length > 0) {
         if (emptied !== row) volumes.write(emptied);

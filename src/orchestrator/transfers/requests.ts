@@ -8,6 +8,7 @@ import {
   isEngineManagedVolume,
   isHeldAfterFailedRestore,
   type NodeRow,
+  protectStaleCopies,
   type StaleVolumeCopy,
   type TransferRequest,
   toVolumeNodeRef,
@@ -161,7 +162,7 @@ function startImport(
       `volume ${formatVolumeReference(row)} is on ${getNodeHostname(node)}${advice}`,
     );
   }
-  enqueue(tx, [row], transfer);
+  enqueue(tx, [isAbsentFromNode(row, node) ? protectStaleCopies(row) : row], transfer);
 }
 
 function chooseImportTarget(

@@ -45,7 +45,8 @@ async function startImport(swarm: VolumeSwarm, name: string, node?: string): Pro
   await runTransaction(swarm.context, undefined, (tx) =>
     startTransfers(tx, { ...request, kind: "import" }),
   );
-  return findVolume(swarm.view, name).transfer?.target?.hostname ?? assert.fail();
+  const { transfer, binding } = findVolume(swarm.view, name);
+  return (transfer?.target ?? binding)?.hostname ?? assert.fail();
 }
 
 async function adoptEmpty(swarm: VolumeSwarm, name: string, node?: string): Promise<string> {
@@ -307,5 +308,31 @@ describe("a directory on a lost node", () => {
       await adoptEmpty(swarm, `/srv/files@${lost}`, target);
       await swarm.run(500);
       assert.equal(swarm.hosts("db"), target);
+    });
+});
+
+describe("the copy that a move has left", () => {
+  const prune = (swarm: VolumeSwarm) => swarm.run(100);
+  const recoveries = { restore, import: startImport, "adopt --empty": adoptEmpty, prune };
+  for (const [command, recover] of Object.entries(recoveries))
+    it(`is no longer replaceable after the live data is lost, with ${command}`, async () => {
+      await using swarm = await createSwarm();
+      await swarm.deploy("db", { project: "shop", mounts: [volume("a")] });
+      await swarm.run(500);
+      const getRow = () => findVolume(swarm.view, "a");
+      const target = swarm.hosts("db") === "h1" ? "h2" : "h1";
+      assert(await swarm.move(getRow().id, target));
+      const staleCopies = getRow().staleCopies?.map((copy) => ({ ...copy, isSuperseded: true }));
+      const put = { ...omitStoreMetadata(getRow()), staleCopies: staleCopies ?? assert.fail() };
+      swarm.write([{ table: "volumes", seen: undefined, put }]);
+      await swarm.run(500);
+      if (recover === prune) await swarm.composeDown("shop", false);
+      await swarm.run(500);
+      swarm.disk(target).clear();
+      swarm.counts.clear();
+      await swarm.run(500);
+      await recover(swarm, "a");
+      const flags = getRow().staleCopies?.map(({ isSuperseded }) => isSuperseded);
+      assert.deepEqual(flags, [undefined]);
     });
 });

@@ -11,6 +11,7 @@ import {
   isEngineManagedVolume,
   isHeldAfterFailedRestore,
   type NodeRow,
+  protectStaleCopies,
   RESTORE_HOLD_REASONS,
   UNSUPPORTED_BACKUP_MESSAGE,
   type VolumeRow,
@@ -58,8 +59,9 @@ export function requestBackupJob(
     ...(allowsEarlierNamespace && { allowsEarlierNamespace }),
     ...(isMove && previousNodeId && { previousNodeId }),
   };
+  const isLost = kind === "restore" && isAbsentFromNode(row, node);
   tx.put("volumes", {
-    ...omitStoreMetadata(row),
+    ...omitStoreMetadata(isLost ? protectStaleCopies(row) : row),
     ...(isRetry && { hold: { id: job.id, reason: RESTORE_HOLD_REASONS.remaining } }),
     backup: { ...row.backup, job },
   });

@@ -12,6 +12,7 @@ import {
   listSlotStorage,
   mayReplaceVolume,
   type NodeRow,
+  protectStaleCopies,
   toVolumeNodeRef,
   VOLUME_TRACKING_LOG_VERSION,
   type VolumeChange,
@@ -76,12 +77,13 @@ function adoptVolume(tx: Transaction, target: string, request: AdoptRequest): Vo
     const binding = row.binding?.nodeId ? row.binding : { ...toRef(node), index: tx.view.index };
     tx.put("volumes", { ...omitStoreMetadata(adopted), binding });
   }
+  const stored = tx.view.volumes.get(row.id) ?? adopted;
   // The backups were made of other data, so new ones must not expire them.
   const {
     data: _data,
     backup: _backup,
     ...bound
-  } = omitStoreMetadata(tx.view.volumes.get(row.id) ?? adopted);
+  } = omitStoreMetadata(request.empty === true ? protectStaleCopies(stored) : stored);
   // Docker may delete a volume that no workload has claimed yet.
   const data = row.service === "" && !isChoice ? "removable" : "required";
   tx.put("volumes", request.empty === true ? bound : { ...bound, spec: adopted.spec, data });

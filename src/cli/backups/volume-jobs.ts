@@ -114,11 +114,12 @@ async function selectForBulkRestore(
     volumes.filter(({ state }) => IDLE_COPY_STATES.has(state)).map((copy) => [copy.name, copy]),
   );
   const selected = new Map(backedUp.map((volume) => [volume.volumeId, volume]));
-  for (const { id, name, node } of volumes.filter(({ state }) => state === "missing")) {
+  for (const { id, name, node, backedUpAt } of volumes.filter(({ state }) => state === "missing")) {
+    const reason = backedUpAt ? "was deleted after its backup" : "has no recorded backup";
     const copy = copies.get(name);
     if (!selected.has(id))
       terminal.error(
-        `Warning: skipping ${name} on ${node}, which has no recorded backup. If kvorum backup ls lists one, run: kvorum volume restore ${id}`,
+        `Warning: skipping ${name} on ${node}, which ${reason}. If kvorum backup ls lists one, run: kvorum volume restore ${id}`,
       );
     else if (copy !== undefined) {
       selected.delete(id);

@@ -14,6 +14,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { VolumeBackupSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { isAbsentFromNode } from "../plan/index.ts";
 import { MAX_BACKUP_DELAY_MS } from "./limits.ts";
 
 /** Describes the volumes that have backup labels or a backup job. Yields after each volume. */
@@ -30,6 +31,8 @@ export function* summarizeBackups(
     if (!isBackedUp || row.removing === true) continue;
     // A local volume that has never had a node has no data.
     if (row.binding === undefined && isEngineManagedVolume(row)) continue;
+    const node = view.nodes.get(row.binding?.nodeId ?? "");
+    if (row.data === "removable" && node !== undefined && isAbsentFromNode(row, node)) continue;
     const volume = formatVolumeReference(row);
     const outage = explainStalledBackup(view, row, now);
     omissions ??= yield* collectOmissions(view);

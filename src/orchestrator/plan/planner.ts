@@ -37,7 +37,7 @@ import { getSlotKey, ServiceTaskIndex } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
 import { isUpdating } from "./update-status.ts";
-import { planVolumeUpkeep } from "./volume-upkeep.ts";
+import { mayReplaceDeletedVolume, planVolumeUpkeep } from "./volume-upkeep.ts";
 import { usesVolumes } from "./volumes.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "newVolumeId" | "nextRun" | "silentAgents">;
@@ -119,6 +119,8 @@ export class Planner {
       woken.add(this.#awaitingVolume);
       if (affectsRunningTasks(old, after)) this.#recheckTasks(old?.binding?.nodeId);
       this.#needsUpkeep ||= after?.data === "removable" || old?.hold !== undefined;
+      if (old === undefined && after !== undefined)
+        this.#needsUpkeep ||= mayReplaceDeletedVolume(this.#planState, after);
       yield;
     }
     for (const { key, after } of diffTrees(

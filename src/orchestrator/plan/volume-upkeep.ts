@@ -38,7 +38,7 @@ export function* planVolumeUpkeep(
     ) {
       const emptied = protectStaleCopies(endBackupSeries(row));
       const { binding: _binding, data: _data, ...unbound } = emptied;
-      if (staleCopies.length > 0) {
+      if (staleCopies.length > 0 || isKeptForBackups(state, row)) {
         if (emptied !== row) volumes.write(emptied);
       } else if (row.service === undefined) volumes.write(unbound);
       else volumes.delete(row);
@@ -46,6 +46,18 @@ export function* planVolumeUpkeep(
     yield;
   }
   return true;
+}
+
+/** Reports whether the row of a service's deleted volume must stay, to warn the next deployment. */
+function isKeptForBackups({ volumes }: PlanState, row: VolumeRow): boolean {
+  if (row.service === undefined || row.backup?.savedAt === undefined) return false;
+  const namesakes = volumes.listPlaces(getVolumeLocalName(row));
+  return !namesakes.some((other) => other.row.createdAt > row.updatedAt);
+}
+
+/** Reports whether a new row may make that of a deleted volume with its name unnecessary. */
+export function mayReplaceDeletedVolume({ volumes }: PlanState, row: VolumeRow): boolean {
+  return volumes.listPlaces(getVolumeLocalName(row)).some((one) => one.row.data === "removable");
 }
 
 /** Keeps the backups of a volume's next contents from expiring those of its deleted data. */

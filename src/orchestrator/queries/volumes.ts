@@ -139,7 +139,7 @@ function getState(
   if (row.removing === true) return "removing";
   if (isVolumeHeld(row, now)) return "held";
   if (!row.binding?.nodeId) return "unbound";
-  if (node === undefined || (row.data === "required" && isAbsentFromNode(row, node)))
+  if (node === undefined || (row.data !== undefined && isAbsentFromNode(row, node)))
     return "missing";
   if (node.status.state === "down") return "unreachable";
   return isUsed ? "in-use" : "unused";

@@ -336,3 +336,40 @@ describe("the copy that a move has left", () => {
       assert.deepEqual(flags, [undefined]);
     });
 });
+
+describe("a volume that is pruned while its workload is removed", () => {
+  for (const host of ["h1", "h2"])
+    it(`warns a Swarm service that returns on ${host} of its backups`, async () => {
+      await using swarm = await createSwarm();
+      const deploy = async (node: string): Promise<void> => {
+        const constraints = [`node.hostname==${node}`];
+        await swarm.deploy("db", { mounts: [volume("a")], constraints });
+        await swarm.run(500);
+      };
+      await deploy("h1");
+      const put = { ...omitStoreMetadata(findVolume(swarm.view, "a")), backup: { savedAt: 1 } };
+      swarm.write([{ table: "volumes", seen: undefined, put }]);
+      await swarm.control("Service.Remove", { target: "db" });
+      await swarm.run(500);
+      swarm.disk("h1").clear();
+      swarm.counts.clear();
+      await swarm.run(500);
+      assert.deepEqual(swarm.ls(), ["a h1 missing"]);
+      await deploy(host);
+      assert.match(JSON.stringify(swarm.applied), /starts empty.* restore --force a/);
+      assert.deepEqual(swarm.ls(), [`a ${host} in-use`]);
+    });
+
+  it("keeps the next pod of its claim waiting", async () => {
+    await using swarm = await createSwarm();
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(500);
+    swarm.delete("StatefulSet", "set");
+    await swarm.run(800);
+    swarm.disks.clear();
+    await swarm.run(200);
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(500);
+    assert.match(swarm.pending(), /data-set-0 is missing/);
+  });
+});

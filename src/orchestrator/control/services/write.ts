@@ -10,7 +10,7 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { buildNewService, omitStoreMetadata, type RevisionContext } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";
 import type { Transaction } from "../transaction.ts";
-import { releaseServiceVolumes } from "../volumes/remove.ts";
+import { releaseServiceVolumes, warnAboutDeletedVolumes } from "../volumes/remove.ts";
 import { disownOtherRenewals, inheritAdoptedVolumes } from "./anonymous-volumes.ts";
 import { checkAutoscaling } from "./autoscaling.ts";
 import { checkServiceSpec } from "./checks.ts";
@@ -47,6 +47,7 @@ export function validateService(
     ...checkAutoscaling(view, spec),
     ...checkProcessOptions(view, spec, stored?.spec),
     ...warnAboutForeignWriters(view, spec, stored?.spec),
+    ...(stored === undefined ? warnAboutDeletedVolumes(view, spec) : []),
   ];
   checkRouteOptionSupport(spec.Labels, tx.context.logVersion(), stored?.spec.Labels);
   checkServiceSizeLimits(view, spec);

@@ -8,6 +8,7 @@ import {
   isTransferActive,
   isVolumeHeld,
   type ServiceRow,
+  type ServiceSpec,
   toVolumeNodeRef,
   VOLUME_TRACKING_LOG_VERSION,
   type VolumeChange,
@@ -143,6 +144,23 @@ export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): voi
     else if (!isMissing(tx.view, row))
       tx.put("volumes", { ...omitStoreMetadata(row), data: "removable" });
   }
+}
+
+/** Warns of a new service's volumes that have backups, and were deleted through Docker. */
+export function warnAboutDeletedVolumes(view: WorkloadStateView, spec: ServiceSpec): string[] {
+  const { Mounts = [] } = spec.TaskTemplate.ContainerSpec ?? {};
+  const rows = Mounts.flatMap(({ Source = "" }) =>
+    Source.includes("{{") ? view.volumesOfService(spec.Name) : view.volumesOfLocalName(Source),
+  );
+  const deleted = rows.filter((row) => {
+    const node = view.nodes.get(row.binding?.nodeId ?? "");
+    const isReleased = row.service !== undefined && row.data === "removable" && !row.removing;
+    return isReleased && row.backup?.savedAt !== undefined && node && isAbsentFromNode(row, node);
+  });
+  return [...new Set(deleted.map(getVolumeDisplayName))].map(
+    (name) =>
+      `volume ${name} was deleted through Docker, so it starts empty. To use its backup, run: kvorum volume restore --force ${name}`,
+  );
 }
 
 function isMissing(view: WorkloadStateView, row: VolumeRow): boolean {

@@ -21,6 +21,9 @@ const RUN = 'exec restic "$@"';
  * that restic has already exited.
  */
 const RUN_WITH_CONFIRMATION = `{ trap '' HUP INT TERM; cat; case $? in 0) read -r _ <&3 && exit;; 141) exit;; esac; kill -KILL 0; } | ${RUN}`;
+/** Restic retries these errors for minutes when it opens a repository, although they are final. */
+const REFUSED_OPEN =
+  /<config\/\w*>.* retrying after [^:]+: .*(Access Key Id|signature we calculated|Access Denied|Bucket name)/i;
 const SECRET_VARIABLE = /KEY|SECRET|PASS|TOKEN|SAS/;
 
 export interface ResticOptions {
@@ -171,6 +174,7 @@ class ResticProcess implements AsyncDisposable {
   #timer: Disposable;
   #isClosed = false;
   #hasTimedOut = false;
+  #wasRefused = false;
 
   constructor(child: ChildProcess, options: ProcessOptions) {
     const [stdin, stdout, stderr, confirmation] = child.stdio;
@@ -182,7 +186,13 @@ class ResticProcess implements AsyncDisposable {
     this.confirmation = confirmation.on("error", () => undefined);
     this.#child = child;
     this.#options = options;
-    stderr.on("data", (chunk: Buffer) => this.#stderr.add(chunk));
+    stderr.on("data", (chunk: Buffer) => {
+      this.#stderr.add(chunk);
+      if (REFUSED_OPEN.test(chunk.toString())) {
+        this.#wasRefused = true;
+        this.#stop();
+      }
+    });
     this.#closed = once(child, "close").then(() => (this.#isClosed = true));
     this.#timer = this.#startTimer();
     options.signal.addEventListener("abort", this.#stop);
@@ -228,7 +238,7 @@ class ResticProcess implements AsyncDisposable {
     const hasComplained = /Fatal|already locked/.test(
       Buffer.from(this.#stderr.take().retained).toString(),
     );
-    return this.#hasTimedOut || hasComplained || this.#child.exitCode !== null;
+    return this.#hasTimedOut || this.#wasRefused || hasComplained || this.#child.exitCode !== null;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -127,7 +127,10 @@ export class RepositoryScheduler {
       if (signal.aborted) return;
       this.#nextRunAt = clock.now() + Math.min(settings.intervalMs, BACKUP_RETRY_MS);
       const fields = { error: getErrorMessage(error) };
-      if (error instanceof KvorumError && error.code === "conflict")
+      // A live process can keep its lock for much longer than an abandoned one lasts.
+      const isLate =
+        clock.wall() - this.#newestAt > settings.intervalMs + 2 * ABANDONED_LOCK_AGE_MS;
+      if (error instanceof KvorumError && error.code === "conflict" && !isLate)
         return this.#logger.info("The backup repository is in use; retrying", fields);
       this.#reportFailure("Scheduled backup to the repository failed", error);
       failures.set("repository", explain("backup-snapshot-failed", { text: fields.error }));

@@ -97,12 +97,16 @@ function explainMissedBackup(
   }
   if (row.backup?.job?.kind === "backup" && getActiveBackupJob(row, now) === undefined)
     return `its last backup did not finish, because its node stopped responding. Run: kvorum volume backup ${formatVolumeReference(row)}`;
-  if (dueAt === Number.POSITIVE_INFINITY) return undefined;
+  const schedule = row.spec.Labels[BACKUP_LABELS.schedule];
+  if (schedule === undefined) return undefined;
+  if (dueAt === Number.POSITIVE_INFINITY) return `its schedule "${schedule}" matches no date`;
   const node = view.nodes.get(row.binding?.nodeId ?? "");
   if (node?.description !== undefined && node.description.HasBackupRepository !== true)
     return "backup.repository is not set on its node";
   const { outcome, savedAt } = row.backup ?? {};
   if (outcome?.kind === "backup" && outcome.error !== undefined) return outcome.error;
+  if (savedAt !== undefined && savedAt > now + MAX_BACKUP_DELAY_MS)
+    return `its last backup is dated in the future, which delays the next. Run: kvorum volume backup ${formatVolumeReference(row)}`;
   const isRunning = getActiveBackupJob(row, now) !== undefined;
   // The first backup of an old volume is late from the moment that it gets its label.
   if (dueAt > now || (isRunning && savedAt === undefined)) return undefined;

@@ -63,6 +63,16 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     await assert.rejects(crashing.list(signal), /restic: panic: out of range$/);
   });
 
+  it("reports a wrong access key without waiting for restic's retries", async () => {
+    const bin = createTempDirectory("restic-key");
+    const line =
+      "Stat(<config/>) returned error, retrying after 1.2s: Stat: The Access Key Id you provided does not exist in our records.";
+    const script = `#!/bin/sh\necho '${line}' >&2; exec sleep 600\n`;
+    writeFileSync(join(bin, "restic"), script, { mode: 0o755 });
+    const refused = open({ env: { PATH: `${bin}:/usr/bin:/bin` } });
+    await assert.rejects(refused.list(signal), { code: "unavailable", message: /Access Key Id/ });
+  });
+
   it("is created only on request, and errors show no credentials", async (t) => {
     if (RESTIC === undefined) return cannotRun(t, "restic");
     const environmentFile = join(directory, "env");

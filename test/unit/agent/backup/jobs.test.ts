@@ -441,6 +441,21 @@ describe("a volume's backup", () => {
     assert.match(fixture.problems, /was canceled/);
   });
 
+  it("is a problem if its schedule never matches", async () => {
+    await using fixture = await Fixture.create({ "kvorum.backup": "0 3 31 2 *" });
+    assert.match(fixture.problems, /matches no date/);
+  });
+
+  it("is a problem if a wrong clock has postponed it", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const backup = { savedAt: fixture.swarm.clock.wall() + 86_400_000 };
+    const put = { ...omitStoreMetadata(fixture.row), backup };
+    fixture.swarm.write([{ table: "volumes", seen: undefined, put }]);
+    assert.match(fixture.problems, /dated in the future/);
+    await fixture.request("backup");
+    assert.equal(fixture.problems, "");
+  });
+
   it("is discarded if its hold has lapsed", async () => {
     await using fixture = await Fixture.create(STOP);
     const { clock } = fixture.swarm;

@@ -181,8 +181,9 @@ describe("server_rejoin_age_max", () => {
 });
 
 describe("the repository's scheduler", () => {
-  it("removes a lock that is abandoned between two snapshots within 15 minutes", async (t) => {
+  it("removes a lock that is abandoned within 15 minutes, and reports one that lasts", async (t) => {
     const { platform, state } = createFixture(t);
+    const failures = new Map();
     let lock: string | undefined;
     const scheduler = new RepositoryScheduler({
       ...{ platform, datacenter: "dc1", nodeName: "n1" },
@@ -198,7 +199,7 @@ describe("the repository's scheduler", () => {
           lock = undefined;
         },
       },
-      failures: new Map(),
+      failures,
       isLeader: () => true,
       getClusterId: () => "cluster",
       saveSnapshot: async () => stream(ARCHIVE),
@@ -211,6 +212,12 @@ describe("the repository's scheduler", () => {
       await scheduler.check(t.signal);
       if (minute === 7) assert.equal(lock, "abandoned");
     }
-    assert.equal(lock, undefined);
+    assert.deepEqual([lock, failures.size], [undefined, 0]);
+    for (let renewal = 0; renewal < 18; renewal++) {
+      lock = `renewed ${renewal}`;
+      state.now += 300_000;
+      await scheduler.check(t.signal);
+    }
+    assert.equal(failures.get("repository")?.Code, "backup-snapshot-failed");
   });
 });

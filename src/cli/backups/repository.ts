@@ -1,5 +1,3 @@
-import { createWriteStream } from "node:fs";
-import { rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
@@ -8,6 +6,7 @@ import type { DockerCommand } from "../docker/command.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { formatDockerTable } from "../docker/table.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { writeOutputFile } from "../output-file.ts";
 import { callAgent, shortenBackupId, toResponseError, withSlowNotice } from "./api.ts";
 
 export const backupInitCommand: DockerCommand = {
@@ -72,17 +71,15 @@ A cluster's backup is a file for "kvorum snapshot restore". A volume's backup is
     const { statusCode: status = 0, headers } = response;
     if (status !== 200)
       throw toResponseError({ status, headers, body: Buffer.concat(await response.toArray()) });
-    const partial = `${path}.partial${process.pid}`;
     try {
-      await pipeline(response, createWriteStream(partial, { mode: 0o600, flush: true }));
-      await rename(partial, path);
+      await writeOutputFile(path, (file) => pipeline(response, file));
     } catch (error) {
-      await rm(partial, { force: true });
+      response.destroy();
       throw error instanceof Error && "syscall" in error
         ? toFileError(error, "write", path)
         : error;
     }
-    terminal.print(`Saved ${path}`);
+    if (path !== "/dev/stdout") terminal.print(`Saved ${path}`);
     return 0;
   },
 };

@@ -73,6 +73,8 @@ Interrupting this command does not cancel the restore.
       throw new FlagError("name the volumes to restore, or use --missing");
     if (flags.has("backup") && args.length !== 1)
       throw new FlagError("--backup needs exactly one volume");
+    if (flags.has("backup") && flags.string("backup") === "")
+      terminal.error("Warning: --backup is empty, so the newest backup is restored.");
     const volumes = flags.bool("missing")
       ? (await readStatuses(api, "")).filter(({ isMissing }) => isMissing)
       : await findVolumes(context).catch(explainDeletedVolume);

@@ -1,6 +1,5 @@
-import { createWriteStream } from "node:fs";
-import { open, rename, rm, stat } from "node:fs/promises";
-import type { Readable, Writable } from "node:stream";
+import { open } from "node:fs/promises";
+import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { BadRequestError } from "../../lib/util/errors.ts";
@@ -8,6 +7,7 @@ import { toFileError } from "../../lib/util/file-error.ts";
 import { hasTransferEnded, type TransferStatus } from "../../model/workload/index.ts";
 import type { DockerCommand } from "../docker/command.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
+import { writeOutputFile } from "../output-file.ts";
 import { ProgressBar } from "./progress-bar.ts";
 import { openVolumeRequest, pollTransfer, printWarnings, readJson } from "./transfer-api.ts";
 
@@ -73,7 +73,7 @@ VOLUME can be a stale copy, as NAME@NODE.`,
     printWarnings(call, status.warnings);
     if (isBroken)
       call.terminal.error(`Error: the export is incomplete: ${status.error ?? "connection lost"}`);
-    else if (path !== "-")
+    else if (path !== "-" && path !== "/dev/stdout")
       call.terminal.print(`Exported ${volume} (${formatBinaryBytes(bytes)}) to ${path}`);
     return isBroken ? 1 : 0;
   },
@@ -138,19 +138,8 @@ async function openFile(path: string): Promise<{ source: Readable; totalBytes: n
   }
 }
 
-/** Writes to a temporary file and renames it, unless `path` is a device or a pipe. */
-async function writeFile(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-  const write = (file: Writable): Promise<void> =>
-    /\.t?gz$/.test(path) ? pipeline(chunks, createGzip(), file) : pipeline(chunks, file);
-  const existing = await stat(path).catch(() => undefined);
-  if (existing?.isFile() === false) return write(createWriteStream(path));
-  const temporary = `${path}.partial${process.pid}`;
-  try {
-    // Open the file first, so that a wrong path stops no task.
-    const file = await open(temporary, "wx", 0o600);
-    await write(file.createWriteStream({ flush: true }));
-    await rename(temporary, path);
-  } finally {
-    await rm(temporary, { force: true });
-  }
+function writeFile(path: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  return writeOutputFile(path, (file) =>
+    /\.t?gz$/.test(path) ? pipeline(chunks, createGzip(), file) : pipeline(chunks, file),
+  );
 }

@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
+import { statSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
 import { describe, it } from "node:test";
+import { createTempDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
 describe("volume restore --missing", () => {
@@ -46,5 +49,27 @@ describe("volume backup", () => {
     ]);
     const { err } = await kvorum(["volume", "backup", "v1"], { env: agent.env });
     assert.match(err, /^data: waiting for a lock\n.* node h1 stopped responding\n$/);
+  });
+});
+
+describe("volume restore --backup", () => {
+  it("warns if the ID is empty", async () => {
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/backup/volumes?volume=v1", answer: "[]" },
+    ]);
+    const { err } = await kvorum(["volume", "restore", "--backup", "", "v1"], { env: agent.env });
+    assert.match(err, /--backup is empty/);
+  });
+});
+
+describe("backup get", () => {
+  it("writes to a device instead of replacing it", async () => {
+    const path = join(createTempDirectory("backup-get"), "null");
+    symlinkSync("/dev/null", path);
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/backup/archive/4f2a", answer: "archive" },
+    ]);
+    assert.equal((await kvorum(["backup", "get", "4f2a", path], { env: agent.env })).code, 0);
+    assert.ok(statSync(path).isCharacterDevice());
   });
 });

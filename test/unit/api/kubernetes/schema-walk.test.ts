@@ -135,6 +135,11 @@ describe("the fields of the served kinds", () => {
       assert.deepEqual(listWarnings(buildObject(kind as BuiltInKind, { spec })), [], kind);
   });
 
+  it("produce a warning for the size limit of an emptyDir on disk", () => {
+    const spec = { containers: [], volumes: [{ name: "a", emptyDir: { sizeLimit: "1Mi" } }] };
+    assert.match(String(listWarnings(buildObject("Pod", { spec }))), /emptyDir\.sizeLimit: /);
+  });
+
   it("produce a warning for a resource that is neither CPU nor memory", () => {
     const resources = { limits: { cpu: "1", "ephemeral-storage": "1Mi", "example.com/gpu": "1" } };
     const [warning] = listWarnings(buildObject("Pod", { spec: { containers: [{ resources }] } }));

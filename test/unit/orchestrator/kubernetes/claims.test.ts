@@ -264,3 +264,14 @@ it("leaves the volumes of an external class to its provisioner", async () => {
   await swarm.run(500);
   assert.deepEqual([swarm.names(VOLUME), listData(swarm)], [[], []]);
 });
+
+it("says that a claim's storage class must be created, and binds the claim then", async () => {
+  await using swarm = await KubeSwarm.start();
+  swarm.apply(CLAIM, "data", { spec: { ...STORAGE, storageClassName: "local-path" } });
+  applyPod(swarm, "db", "data");
+  await swarm.run(500);
+  assert.match(JSON.stringify(swarm.list("Event")), /Create a StorageClass with that name/);
+  swarm.apply("StorageClass", "local-path", { provisioner: "rancher.io/local-path" });
+  await swarm.run(800);
+  assert.equal(swarm.get("Pod", "db")?.status?.phase, "Running");
+});

@@ -233,6 +233,8 @@ export const RECOGNIZED_SENTENCES = {
   "about-volume": "Volume {volume}: {reason}",
   "backup-no-repository": "backup.repository is not set on its node",
   "backup-late": "its backup is late",
+  "backup-never-due": 'its schedule "{text}" matches no date',
+  "backup-future": "its last backup is dated in the future, which delays the next. Run: {command}",
   "backup-late-running": "its backup is late, and still running",
   "backup-late-node": "its backup is late, because its node is unavailable",
   "backup-check-node": "check that the node has the data, and see the node's log",

@@ -358,6 +358,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "其节点未设置 backup.repository",
   },
   "backup-late": { ru: "резервная копия запаздывает", zh: "备份已延迟" },
+  "backup-never-due": {
+    ru: "расписанию «{text}» не соответствует ни одна дата",
+    zh: "其计划“{text}”不匹配任何日期",
+  },
+  "backup-future": {
+    ru: "последняя копия датирована будущим, поэтому следующая откладывается. Выполните: {command}",
+    zh: "上次备份的时间在未来，因此下次备份被推迟。请运行：{command}",
+  },
   "backup-late-running": {
     ru: "резервная копия запаздывает и ещё создаётся",
     zh: "备份已延迟，且仍在进行",

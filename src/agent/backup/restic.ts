@@ -275,7 +275,8 @@ function describeOutput(stderr: string, secrets: readonly string[]): string {
   // A Go panic gives its cause first, and then a long stack trace.
   const panicAt = lines.findIndex((line) => /^(panic|fatal error): /.test(line));
   const messages = panicAt === -1 ? lines : lines.slice(0, panicAt + 1);
-  const text = [...new Set(messages)].slice(-8).join(" ");
+  const causes = messages.filter((line) => !line.includes("signal interrupt received"));
+  const text = [...new Set(causes)].slice(-8).join(" ");
   return secrets
     .reduce((redacted, secret) => redacted.replaceAll(secret, "***"), text)
     .replace(/:\/\/\S*@/g, "://***@")

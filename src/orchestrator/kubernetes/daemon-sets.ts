@@ -5,11 +5,12 @@ import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import type { Steps } from "./steps.ts";
+import { getTemplateRevision } from "./template-revision.ts";
 import { TOPICS } from "./topics.ts";
 import { translatePlacement } from "./translate/placement.ts";
 import { withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";
-import { getTemplateRevision, syncService } from "./workloads.ts";
+import { syncService } from "./workloads.ts";
 
 /** Runs a DaemonSet as a global service, which includes cordoned nodes. */
 export function* reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): Steps {

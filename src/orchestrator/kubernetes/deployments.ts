@@ -28,9 +28,10 @@ import {
   POD_TEMPLATE_HASH_LABEL,
 } from "./replica-sets.ts";
 import type { Steps } from "./steps.ts";
-import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
+import { getTaskRevision, getTemplateRevision } from "./template-revision.ts";
+import { withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig, resolveSurgeAndUnavailable } from "./translate/update.ts";
-import { getTemplateRevision, syncService } from "./workloads.ts";
+import { syncService } from "./workloads.ts";
 
 const REVISION_ANNOTATION = "deployment.kubernetes.io/revision";
 const LAST_APPLIED_ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration";

@@ -31,7 +31,8 @@ import { findService } from "./orphans.ts";
 import { countPods, isLive, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
-import { getTemplateRevision, syncService } from "./workloads.ts";
+import { getTemplateRevision } from "./template-revision.ts";
+import { syncService } from "./workloads.ts";
 
 const DEFAULT_BACKOFF_LIMIT = 6;
 

@@ -37,7 +37,7 @@ import { findPodTask, isControllerCreatedPod, isPodOfTask } from "./pod-tasks.ts
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reportMissingToken } from "./service-accounts.ts";
 import type { Steps } from "./steps.ts";
-import { getTaskRevision } from "./translate/task.ts";
+import { getTaskRevision } from "./template-revision.ts";
 import { syncService } from "./workloads.ts";
 
 /** The owner and contents of the Pod object for a task. */

@@ -13,8 +13,9 @@ import { getTaskImage } from "./pod-tasks.ts";
 import { countPods, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
+import { getTemplateRevision } from "./template-revision.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
-import { getTemplateRevision, syncService } from "./workloads.ts";
+import { syncService } from "./workloads.ts";
 
 export const POD_TEMPLATE_HASH_LABEL = "pod-template-hash";
 

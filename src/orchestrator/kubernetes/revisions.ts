@@ -11,8 +11,7 @@ import { hashValue, isTerminating, toControllerReference, withMetadata } from ".
 import { filterByRevision } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
-import { getTaskRevision } from "./translate/task.ts";
-import { getTemplateRevision } from "./workloads.ts";
+import { getTaskRevision, getTemplateRevision } from "./template-revision.ts";
 
 export const REVISION_LABEL = "controller-revision-hash";
 const CHANGE_CAUSE_ANNOTATION = "kubernetes.io/change-cause";

@@ -9,9 +9,10 @@ import { countPods, filterByRevision, isLive, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import type { Steps } from "./steps.ts";
-import { getTaskRevision, withTemplateLabels } from "./translate/task.ts";
+import { getTaskRevision, getTemplateRevision } from "./template-revision.ts";
+import { withTemplateLabels } from "./translate/task.ts";
 import { buildUpdateConfig } from "./translate/update.ts";
-import { getTemplateRevision, syncService } from "./workloads.ts";
+import { syncService } from "./workloads.ts";
 
 /** Runs a StatefulSet as a service with stable identities. */
 export function* reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet): Steps {

@@ -3,7 +3,6 @@ import {
   getWorkloadServiceName,
   type KubeObject,
   NAME_SUFFIX_ANNOTATION,
-  type PodTemplateSpec,
 } from "../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
@@ -20,8 +19,9 @@ import { hashValue, toObjectOwner } from "./objects.ts";
 import { findOrphanedService, findService } from "./orphans.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
+import { getTaskRevision } from "./template-revision.ts";
 import { restoreServiceLinks } from "./translate/service-links.ts";
-import { getTaskRevision, type PodSource, translatePod } from "./translate/task.ts";
+import { type PodSource, translatePod } from "./translate/task.ts";
 import { findFatalProblem, findRuleViolation } from "./validation.ts";
 
 const REPLACEMENT_FIELDS = {
@@ -40,15 +40,6 @@ export interface Workload {
   readonly replace: keyof typeof REPLACEMENT_FIELDS;
   /** Overrides for the translated task spec. */
   readonly adjust?: (task: TaskSpec) => TaskSpec;
-}
-
-const revisionCache = new WeakMap<PodTemplateSpec, string>();
-
-/** Returns the digest that identifies a pod template. */
-export function getTemplateRevision(template: PodTemplateSpec): string {
-  const revision = revisionCache.get(template) ?? hashValue(template);
-  revisionCache.set(template, revision);
-  return revision;
 }
 
 /** Creates or updates the service of a workload, and returns its tasks. */

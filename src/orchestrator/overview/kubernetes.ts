@@ -9,8 +9,7 @@ import {
 import type { ServiceRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { explainUnknownClass } from "../kubernetes/ingress-classes.ts";
-import { getTaskRevision } from "../kubernetes/translate/task.ts";
-import { getTemplateRevision } from "../kubernetes/workloads.ts";
+import { getTaskRevision, getTemplateRevision } from "../kubernetes/template-revision.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 
 /** Services by the UID of the object that owns them. */

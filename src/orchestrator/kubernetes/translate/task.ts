@@ -15,6 +15,7 @@ import {
 import { ensurePodNetwork } from "../cluster.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
+import { REVISION_LABEL } from "../template-revision.ts";
 import { addApiAccess, mountApiAccess } from "./api-access.ts";
 import { toProtocol, translateContainer } from "./container.ts";
 import type { PodContext } from "./downward-api.ts";
@@ -24,8 +25,6 @@ import { NO_LINKS, translateServiceLinks } from "./service-links.ts";
 import { secondsToNanos } from "./units.ts";
 import { toSecretOrConfigRef, translateVolumes } from "./volumes.ts";
 
-/** The container label that records which pod template a task was translated from. */
-const REVISION_LABEL = "io.kvorum.revision";
 const CLUSTER_DOMAIN = "cluster.local";
 /**
  * Maximum length of the prefix of a generated pod name. The prefix and the suffix together must fit
@@ -40,10 +39,6 @@ export interface PodSource {
   readonly revision: string;
   readonly instance: NonNullable<TaskSpec["Instance"]>;
   readonly uid?: PodContext["uid"];
-}
-
-export function getTaskRevision({ ContainerSpec: container }: TaskSpec): string | undefined {
-  return container?.Labels?.[REVISION_LABEL];
 }
 
 export function withTemplateLabels(template: PodTemplateSpec, labels: StringMap): PodTemplateSpec {

@@ -1,5 +1,5 @@
 import { createReadStream, createWriteStream } from "node:fs";
-import { rename, rm } from "node:fs/promises";
+import { rename, rm, stat } from "node:fs/promises";
 import { dirname, extname } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
@@ -47,6 +47,17 @@ export const snapshotSaveCommand: Command = {
 };
 
 async function save(client: Client, path: string, terminal: Terminal): Promise<number> {
+  const existing = await stat(path).catch(() => undefined);
+  // The rename below would replace the device or the pipe itself.
+  if (
+    existing !== undefined &&
+    !existing.isDirectory() &&
+    (!existing.isFile() || dirname(path) === "/dev")
+  )
+    return failCommand(
+      terminal,
+      `Error saving snapshot: ${path} is not a regular file; to stream a snapshot, use GET /v1/snapshot`,
+    );
   const message = await client.open("GET", "/v1/snapshot", { query: client.readQuery });
   if (message.statusCode !== 200)
     throw createStatusError({

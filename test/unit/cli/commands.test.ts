@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
@@ -330,6 +331,16 @@ describe("commands that call an agent", () => {
       (await kvorum(["monitor", "-log-level=xx"], agent)).err,
       "Error starting monitor: Unexpected response code: 400 (Unknown log level: xx)\n",
     );
+  });
+
+  it("snapshot save does not replace a pipe", async (t) => {
+    const directory = createTempDirectory("snapshot");
+    t.after(() => removeDirectory(directory));
+    execFileSync("mkfifo", [join(directory, "pipe")]);
+    await using agent = await ScriptedAgent.start([]);
+    const { code, err } = await kvorum(["snapshot", "save", join(directory, "pipe")], agent);
+    assert.equal(code, 1);
+    assert.match(err, /pipe is not a regular file/);
   });
 
   it("snapshot save does not keep an invalid snapshot", async () => {

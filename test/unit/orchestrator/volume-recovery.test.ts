@@ -312,6 +312,22 @@ describe("a directory on a lost node", () => {
 });
 
 describe("the copy that a move has left", () => {
+  it("survives the removal of the lost live copy by its node's name", async () => {
+    await using swarm = await createSwarm();
+    await swarm.deploy("db", { project: "shop", mounts: [volume("a")] });
+    await swarm.run(500);
+    const { id } = findVolume(swarm.view, "a");
+    const host = swarm.hosts("db") === "h1" ? "h2" : "h1";
+    assert(await swarm.move(id, host));
+    await swarm.composeDown("shop", false);
+    await swarm.run(500);
+    swarm.disk(host).clear();
+    swarm.counts.clear();
+    await swarm.run(500);
+    await assert.rejects(swarm.control("Volume.Remove", { target: `a@${host}` }), /the only copy/);
+    await swarm.control("Volume.Remove", { target: id });
+  });
+
   const prune = (swarm: VolumeSwarm) => swarm.run(100);
   const recoveries = { restore, import: startImport, "adopt --empty": adoptEmpty, prune };
   for (const [command, recover] of Object.entries(recoveries))

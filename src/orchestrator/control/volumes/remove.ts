@@ -50,8 +50,22 @@ export function removeVolume(
   }
   const use = describeVolumeUse(view, row);
   if (use !== undefined) throw createPreconditionError(use);
+  if (target.includes("@")) checkNoLastCopyElsewhere(view, row);
   deleteVolume(tx, row);
   return { name: getVolumeDisplayName(row), node: row.binding?.hostname ?? "" };
+}
+
+/** A user who names the node that has lost the data does not mean the copy on another node. */
+function checkNoLastCopyElsewhere(view: WorkloadStateView, row: VolumeRow): void {
+  const hasData = (nodeId = ""): boolean => {
+    const node = view.nodes.get(nodeId);
+    return node !== undefined && !isAbsentFromNode(row, node);
+  };
+  const copy = row.staleCopies?.find(({ nodeId, removing }) => !removing && hasData(nodeId));
+  if (copy === undefined || row.removing === true || hasData(row.binding?.nodeId)) return;
+  throw createPreconditionError(
+    `this would also delete ${getVolumeDisplayName(row)}@${copy.hostname}, which may be the only copy; to delete all copies, run: kvorum volume rm ${row.id}`,
+  );
 }
 
 function removeStaleCopy(tx: Transaction, target: string): VolumeChange | undefined {

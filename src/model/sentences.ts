@@ -309,6 +309,8 @@ export const RECOGNIZED_SENTENCES = {
   // The outcomes of backups and transfers.
   "backup-check-hook":
     "check that the node has the data and a running task for the hook, and see the node's log",
+  "backup-unscheduled":
+    "The cluster is not backed up, because backup.repository is not set on its leader, {node}",
   "backup-snapshot-failed": "The scheduled backup of the cluster failed: {text}",
   "backup-damaged": "Backups may be damaged, and none expire until restic check passes: {text}",
   "backup-no-snapshot": "The repository has no snapshot of this cluster yet",

@@ -97,6 +97,8 @@ export interface ServerSettings {
   readonly defaultQueryTimeMs: number;
   readonly maxQueryTimeMs: number;
   readonly rpcHoldTimeoutMs: number;
+  /** Whether this server saves scheduled snapshots while it is the leader. */
+  readonly schedulesBackups?: boolean;
   /** The initial autopilot configuration of a new cluster. */
   readonly autopilot: Omit<AutopilotConfig, "createIndex" | "modifyIndex">;
   readonly failedAfterMs: number;

@@ -1,7 +1,12 @@
 // The problems that are not in the replicated state, so that a follower must ask the leader.
 import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { crashOnBug } from "../lib/util/assert.ts";
-import { type ClusterProblem, explain, type WriteOptions } from "../model/index.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  type WriteOptions,
+} from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "./limits.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
@@ -14,11 +19,20 @@ export async function listLeaderProblems(
   return [...listBackupProblems(context), ...(await listPortProblems(context, orchestrator))];
 }
 
-function listBackupProblems({ backupFailures }: ServerContext): readonly ClusterProblem[] {
-  const [Reason] = backupFailures.values();
+function listBackupProblems(context: ServerContext): readonly ClusterProblem[] {
+  const [Reason = explainMissingSchedule(context), ...others] = context.backupFailures.values();
   if (Reason === undefined) return [];
   const subject = { Code: "backup-failing", Severity: "warning", Service: "", Node: "" } as const;
-  return [{ ...subject, Message: Reason.Text, Reason, Count: backupFailures.size }];
+  return [{ ...subject, Message: Reason.Text, Reason, Count: others.length + 1 }];
+}
+
+/** Detects a leader that saves no snapshots, although other nodes are configured for backups. */
+function explainMissingSchedule({ settings, raft, state }: ServerContext): Explanation | undefined {
+  if (raft.status().role !== "leader" || settings.schedulesBackups !== false) return undefined;
+  for (const [, { description, status }] of state.workloads.view().nodes.entries(""))
+    if (description?.HasBackupRepository === true && status.state === "ready")
+      return explain("backup-unscheduled", { node: settings.nodeName });
+  return undefined;
 }
 
 /** Returns a problem for each node that has reported closed ports. */

@@ -30,6 +30,7 @@ export function buildServerSettings(
     defaultQueryTimeMs: config.defaultQueryTimeMs,
     maxQueryTimeMs: config.maxQueryTimeMs,
     rpcHoldTimeoutMs: config.rpcHoldTimeoutMs,
+    schedulesBackups: config.backup.directory !== "" || config.backup.repository !== "",
     autopilot: config.autopilot,
     coordinatePeriodMs: config.gossip.coordinates.flushMs,
     failedAfterMs: SERVER_FAILURE_TIMEOUT_MS,

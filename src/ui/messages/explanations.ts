@@ -537,6 +537,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "проверьте, что на узле есть данные и работающая задача для хука, и посмотрите журнал узла",
     zh: "请确认节点上有数据和可执行钩子的运行中任务，并查看节点日志",
   },
+  "backup-unscheduled": {
+    ru: "Резервные копии кластера не создаются: на лидере {node} не задан backup.repository",
+    zh: "集群未被备份，因为领导者 {node} 未设置 backup.repository",
+  },
   "backup-snapshot-failed": {
     ru: "Плановое резервное копирование кластера не удалось: {text}",
     zh: "集群的定时备份失败：{text}",

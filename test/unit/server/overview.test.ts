@@ -5,6 +5,7 @@ import { realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
 import type { ClusterOverview } from "../../../src/model/index.ts";
 import { ComputedReadLimiter } from "../../../src/server/computed-reads.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
+import { listLeaderProblems } from "../../../src/server/leader-problems.ts";
 import { MAX_PROBLEM_EFFECTS } from "../../../src/server/limits.ts";
 import { listSightings } from "../../../src/server/notify/sightings.ts";
 import type { OrchestratorService } from "../../../src/server/orchestrator-service.ts";
@@ -54,6 +55,7 @@ describe("the overview of a cluster without the orchestrator", () => {
     const [self = assert.fail("no server")] = status.configuration.servers;
     const servers = [self, { ...self, id: "lost", name: "s2" }];
     const context = {
+      settings: {},
       access: { settings: { enabled: false } },
       platform: { clock: realClock },
       backupFailures: new Map(),
@@ -93,6 +95,23 @@ function createLeaderContext(state: object): ServerContext {
     state,
   } as unknown as ServerContext;
 }
+
+describe("a leader without backup settings", () => {
+  it("is a problem only if a node has a repository", async () => {
+    const listReasons = async (schedulesBackups: boolean, HasBackupRepository: boolean) => {
+      const node = { description: { HasBackupRepository }, status: { state: "ready" } };
+      const context = {
+        ...createLeaderContext({ workloads: { view: () => ({ nodes: new Map([["n", node]]) }) } }),
+        settings: { schedulesBackups, nodeName: "s1" },
+        raft: { status: () => ({ role: "leader" }) },
+      } as unknown as ServerContext;
+      return (await listLeaderProblems(context, undefined)).map(({ Reason }) => Reason?.Code);
+    };
+    assert.deepEqual(await listReasons(false, true), ["backup-unscheduled"]);
+    assert.deepEqual(await listReasons(true, true), []);
+    assert.deepEqual(await listReasons(false, false), []);
+  });
+});
 
 describe("the notifier's view of the cluster", () => {
   it("lists all effects of a problem, so that none is reported as resolved", async () => {

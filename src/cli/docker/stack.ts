@@ -1,9 +1,10 @@
 import { sleepUnlessAborted } from "../../api/client/index.ts";
-import type {
-  EngineNetwork,
-  EngineSecretOrConfig,
-  EngineService,
-  EngineTask,
+import {
+  type EngineNetwork,
+  type EngineSecretOrConfig,
+  type EngineService,
+  type EngineTask,
+  hasRestrictedRoute,
 } from "../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { compareNaturally } from "./display.ts";
@@ -118,9 +119,13 @@ export const stackRemoveCommand: DockerCommand = {
         continue;
       }
       const tasks = !call.flags.bool("detach", true) ? await listTaskIds(call, all.service) : [];
+      // Restricted routes go last, because an open route would take over their paths.
+      const last = new Set<StackObject>(all.service.filter(({ Spec }) => hasRestrictedRoute(Spec)));
+      const compare = (a: StackObject, b: StackObject): number =>
+        Number(last.has(a)) - Number(last.has(b)) || compareNaturally(getName(a), getName(b));
       // Remove services first, because resources cannot be removed while they are in use.
       for (const [kind, rows] of Object.entries(all)) {
-        for (const row of [...rows].sort((a, b) => compareNaturally(getName(a), getName(b)))) {
+        for (const row of [...rows].sort(compare)) {
           call.terminal.print(`Removing ${kind} ${getName(row)}`);
           const id = "ID" in row ? row.ID : row.Id;
           try {

@@ -129,6 +129,16 @@ export function getRouteLabels({
 }
 
 /**
+ * Reports whether a service has a route with a restriction. Without that service, a broader route
+ * would serve its paths to everyone.
+ */
+export function hasRestrictedRoute(spec: Pick<ServiceSpec, "Labels" | "TaskTemplate">): boolean {
+  return (
+    ROUTE_LABEL in spec.Labels && Object.keys(getRouteLabels(spec)).some(isRestrictingRouteLabel)
+  );
+}
+
+/**
  * Converts a service's route labels to a `RouteSpec`. Returns `undefined` if the labels define no
  * route.
  */

@@ -241,6 +241,15 @@ it("compose down warns about a task on a node that is down, even if it cannot re
   assert.deepEqual([code, err], [0, "Warning: a task of shop_app is on a node that is down\n"]);
 });
 
+it("compose down keeps a restricted route until it removes the service's dependencies", async () => {
+  const Labels = { "kvorum.route": "a.test/admin:80", "kvorum.route.allow": "::1" };
+  const app = createService("app", { Labels, DependsOn: [{ Service: "shop_db" }] });
+  const project = { services: [app, createService("db")], tasks: [], routes: [] };
+  const { code, err, applied } = await compose("down", project);
+  assert.equal(code, 0, err);
+  assert.match(applied.at(-1) ?? "", /shop_app.*shop_db/);
+});
+
 it("compose run reports an invalid flag without a file and line", async () => {
   const { code, err } = await compose("run -v a:b:c:d app", { services: [], tasks: [] });
   assert.equal(code, 1);

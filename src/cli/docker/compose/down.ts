@@ -1,6 +1,10 @@
 import { isTaskLive, planComposeDown } from "../../../api/compose/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { ApplyResult, ServiceRow } from "../../../model/workload/index.ts";
+import {
+  type ApplyResult,
+  hasRestrictedRoute,
+  type ServiceRow,
+} from "../../../model/workload/index.ts";
 import type { DockerCommand } from "../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { DRY_RUN_FLAG, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
@@ -81,8 +85,13 @@ export const composeDownCommand: DockerCommand = {
     const [last = [], ...earlier] = splitIntoWaves(services);
     let remaining = remove;
     for (const wave of earlier.reverse()) {
+      // A service with a restricted route only stops for now, because an open route of a dependency
+      // would take over its paths.
+      const kept = wave.filter(({ spec }) => hasRestrictedRoute(spec));
+      const removed = wave.filter((row) => !kept.includes(row));
+      await stopWithin(api, kept, graceMs);
       const own = remaining.filter(
-        (one) => one.kind === "service" && wave.some(({ spec }) => spec.Name === one.name),
+        (one) => one.kind === "service" && removed.some(({ spec }) => spec.Name === one.name),
       );
       remaining = remaining.filter((one) => !own.includes(one));
       await removeAndWait(own, wave);
@@ -96,7 +105,7 @@ export const composeDownCommand: DockerCommand = {
 async function stopWithin(
   api: EngineApiClient,
   rows: readonly ServiceRow[],
-  graceMs: number,
+  graceMs: number | undefined,
 ): Promise<void> {
   try {
     await setRunState(api, rows, "stop", graceMs);

@@ -2,11 +2,12 @@
 // that predate the workload API. Unlike the workload API, it stops at the first rejected request
 // and does not roll back earlier changes.
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type {
-  AppliedObject,
-  ApplyRequest,
-  ApplyResult,
-  ServiceSpec,
+import {
+  type AppliedObject,
+  type ApplyRequest,
+  type ApplyResult,
+  hasRestrictedRoute,
+  type ServiceSpec,
 } from "../../../model/workload/index.ts";
 import {
   type EngineApiClient,
@@ -34,7 +35,10 @@ export async function applyThroughEngineApi(
   for (const spec of networks) await session.put("network", spec.Name, () => ({ body: spec }));
   for (const spec of secrets) await session.put("secret", spec.Name, () => ({ body: spec }));
   for (const spec of configs) await session.put("config", spec.Name, () => ({ body: spec }));
-  for (const spec of services) await session.putService(spec);
+  // Restricted routes go first, so that an open route never serves their paths.
+  const others = services.filter((spec) => !hasRestrictedRoute(spec));
+  for (const spec of [...services.filter(hasRestrictedRoute), ...others])
+    await session.putService(spec);
   return { objects: session.applied };
 }
 

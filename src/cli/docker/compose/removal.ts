@@ -3,7 +3,7 @@ import { sleepUnlessAborted } from "../../../api/client/index.ts";
 import { isProjectObject } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import type { ApplyResult, TaskRow } from "../../../model/workload/index.ts";
+import type { ApplyResult, EngineTask, TaskRow } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import { LocalDockerClient } from "./local-engine.ts";
@@ -18,6 +18,7 @@ const REMOVAL_NOTICE_MS = 15_000;
 const NETWORK_TIMEOUT_MS = 15_000;
 /** The number of task IDs in one request, which keeps its URL short. */
 const TASKS_PER_REQUEST = 100;
+const ENDED_STATES = ["complete", "shutdown", "failed", "rejected"];
 
 /**
  * Waits until the tasks of removed services and the project's removed volumes are gone, or warns.
@@ -77,9 +78,15 @@ async function listExistingTasks(
   const existing = new Set<string>();
   for (let start = 0; start < tasks.length; start += TASKS_PER_REQUEST) {
     const filters = { id: tasks.slice(start, start + TASKS_PER_REQUEST).map(({ id }) => id) };
-    for (const { ID } of await api.list("/tasks", { filters })) existing.add(ID);
+    for (const task of await api.list("/tasks", { filters }))
+      if (!hasStopped(task)) existing.add(task.ID);
   }
   return tasks.filter(({ id }) => existing.has(id));
+}
+
+/** Reports whether a task has ended but stays in the history, because its service only stopped. */
+function hasStopped({ DesiredState, NodeID, Status }: EngineTask): boolean {
+  return DesiredState === "shutdown" && (!NodeID || ENDED_STATES.includes(Status.State));
 }
 
 /**

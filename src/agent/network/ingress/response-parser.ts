@@ -3,6 +3,8 @@ import { MAX_HEADER_BYTES } from "./limits.ts";
 const LINE_FEED = 0x0a;
 const STATUS_LINE = /^HTTP\/1\.([01]) ([1-9]\d\d)(?: |$)/;
 const HEADER_LINE = /^([\w!#$%&'*+.^`|~-]+):[ \t]*(?![ \t])([\t\x20-\x7e\x80-\xff]*)$/;
+const FOLDED_LINE = /^[ \t]+(?![ \t])([\t\x20-\x7e\x80-\xff]*)$/;
+const FRAMING_HEADER = /^(connection|content-length|transfer-encoding)$/i;
 const CHUNK_SIZE_LINE = /^([\da-f]{1,13})[ \t]*(?:;|$)/i;
 const CONTENT_LENGTH = /^\d{1,15}[ \t]*$/;
 const CHUNKED_CODING = /^chunked[ \t]*$/i;
@@ -138,7 +140,7 @@ export class ResponseParser {
 
   #parseHeader(line: string): State {
     const match = HEADER_LINE.exec(line);
-    if (match === null) return "invalid";
+    if (match === null) return this.#unfold(line);
     const [, name = "", value = ""] = match;
     const head = this.#head;
     head.rawHeaders.push(name, value);
@@ -147,7 +149,9 @@ export class ResponseParser {
         head.connection = head.connection === "" ? value : `${head.connection},${value}`;
         break;
       case "content-length":
-        if (head.contentLength !== undefined || !CONTENT_LENGTH.test(value)) return "invalid";
+        if (!CONTENT_LENGTH.test(value)) return "invalid";
+        if (head.contentLength !== undefined && head.contentLength !== Number(value))
+          return "invalid";
         head.contentLength = Number(value);
         break;
       case "transfer-encoding":
@@ -156,6 +160,16 @@ export class ResponseParser {
         else if (!IDENTITY_CODING.test(value)) return "invalid";
         break;
     }
+    return "header";
+  }
+
+  /** Appends a continuation line to the last header (RFC 9112 §5.2), unless that affects framing. */
+  #unfold(line: string): State {
+    const { rawHeaders } = this.#head;
+    const [name, value] = rawHeaders.slice(-2);
+    const rest = FOLDED_LINE.exec(line)?.[1];
+    if (rest === undefined || name === undefined || FRAMING_HEADER.test(name)) return "invalid";
+    rawHeaders[rawHeaders.length - 1] = value === "" ? rest : `${value} ${rest}`;
     return "header";
   }
 

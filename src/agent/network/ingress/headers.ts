@@ -63,12 +63,26 @@ export function buildRequestHeaders(
   copied.push("X-Forwarded-For", hops ? `${hops}, ${client.peer}` : client.peer);
   copied.push("X-Real-Ip", client.address || client.peer);
   copied.push("X-Forwarded-Host", String(trusted?.["x-forwarded-host"] ?? authority));
-  copied.push("X-Forwarded-Port", String(trusted?.["x-forwarded-port"] ?? socket.localPort));
+  const port = trusted && findOriginalPort(trusted, authority, client);
+  copied.push("X-Forwarded-Port", String(port ?? socket.localPort));
   copied.push("X-Forwarded-Proto", client.usesTls ? "https" : "http");
   const prefixes = `${trusted?.["x-forwarded-prefix"] ?? ""}${prefix}`;
   if (prefixes !== "") copied.push("X-Forwarded-Prefix", prefixes);
   if (headers["te"]?.includes("trailers") === true) copied.push("TE", "trailers");
   return copied;
+}
+
+/** Returns the port on which a trusted proxy received a request, if its headers tell. */
+function findOriginalPort(
+  headers: IncomingHttpHeaders,
+  authority: string,
+  { usesTls }: Client,
+): string | undefined {
+  const stated = headers["x-forwarded-port"];
+  if (stated !== undefined) return String(stated);
+  if (headers["x-forwarded-proto"] === undefined) return undefined;
+  const host = String(headers["x-forwarded-host"] ?? authority);
+  return /:(\d+)$/.exec(host)?.[1] ?? (usesTls ? "443" : "80");
 }
 
 /** Returns the headers to send to the client. `connection` is the task's Connection header. */

@@ -171,6 +171,17 @@ describe("the restrictions of a route", () => {
       assert.equal(await getStatus("/", via(hops)), 403, hops);
   });
 
+  it("forwards the client's port if a trusted proxy states only the protocol", async () => {
+    await start({ "/": {} }, undefined, ["127.0.0.0/8"]);
+    const via = { "X-Forwarded-Proto": "https", "X-Forwarded-Host": "a.test" };
+    for (const [headers, port] of [
+      [via, "443"],
+      [{ ...via, "X-Forwarded-Host": "a.test:444" }, "444"],
+      [{ ...via, "X-Forwarded-Port": "445" }, "445"],
+    ] as const)
+      assert.equal((await send("/", headers)).seen["x-forwarded-port"], port);
+  });
+
   it("limits the size of a body, with or without a stated length", async () => {
     await start({ "/": { MaxBodyBytes: 4 } });
     for (const headers of [{}, { "Transfer-Encoding": "chunked" }]) {

@@ -75,11 +75,26 @@ export class PublishedPortPlanner {
     return errors;
   }
 
-  /** Reports whether a service, as opposed to an endpoint, publishes a TCP port. */
-  isPublishedByService(port: number): boolean {
-    return [...this.#assignments.values()].some(
+  /** Returns the name of the service, as opposed to an endpoint, that publishes a TCP port. */
+  findPublisher(port: number): string | undefined {
+    return [...this.#assignments.values()].find(
       ({ config, isEndpoint }) => !isEndpoint && getPortName(config) === `${port}/tcp`,
-    );
+    )?.published.serviceName;
+  }
+
+  /**
+   * Returns an error message for each port of the HTTP routes that a service has taken. The keys
+   * differ from those of `listErrors`, because the port is open for that service.
+   */
+  listIngressErrors(ports: readonly number[]): Readonly<Record<string, string>> {
+    const errors: Record<string, string> = {};
+    for (const port of ports) {
+      const name = this.findPublisher(port);
+      if (name !== undefined)
+        errors[`${port}/http`] =
+          `service ${name} publishes this port, so HTTP routes are not served on it. Publish another port, or give the service a route`;
+    }
+    return errors;
   }
 
   /** Assigns ports to match the changes, and updates each port's backends. */

@@ -313,7 +313,7 @@ export class TrafficRouter implements AsyncDisposable {
         const polling = port.changes({
           seen,
           busy,
-          closed,
+          closed: { ...closed, ...this.#ports.listIngressErrors(this.#ingress.ports) },
           partial: true,
           extended: true,
           routeOptions: true,
@@ -432,7 +432,7 @@ export class TrafficRouter implements AsyncDisposable {
 
   /** Passes the routing table to the proxy, and then to the kernel. */
   async #updateDataPaths(source: "leader" | "disk"): Promise<void> {
-    const routes = this.#ingress.getState((port) => this.#ports.isPublishedByService(port));
+    const routes = this.#ingress.getState((port) => this.#ports.findPublisher(port) !== undefined);
     await this.#proxy.apply({ ...routes, ports: this.#ports.listPorts() }, source);
     if (this.#pathSelector !== undefined)
       await this.#updateKernelRoutes((await this.#proxy.getStatus()).ports);

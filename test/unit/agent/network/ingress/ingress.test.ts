@@ -317,6 +317,14 @@ describe("the ingress proxy", () => {
     assert.equal(await send(), "503 Service Unavailable");
   });
 
+  it("reports its port as closed while a service publishes it", async () => {
+    const { endpoint: _, ...service } = buildEndpoint("blog", [], { published: [HTTP_PORT] });
+    await node.set([service], { routes: ROUTES });
+    assert.match(node.lastRequest?.closed?.[`${HTTP_PORT}/http`] ?? "", /service blog publishes/);
+    await node.set([service]);
+    assert.deepEqual(node.lastRequest?.closed, {});
+  });
+
   it("takes its port from an endpoint while routes exist, and then releases the port to the oldest endpoint", async () => {
     const published = [HTTP_PORT];
     const endpoints = [

@@ -1,12 +1,11 @@
 import type { Clock } from "../../../lib/platform/index.ts";
-import type { ProxyBackend, RoundRobinBalancer } from "../proxy/index.ts";
+import { LostTaskDetector, type ProxyBackend, type RoundRobinBalancer } from "../proxy/index.ts";
 import { ConnectionPool } from "./connection-pool.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 import type { ForwardedRequest, RequestOutcome } from "./forwarded-request.ts";
 import { Http2SessionPool } from "./http2-session-pool.ts";
 import { Http2TaskRequest } from "./http2-task-request.ts";
 import { MAX_BACKEND_ATTEMPTS, MAX_WAITING_REQUESTS, TASK_RETRY_INTERVAL_MS } from "./limits.ts";
-import { LostTaskDetector } from "./lost-task-detector.ts";
 import { TaskRequest } from "./task-request.ts";
 
 const IDEMPOTENT_METHODS = new Set(["GET", "HEAD", "OPTIONS", "PUT", "DELETE"]);
@@ -149,7 +148,10 @@ export class HttpRequestForwarder implements Disposable {
     const active = { socket: connection.socket, backend, getBalancer };
     this.#lostTasks.add(active);
     new TaskRequest(this.#clock, request, connection, (outcome) => {
-      this.#lostTasks.delete(active);
+      // An upgraded connection outlasts its request.
+      if (exchange.isUpgrade && !active.socket.destroyed)
+        active.socket.once("close", () => this.#lostTasks.delete(active));
+      else this.#lostTasks.delete(active);
       if (outcome === "reusable") this.#pool.release(connection);
       onOutcome(outcome, wasPooled);
     }).start();

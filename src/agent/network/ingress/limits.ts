@@ -51,7 +51,3 @@ export const RESTORE_WAIT_MS = 30_000;
 export const TASK_RETRY_INTERVAL_MS = 200;
 /** Maximum number of requests that wait for a task. Further ones fail at once. */
 export const MAX_WAITING_REQUESTS = 4_096;
-/** Interval at which the proxy looks for requests to tasks that have left the routing table. */
-export const LOST_TASK_CHECK_INTERVAL_MS = 2_000;
-/** How long such a task may ignore a connection attempt before its requests are aborted. */
-export const LOST_TASK_PROBE_TIMEOUT_MS = 5_000;

@@ -1,4 +1,6 @@
+import type { ProxyBackend, RoundRobinBalancer } from "./balancer.ts";
 import { MAX_PROXIED_CONNECTIONS } from "./limits.ts";
+import type { LostTaskDetector, WatchedConnection } from "./lost-task-detector.ts";
 import type { ProxiedConnection } from "./relay.ts";
 
 /** Tracks the connections that this process is proxying, and their tasks. */
@@ -6,6 +8,12 @@ export class ProxiedConnectionTracker {
   /** Task ID of each relay, or `undefined` if no task is assigned yet. */
   readonly #tasks = new Map<ProxiedConnection, string | undefined>();
   readonly #byTask = new Map<string, Set<ProxiedConnection>>();
+  readonly #watched = new Map<ProxiedConnection, WatchedConnection>();
+  readonly #lostTasks: LostTaskDetector;
+
+  constructor(lostTasks: LostTaskDetector) {
+    this.#lostTasks = lostTasks;
+  }
 
   /** Registers a relay. Returns `false` if the connection limit is reached. */
   add(relay: ProxiedConnection): boolean {
@@ -24,7 +32,23 @@ export class ProxiedConnectionTracker {
     else relays.add(relay);
   }
 
+  /** Resets a connected relay once its task has left the balancer and is unreachable. */
+  watch(
+    relay: ProxiedConnection,
+    backend: ProxyBackend,
+    balancer: Pick<RoundRobinBalancer, "backends">,
+  ): void {
+    if (relay.isClosed) return;
+    const socket = { destroy: () => relay.reset() };
+    const watched = { socket, backend, getBalancer: () => balancer };
+    this.#watched.set(relay, watched);
+    this.#lostTasks.add(watched);
+  }
+
   remove(relay: ProxiedConnection): void {
+    const watched = this.#watched.get(relay);
+    if (watched !== undefined) this.#lostTasks.delete(watched);
+    this.#watched.delete(relay);
     this.#unassign(relay);
     this.#tasks.delete(relay);
   }
@@ -41,6 +65,7 @@ export class ProxiedConnectionTracker {
   }
 
   closeAll(): void {
+    this.#lostTasks[Symbol.dispose]();
     for (const relay of [...this.#tasks.keys()]) relay.reset();
   }
 

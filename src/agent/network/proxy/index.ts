@@ -15,6 +15,7 @@ export {
 export { getDrainTimeoutMs } from "./labels.ts";
 export { type ListenFunction, listenOnPort } from "./listen.ts";
 export { LocalProxy } from "./local-proxy.ts";
+export { LostTaskDetector } from "./lost-task-detector.ts";
 export { createTrafficMetrics, type TrafficMetrics } from "./metrics.ts";
 export type { PortForwardingMode } from "./path-selector.ts";
 export type { LocalNameState, NameState } from "./service-names.ts";

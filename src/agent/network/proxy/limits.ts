@@ -86,3 +86,7 @@ export const API_CONNECT_TIMEOUT_MS = 2_000;
 export const API_SERVER_PENALTY_MS = 10_000;
 /** Each watch needs a connection. The limit keeps one pod from using all of the agent's sockets. */
 export const MAX_API_CONNECTIONS_PER_CLIENT = 512;
+/** Interval at which the proxy looks for connections to tasks that have left the routing table. */
+export const LOST_TASK_CHECK_INTERVAL_MS = 2_000;
+/** How long such a task may ignore a connection attempt before its connections are aborted. */
+export const LOST_TASK_PROBE_TIMEOUT_MS = 5_000;

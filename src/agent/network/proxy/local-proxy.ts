@@ -7,6 +7,7 @@ import {
   type ProxyStatus,
   type TrafficProxy,
 } from "./interfaces.ts";
+import { LostTaskDetector } from "./lost-task-detector.ts";
 import { PortListenerSet, type PortListenerSetOptions } from "./port-listeners.ts";
 
 export interface LocalProxyOptions
@@ -19,7 +20,7 @@ export interface LocalProxyOptions
 /** Serves published ports and HTTP routes in the current process. */
 export class LocalProxy implements TrafficProxy {
   readonly #options: LocalProxyOptions;
-  readonly #relays = new ProxiedConnectionTracker();
+  readonly #relays: ProxiedConnectionTracker;
   readonly #ports: PortListenerSet;
   #state = EMPTY_PROXY_STATE;
   #loading: Promise<IngressProxy> | undefined;
@@ -28,6 +29,7 @@ export class LocalProxy implements TrafficProxy {
 
   constructor(options: LocalProxyOptions) {
     this.#options = options;
+    this.#relays = new ProxiedConnectionTracker(new LostTaskDetector(options.clock));
     this.#ports = new PortListenerSet({ ...options, relays: this.#relays });
   }
 

@@ -99,6 +99,7 @@ export class TcpPortProxy implements AsyncDisposable {
       const first =
         proxyProtocol === undefined ? undefined : buildProxyHeader(proxyProtocol, relay.ends);
       if (await relay.join(backend, { first, counts: this.#counts })) {
+        relays.watch(relay, backend, route.balancer);
         metrics.connections.add(1);
         metrics.connectTime.observe(clock.now() - startedAt);
         return;

@@ -249,6 +249,10 @@ export const RECOGNIZED_SENTENCES = {
   "route-backend-missing": "The backend {name} of {address} does not exist",
   "route-backend-empty":
     "The backend {name} of {address} matches no pods. Check the Service's selector and targetPort",
+  "route-backend-blocked":
+    "NetworkPolicy {policy} blocks the backend {name} of {address}. Allow its target port from pods with the label k8s-app=kvorum-proxy in the namespace kube-system",
+  "route-path-literal":
+    "The path of {address} is matched literally, not as a pattern. Use a prefix, such as /api",
   "acme-refused": "{name}: The CA refuses this name, so give the route a TLS secret: {text}",
   "acme-validation":
     "{name}: Validation failed. The name must resolve to the nodes, and port 80 must be open: {text}",

@@ -1,5 +1,6 @@
 // Network policies in the form that the leader sends to the nodes, which enforce them.
-import type { LabelRequirement } from "../../lib/util/label-selector.ts";
+import { type LabelRequirement, matchesLabelRequirements } from "../../lib/util/label-selector.ts";
+import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
 import type { ContainerPort } from "./container.ts";
 import type { Labels, PortConfig } from "./spec.ts";
 
@@ -88,4 +89,32 @@ export interface PolicyUpdate {
    * members, so `removed` cannot tell a removed pod from one that is no longer isolated.
    */
   readonly gone?: readonly string[];
+}
+
+/** Reports whether a member is among the peers. `undefined` stands for all peers. */
+export function matchesPeers(
+  peers: readonly PolicyPeer[] | undefined,
+  { labels, address }: PolicyMember,
+  namespaceLabels: Labels,
+): boolean {
+  const isInside = (cidr: string): boolean => containsAddress(parseCidr(cidr), address);
+  const matches = (peer: PolicyPeer): boolean =>
+    peer.kind === "addresses"
+      ? isInside(peer.cidr) && !peer.except.some(isInside)
+      : matchesLabelRequirements(peer.namespaces, namespaceLabels) &&
+        matchesLabelRequirements(peer.labels, labels);
+  return peers === undefined || peers.some(matches);
+}
+
+/** Reports whether an ingress rule applies to a target port of a pod. */
+export function coversPort(
+  { ports }: PolicyRule,
+  { Protocol = "tcp", TargetPort = 0 }: PortConfig,
+  pod: PolicyMember,
+): boolean {
+  const covers = (port: PolicyPort): boolean =>
+    "name" in port
+      ? pod.ports.some(({ Name, Port }) => Name === port.name && Port === TargetPort)
+      : port.first <= TargetPort && TargetPort <= port.last;
+  return ports?.some((port) => port.protocol === Protocol && covers(port)) ?? true;
 }

@@ -125,6 +125,6 @@ function listApiServers({ cluster }: WorkloadStateView): readonly KubernetesServ
   return cluster?.kubernetes?.servers ?? [];
 }
 
-function findPodNetwork(view: WorkloadStateView): NetworkRow | undefined {
+export function findPodNetwork(view: WorkloadStateView): NetworkRow | undefined {
   return view.networks.get(view.idOf("networks", ENDPOINT_NETWORK) ?? "");
 }

@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isIPv4 } from "node:net";
+import { createSecureContext } from "node:tls";
 import { getValidityPeriod } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { ClusterProblem } from "../../model/index.ts";
@@ -124,9 +125,11 @@ function readLeaf({ spec }: SecretRow): X509Certificate | string {
   if (pair === undefined) return "it must hold a certificate and its key in PEM format";
   try {
     const leaf = new X509Certificate(pair.certificate);
-    return leaf.checkPrivateKey(createPrivateKey(pair.key))
-      ? leaf
-      : "its key does not belong to its first certificate";
+    if (!leaf.checkPrivateKey(createPrivateKey(pair.key)))
+      return "its key does not belong to its first certificate";
+    // The proxy also rejects a damaged intermediate certificate, and a key that is too weak.
+    createSecureContext({ cert: pair.certificate, key: pair.key });
+    return leaf;
   } catch (error) {
     return `its certificate or key is invalid (${getErrorMessage(error)})`;
   }

@@ -5,18 +5,24 @@ import {
   type Labels,
   listContainers,
   type RouteRule,
+  SERVICE_OPTION_LABELS,
   type ServiceEndpointSpec,
   type TaskSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { resolveBackend } from "../ingress-resolver.ts";
+import { ProxyAccessIndex } from "../network-policy/proxy-access.ts";
 import { isTaskTerminal } from "../plan/index.ts";
 import { SelectorIndex } from "../selector-index.ts";
+
+/** Matches the paths that are meant as a wildcard or a regular expression. */
+const PATH_PATTERN = /[*|]|\.\+|\]\+/;
 
 /** Finds rules and ports whose backend cannot serve requests, however healthy the workloads are. */
 export class RouteBackendChecker {
   readonly #view: WorkloadStateView;
   readonly #selectors = new SelectorIndex();
+  readonly #access = new ProxyAccessIndex();
   readonly #pods = new Map<string, { readonly labels: Labels; readonly spec: TaskSpec }>();
 
   private constructor(view: WorkloadStateView) {
@@ -39,12 +45,15 @@ export class RouteBackendChecker {
       if (!isTaskTerminal(task)) checker.#addPod(id, task.spec, getTaskLabels(task));
       yield;
     }
+    yield* checker.#access.load(view, checker.#selectors);
     return checker;
   }
 
   /** Returns why a rule's backend cannot serve requests, or `undefined` if it can. */
-  findFault({ Host, Path, Backend }: RouteRule): Explanation | undefined {
+  findFault({ Host, Path, Backend, Options }: RouteRule): Explanation | undefined {
     const params = { name: `${Backend.Name}:${Backend.Port}`, address: `${Host || "*"}${Path}` };
+    if (Options?.Closed === undefined && PATH_PATTERN.test(Path))
+      return explain("route-path-literal", { address: params.address });
     const backend = resolveBackend(this.#view, Backend);
     if (backend === undefined) return explain("route-backend-missing", params);
     const endpoint = this.#view.endpoints.get(backend.id)?.spec;
@@ -53,25 +62,42 @@ export class RouteBackendChecker {
     if (Selector === undefined) return explain("route-backend-empty", params);
     const port = Ports.find(({ Port, Protocol }) => Port === backend.port && Protocol === "tcp");
     if (port === undefined) return explain("route-backend-missing", params);
-    return this.#hasPod(endpoint, port) ? undefined : explain("route-backend-empty", params);
+    return this.#findPodFault(endpoint, port, params);
   }
 
   /** Returns why a port of a NodePort or LoadBalancer Service leads nowhere, if it does. */
   findPortFault(endpoint: ServiceEndpointSpec, port: EndpointPort): Explanation | undefined {
     const published = listPublishedPorts(port);
-    if (published.length === 0 || this.#hasPod(endpoint, port)) return undefined;
+    if (published.length === 0) return undefined;
     const address = `*:${published.join()}/${port.Protocol}`;
-    return explain("route-backend-empty", { name: `${endpoint.Name}:${port.Port}`, address });
+    const name = `${endpoint.Name}:${port.Port}`;
+    const fault = this.#findPodFault(endpoint, port, { name, address });
+    // The kernel forwards such a port with the client's address, which a policy may admit.
+    const isDirect =
+      endpoint.LocalOnly === true && SERVICE_OPTION_LABELS.publishLocally in endpoint.Labels;
+    return isDirect && fault?.Code === "route-backend-blocked" ? undefined : fault;
   }
 
-  #hasPod({ Selector, Namespace }: ServiceEndpointSpec, port: EndpointPort): boolean {
-    if (Selector === undefined) return false;
+  /** Returns a fault if no workload matches a port, or if policies block all of its pods. */
+  #findPodFault(
+    { Selector, Namespace }: ServiceEndpointSpec,
+    port: EndpointPort,
+    params: { readonly name: string; readonly address: string },
+  ): Explanation | undefined {
+    if (Selector === undefined) return explain("route-backend-empty", params);
+    let hasWorkload = false;
+    let policy: string | undefined;
     for (const id of this.#selectors.listObjects({ namespace: Namespace, labels: Selector })) {
       const pod = this.#pods.get(id);
       if (pod === undefined || !hasPort(pod.spec, port.TargetPort)) continue;
-      if (Object.entries(Selector).every(([key, value]) => pod.labels[key] === value)) return true;
+      if (Object.entries(Selector).some(([key, value]) => pod.labels[key] !== value)) continue;
+      hasWorkload = true;
+      if (this.#view.tasks.get(id)?.status.state !== "running") continue;
+      policy = this.#access.findBlockingPolicy(id, port);
+      if (policy === undefined) return undefined;
     }
-    return false;
+    if (policy !== undefined) return explain("route-backend-blocked", { ...params, policy });
+    return hasWorkload ? undefined : explain("route-backend-empty", params);
   }
 
   #addPod(id: string, spec: TaskSpec, labels: Labels): void {

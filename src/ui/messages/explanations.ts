@@ -397,6 +397,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "{name}: не удалось заказать сертификат: {text}",
     zh: "{name}：申请证书失败：{text}",
   },
+  "route-backend-blocked": {
+    ru: "NetworkPolicy {policy} блокирует бэкенд {name} для {address}. Разрешите доступ к его целевому порту подам с меткой k8s-app=kvorum-proxy в пространстве имён kube-system",
+    zh: "NetworkPolicy {policy} 阻止了对 {address} 的后端 {name} 的访问。请允许命名空间 kube-system 中带有标签 k8s-app=kvorum-proxy 的 Pod 访问其目标端口",
+  },
+  "route-path-literal": {
+    ru: "Путь в {address} сравнивается буквально, а не как шаблон. Используйте префикс, например /api",
+    zh: "{address} 的路径按字面匹配，而不是按模式匹配。请使用前缀，例如 /api",
+  },
   "route-backend-empty": {
     ru: "Бэкенду {name} для {address} не соответствует ни один под. Проверьте selector и targetPort сервиса",
     zh: "{address} 的后端 {name} 未匹配任何 Pod。请检查 Service 的 selector 和 targetPort",

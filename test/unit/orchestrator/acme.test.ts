@@ -365,6 +365,9 @@ describe("ACME certificates", () => {
     assert.match(site.problems.join(), /critical Replace secret tls: it must hold/);
     setSecret(SERVER_CERT + CLIENT_KEY);
     assert.match(site.problems.join(), /key does not belong/);
+    const damaged = "\n-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+    setSecret(SERVER_CERT + damaged + SERVER_KEY);
+    assert.match(site.problems.join(), /critical .* certificate or key is invalid/);
     setSecret(SERVER_CERT + SERVER_KEY);
     assert.match(
       site.problems.join(),

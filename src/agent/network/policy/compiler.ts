@@ -1,19 +1,20 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { matchesLabelRequirements } from "../../../lib/util/label-selector.ts";
 import {
+  coversPort,
   DNS_MEMBER_ID,
   type Labels,
+  matchesPeers,
   NAMESPACE_NAME_LABEL,
   type PolicyDirection,
   type PolicyEntry,
   type PolicyMember,
-  type PolicyPort,
   type PolicyRule,
   type PortConfig,
   type TrafficPolicy,
 } from "../../../model/workload/index.ts";
 import { DIRECTIONS, getChainName, matchPorts } from "./chains.ts";
-import { matchesPeers, matchNamedPort, PeerSet, type PeerSetSpec } from "./peer-set.ts";
+import { matchNamedPort, PeerSet, type PeerSetSpec } from "./peer-set.ts";
 
 const DNS_PORT = 53;
 
@@ -196,19 +197,6 @@ export class PolicyCompiler {
 
 function selects({ namespace, selector }: TrafficPolicy, pod: PolicyMember): boolean {
   return namespace === pod.namespace && matchesLabelRequirements(selector, pod.labels);
-}
-
-/** Reports whether an ingress rule applies to the container port behind a host port. */
-function coversPort(
-  { ports }: PolicyRule,
-  { Protocol = "tcp", TargetPort = 0 }: PortConfig,
-  pod: PolicyMember,
-): boolean {
-  const covers = (port: PolicyPort): boolean =>
-    "name" in port
-      ? pod.ports.some(({ Name, Port }) => Name === port.name && Port === TargetPort)
-      : port.first <= TargetPort && TargetPort <= port.last;
-  return ports?.some((port) => port.protocol === Protocol && covers(port)) ?? true;
 }
 
 /**

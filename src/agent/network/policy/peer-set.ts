@@ -1,11 +1,10 @@
-import { matchesLabelRequirements } from "../../../lib/util/label-selector.ts";
-import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
-import type {
-  Labels,
-  PolicyDirection,
-  PolicyMember,
-  PolicyPeer,
-  PolicyPort,
+import {
+  type Labels,
+  matchesPeers,
+  type PolicyDirection,
+  type PolicyMember,
+  type PolicyPeer,
+  type PolicyPort,
 } from "../../../model/workload/index.ts";
 import { acceptAddresses, getChainName, matchPorts, PEER_OPTIONS } from "./chains.ts";
 
@@ -67,21 +66,6 @@ export class PeerSet {
   remove(memberId: string): void {
     if (this.#rulesByMember.delete(memberId)) this.#rules = undefined;
   }
-}
-
-/** Reports whether a member is among the peers. `undefined` stands for all peers. */
-export function matchesPeers(
-  peers: readonly PolicyPeer[] | undefined,
-  { labels, address }: PolicyMember,
-  namespaceLabels: Labels,
-): boolean {
-  const isInside = (cidr: string): boolean => containsAddress(parseCidr(cidr), address);
-  const matches = (peer: PolicyPeer): boolean =>
-    peer.kind === "addresses"
-      ? isInside(peer.cidr) && !peer.except.some(isInside)
-      : matchesLabelRequirements(peer.namespaces, namespaceLabels) &&
-        matchesLabelRequirements(peer.labels, labels);
-  return peers === undefined || peers.some(matches);
 }
 
 /** Returns the matches for the ports that a member declares under a name. */

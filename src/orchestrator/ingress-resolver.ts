@@ -20,7 +20,7 @@ import {
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { IngressIsolation } from "./ingress-isolation.ts";
-import { readLooseMatch } from "./loose-paths.ts";
+import { LooseMatchIndex } from "./loose-paths.ts";
 import {
   affectsProxy,
   findHostsWithoutSecret,
@@ -124,8 +124,10 @@ export class IngressResolver {
 
   *#resolve(view: WorkloadStateView): Generator<void, void> {
     const sources: RouteSource[] = [];
+    const looseMatches = new LooseMatchIndex();
     for (const [, row] of view.routes.entries()) {
       sources.push(row);
+      looseMatches.add(row.spec);
       yield;
     }
     // Sort by age, because the first of several identical rules wins.
@@ -142,7 +144,7 @@ export class IngressResolver {
     this.#references.clear();
     for (const spec of specs) {
       for (const rule of spec.Rules) {
-        const resolved = { ...resolveRule(view, rule), ...readLooseMatch(spec.Labels, rule) };
+        const resolved = { ...resolveRule(view, rule), ...looseMatches.find(spec, rule) };
         const route = protectPassword(view, resolved);
         routes.push(route);
         isolation.add(spec, route);

@@ -1,3 +1,4 @@
+import { containsSubnet, parseSubnet } from "../../lib/util/subnet.ts";
 import { mapParsed, type ParsedLabel, parseBooleanLabel } from "./common.ts";
 import { isRestrictingRouteLabel, ROUTE_LABEL } from "./route-label.ts";
 import {
@@ -38,6 +39,8 @@ const PROXY_ANNOTATION =
 /** Matches the names under which other proxies limit who or what reaches a backend. */
 const RESTRICTION_NAME =
   /(^|[-.])(o?auth|jwt|oidc|snippets?|middlewares|plugins|(allow|white|deny|black)-?list|modsecurity|owasp|waf(v2)?|passthrough|security-groups?|mutual-authentication)($|[-.])|^(limit-|(global-)?rate-limit|(permanent|temporal)-redirect$|proxy-ssl-(verify|secret)$|router\.tls\.options$|inbound-cidrs$|use-private-ip$)/;
+/** Bounds the work for two allow lists. Later ranges apply only if both lists name them. */
+const MAX_COMPARED_RANGES = 200;
 const DISABLED_VALUE = /^(|0|false|off|none)$/i;
 const NGINX_PROTOCOLS = new Map<string, BackendProtocol>([
   ["HTTP", "http"],
@@ -97,10 +100,32 @@ export function readIngressAnnotations(annotations: Labels = {}): IngressAnnotat
     } else if (text !== "") {
       const parsed = parse(text);
       if ("error" in parsed) unenforced.push({ key, reason: parsed.error });
-      else Object.assign(settings, parsed.value);
+      else Object.assign(settings, parsed.value, combineRanges(settings, parsed.value));
+      if (settings.Allow?.length === 0 && parse === parseAllowList)
+        unenforced.push({ key, reason: "it has no address in common with the other allow list" });
     }
   }
   return { settings, unenforced, inert };
+}
+
+/** Combines the source ranges of two spellings of an annotation, so that both are enforced. */
+function combineRanges(a: IngressSettings, b: IngressSettings): IngressSettings {
+  if (a.Deny && b.Deny) return { Deny: [...a.Deny, ...b.Deny] };
+  if (!a.Allow || !b.Allow) return {};
+  return {
+    Allow: [...new Set([...listCovered(a.Allow, b.Allow), ...listCovered(b.Allow, a.Allow)])],
+  };
+}
+
+/** Returns those of `ranges` that are inside one of `others`. */
+function listCovered(ranges: readonly string[], others: readonly string[]): readonly string[] {
+  const equal = new Set(others);
+  const outers = others.slice(0, MAX_COMPARED_RANGES).flatMap((range) => parseSubnet(range) ?? []);
+  return ranges.filter((range, at) => {
+    if (equal.has(range)) return true;
+    const inner = at < MAX_COMPARED_RANGES ? parseSubnet(range) : undefined;
+    return inner !== undefined && outers.some((outer) => containsSubnet(outer, inner));
+  });
 }
 
 function parseAuthType(type: string): ParsedLabel<IngressSettings> {

@@ -128,7 +128,7 @@ function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labe
   };
   return {
     Name: qualifyName(namespace, ingress.metadata.name),
-    Labels: { ...labels, ...(restrictsAccess(shared) && buildLoosePathLabels(ingress, settings)) },
+    Labels: { ...labels, ...buildLoosePathLabels(ingress, settings, restrictsAccess(shared)) },
     Namespace: namespace,
     Owner: toObjectOwner(ingress),
     Rules: [

@@ -11,6 +11,7 @@ import { checkRouteOptionSupport } from "../../../../src/orchestrator/control/se
 import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
 import { translatePath } from "../../../../src/orchestrator/kubernetes/ingress-paths.ts";
 import { closeRoutesWithOptions } from "../../../../src/orchestrator/legacy-routes.ts";
+import { findPodNetwork } from "../../../../src/orchestrator/network-policy/table.ts";
 import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { RoutingTablePublisher } from "../../../../src/orchestrator/routing-publisher.ts";
@@ -64,6 +65,45 @@ const listEvents = (swarm: KubeSwarm) =>
     .join("\n");
 
 describe("the backend of an Ingress", () => {
+  it("is a problem while network policies keep the proxy from its target port", async () => {
+    await using swarm = await start();
+    swarm.apply("Deployment", "web", buildWorkload("app:1", { replicas: 2 }));
+    await applyIngress(swarm, "a");
+    await swarm.run(2_000);
+    const network = findPodNetwork(swarm.view) ?? assert.fail("no pod network");
+    const containers = [{ nodeId: "n1", address: "10.244.9.9/16", isNode: true }];
+    const put = { ...omitStoreMetadata(network), containers };
+    swarm.write([{ table: "networks", seen: undefined, put }]);
+    const enforced = { annotations: { "kvorum.io/enforced": "true" } };
+    swarm.apply("NetworkPolicy", "deny", { spec: { podSelector: {} } }, enforced);
+    const select = (name: string) => [
+      { namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": name } } },
+    ];
+    for (const [rule, isBlocked] of [
+      [{ from: select("ingress-nginx") }, true],
+      [{ from: select("kube-system"), ports: [{ port: 81 }] }, true],
+      [{ from: select("kube-system"), ports: [{ port: 80 }] }, false],
+      [{ from: [{ ipBlock: { cidr: "192.0.2.0/24" } }] }, true],
+      [{ from: [{ ipBlock: { cidr: "10.0.0.0/8" } }] }, false],
+      [{}, false],
+    ] as const) {
+      swarm.apply("NetworkPolicy", "web", { spec: { podSelector: {}, ingress: [rule] } }, enforced);
+      const expected = isBlocked ? /NetworkPolicy deny blocks the backend web/ : /^$/;
+      assert.match(listProblems(swarm).join(), expected, JSON.stringify(rule));
+    }
+  });
+
+  it("is a problem if its path is a pattern that matches only literally", async () => {
+    await using swarm = await start();
+    const backend = { service: { name: "web", port: { number: 80 } } };
+    const paths = [{ path: "/*", pathType: "ImplementationSpecific", backend }];
+    const rules = [{ host: "a.test", http: { paths } }];
+    await applyIngress(swarm, "a", {}, { rules });
+    assert.match(listProblems(swarm).join(), /matched literally/);
+    await applyIngress(swarm, "a", { "use-regex": "true" }, { rules });
+    assert.deepEqual(listProblems(swarm), []);
+  });
+
   it("causes an event if its Service or port does not exist", async () => {
     await using swarm = await start();
     await applyIngress(swarm, "a");
@@ -146,11 +186,40 @@ describe("the annotations of an Ingress", () => {
     }
     const matcher = new RouteMatcher(resolve(swarm).routes);
     const restricted = ["/admin.php", "/REGEX.php", "/API", "/API/x", "/prefix/ab"];
-    const open = ["/ADMIN", "/prefixes", "/apiary", "/admin-help", "/directory"];
+    const open = ["/apiary", "/admin-help", "/directory"];
     assert.deepEqual(
       [...restricted, ...open].filter((path) => matcher.find("a.test", path)?.options?.Allow),
       restricted,
     );
+  });
+
+  it("restrict loosely while another Ingress of the host has regular expressions", async () => {
+    await using swarm = await start();
+    const backend = { service: { name: "web", port: { number: 80 } } };
+    const paths = [
+      { path: "/admin", pathType: "ImplementationSpecific", backend },
+      { path: "/prefix", pathType: "Prefix", backend },
+    ];
+    const rules = [{ host: "a.test", http: { paths } }];
+    await applyIngress(swarm, "b", { "allowlist-source-range": "::1" }, { rules });
+    await applyIngress(swarm, "other", { "use-regex": "true" });
+    const all = ["/admin.php", "/ADMIN", "/prefixes"];
+    for (const usesRegex of [true, false]) {
+      await applyIngress(swarm, "a", { "use-regex": String(usesRegex) });
+      const matcher = new RouteMatcher(resolve(swarm).routes);
+      const restricted = all.filter((path) => matcher.find("a.test", path)?.options?.Allow);
+      assert.deepEqual(restricted, usesRegex ? all : ["/admin.php"]);
+    }
+  });
+
+  it("enforce both spellings of the allow list", () => {
+    const read = (allowlist: string) =>
+      readIngressAnnotations({
+        [`${NGINX}allowlist-source-range`]: allowlist,
+        [`${NGINX}whitelist-source-range`]: "10.0.0.0/8,192.0.2.1",
+      });
+    assert.deepEqual(read("10.1.0.0/16,192.0.2.0/24").settings.Allow, ["10.1.0.0/16", "192.0.2.1"]);
+    assert.match(read("::1").unenforced[0]?.reason ?? "", /no address in common/);
   });
 
   it("close a restricted path whose backend is not a Service", async () => {

@@ -38,7 +38,8 @@ export async function dispatchApiRequest(
     } else if (route.body.kind === "stream") {
       return await runStreamed(route, call, request, context);
     }
-    const response = await toAwaitable(handleRoute(route, call, context));
+    const handle = (): MaybeAsync<RouteResponse> => handleRoute(route, call, context);
+    const response = await toAwaitable(context.writes.runRoute(route.path, call, handle));
     markActivity("route", route.path); // The caller encodes the response next.
     return response;
   } catch (error) {

@@ -151,9 +151,5 @@ export const TRANSFER_POLL_INTERVAL_MS = 100;
 
 /** Writes up to this size, such as locks and most registrations, bypass the `WriteQueue`. */
 export const MAX_UNQUEUED_WRITE_BYTES = 8 * 1024;
-/** Bytes in flight at which further writes of a class wait. This fills two Raft log batches. */
-export const WRITE_WINDOW_BYTES = 4 * 1024 * 1024;
-/** Maximum waiting bytes of one class. It allows 256 writes of the largest default KV value. */
-export const MAX_QUEUED_WRITE_BYTES = 128 * 1024 * 1024;
 /** Maximum wait in the `WriteQueue`. It equals the default RPC timeout. */
 export const WRITE_QUEUE_TIMEOUT_MS = 30_000;

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { onClientGone } from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { keepOpenAfterServerClose } from "./open-connections.ts";
@@ -149,9 +150,7 @@ export class NodeHttpTransportInfo implements RequestTransportInfo {
   }
 
   onGone(cancel: () => void): void {
-    this.#response.once("close", () => {
-      if (!this.#response.writableFinished) cancel();
-    });
+    onClientGone(this.#response, cancel);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
-import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
+import { type AuditRecord, formatAddress, onClientGone } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
@@ -233,19 +233,27 @@ async function handleInAgent(
     await context.port.checkSwarm?.("membership");
   if (method === "GET" && getNotManagerReason(context.port.state()) === undefined)
     await waitForIndex(context.port, response, { path, query });
-  const forwarded: EngineRequest = {
-    method,
-    path,
-    query,
-    version,
-    body: await parseJsonBodyInSlices(await readRequestBody(request)),
-    ...(method === "GET" && { acceptsBytes: true }),
-    node: context.port.state().nodeId,
-    registryAuth: String(request.headers["x-registry-auth"] ?? ""),
+  const body = await readRequestBody(request);
+  const forward = async (): Promise<EngineResponse> => {
+    const forwarded: EngineRequest = {
+      method,
+      path,
+      query,
+      version,
+      body: await parseJsonBodyInSlices(body),
+      ...(method === "GET" && { acceptsBytes: true }),
+      node: context.port.state().nodeId,
+      registryAuth: String(request.headers["x-registry-auth"] ?? ""),
+    };
+    const send = async (each: EngineRequest) => handleClusterRequest(context.port, each);
+    if (context.platform.audit !== undefined)
+      audited.object = await findAuditedName(forwarded, send);
+    return send(forwarded);
   };
-  const send = async (each: EngineRequest) => handleClusterRequest(context.port, each);
-  if (context.platform.audit !== undefined) audited.object = await findAuditedName(forwarded, send);
-  return send(forwarded);
+  if (method === "GET") return forward();
+  const [, kind = ""] = path.split("/");
+  const onGone = (cancel: () => void): void => onClientGone(response, cancel);
+  return context.writes.run({ kind, bodyBytes: body.length, onGone }, forward);
 }
 
 /** Returns an error response if the client's API version is unsupported, otherwise `undefined`. */

@@ -2,7 +2,12 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions } f
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { validateDockerHost } from "../../lib/docker-client/index.ts";
-import { type Clock, enableTcpKeepAlive, type Platform } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  enableTcpKeepAlive,
+  type Platform,
+  RequestQueue,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
 import {
@@ -67,7 +72,8 @@ export async function startEngineApiServer({
       : new LocalDockerEngine(host, platform.clock);
   const events = new EventLog(platform.clock);
   port.onEvent((event) => events.add(event));
-  const context: EngineApiContext = { engine, port, platform, logger, events };
+  const writes = new RequestQueue(platform.clock);
+  const context: EngineApiContext = { engine, port, platform, logger, events, writes };
   const server = createServer(
     SETTINGS,
     (request, response) => void serveEngineRequest(context, request, response),

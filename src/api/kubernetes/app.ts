@@ -1,9 +1,13 @@
 import Koa, { type Context } from "koa";
+import { onClientGone, RequestQueue } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
+import { getResource } from "../../model/index.ts";
 import { serveAccessApi } from "./access-review.ts";
 import { RequestAudit } from "./audit.ts";
 import { admitRequest } from "./authenticate.ts";
+import { readBytes } from "./body.ts";
 import { convertCustomObjects } from "./custom/conversion.ts";
 import { listDeprecationWarnings } from "./custom/resources.ts";
 import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
@@ -53,13 +57,14 @@ export function createApp(options: KubernetesApiOptions): Koa {
   const { logger } = options;
   const watches = new WatchServer(logger);
   const metrics = new ServerMetrics();
+  const writes = new RequestQueue(options.clock);
   const app = new Koa();
   app.on("error", (error) => logger.debug("Connection failed", { error: getErrorMessage(error) }));
   return app.use(async (http) => {
     const warnings: string[] = [];
     const audit = new RequestAudit(options, http.req, http.path);
     try {
-      const body = await handle(http, { options, watches, metrics, warnings, audit });
+      const body = await handle(http, { options, watches, writes, metrics, warnings, audit });
       markActivity("route", http.path);
       if (body !== undefined) setBody(http, body);
     } catch (error) {
@@ -67,6 +72,8 @@ export function createApp(options: KubernetesApiOptions): Koa {
       if (http.headerSent) http.res.destroy();
       http.respond = !http.headerSent;
       http.status = status.code;
+      // With this header, client-go retries by itself.
+      if (error instanceof KvorumError && status.code === 429) http.set("Retry-After", "1");
       setBody(http, status);
       // Discards the rest of the body, so that the client gets to read the response.
       http.req.resume();
@@ -92,6 +99,7 @@ function setBody(http: Context, body: unknown): void {
 interface HandlerDeps {
   readonly options: KubernetesApiOptions;
   readonly watches: WatchServer;
+  readonly writes: RequestQueue;
   readonly metrics: ServerMetrics;
   readonly audit: RequestAudit;
   readonly warnings: string[];
@@ -100,7 +108,7 @@ interface HandlerDeps {
 /** Returns the response body, or `undefined` if the handler has streamed the response itself. */
 async function handle(
   http: Context,
-  { options, watches, metrics, warnings, audit }: HandlerDeps,
+  { options, watches, writes, metrics, warnings, audit }: HandlerDeps,
 ): Promise<unknown> {
   const { method, path } = http;
   if (method === "GET" && HEALTH_PATH.test(path)) return "ok";
@@ -138,12 +146,35 @@ async function handle(
   const handler = HANDLERS.get(`${pathKind} ${method}`);
   if (handler === undefined) throw createMethodNotAllowedError();
   try {
-    const result = await handler(request);
+    const result = await (method === "GET"
+      ? handler(request)
+      : queueWrite(writes, request, handler));
     if (method !== "GET") warnings.push(...listRbacWarnings(options.authority, result));
     return result;
   } catch (error) {
     throw await explainNotFound(client, route.target, error);
   }
+}
+
+/**
+ * Runs a write in its turn among those of its kind, so that a slow webhook or a flood of other
+ * objects does not delay the renewal of a lease.
+ */
+async function queueWrite(
+  writes: RequestQueue,
+  request: ApiRequest,
+  handler: Handler,
+): Promise<object | undefined> {
+  const { http, target, getLocalRows } = request;
+  const body = await readBytes(http);
+  const stored = getResource(getLocalRows(), target.kind, target.namespace, target.name);
+  const queued = {
+    kind: `${http.method} ${target.kind}`,
+    bodyBytes: body.length,
+    costBytes: estimateSizeBySampling(stored),
+    onGone: (cancel: () => void) => onClientGone(http.res, cancel),
+  };
+  return writes.run(queued, () => handler(request));
 }
 
 function formatWarnings(warnings: readonly string[]): string[] {

@@ -56,10 +56,16 @@ function hasLongList(value: unknown): boolean {
   return items.length > MAX_LIST_ITEMS || items.some(hasLongList);
 }
 
-function readBytes({ req, request }: Context): Promise<Buffer> {
+const bodies = new WeakMap<object, Promise<Buffer>>();
+
+/** Reads the request body. Later calls return the same bytes. */
+export function readBytes({ req, request }: Context): Promise<Buffer> {
   const createError = (): StatusError => createRequestTooLargeError(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
-  return readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError });
+  const body =
+    bodies.get(req) ?? readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError });
+  bodies.set(req, body);
+  return body;
 }
 
 function* parseProtobuf(bytes: Buffer, type: StructType): Generator<void, unknown> {

@@ -66,3 +66,6 @@ export const ACCESS_RECHECK_MS = 1_000;
 /** How long a server waits to catch up with the leader before an access decision. */
 export const CATCH_UP_TIMEOUT_MS = 5_000;
 export const CATCH_UP_POLL_MS = 10;
+/** How long a stopping server waits for the writes in flight. */
+export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
+export const SHUTDOWN_POLL_MS = 10;

@@ -3,12 +3,18 @@ import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
-import { paceHttpsHandshakes } from "../../lib/platform/index.ts";
+import { paceHttpsHandshakes, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { createApp } from "./app.ts";
 import { RequestAudit } from "./audit.ts";
 import { admitRequest } from "./authenticate.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
-import { HANDSHAKE_TIMEOUT_MS, MAX_CONNECTIONS, REQUEST_TIMEOUT_MS } from "./limits.ts";
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  MAX_CONNECTIONS,
+  REQUEST_TIMEOUT_MS,
+  SHUTDOWN_GRACE_PERIOD_MS,
+  SHUTDOWN_POLL_MS,
+} from "./limits.ts";
 import { authorizePodStream, getPodStreamServer } from "./pod-streams.ts";
 import { parseRoute } from "./route.ts";
 import { toFailureStatus } from "./status.ts";
@@ -18,6 +24,7 @@ export class KubernetesApiServer implements AsyncDisposable {
   readonly #options: KubernetesApiOptions;
   readonly #server: Server;
   readonly #sockets = new Set<Duplex>();
+  #writesInFlight = 0;
 
   constructor(options: KubernetesApiOptions) {
     this.#options = options;
@@ -34,6 +41,12 @@ export class KubernetesApiServer implements AsyncDisposable {
       "upgrade",
       (message, socket, head) => void this.#upgrade(message, socket, head),
     );
+    this.#server.on("request", ({ method }, response) => {
+      if (!this.#server.listening) response.shouldKeepAlive = false;
+      if (method === "GET") return;
+      this.#writesInFlight += 1;
+      response.once("close", () => this.#writesInFlight--);
+    });
     this.#server.on("secureConnection", parseThroughStream);
     this.#server.on("connection", (socket: Duplex) => {
       this.#sockets.add(socket);
@@ -60,11 +73,15 @@ export class KubernetesApiServer implements AsyncDisposable {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return new Promise((resolve) => {
-      this.#server.close(() => resolve());
-      this.disconnectClients();
-    });
+  /** Stops listening, and lets writes finish briefly, because clients retry only reads. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    const { clock } = this.#options;
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    const deadline = clock.now() + SHUTDOWN_GRACE_PERIOD_MS;
+    while (this.#writesInFlight > 0 && clock.now() < deadline)
+      await sleepUnlessAborted(clock, SHUTDOWN_POLL_MS);
+    this.disconnectClients();
+    await closed;
   }
 
   async #upgrade(message: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {

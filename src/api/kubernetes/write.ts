@@ -138,7 +138,7 @@ async function updateObject(
       return await store(request, object, live);
     } catch (error) {
       const isRace = error instanceof StatusError && error.failure.code === 409;
-      if (!isRace || attempt === MAX_PATCH_ATTEMPTS) throw error;
+      if (!isRace || attempt === MAX_PATCH_ATTEMPTS || request.http.res.destroyed) throw error;
     }
   }
 }

@@ -74,6 +74,7 @@ export { SystemRandom } from "./random.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { RecurringTask } from "./recurring.ts";
 export { isLargeBody, readBoundedBody } from "./request-bodies.ts";
+export { onClientGone, RequestQueue } from "./request-queue.ts";
 export { sleepUnlessAborted } from "./sleep.ts";
 export { ensureSocketRelay } from "./socket-relay.ts";
 export { createStallLogger } from "./stall-log.ts";

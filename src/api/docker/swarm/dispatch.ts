@@ -42,14 +42,19 @@ export async function sendSwarmRequest(
   request: EngineRequest,
   options: WriteOptions,
   clock: Clock,
+  onCancel?: (cancel: () => void) => void,
 ): Promise<EngineResponse> {
+  const isRead = request.method === "GET";
   // The casts are needed because TypeScript cannot match the types of a request and its response
   // when the method name is generic.
   const call = async (method: ControlMethod | WorkloadQueryMethod, fields: object) =>
     unwrapControlResult(
-      (await backend.call(method, { ...fields, options } as never)) as ControlResult<never>,
+      (await backend.call(
+        method,
+        { ...fields, options } as never,
+        onCancel,
+      )) as ControlResult<never>,
     );
-  const isRead = request.method === "GET";
   try {
     if (!isRead) {
       const { handler, ...route } = findRoute(WRITE_ROUTES, request);
@@ -61,7 +66,7 @@ export async function sendSwarmRequest(
     }
     if (request.path === "/networks") {
       const read: ReadOptions = { ...options, ...LEADER_READ, acceptsPages: true };
-      const response = await backend.call("Network.List", { options: read });
+      const response = await backend.call("Network.List", { options: read }, onCancel);
       const { value } = await gatherPages("Network.List", response);
       const query = new URLSearchParams(request.query);
       return await listNetworks({ context: { platform: { clock } }, request, query }, value);
@@ -72,7 +77,11 @@ export async function sendSwarmRequest(
       return buildResponse(503, { message: UPGRADE_REQUIRED });
   }
   const acceptsPages = isRead && request.acceptsBytes === true;
-  return backend.call("Swarm.Request", { request, options: { ...options, acceptsPages } });
+  return backend.call(
+    "Swarm.Request",
+    { request, options: { ...options, acceptsPages } },
+    onCancel,
+  );
 }
 
 /** Creates the leader's handler for forwarded reads, and for any request from an older agent. */

@@ -1,12 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import {
-  MAX_QUEUED_WRITE_BYTES,
-  WRITE_QUEUE_TIMEOUT_MS,
-  WRITE_WINDOW_BYTES,
-} from "../../../../src/api/consul/limits.ts";
-import type { HttpApiRequest } from "../../../../src/api/consul/request.ts";
+import { WRITE_QUEUE_TIMEOUT_MS } from "../../../../src/api/consul/limits.ts";
 import { WriteQueue } from "../../../../src/api/consul/write-queue.ts";
+import { MAX_QUEUED_WRITE_BYTES, WRITE_WINDOW_BYTES } from "../../../../src/lib/platform/limits.ts";
 import { CancelledError } from "../../../../src/lib/util/errors.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
@@ -24,7 +20,6 @@ function createBlockedQueue() {
   const disconnects = new Map<string, () => void>();
   const createCall = (name: string, bytes: number) => ({
     body: Buffer.allocUnsafe(bytes),
-    source: {} as HttpApiRequest["source"],
     onGone: (cancel: () => void) => void disconnects.set(name, cancel),
   });
   const write = async (name: string, bytes = LARGE_BYTES, datacenter = "") =>

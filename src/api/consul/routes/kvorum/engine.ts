@@ -127,6 +127,7 @@ async function handleEngineRequest(
       each,
       parseWriteOptions(call, context),
       context.platform.clock,
+      call.method === "GET" ? call.onGone : undefined,
     );
   if (context.platform.audit !== undefined) call.auditedName = await findAuditedName(request, send);
   const response = await send(request);

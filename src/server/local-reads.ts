@@ -22,7 +22,7 @@ interface LocalReadResult<M extends ReadMethodName> {
  * and wait options.
  */
 export interface LocalStateReader {
-  /** Returns `undefined` if the result is too large to read at once, or the log is replaying. */
+  /** Returns `undefined` if the read would take too long for one step, or the log is replaying. */
   read<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
@@ -59,9 +59,12 @@ export function createLocalStateReader(
   executions: PreparedQueryExecutor,
 ): LocalStateReader {
   const contact = (): Omit<ReadMeta, "index"> => router.contact();
+  // The caller falls back to an RPC, which compiles large policies in time slices.
+  const isReady = (method: ReadMethodName, request: object): boolean =>
+    !router.lacksDataFor(method) && access.prepare(request) === undefined;
   return {
     read(method, request) {
-      if (router.lacksDataFor(method)) return undefined;
+      if (!isReady(method, request)) return undefined;
       const watch = new WatchSet();
       const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
       const guarded = access.guard(method, request, (watchSet) =>
@@ -83,6 +86,6 @@ export function createLocalStateReader(
     contact,
     isGuarded: access.settings.enabled,
     execute: (request) =>
-      router.lacksDataFor("Query.Resolve") ? undefined : executions.now(request, contact()),
+      isReady("Query.Resolve", request) ? executions.now(request, contact()) : undefined,
   };
 }

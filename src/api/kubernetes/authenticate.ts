@@ -56,6 +56,7 @@ export async function admitRequest(
   else if (!isAccount && !authority.authenticate(bearer, getAdminToken()))
     throw createUnauthorizedError();
   const credentials = { bearer, impersonation: parseImpersonation(message) };
+  if (isAccount || credentials.impersonation) await authority.prepare(options.clock);
   const attributes = getAccessAttributes(message.method ?? "", path, query);
   const decide = (): KubernetesCaller | StatusError => findCaller(options, credentials, attributes);
   let caller = decide();

@@ -10,8 +10,8 @@ const MIN_POLICY_CHARS = 2048;
 const MAX_TOTAL_CHARS = 8 * 1024 * 1024;
 
 /**
- * Compiles large policies in the background, one per event-loop tick. RPC calls wait until their
- * token's policies are compiled, but DNS and the Kubernetes API would compile them in one step.
+ * Compiles large policies in the background, one per event-loop tick, so that a token's first
+ * request rarely waits for them.
  */
 export function startPolicyPrecompiler(
   state: Pick<StateStore, "acl">,

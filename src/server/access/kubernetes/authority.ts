@@ -1,4 +1,5 @@
 import { createHash, timingSafeEqual } from "node:crypto";
+import { type Clock, TimeSlicer } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { LruCache } from "../../../lib/util/lru-cache.ts";
 import { ALLOW_ALL, type Authorizer } from "../../../model/acl/index.ts";
@@ -56,6 +57,7 @@ export class KubernetesAuthority {
   readonly #tenants: TenantIndex | undefined;
   readonly #rules = new LruCache<string, readonly BoundRules[]>(MAX_CACHED_RULE_LISTS);
   #rulesVersion = "";
+  #preparing: Promise<void> | undefined;
 
   constructor(options: KubernetesAuthorityOptions) {
     const { state, settings } = options;
@@ -93,6 +95,15 @@ export class KubernetesAuthority {
     if (key === undefined) return "invalid bearer token";
     const context = { key, view: this.state.workloads.view(), now: this.#options.wall() };
     return checkToken(context, token, audiences);
+  }
+
+  /** Compiles the ACL policies that limit service accounts, in time slices. */
+  async prepare(clock: Clock): Promise<void> {
+    if (this.#tenants === undefined) return;
+    this.#preparing ??= new TimeSlicer(clock).drive(this.#tenants.prepare()).finally(() => {
+      this.#preparing = undefined;
+    });
+    await this.#preparing;
   }
 
   authorize({ user, acl }: KubernetesCaller, attributes: AccessAttributes): AccessDecision {

@@ -77,15 +77,37 @@ export class TenantIndex {
     return limits;
   }
 
-  #refresh(): void {
+  /** Compiles, one per step, the policies that `getLimits` would otherwise compile at once. */
+  *prepare(): Generator<void, void> {
+    const version = this.#findPendingVersion();
+    if (version === undefined) return;
+    for (const group of [...this.#groups.values()]) {
+      if (group.version === version) continue;
+      const { rules } = resolveTokenPermissions(this.#state, group.sample, this.#datacenter);
+      if (rules.some((text) => RELEVANT_RULE.test(text))) yield* this.#resolver.precompile(rules);
+      yield;
+    }
+    for (const { rules } of this.#state.acl.list("aclPolicies").value)
+      if (NAMESPACE_RULE.test(rules)) yield* this.#resolver.precompile([rules]);
+    this.#refresh();
+  }
+
+  /** Returns the version of the policies and roles, or `undefined` if the holders are current. */
+  #findPendingVersion(): string | undefined {
     const { acl, generation } = this.#state;
     const version = [
       generation,
       acl.getTableIndex("aclPolicies"),
       acl.getTableIndex("aclRoles"),
     ].join();
-    const haveGroupsChanged = this.#updateGroups();
-    if (!haveGroupsChanged && version === this.#policyVersion) return;
+    if (this.#updateGroups()) this.#policyVersion = "";
+    return version === this.#policyVersion ? undefined : version;
+  }
+
+  #refresh(): void {
+    const { acl } = this.#state;
+    const version = this.#findPendingVersion();
+    if (version === undefined) return;
     const linked = new Set<string>();
     for (const group of this.#groups.values()) {
       if (group.version !== version) Object.assign(group, this.#resolve(group.sample), { version });

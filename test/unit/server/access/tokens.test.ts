@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { TenantIndex } from "../../../../src/server/access/kubernetes/tenants.ts";
 import { startPolicyPrecompiler } from "../../../../src/server/access/policy-precompiler.ts";
-import { TokenResolver } from "../../../../src/server/access/tokens.ts";
+import { ACL_DISABLED_SETTINGS, TokenResolver } from "../../../../src/server/access/tokens.ts";
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { applyAclChanges, createAclStore, putPolicy, putToken } from "./acl-store.ts";
@@ -69,6 +70,19 @@ describe("TokenResolver", () => {
     );
     assert.equal(tokens.prepare("secret of wide"), undefined);
     assert.equal(tokens.authorizer("secret of wide").allows("key", "token 7", "read"), true);
+  });
+
+  it("prepares the tenants of namespaces one policy at a time", () => {
+    const { state, tokens } = setUp();
+    applyAclChanges(state, [
+      ...IDS.map((id, at) => putPolicy(id, `kubernetes_namespace "n${at}" { policy = "write" }`)),
+      putToken("tenant", { policies: [{ id: "token 1" }, { id: "a" }] }),
+    ]);
+    const tenants = new TenantIndex(state, ACL_DISABLED_SETTINGS, tokens);
+    const counts = Array.from(tenants.prepare(), () => tokens.compilations);
+    assert.equal(tenants.getLimits("n1").tenants.length, 1);
+    assert.equal(new Set([...counts, tokens.compilations]).size, tokens.compilations + 1);
+    assert.deepEqual([...tenants.prepare()], []);
   });
 
   it("resolves only the edited token again", () => {

@@ -33,6 +33,11 @@ export class Autopilot {
   readonly #context: ServerContext;
   #tracked = new Map<NodeId, TrackedHealth>();
   #pruneFailed = false;
+  /**
+   * The leader's applied index in the previous round. Servers are compared with it, because under
+   * load even a healthy one applies a whole batch of entries later than the leader.
+   */
+  #previousAppliedIndex: number | undefined;
   /** The last logged error for each server that could not be added, by ID. */
   readonly #loggedErrors = new Map<string, string>();
 
@@ -50,6 +55,7 @@ export class Autopilot {
       );
     }
     this.#tracked = new Map();
+    this.#previousAppliedIndex = undefined;
     this.#loggedErrors.clear();
     const { clock } = this.#context.platform;
     let dueAt = 0;
@@ -119,6 +125,7 @@ export class Autopilot {
       tracked.set(member.id, this.#evaluateHealth(member, stats[at], { own, config }));
     });
     this.#tracked = tracked;
+    this.#previousAppliedIndex = own.raft?.appliedIndex;
     const health = this.health();
     context.metrics.autopilotHealthy.set(health.healthy ? 1 : 0);
     context.metrics.autopilotTolerance.set(health.failureTolerance);
@@ -157,11 +164,15 @@ export class Autopilot {
       leader ||
       (stats?.lastContactMs ?? Number.POSITIVE_INFINITY) <= config.lastContactThresholdMs ||
       config.lastContactThresholdMs === 0;
+    const wantedIndex = this.#previousAppliedIndex ?? own.raft?.appliedIndex ?? 0;
+    const hasApplied =
+      stats?.raft === undefined || stats.raft.appliedIndex + config.maxTrailingLogs >= wantedIndex;
     const healthy =
       stats !== undefined &&
       member.status === "alive" &&
       stats.lastTerm === own.lastTerm &&
       stats.lastIndex + config.maxTrailingLogs >= own.lastIndex &&
+      hasApplied &&
       inTouch;
     const before = this.#tracked.get(member.id);
     const steady = before !== undefined && before.health.healthy === healthy;

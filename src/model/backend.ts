@@ -55,5 +55,6 @@ export interface RpcBackend {
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]>;
   restoreSnapshot(
     request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]>;
 }

@@ -33,6 +33,7 @@ const ENGINE_LIST_PATHS = new Set([
   "/nodes",
   "/secrets",
   "/services",
+  "/swarm/rebalance",
   "/tasks",
 ]);
 

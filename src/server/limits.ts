@@ -294,3 +294,12 @@ export const MAX_PENDING_SNAPSHOT_SAVES = 1024;
 export const MAX_COMPUTED_READS_PER_KIND = 8;
 /** Reads of one kind that wait to compute. Leaves room for a burst of DNS queries. */
 export const MAX_WAITING_COMPUTED_READS = 4096;
+/** Maximum number of uploaded snapshots that wait on disk to be restored. */
+export const MAX_PENDING_SNAPSHOT_RESTORES = 64;
+
+/** How long a stopping server waits for the writes of other agents. */
+export const DRAIN_TIMEOUT_MS = 2_000;
+/** How long it waits after a reply, because a busy client's next write may be on its way. */
+export const DRAIN_QUIET_MS = 50;
+/** Interval at which a waiting request checks whether this server has caught up. */
+export const CATCH_UP_POLL_MS = 50;

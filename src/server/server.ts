@@ -1,4 +1,9 @@
-import { getSharedBudget, type TickBudget, TimeSlicer } from "../lib/platform/index.ts";
+import {
+  getSharedBudget,
+  sleepUnlessAborted,
+  type TickBudget,
+  TimeSlicer,
+} from "../lib/platform/index.ts";
 import { markActivity } from "../lib/util/activity.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { MaybeAsync } from "../lib/util/maybe-async.ts";
@@ -43,6 +48,7 @@ import { createServerJournal, recordJournalEvents } from "./journal.ts";
 import { startLeaderTasks } from "./leader/start.ts";
 import { watchLeaderContactLoss } from "./leader-contact.ts";
 import { LeadershipTracker } from "./leadership.ts";
+import { CATCH_UP_POLL_MS } from "./limits.ts";
 import { createLocalStateReader, type LocalStateReader } from "./local-reads.ts";
 import { LockAttemptCoalescer } from "./lock-attempts.ts";
 import { FairLockNotifier } from "./lock-handover.ts";
@@ -58,6 +64,7 @@ import { ReadStreamLimiter } from "./read-streams.ts";
 import { ReadRouter } from "./reads.ts";
 import { UsageStore } from "./usage/store.ts";
 import { registerUsageMetrics } from "./usage-metrics.ts";
+import { WriteDrainer } from "./write-drainer.ts";
 
 /** A server, which handles each RPC method locally or forwards it to the leader. */
 export interface Server extends AsyncDisposable {
@@ -148,7 +155,9 @@ export function createServer(options: ServerOptions): Server {
     admit: options.admit,
     executions,
   });
-  rpc.serve(dispatcher.backend(true), dispatcher.backend(false));
+  const drainer = new WriteDrainer(platform.clock);
+  scope.defer(() => drainer.drain());
+  rpc.serve(drainer.track(dispatcher.backend(true)), drainer.track(dispatcher.backend(false)));
   scope.use(new PeerDialer(context, options.joins));
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));
   return {
@@ -251,6 +260,15 @@ const URGENT_METHODS: ReadonlySet<MethodName> = new Set([
   "Catalog.Deregister",
 ]);
 
+/** The methods that a server authorizes against its own copy of the tokens. */
+const TOKEN_CHECKING_METHODS: ReadonlySet<LocalMethodName> = new Set([
+  "Event.Fire",
+  "Journal.Read",
+  "Operator.Keyring",
+  "Operator.RaftServers",
+  "Operator.RaftTrace",
+]);
+
 /** Routes each call to a local handler, the leader or another datacenter. */
 class Dispatcher {
   readonly #datacenters: DatacenterRouter | undefined;
@@ -299,7 +317,7 @@ class Dispatcher {
         );
       },
       saveSnapshot: (request, onCancel) => this.#saveSnapshot(request, onCancel, forwarded),
-      restoreSnapshot: (request) => this.#restoreSnapshot(request, forwarded),
+      restoreSnapshot: (request, onCancel) => this.#restoreSnapshot(request, onCancel, forwarded),
     };
   }
 
@@ -380,9 +398,28 @@ class Dispatcher {
     onCancel: CancelCallbackRegistrar,
   ): Promise<MethodResponse<M>> {
     const { context, orchestrator } = this.#leaderDeps;
+    const readsTokens = context.access.settings.enabled && TOKEN_CHECKING_METHODS.has(method);
+    if (method === "Internal.Overview" || readsTokens) await this.#waitForCatchUp();
     return context.access.call(method, request, () =>
       LOCAL_HANDLERS[method](context, request, orchestrator, onCancel),
     );
+  }
+
+  /**
+   * Waits while a new or restarted server applies the leader's log, because it would refuse valid
+   * tokens and report past problems. Rejects with code `unavailable` after the hold timeout.
+   */
+  async #waitForCatchUp(): Promise<void> {
+    const { platform, settings } = this.#leaderDeps.context;
+    const deadline = platform.clock.now() + settings.rpcHoldTimeoutMs;
+    while (this.#reads.isReplaying) {
+      if (platform.clock.now() >= deadline)
+        throw new KvorumError(
+          "unavailable",
+          "This server is still catching up with the leader. Retry later, or ask another server",
+        );
+      await sleepUnlessAborted(platform.clock, CATCH_UP_POLL_MS);
+    }
   }
 
   async #callLeader<M extends LeaderMethodName>(
@@ -473,12 +510,15 @@ class Dispatcher {
 
   async #restoreSnapshot(
     request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    onCancel: CancelCallbackRegistrar,
     forwarded: boolean,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     const { context } = this.#leaderDeps;
     const remote = this.#getRemoteBackend(request.options.datacenter);
-    if (remote !== undefined) return remote.restoreSnapshot(request);
-    if (forwarded) return this.#snapshots.restore(request);
+    if (remote !== undefined) return remote.restoreSnapshot(request, onCancel);
+    const cancel = new CallCancellation();
+    onCancel?.(cancel.fire);
+    if (forwarded) return this.#snapshots.restore(request, cancel);
     // The body can be read only once, so resolve the leader first and do not retry.
     const target = await this.#forwarder.run<
       "here" | Parameters<typeof context.rpc.restoreSnapshot>[0]
@@ -486,11 +526,11 @@ class Dispatcher {
       runLocally: async () => "here",
       runOnLeader: async (leader) => leader,
       reads: true,
-      cancel: new CallCancellation(),
+      cancel,
     });
     return target === "here"
-      ? this.#snapshots.restore(request)
-      : context.rpc.restoreSnapshot(target, request);
+      ? this.#snapshots.restore(request, cancel)
+      : context.rpc.restoreSnapshot(target, request, cancel.onCancel);
   }
 }
 

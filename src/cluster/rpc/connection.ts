@@ -201,9 +201,15 @@ export class RpcConnection {
   }
 
   /** See `OutgoingCalls.upload`. */
-  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
+  upload(
+    request: object,
+    chunks: AsyncIterable<Uint8Array>,
+    onCancel?: (cancel: () => void) => void,
+  ): Promise<unknown> {
     const refused = this.#getSendError();
-    return refused === undefined ? this.#calls.upload(request, chunks) : Promise.reject(refused);
+    return refused === undefined
+      ? this.#calls.upload(request, chunks, onCancel)
+      : Promise.reject(refused);
   }
 
   #getSendError(): KvorumError | undefined {

@@ -315,7 +315,10 @@ export class IncomingCalls {
     });
     this.#uploads.set(id, body);
     handler
-      .restoreSnapshot({ ...V8_SPREAD_WORKAROUND, ...request, body })
+      .restoreSnapshot(
+        { ...V8_SPREAD_WORKAROUND, ...request, body },
+        this.#createCancelRegistrar(id),
+      )
       .then(
         (response) => this.#respond(id, response),
         (error: unknown) => this.#fail(id, error),

@@ -107,7 +107,11 @@ export class OutgoingCalls {
   }
 
   /** Uploads a snapshot. Resolves when the peer has received and applied all of it. */
-  upload(request: object, chunks: AsyncIterable<Uint8Array>): Promise<unknown> {
+  upload(
+    request: object,
+    chunks: AsyncIterable<Uint8Array>,
+    onCancel?: (cancel: () => void) => void,
+  ): Promise<unknown> {
     const id = this.#newId();
     const out = new OutgoingStream();
     this.#uploads.set(id, out);
@@ -119,7 +123,10 @@ export class OutgoingCalls {
           this.#outbox.bulkFrame(encodeDataFrame(FRAME_KIND.dataUp, id, chunk)),
         )
         .then(
-          () => this.#outbox.bulk(FRAME_KIND.endUp, encodeMsgpack([id])),
+          () => {
+            this.#outbox.bulk(FRAME_KIND.endUp, encodeMsgpack([id]));
+            onCancel?.(() => this.#abort(id, new CancelledError()));
+          },
           (error: unknown) =>
             this.#abort(id, error instanceof Error ? error : new Error(String(error))),
         );

@@ -276,10 +276,11 @@ export class RpcTransport implements AsyncDisposable {
   async restoreSnapshot(
     to: RpcTarget,
     request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     const { body, ...rest } = request;
     return snapshotRestoreResponseSchema(
-      await (await this.#getLink(to)).upload(rest, body),
+      await (await this.#getLink(to)).upload(rest, body, onCancel),
       "response",
     );
   }

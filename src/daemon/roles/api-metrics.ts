@@ -63,6 +63,6 @@ export class ApiMetricsBackend implements RpcBackend {
 
   saveSnapshot: RpcBackend["saveSnapshot"] = (request, onCancel) =>
     this.#inner.saveSnapshot(request, onCancel);
-  restoreSnapshot: RpcBackend["restoreSnapshot"] = (request) =>
-    this.#inner.restoreSnapshot(request);
+  restoreSnapshot: RpcBackend["restoreSnapshot"] = (request, onCancel) =>
+    this.#inner.restoreSnapshot(request, onCancel);
 }

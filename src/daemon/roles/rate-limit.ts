@@ -62,8 +62,11 @@ export class RateLimitedBackend implements RpcBackend {
 
   restoreSnapshot(
     request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
-    return this.#tryAcquire() ? this.#backend.restoreSnapshot(request) : rejectRateLimited();
+    return this.#tryAcquire()
+      ? this.#backend.restoreSnapshot(request, onCancel)
+      : rejectRateLimited();
   }
 
   #tryAcquire(): boolean {

@@ -92,8 +92,10 @@ export class RemoteBackend implements RpcBackend {
 
   restoreSnapshot(
     request: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    onCancel?: (cancel: () => void) => void,
   ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     const { rpc, datacenter } = this.#options;
+    const { gone, registerCancel } = trackCancellation(onCancel);
     const body = request.body;
     let begun = false;
     const once = {
@@ -104,8 +106,9 @@ export class RemoteBackend implements RpcBackend {
     };
     // A partly consumed body cannot be resent.
     return this.#callWithRetries(
-      { isIdempotent: false, gone: () => false, isBodyConsumed: () => begun, plain: true },
-      ({ address }) => rpc.restoreSnapshot({ address, datacenter }, { ...request, body: once }),
+      { isIdempotent: false, gone, isBodyConsumed: () => begun, plain: true },
+      ({ address }) =>
+        rpc.restoreSnapshot({ address, datacenter }, { ...request, body: once }, registerCancel),
     );
   }
 

@@ -58,8 +58,8 @@ export class CatalogRemovalNotifier implements RpcBackend {
 
   saveSnapshot: RpcBackend["saveSnapshot"] = (request, onCancel) =>
     this.#inner.saveSnapshot(request, onCancel);
-  restoreSnapshot: RpcBackend["restoreSnapshot"] = (request) =>
-    this.#inner.restoreSnapshot(request);
+  restoreSnapshot: RpcBackend["restoreSnapshot"] = (request, onCancel) =>
+    this.#inner.restoreSnapshot(request, onCancel);
 
   async #notifyAfter<T>(
     response: MaybeAsync<T>,

@@ -18,6 +18,8 @@ export class TickBudget {
   readonly #clock: SlicerClock;
   readonly #budgetMs: number;
   readonly #waiting: (() => void)[] = [];
+  /** The deferred jobs of each group. Only the first has a place in `#waiting`. */
+  readonly #groups = new Map<string, (() => void)[]>();
   #startedAt: number | undefined;
   #scheduledResumes = 0;
   /** Number of waiting jobs that were deferred before this tick, and so may resume in it. */
@@ -44,8 +46,12 @@ export class TickBudget {
     return true;
   }
 
-  /** Runs the callback in a later tick, after the callbacks that were deferred before it. */
-  defer(run: () => void): void {
+  /**
+   * Runs the callback in a later tick, after the callbacks that were deferred before it. The jobs of
+   * a `group` share one turn, so that clients cannot crowd out other work by starting more of them.
+   */
+  defer(run: () => void, group?: string): void {
+    if (group !== undefined) return this.#deferInGroup(run, group);
     this.#waiting.push(run);
     this.hasTime(); // ensures that the next tick is scheduled
     this.#scheduleResumes();
@@ -75,6 +81,17 @@ export class TickBudget {
 
   unpause(): void {
     if (this.#isPaused) this.#endHold();
+  }
+
+  #deferInGroup(run: () => void, group: string): void {
+    const jobs = this.#groups.get(group) ?? [];
+    this.#groups.set(group, jobs);
+    const runFirst = (): void => {
+      const first = jobs.shift();
+      if (jobs.length > 0) this.defer(runFirst);
+      first?.();
+    };
+    if (jobs.push(run) === 1) this.defer(runFirst);
   }
 
   readonly #startTick = (): void => {
@@ -139,13 +156,13 @@ export function getSharedBudget(clock: SlicerClock): TickBudget {
 }
 
 /** Resolves in a later tick, when it is the caller's turn to use the shared time slice. */
-export function waitForTimeSlice(clock: SlicerClock): Promise<void> {
+export function waitForTimeSlice(clock: SlicerClock, group?: string): Promise<void> {
   const { kind, name } = getCurrentActivity();
   return new Promise((resolve) =>
     getSharedBudget(clock).defer(() => {
       markActivity(kind, name);
       resolve();
-    }),
+    }, group),
   );
 }
 
@@ -168,12 +185,12 @@ export class TimeSlicer {
   }
 
   /** Runs a generator to completion, yielding to the event loop between steps as needed. */
-  async drive<T>(work: Generator<void, T>): Promise<T> {
+  async drive<T>(work: Generator<void, T>, group?: string): Promise<T> {
     this.#mark();
     for (;;) {
       const step = work.next();
       if (step.done === true) return step.value;
-      const tick = this.next();
+      const tick = this.next(group);
       if (tick !== undefined) await tick;
     }
   }
@@ -182,7 +199,7 @@ export class TimeSlicer {
    * Returns a promise to await if the time slice is used up, or `undefined` to continue. Each call
    * reads the clock, so group steps that take less than a microsecond.
    */
-  next(): Promise<void> | undefined {
+  next(group?: string): Promise<void> | undefined {
     this.#mark();
     const now = this.#clock.now();
     // The job's own time also covers its first step, which ran before the budget started.
@@ -192,7 +209,7 @@ export class TimeSlicer {
         this.#resumedAt = this.#clock.now();
         this.#mark();
         resolve();
-      }),
+      }, group),
     );
   }
 

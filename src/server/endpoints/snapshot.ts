@@ -9,12 +9,14 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
+import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import type { StreamingRpcMethods } from "../../model/index.ts";
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import {
+  MAX_PENDING_SNAPSHOT_RESTORES,
   MAX_PENDING_SNAPSHOT_SAVES,
   MAX_RESTORE_CHUNKS_IN_FLIGHT,
   RESTORE_CHUNK_BYTES,
@@ -43,6 +45,8 @@ export class SnapshotEndpoint {
   readonly #duties: LeaderTaskRunner;
   readonly #reads: ReadRouter;
   readonly #spoolDirectory: string;
+  /** Runs restores one at a time, because the start of one aborts the previous one. */
+  readonly #restores = new SerialQueue(MAX_PENDING_SNAPSHOT_RESTORES);
   #pendingSaves = 0;
   /** Resolves when the latest client's save has been measured or has failed. */
   #lastSave: Promise<void> = Promise.resolve();
@@ -110,8 +114,9 @@ export class SnapshotEndpoint {
         configurationIndex,
       };
       const id = `${term}-${index}-${Math.floor(platform.clock.wall())}`;
+      const content = chunksWithYield(snapshot, platform.clock, cancel && "snapshot downloads");
       const chunks = releaseWhenDone(
-        writeArchive({ meta, id, sizeBytes, chunks: chunksWithYield(snapshot, platform.clock) }),
+        writeArchive({ meta, id, sizeBytes, chunks: content }),
         snapshot,
       );
       return { meta: { index, lastContactMs, knownLeader }, chunks };
@@ -126,17 +131,15 @@ export class SnapshotEndpoint {
    * the new state separately and swaps it in at the same index, so the restore is atomic even if a
    * server fails. Concurrent writes are overwritten. The cluster keeps its membership (see
    * `preserveMembershipOnRestore`). Resolves when a quorum has the new state and the leader loops
-   * have restarted.
+   * have restarted. A cancellation takes effect until the replication starts.
    */
-  async restore({
-    body,
-    options,
-  }: StreamingRpcMethods["Snapshot.Restore"]["request"]): Promise<
-    StreamingRpcMethods["Snapshot.Restore"]["response"]
-  > {
+  async restore(
+    { body, options }: StreamingRpcMethods["Snapshot.Restore"]["request"],
+    cancel: CallCancellation,
+  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
     await this.#reads.confirmLeadership(true);
-    const { platform, logger, access } = this.#context;
+    const { platform, access } = this.#context;
     const tokenId = access.settings.enabled ? (access.tokens.token(options.token)?.id ?? "") : "";
     const id = generateUuid(platform.random);
     await platform.files.makeDirectory(this.#spoolDirectory);
@@ -145,9 +148,23 @@ export class SnapshotEndpoint {
       spoolPath: `${this.#spoolDirectory}/restore-${id}`,
     });
     checkStateFormat(archive.header);
+    return await this.#restores.run(async () => {
+      if (cancel.fired) throw createCancelledError();
+      // An earlier restore may have replaced the tokens.
+      access.checkSnapshots(options.token);
+      return this.#restoreArchive(archive, { id, tokenId }, cancel);
+    });
+  }
+
+  async #restoreArchive(
+    archive: SnapshotArchive,
+    { id, tokenId }: { readonly id: string; readonly tokenId: string },
+    cancel: CallCancellation,
+  ): Promise<StreamingRpcMethods["Snapshot.Restore"]["response"]> {
+    const { logger } = this.#context;
     await this.#checkDiskSpace(archive.header);
     await checkSnapshotRestorable(this.#context, archive);
-    using _room = await this.#reserveRoom(archive);
+    using _room = await this.#reserveRoom(archive, cancel);
     const converter = await createConverter(archive.header);
     logger.warn("Restoring a snapshot", {
       id: archive.header.id,
@@ -170,14 +187,17 @@ export class SnapshotEndpoint {
    * Measures the archive's state and reserves memory for it until the result is disposed of. Throws
    * an error with code `quota` if it does not fit beside the current state on every server.
    */
-  async #reserveRoom(archive: SnapshotArchive): Promise<Disposable> {
+  async #reserveRoom(archive: SnapshotArchive, cancel: CallCancellation): Promise<Disposable> {
     const { quota, platform } = this.#context;
     const converter = await createConverter(archive.header);
     const bytes = await measureSnapshot(
       splitIntoEntries(converter?.convert(archive.chunks()) ?? archive.chunks()),
       {
         limitBytes: quota.restoreRoomBytes,
-        pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
+        async pause() {
+          await waitForTimeSlice(platform.clock);
+          if (cancel.fired) throw createCancelledError();
+        },
       },
     );
     return quota.reserveRestore(bytes);
@@ -272,10 +292,14 @@ export async function abortAbandonedRestore(context: ServerContext): Promise<voi
 }
 
 /** Yields the snapshot's chunks, returning to the event loop after each. */
-async function* chunksWithYield(snapshot: StateSnapshot, clock: Clock): AsyncGenerator<Uint8Array> {
+async function* chunksWithYield(
+  snapshot: StateSnapshot,
+  clock: Clock,
+  group?: string,
+): AsyncGenerator<Uint8Array> {
   for (const chunk of snapshot.chunks()) {
     yield chunk;
-    await waitForTimeSlice(clock);
+    await waitForTimeSlice(clock, group);
   }
 }
 

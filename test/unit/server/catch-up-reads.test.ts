@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import { READ, TestCluster, WRITE } from "./cluster.ts";
+import { until } from "../../support/until.ts";
+import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
 
 const options = { ...READ, consistency: "stale" } as const;
 const key = utf8ToByteString("last");
@@ -42,5 +43,33 @@ describe("stale reads on a new server", () => {
       leader.backend.call("Operator.RaftAddPeer", { address: rpcAddress, options: WRITE }),
       readUntilCaughtUp(),
     ]);
+  });
+});
+
+describe("a server that has received the log but not applied it", () => {
+  it("is unhealthy and gives no overview until it has caught up", async (t) => {
+    const autopilot = { ...createServerConfig(1).autopilot, maxTrailingLogs: 0 };
+    await using cluster = await TestCluster.start(1, { autopilot });
+    const { leader } = cluster;
+    const { backend, raft, rpcAddress } = await cluster.add(2, { rpcHoldTimeoutMs: 10 });
+    const getStatus = raft.status.bind(raft);
+    const lag = t.mock.method(raft, "status", () => ({ ...getStatus(), appliedIndex: 0 }));
+    await leader.backend.call("Operator.RaftAddPeer", { address: rpcAddress, options: WRITE });
+    const getHealth = async () =>
+      (await leader.backend.call("Operator.AutopilotHealth", { options: READ })).servers.find(
+        ({ name }) => name === "s2",
+      );
+    const getOverview = async () =>
+      backend.call("Internal.Overview", { service: "", workloads: false, options: WRITE });
+
+    await until(
+      "autopilot has seen the whole log",
+      async () => (await getHealth())?.lastIndex === leader.raft.status().lastLogIndex,
+    );
+    assert.equal((await getHealth())?.healthy, false);
+    await assert.rejects(getOverview(), /catching up/);
+    lag.mock.restore();
+    await until("the server is healthy", async () => (await getHealth())?.healthy);
+    assert.equal((await getOverview()).Partial, false);
   });
 });

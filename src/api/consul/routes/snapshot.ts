@@ -48,10 +48,13 @@ export const snapshotRoutes: readonly Route[] = [
     async handle(call, context) {
       if (call.query.has("stale"))
         throw new KvorumError("internal", "stale not allowed for restore");
-      const report = await context.backend.restoreSnapshot({
-        options: parseWriteOptions(call, context),
-        body: call.stream,
-      });
+      const report = await context.backend.restoreSnapshot(
+        {
+          options: parseWriteOptions(call, context),
+          body: call.stream,
+        },
+        call.onGone,
+      );
       return report === undefined
         ? emptyResponse(200)
         : jsonResponse(writeJson({ Warnings: report.warnings }));

@@ -9,7 +9,8 @@ export function withDefaultToken(backend: RpcBackend, token: () => string): RpcB
       backend.call(method, applyDefaultToken(request, token()), onCancel),
     saveSnapshot: (request, onCancel) =>
       backend.saveSnapshot(applyDefaultToken(request, token()), onCancel),
-    restoreSnapshot: (request) => backend.restoreSnapshot(applyDefaultToken(request, token())),
+    restoreSnapshot: (request, onCancel) =>
+      backend.restoreSnapshot(applyDefaultToken(request, token()), onCancel),
   };
 }
 

@@ -89,8 +89,8 @@ class SwarmPeerGuard implements PeerAuthorizer {
       },
       saveSnapshot: (request, onCancel) =>
         this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request, onCancel)),
-      restoreSnapshot: (request) =>
-        this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request)),
+      restoreSnapshot: (request, onCancel) =>
+        this.#enforceOnStream({ backend, peer }, () => backend.restoreSnapshot(request, onCancel)),
     };
   }
 

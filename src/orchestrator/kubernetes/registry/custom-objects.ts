@@ -71,6 +71,7 @@ export async function writeCustomObject(
   const [value, stored] = [object, before].map((each) => each && { ...each, kind: names.kind });
   await new TimeSlicer(context.platform.clock).drive(
     validator.validate({ value, before: stored, schema, check }),
+    "custom object validation",
   );
   admission.warnings.push(...validator.warnings);
   if (check.errors.length > 0) throw createInvalidObjectError(target, check.errors, names.kind);

@@ -1,3 +1,4 @@
+import { waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
 import type { AclQueryResult, MethodRequest } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
@@ -7,6 +8,9 @@ import { deletePolicy, deleteRole, writePolicy, writeRole } from "./policies.ts"
 import { ACL_TABLE_DISPLAY_NAMES, checkAclId } from "./read.ts";
 import { cloneToken, deleteToken, writeToken } from "./tokens.ts";
 import { deleteAclRow } from "./write.ts";
+
+/** Longer rules are parsed in a time slice, so that many at once do not add up to a stall. */
+const MAX_INLINE_RULE_CHARS = 1024;
 
 export async function writeAcl(
   context: ServerContext,
@@ -18,6 +22,7 @@ export async function writeAcl(
     case "token-clone":
       return cloneToken(context, input.accessorId, input.description);
     case "policy":
+      await waitToParse(context, input.policy.rules);
       return writePolicy(context, input.policy);
     case "role":
       return writeRole(context, input.role);
@@ -26,12 +31,17 @@ export async function writeAcl(
     case "rule":
       return writeBindingRule(context, input.rule);
     case "legacy":
+      await waitToParse(context, input.token.rules);
       return writeLegacyToken(context, input.token);
     case "legacy-clone":
       return cloneLegacyToken(context, input.secretId);
     default:
       return assertNever(input);
   }
+}
+
+async function waitToParse({ platform }: ServerContext, rules: string): Promise<void> {
+  if (rules.length > MAX_INLINE_RULE_CHARS) await waitForTimeSlice(platform.clock, "ACL rules");
 }
 
 export async function deleteAcl(

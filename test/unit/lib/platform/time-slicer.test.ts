@@ -77,6 +77,16 @@ describe("TimeSlicer", () => {
     );
   });
 
+  it("gives all jobs of a group one turn", async () => {
+    const loop = new SteppedLoop();
+    const start = (name: string, group?: string) =>
+      new TimeSlicer(loop).drive(repeat(loop, name, 4, TIME_SLICE_MS), group);
+    const jobs = [start("a", "group"), start("b", "group"), start("c", "group"), start("-")];
+    const [, ...ticks] = await loop.run();
+    await Promise.all(jobs);
+    assert.equal(ticks.flat().join(""), "a-b-c-abcabc");
+  });
+
   it("restores the activity of a job when it resumes", async () => {
     const loop = new SteppedLoop();
     markActivity("job", "sliced");

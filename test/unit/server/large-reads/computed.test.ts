@@ -57,6 +57,7 @@ describe("ComputedReadLimiter", () => {
     const getKind = (method: string, path: string) =>
       getComputedReadKind("Swarm.Request", { request: { method, path } });
     assert.equal(getKind("GET", "/tasks"), "/tasks");
+    assert.equal(getKind("GET", "/swarm/rebalance"), "/swarm/rebalance");
     assert.equal(getKind("GET", "/tasks/a"), undefined);
     assert.equal(getKind("POST", "/services/create"), undefined);
   });

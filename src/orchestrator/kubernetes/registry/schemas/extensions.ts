@@ -22,7 +22,7 @@ export function checkExtension(
   object: AnyKubeObject,
   warnings: string[],
 ): Promise<AnyKubeObject> {
-  return new TimeSlicer(clock).drive(checkInSteps(object, warnings));
+  return new TimeSlicer(clock).drive(checkInSteps(object, warnings), "extension validation");
 }
 
 function* checkInSteps(object: AnyKubeObject, warnings: string[]): Steps<AnyKubeObject> {

@@ -63,7 +63,8 @@ export function readBytes({ req, request }: Context): Promise<Buffer> {
   const createError = (): StatusError => createRequestTooLargeError(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
   const body =
-    bodies.get(req) ?? readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError });
+    bodies.get(req) ??
+    readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError, queue: null });
   bodies.set(req, body);
   return body;
 }

@@ -28,8 +28,17 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const [candidate, ...older] = chain.filter(shouldTaskRun);
   if (candidate === undefined || isTaskTerminal(candidate)) return;
   const newest = holdBack(draft, candidate);
+  // If an outdated task's node returns, its replacement would exceed the update's surge limit.
+  const isSurplus =
+    draft.view.update.kind === "budget" &&
+    newest.reason?.by === "node-down" &&
+    !isRunning(newest) &&
+    older.length === 1;
   const healthy = older.find(
-    (task) => isRunning(task) && draft.isCurrent(task) && draft.getFitness(task).kind === "good",
+    (task) =>
+      isRunning(task) &&
+      (isSurplus || draft.isCurrent(task)) &&
+      draft.getFitness(task).kind === "good",
   );
   if (
     healthy !== undefined &&

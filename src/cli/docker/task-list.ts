@@ -44,11 +44,7 @@ export async function printTasks(
   const services = new Map(
     resolve ? (await api.list("/services")).map(({ ID, Spec }) => [ID, Spec.Name]) : [],
   );
-  const hosts = new Map(
-    resolve
-      ? (await api.list("/nodes")).map(({ ID, Description }) => [ID, Description?.Hostname])
-      : [],
-  );
+  const nodes = new Map(resolve ? (await api.list("/nodes")).map((node) => [node.ID, node]) : []);
   const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
   const now = realClock.wall();
   const getTaskName = ({ ServiceID, Slot, NodeID = "" }: EngineTask): string =>
@@ -63,13 +59,15 @@ export async function printTasks(
     const isHistory = isTable && name === before;
     before = name;
     const { ID: id, NodeID: node = "" } = task;
-    const taskError = task.Status.Err ?? "";
+    // As in Docker, the state is the last one that the node reported.
+    const isStale = task.Status.State === "running" && nodes.get(node)?.Status?.State === "down";
+    const taskError = isStale ? "unreachable: the node is down" : (task.Status.Err ?? "");
     const image = task.Spec.ContainerSpec?.Image ?? "";
     return {
       ID: noTruncate ? id : truncateId(id),
       Name: isHistory ? ` \\_ ${name}` : name,
       Image: noTruncate ? image : image.replace(/@sha256:[0-9a-f]{64}$/, ""),
-      Node: hosts.get(node) || node,
+      Node: nodes.get(node)?.Description?.Hostname || node,
       DesiredState: capitalize(task.DesiredState),
       CurrentState: `${capitalize(task.Status.State)} ${formatHumanDuration(now - parseJsonTime(task.Status.Timestamp)).toLowerCase()} ago`,
       Error:

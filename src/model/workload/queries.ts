@@ -133,6 +133,8 @@ export interface ProjectSummary {
   readonly created: number;
   readonly running: number;
   readonly exited: number;
+  /** Absent if no replica is paused. */
+  readonly paused?: number;
 }
 
 /** The response of `GET /v1/workload/cluster`. */

@@ -1,6 +1,8 @@
 import {
   isOneOff,
+  isTaskAwaitingHealth,
   isTaskNodeUnreachable,
+  isTaskPaused,
   type ProjectSummary,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -11,7 +13,8 @@ import type { QueryContext } from "./context.ts";
 export function* listProjects({ view }: QueryContext): Generator<void, readonly ProjectSummary[]> {
   const projects = new Map<string, { -readonly [K in keyof ProjectSummary]: ProjectSummary[K] }>();
   const isUp = (task: TaskRow): boolean =>
-    isRunning(task) && !isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
+    (isRunning(task) || isTaskAwaitingHealth(task)) &&
+    !isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   for (const [id, { spec }] of view.services.entries()) {
     yield;
     if (spec.Owner?.FrontEnd !== "compose" || isOneOff(spec)) continue;
@@ -19,7 +22,9 @@ export function* listProjects({ view }: QueryContext): Generator<void, readonly 
     const project = projects.get(name) ?? { name, created: 0, running: 0, exited: 0 };
     projects.set(name, project);
     for (const slot of groupBySlot(view.tasksOfService(id)).values()) {
-      if (slot.some(isUp)) project.running += 1;
+      const up = slot.filter(isUp);
+      if (up.some((task) => !isTaskPaused(task))) project.running += 1;
+      else if (up.length > 0) project.paused = (project.paused ?? 0) + 1;
       else if (slot.some((task) => shouldTaskRun(task) && !isTaskTerminal(task)))
         project.created += 1;
       else project.exited += 1;

@@ -123,3 +123,35 @@ describe("kv get", () => {
     }
   });
 });
+
+describe("the lists of workloads", () => {
+  it("include a project whose tasks all wait, but not a stopped one", async () => {
+    const answer = JSON.stringify([
+      { name: "old", created: 0, running: 0, exited: 1 },
+      { name: "shop", created: 2, running: 0, exited: 1 },
+    ]);
+    const { out } = await run(["compose", "ls", "--format", "json"], {
+      request: "GET /v1/workload/projects",
+      answer,
+    });
+    assert.deepEqual(JSON.parse(out), [{ Name: "shop", Status: "created(2)" }]);
+  });
+
+  it("mark a running task on a dead node as unreachable", async () => {
+    const Status = { State: "running", Timestamp: "2020-01-01T00:00:00Z" };
+    const responses = {
+      "services/web": { ID: "s" },
+      [`tasks?filters=${encodeURIComponent('{"service":["s"]}')}`]: [
+        { ID: "t", NodeID: "n", DesiredState: "running", Spec: {}, Status },
+      ],
+      services: [],
+      nodes: [{ ID: "n", Status: { State: "down" } }],
+    };
+    const script = Object.entries(responses).map(([path, body]) => ({
+      request: `GET /v1/engine/${path}`,
+      answer: JSON.stringify(body),
+    }));
+    const { out, err } = await run(["service", "ps", "web"], ...script);
+    assert.match(out, /"unreachable: the node is down"/, err);
+  });
+});

@@ -48,14 +48,15 @@ export const composeLsCommand: DockerCommand = {
     if (part === undefined) throw new BadRequestError("--filter supports only name=TEXT");
     const isJson = wantsJson(flags);
     const states = flags.bool("all")
-      ? (["created", "exited", "running"] as const)
-      : (["running"] as const);
+      ? (["created", "exited", "paused", "running"] as const)
+      : (["created", "paused", "running"] as const);
     const rows = (await callWorkloadApi<readonly ProjectSummary[]>(api, "projects"))
-      .filter(({ name, running }) => name.includes(part) && (running > 0 || flags.bool("all")))
+      .filter(({ name }) => name.includes(part))
+      .filter((project) => flags.bool("all") || states.some((state) => project[state]))
       .map((project) => ({
         Name: project.name,
         Status: states
-          .flatMap((state) => (project[state] === 0 ? [] : `${state}(${project[state]})`))
+          .flatMap((state) => (project[state] ? `${state}(${project[state]})` : []))
           .join(", "),
       }));
     if (flags.bool("quiet")) for (const { Name } of rows) terminal.print(Name);

@@ -43,7 +43,8 @@ export async function notifyAsLeader(
       .listReceivers()
       .some(({ spec }) => spec.type !== "heartbeat");
     const problems = needsProblems ? await listClusterProblems(context, deps.orchestrator) : [];
-    const { unavailable } = (needsProblems && (await deps.orchestrator?.summarize())) || {};
+    const { unavailable, nodes = [] } =
+      (needsProblems && (await deps.orchestrator?.summarize())) || {};
     const sightings = await new TimeSlicer(clock).drive(listSightings(problems));
     if (signal.aborted) return;
     logged = needsProblems ? logChanges(logger, logged, sightings) : new Map();
@@ -55,6 +56,9 @@ export async function notifyAsLeader(
       sightings,
       silences,
       unavailable,
+      restarting: new Set(
+        nodes.flatMap((node) => (node.Condition === "restarting" ? node.Name : [])),
+      ),
     });
   };
   while (!signal.aborted) {

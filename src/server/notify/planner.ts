@@ -19,6 +19,8 @@ export interface Scan {
   readonly sightings: readonly Sighting[];
   /** The services without a ready task, including those that are still starting. */
   readonly unavailable?: ReadonlySet<string> | undefined;
+  /** The nodes that are restarting, and therefore report no problems. */
+  readonly restarting?: ReadonlySet<string>;
   /** The patterns of the active silences. */
   readonly silences: readonly string[];
 }
@@ -57,7 +59,7 @@ export class NoticePlanner {
   /** Records a scan. Call it for every scan, before `plan`. */
   observe({ now, wall, sightings }: Scan, { delayMs }: Policy): void {
     for (const sighting of sightings) {
-      const { problem, isActive } = sighting;
+      const { problem, isActive, isTimed = isActive } = sighting;
       const history = this.#histories.get(problem.id) ?? {
         sighting,
         seenAt: now,
@@ -69,8 +71,8 @@ export class NoticePlanner {
       // forever. A wrong clock can only shorten the wait to the warm-up.
       if (this.#lastScanAt === undefined)
         elapsedMs = Math.max(0, Math.min(wall - problem.since, delayMs - WARM_UP_MS));
-      if (isActive) history.activeMs += elapsedMs;
-      if (isActive && problem.severity === "critical") history.criticalMs += elapsedMs;
+      if (isTimed) history.activeMs += elapsedMs;
+      if (isTimed && problem.severity === "critical") history.criticalMs += elapsedMs;
       this.#histories.set(problem.id, Object.assign(history, { sighting, seenAt: now }));
     }
     for (const [id, { seenAt }] of this.#histories)
@@ -88,18 +90,15 @@ export class NoticePlanner {
    * Reports whether a notice may be sent now. A queued start is held back while its problem is
    * absent, until the problem returns or ends.
    */
-  isSendable({ phase, problem }: Notice, { now, unavailable }: Scan): boolean {
+  isSendable({ phase, problem }: Notice, scan: Scan): boolean {
     if (phase !== "starting") return phase === "ending";
     const history = this.#histories.get(problem.id);
-    return (history !== undefined && history.seenAt >= now) || this.#isMasked(problem, unavailable);
+    return (history !== undefined && history.seenAt >= scan.now) || this.#isMasked(problem, scan);
   }
 
-  #planEnds(
-    { now, unavailable }: Scan,
-    { delayMs }: Policy,
-    notices: readonly Notice[],
-  ): NoticeChange[] {
+  #planEnds(scan: Scan, { delayMs }: Policy, notices: readonly Notice[]): NoticeChange[] {
     const changes: NoticeChange[] = [];
+    const { now } = scan;
     const endedAt = new Map<string, number>();
     const hasWatchedForDelay = now - (this.#firstScanAt ?? now) >= delayMs;
     for (const { phase, problem } of notices) {
@@ -110,7 +109,7 @@ export class NoticePlanner {
       } else if (
         hasWatchedForDelay &&
         !this.#histories.has(problem.id) &&
-        !this.#isMasked(problem, unavailable)
+        !this.#isMasked(problem, scan)
       )
         changes.push({ phase: "ending", problem });
     }
@@ -119,11 +118,15 @@ export class NoticePlanner {
   }
 
   /**
-   * Reports whether a problem may be absent only because another one hides it: its node is down, or
-   * its service lacks replicas for another reason that is at least as severe.
+   * Reports whether a problem may be absent only because another one hides it: its node is down or
+   * restarting, or its service lacks replicas for another reason that is at least as severe.
    */
-  #isMasked({ id, subject, severity }: NotifiedProblem, unavailable: Scan["unavailable"]): boolean {
+  #isMasked(
+    { id, subject, severity }: NotifiedProblem,
+    { unavailable, restarting }: Scan,
+  ): boolean {
     const prefix = id.slice(0, id.lastIndexOf("/") + 1);
+    if (id.startsWith("node/") && restarting?.has(subject) === true) return true;
     if (id.startsWith("node/"))
       return id !== `${prefix}node-down` && this.#histories.has(`${prefix}node-down`);
     if (!REPLICA_CAUSES.includes(id.slice(prefix.length))) return false;

@@ -13,6 +13,8 @@ export interface Sighting {
   readonly problem: NotifiedProblem;
   /** If false, the problem is no reason for a message, but it has not ended either. */
   readonly isActive: boolean;
+  /** True if the time counts toward the delay although the problem is inactive. */
+  readonly isTimed?: boolean;
   /** The names besides the subject by which a silence matches the problem. */
   readonly aliases?: readonly string[];
 }
@@ -22,20 +24,28 @@ export interface Sighting {
  * for `kvorum status`. One that is listed as the effect of another is inactive.
  */
 export function* listSightings(problems: readonly ReportedProblem[]): Generator<void, Sighting[]> {
-  const sightings: Sighting[] = [];
+  const sightings = new Map<string, Sighting>();
   for (const problem of problems) {
     if (problem.Recovered !== true) {
       const aliases = listAliases(problem);
-      sightings.push({ problem: toNotifiedProblem(problem), isActive: true, aliases });
+      sightings.set(problem.ID, { problem: toNotifiedProblem(problem), isActive: true, aliases });
     }
     for (const effect of problem.Effects ?? []) {
       const reported = { ...effect, ID: getProblemId(effect), Since: problem.Since };
-      sightings.push({ problem: toNotifiedProblem(reported), isActive: false });
+      // A paused update can outlast the failure that caused it, and both are one incident.
+      const isTimed = effect.Service === problem.Service;
+      // A service's check can fail both on a dead node and on a live one.
+      if (!sightings.has(reported.ID))
+        sightings.set(reported.ID, {
+          problem: toNotifiedProblem(reported),
+          isActive: false,
+          isTimed,
+        });
       yield;
     }
     yield;
   }
-  return sightings;
+  return [...sightings.values()];
 }
 
 function listAliases({ Service, Namespace = "", Resource = "" }: ReportedProblem): string[] {

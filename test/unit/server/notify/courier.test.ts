@@ -29,6 +29,7 @@ class Bench {
   };
   silences: string[] = [];
   unavailable = new Set<string>();
+  restarting = new Set<string>();
   failure: string | undefined;
   isReachable = true;
   isWritable = true;
@@ -52,6 +53,7 @@ class Bench {
           sightings,
           silences: this.silences,
           unavailable: this.unavailable,
+          restarting: this.restarting,
         })
         .catch((error: unknown) => assert.ok(!this.isWritable, String(error)));
     }
@@ -89,6 +91,7 @@ function sight(subject: string, severity: "critical" | "warning" = "critical"): 
   const id = `service/${subject}/failing`;
   return { isActive: true, problem: { id, code: "", severity, since: START, subject, ...text } };
 }
+const FACTS = { Severity: "critical", Service: "web", Node: "", Message: "", Count: 1 } as const;
 const WEB = sight("web");
 
 function sightFailure(fields: Partial<ReportedProblem> = {}): readonly Sighting[] {
@@ -213,6 +216,35 @@ describe("the messages to a receiver", () => {
       sight("db"),
     ]);
     assert.deepEqual(bench.messages, ["60 +web", "155 -web"]);
+  });
+
+  it("count the time of a paused update from the failure that caused it", async () => {
+    const bench = new Bench();
+    await bench.run(40, sightFailure({ Effects: [{ ...FACTS, Code: "update-paused" }] }));
+    await bench.run(40, sightFailure({ ID: "service/web/update-paused" }));
+    assert.deepEqual(bench.messages, ["60 +web"]);
+  });
+
+  it("report a check that fails on a live node although it also fails on a dead one", async () => {
+    const bench = new Bench();
+    const check = { ...FACTS, Code: "check-failing", Since: START } as const;
+    const outage = { ...check, Code: "node-down", Service: "", Node: "n1" } as const;
+    const steps = listSightings([
+      { ...outage, ID: "node/n1/node-down", Effects: [check] },
+      { ...check, ID: "service/web/check-failing" },
+    ]);
+    await bench.run(100, runAllSteps(steps));
+    assert.deepEqual(bench.messages, ["60 +n1 +web"]);
+  });
+
+  it("do not end a node's problem while the node restarts", async () => {
+    const bench = new Bench();
+    await bench.run(100, sightFailure({ ID: "node/n1/disk-pressure", Service: "", Node: "n1" }));
+    bench.restarting.add("n1");
+    await bench.run(200);
+    bench.restarting.clear();
+    await bench.run(100);
+    assert.deepEqual(bench.messages, ["60 +n1", "300 -n1"]);
   });
 
   it("neither start nor end a problem that is inactive", async () => {

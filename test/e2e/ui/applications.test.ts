@@ -133,6 +133,15 @@ describe("applications in the web UI", { timeout: 600_000 }, () => {
     if (page === undefined) return;
     await page.getByRole("link", { name: /mail_smtp/ }).waitFor();
     assert.equal(await page.getByRole("button", { name: /Remove|Restart|Stop/ }).count(), 0);
+    await page
+      .getByRole("link", { name: /mail_smtp/ })
+      .first()
+      .click();
+    await page
+      .getByRole("row", { name: /mail_smtp\.1.*Running/ })
+      .first()
+      .waitFor();
+    await page.getByRole("link", { name: "Terminal" }).first().waitFor({ state: "detached" });
     await assert.rejects(
       agent.call("DELETE", "workload/application/stack/mail", undefined, SecretID),
       /403/,

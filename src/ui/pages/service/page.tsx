@@ -1,4 +1,5 @@
 import { Breadcrumbs, PageTitle, Section } from "../../components.tsx";
+import { NamespaceContext } from "../../permissions.tsx";
 import { buildHref } from "../../router.ts";
 import { explain, t } from "../../text.ts";
 import { UsageCharts } from "../../usage/charts.tsx";
@@ -63,6 +64,7 @@ export function ServicePage({ name }: { readonly name: string }) {
 
 function WorkloadSections({ workload: { why, details } }: { readonly workload: Workload }) {
   const { autoscaling } = why;
+  const owner = details?.Owner;
   return (
     <>
       <div class="card summary">
@@ -78,7 +80,9 @@ function WorkloadSections({ workload: { why, details } }: { readonly workload: W
           </div>
         </Section>
       )}
-      <TaskTables why={why} runningTasks={details?.RunningTasks ?? 0} />
+      <NamespaceContext.Provider value={owner?.FrontEnd === "kubernetes" ? owner.Namespace : ""}>
+        <TaskTables why={why} runningTasks={details?.RunningTasks ?? 0} />
+      </NamespaceContext.Provider>
       <InstanceList name={why.name} isSecondary />
       {details === undefined ? null : (
         <>

@@ -1,7 +1,7 @@
 import { useRef } from "preact/hooks";
 import { Tabs } from "../../components.tsx";
 import type { LiveQueryState } from "../../live.ts";
-import { NamespaceContext } from "../../permissions.tsx";
+import { NamespaceContext, useCanWrite } from "../../permissions.tsx";
 import { useRoute } from "../../router.ts";
 import { SettingsEditor } from "../../settings/editor.tsx";
 import { t } from "../../text.ts";
@@ -28,19 +28,28 @@ export function useServiceTabs(name: string, { value, status }: LiveQueryState<W
   if (status < 500) lastKnown.current = value;
   const workload = lastKnown.current;
   if (!workload) return {};
-  const links = [{ path: "instances", label: "summaryTab" } as const, ...TABS].map(
-    ({ path, label }) => [`services/${name}/${path}`, t(label)] as const,
-  );
   const owner = workload.details?.Owner;
   const namespace = owner?.FrontEnd === "kubernetes" ? owner.Namespace : "";
   return {
-    bar: <Tabs of={links} at={`services/${name}/${tab?.path ?? "instances"}`} />,
+    bar: (
+      <NamespaceContext.Provider value={namespace}>
+        <TabBar name={name} selected={tab?.path ?? "instances"} />
+      </NamespaceContext.Provider>
+    ),
     content: tab && (
       <NamespaceContext.Provider value={namespace}>
         <tab.Content workload={workload} />
       </NamespaceContext.Provider>
     ),
   };
+}
+
+function TabBar({ name, selected }: { readonly name: string; readonly selected: string }) {
+  const hasTerminal = useCanWrite() !== false || selected === "terminal";
+  const links = [{ path: "instances", label: "summaryTab" } as const, ...TABS]
+    .filter(({ path }) => hasTerminal || path !== "terminal")
+    .map(({ path, label }) => [`services/${name}/${path}`, t(label)] as const);
+  return <Tabs of={links} at={`services/${name}/${selected}`} />;
 }
 
 function ServiceConfiguration({ workload }: { readonly workload: Workload }) {

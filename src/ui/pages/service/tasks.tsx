@@ -6,6 +6,7 @@ import type {
 import { Section, StatusBadge, Table } from "../../components.tsx";
 import { ConditionBadge } from "../../condition.tsx";
 import { CONDITION_STATUSES } from "../../condition-statuses.ts";
+import { useCanWrite } from "../../permissions.tsx";
 import { buildHref } from "../../router.ts";
 import { type HealthStatus, sortUnhealthyFirst } from "../../rules.ts";
 import { explain, t } from "../../text.ts";
@@ -86,6 +87,7 @@ function MeasuredTaskTable({
 }
 
 function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
+  const canWrite = useCanWrite();
   if (tasks.length === 0) return null;
   const metrics = samples === undefined ? [] : USAGE_METRIC_NAMES;
   const usageHeads = metrics.map((metric) => t(METRIC_MESSAGE_KEYS[metric]));
@@ -117,7 +119,7 @@ function TaskTable({ label, service, tasks, samples }: TaskTableProps) {
             </td>
             <td>
               {task.node === "" ? null : <a href={buildLogsHref(service, task.id)}>{t("logs")}</a>}{" "}
-              {task.state === "running" ? (
+              {canWrite && task.state === "running" && task.condition !== "unreachable" ? (
                 <a href={buildTerminalHref(service, task.id)}>{t("terminal")}</a>
               ) : null}
             </td>

@@ -173,7 +173,7 @@ export interface WorkloadSummary {
   readonly nodes: readonly OverviewNode[];
   readonly services: number;
   readonly conditions: readonly NamedCondition<ServiceCondition>[];
-  /** The names of the services that should have a ready task, and have none. */
+  /** The names of the services that lack any ready task, and of jobs that repeat a failed run. */
   readonly unavailable: ReadonlySet<string>;
   readonly runningTasks: number;
   readonly backups: readonly VolumeBackupSummary[];

@@ -1,11 +1,13 @@
 import { TimeSlicer } from "../lib/platform/index.ts";
 import { compareStrings, sortInSteps } from "../lib/util/sort-steps.ts";
+import type { Authorizer } from "../model/acl/index.ts";
 import {
   type Check,
   type ClusterOverview,
   type ClusterProblem,
   explain,
   getProblemId,
+  isMaintenanceCheck,
   type MethodRequest,
   type OverviewNode,
   type OverviewQuorum,
@@ -27,6 +29,7 @@ import {
 import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
 import { describeQuotaUsage } from "./quota/messages.ts";
 import { type IndexedResult, PageScan, type StateStore } from "./state/index.ts";
+import { selectTenantWorkloads } from "./tenant-overview.ts";
 
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],
@@ -75,12 +78,20 @@ export async function readClusterOverview(
   };
   const summary = workloads && canReadOperator ? await orchestrator?.summarize() : undefined;
   const isTenant = !canReadOperator && authorizer && canReadSomeNamespace({ authorizer, state });
-  const scheduled = summary ?? NO_WORKLOADS;
+  const tenant =
+    workloads && isTenant
+      ? await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
+          summarizeForTenant(context, orchestrator, authorizer),
+        )
+      : NO_WORKLOADS;
+  const scheduled = summary ?? tenant;
   const { rollouts, services, runningTasks } = scheduled;
-  const leaderProblems =
-    workloads && canReadOperator ? await fetchLeaderProblems(context, orchestrator, options) : [];
+  const otherProblems =
+    workloads && canReadOperator
+      ? await fetchLeaderProblems(context, orchestrator, options)
+      : tenant.problems;
   const found = await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
-    inspectCluster(context, summary, leaderProblems, { canRead, canReadOperator }),
+    inspectCluster(context, summary, otherProblems, { canRead, canReadOperator }),
   );
   const problems =
     service === "" ? found.problems : found.problems.flatMap((each) => narrow(each, service));
@@ -110,6 +121,18 @@ export async function readClusterOverview(
   };
 }
 
+async function summarizeForTenant(
+  { state, platform }: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+  authorizer: Authorizer,
+): Promise<WorkloadSummary> {
+  const summary = (await orchestrator?.summarize()) ?? NO_WORKLOADS;
+  const steps = selectTenantWorkloads(state.workloads.view(), summary, (name) =>
+    authorizer.allows("kubernetes_namespace", name, "read"),
+  );
+  return { ...NO_WORKLOADS, ...(await new TimeSlicer(platform.clock).drive(steps)) };
+}
+
 /** Returns all problems with all their effects, the most severe first. Applies no ACLs. */
 export async function listClusterProblems(
   context: ServerContext,
@@ -125,7 +148,7 @@ export async function listClusterProblems(
 async function inspectCluster(
   context: ServerContext,
   summary: WorkloadSummary | undefined,
-  leaderProblems: readonly ClusterProblem[],
+  otherProblems: readonly ClusterProblem[],
   { canRead, canReadOperator }: Visibility,
 ): Promise<{
   readonly quorum: OverviewQuorum;
@@ -159,7 +182,7 @@ async function inspectCluster(
       : []),
     ...agents.filter(isDown).map(buildAgentDownProblem),
     ...scheduled.problems,
-    ...leaderProblems,
+    ...otherProblems,
     ...checkProblems,
   ];
   const grouped = await slices.drive(groupByCause(context, found));
@@ -176,7 +199,9 @@ function* groupByCause(
   const effects = new Map<string, ClusterProblem[]>();
   for (const problem of problems) {
     // An effect has no effects of its own, so a problem that names it as its cause stands alone.
-    if (problem.CausedBy === undefined) effects.set(getProblemId(problem), []);
+    // So does one whose cause has recovered, or it would count as recovered too.
+    if (problem.CausedBy === undefined && problem.Recovered !== true)
+      effects.set(getProblemId(problem), []);
     yield;
   }
   const causes = new Map<string, ReportedProblem>();
@@ -394,20 +419,19 @@ function* groupFailingChecks(
     const cause = isEffect && { CausedBy: getProblemId(buildNodeProblem("node-down", node)) };
     const key = JSON.stringify([serviceName, serviceName === "" || isEffect ? node : ""]);
     const group = groups.get(key);
-    groups.set(
-      key,
-      group === undefined
-        ? { ...buildCheckProblem(check), ...cause }
-        : { ...group, Count: group.Count + 1 },
-    );
+    const problem = { ...buildCheckProblem(check), ...cause };
+    const worst = group === undefined || compareProblems(problem, group) < 0 ? problem : group;
+    groups.set(key, { ...worst, Count: (group?.Count ?? 0) + 1 });
   }
   return [...groups.values()];
 }
 
 function buildCheckProblem(check: Check): ClusterProblem {
+  // An operator has requested maintenance mode, so it is a warning, as a drain is.
+  const isCritical = check.status === "critical" && !isMaintenanceCheck(check.checkId);
   return {
     Code: "check-failing",
-    Severity: check.status === "critical" ? "critical" : "warning",
+    Severity: isCritical ? "critical" : "warning",
     Service: check.serviceName,
     Node: check.node,
     Message: check.output.trim() || check.notes,
@@ -418,11 +442,11 @@ function buildCheckProblem(check: Check): ClusterProblem {
 
 /**
  * Orders problems by severity. Within a severity, cluster problems precede service problems, and
- * newer problems precede older ones.
+ * newer problems precede older ones. Recovered problems come last.
  */
 function compareProblems(a: ClusterProblem, b: ClusterProblem): number {
-  const getRank = ({ Severity, Service }: ClusterProblem): number =>
-    (Severity === "critical" ? 0 : 2) + (Service === "" ? 0 : 1);
+  const getRank = ({ Severity, Service, Recovered }: ClusterProblem): number =>
+    (Severity === "critical" ? 0 : 2) + (Service === "" ? 0 : 1) + (Recovered ? 4 : 0);
   return getRank(a) - getRank(b) || (b.At ?? 0) - (a.At ?? 0);
 }
 

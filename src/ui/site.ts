@@ -1,4 +1,5 @@
 import { type Context, createContext } from "preact";
+import { useContext } from "preact/hooks";
 import type { ClusterOverview } from "../model/index.ts";
 import { type LiveQueryState, useLiveQuery } from "./live.ts";
 
@@ -24,3 +25,8 @@ export const SiteContext: Context<SiteState> = createContext<SiteState>({
   error: "",
   status: 0,
 });
+
+/** Reports whether the token may read Kubernetes namespaces, but no other workloads. */
+export function useIsTenant(): boolean {
+  return useContext(SiteContext).value?.Tenant === true;
+}

@@ -5,6 +5,7 @@ import {
   findLatestFailure,
   getContainerName,
   isTaskReady,
+  isTaskServing,
   listContainers,
   listTaskFailures,
   NODE_SHUTDOWN_REASON,
@@ -93,13 +94,17 @@ function describeCrashLoop(
   // since it was deployed.
   const deployedAt = service.versions[0]?.at ?? service.createdAt;
   const hasNeverWorked = isTotal && slots.every(({ tasks }) => hasAlwaysExitedEarly(tasks));
+  // During a rollout, the previous version may still serve in the same slots.
+  const hasServingPredecessor = slots.some(({ tasks }) =>
+    tasks.filter(shouldTaskRun).slice(1).some(isTaskServing),
+  );
   const code = latest?.cause === "out-of-memory" ? "out-of-memory" : "crash-loop";
   return buildServiceProblem(state, code, {
     ...details,
     Count: slots.reduce((sum, slot) => sum + countRestarts(slot.tasks), 0),
     Since: hasNeverWorked ? deployedAt : getEarliestTime(failures, now),
     // The severity must not drop during the moments in which the tasks run.
-    ...(isTotal && { Severity: "critical" }),
+    ...(isTotal && !hasServingPredecessor && { Severity: "critical" }),
   });
 }
 
@@ -143,9 +148,26 @@ function getRunTimeAfterMs(task: TaskRow, failure: TaskFailure, now: number): nu
 
 /** Returns how long a slot must run to recover. It must clearly outlast repeated failures. */
 function getRecoveryTimeMs(failures: readonly TaskFailure[]): number {
-  if (failures.length < CRASH_LOOP_FAILURE_THRESHOLD) return RECOVERED_AFTER_MS;
-  const runsMs = failures.map(({ task, at }) => at - (task.status.startedAt ?? at));
+  const runsMs = failures.flatMap((failure) => getRepeatedRunTimeMs(failure) ?? []);
+  if (failures.length >= CRASH_LOOP_FAILURE_THRESHOLD) {
+    // The healthy time before the first failure does not predict the next one.
+    const firstAt = Math.min(...failures.map(({ at }) => at));
+    for (const { task, at } of failures)
+      runsMs.push(at - Math.max(firstAt, task.status.startedAt ?? at));
+  }
+  if (runsMs.length === 0) return RECOVERED_AFTER_MS;
   return Math.max(CRASH_LOOP_RESET_AFTER_MS, 2 * Math.max(...runsMs));
+}
+
+/**
+ * Returns the length of a container's last run if it keeps restarting within its task. The task's
+ * status shows only the latest of those failures.
+ */
+function getRepeatedRunTimeMs({ task, container }: TaskFailure): number | undefined {
+  const status = task.status.containers?.find(({ name }) => name === container);
+  if (!status?.lastExit || status.restarts < CRASH_LOOP_FAILURE_THRESHOLD) return undefined;
+  const runMs = status.lastExit.finishedAt - status.lastExit.startedAt;
+  return 2 * runMs < RECENT_FAILURE_WINDOW_MS ? runMs : undefined;
 }
 
 /**

@@ -7,23 +7,29 @@ import { getFailureDetails, listTaskFailureProblems } from "./failures.ts";
 import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
 /**
- * Returns the failure of a job, or else the failures of its tasks. All runs of a CronJob report
- * them under the CronJob's name, so that a receiver is not notified again of each run.
+ * Reports the problems of a CronJob's run under the CronJob's name, so that they do not end and
+ * start again with each run.
  */
-export function listJobFailures(state: ServiceState): readonly ClusterProblem[] {
+export function attributeToCronJob(
+  state: ServiceState,
+  problems: readonly ClusterProblem[],
+): readonly ClusterProblem[] {
   const job = findKubernetesJob(state);
   const cronJob = job && findCronJob(state, job);
-  const problems = listRunFailures(state, job, cronJob);
   if (cronJob === undefined) return problems;
   const Resource = `CronJob ${cronJob.metadata.namespace}/${cronJob.metadata.name}`;
   return problems.map((problem) => ({ ...problem, Resource }));
 }
 
-function listRunFailures(
-  state: ServiceState,
-  job: Job | undefined,
-  cronJob: CronJob | undefined,
-): readonly ClusterProblem[] {
+/** Reports whether a job runs again after a failed run, so that its outcome is still unknown. */
+export function isRepeatingFailedRun({ service, active, slots, isCurrent }: ServiceState): boolean {
+  if (service.job === undefined || active.length === 0) return false;
+  return slots.some((slot) => slot.find((task) => !isCurrent(task))?.status.state === "failed");
+}
+
+/** Returns the failure of a job, or else the failures of its tasks. */
+export function listJobFailures(state: ServiceState): readonly ClusterProblem[] {
+  const job = findKubernetesJob(state);
   const problem = findFailedJob(state);
   const failed = findCondition(job?.status?.conditions, "Failed");
   if (job === undefined || failed === undefined) {
@@ -32,7 +38,7 @@ function listRunFailures(
   }
   // The controller suspends the service of a failed Job. Only the Job records a missed deadline.
   const At = parseTime(failed.lastTransitionTime ?? job.metadata.creationTimestamp);
-  const succeededAt = cronJob?.status?.lastSuccessfulTime;
+  const succeededAt = findCronJob(state, job)?.status?.lastSuccessfulTime;
   if (succeededAt !== undefined && parseTime(succeededAt) >= At) return [];
   const Message = problem?.Message || (failed.message ?? "");
   const known = problem ?? buildServiceProblem(state, "job-failed", { Severity: "critical" });

@@ -56,3 +56,7 @@ export function findOutageId(node: NodeRow): string | undefined {
   );
   return outage && getProblemId(outage);
 }
+
+export function isEngineOutageId(id: string | undefined): boolean {
+  return id?.endsWith("/engine-down") === true;
+}

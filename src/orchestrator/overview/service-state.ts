@@ -2,6 +2,7 @@ import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
 import {
   isTaskNodeUnreachable,
   isTaskServing,
+  ROUTE_LABEL,
   type ServiceRow,
   STACK_NAMESPACE_LABEL,
   type TaskRow,
@@ -104,6 +105,12 @@ function hasNeverStarted({ status }: TaskRow, container: string | undefined): bo
   const named = containers.filter(({ name }) => container === undefined || name === container);
   if (named.length === 0) return state === "rejected" || state === "pending";
   return named.every((each) => each.state === "waiting" && each.lastExit === undefined);
+}
+
+/** Reports whether a service has a port or a route, and is therefore expected to keep running. */
+export function isServer({ spec, job }: ServiceRow): boolean {
+  const hasPorts = (spec.EndpointSpec?.Ports?.length ?? 0) > 0;
+  return job === undefined && (hasPorts || ROUTE_LABEL in spec.Labels);
 }
 
 /** Reports whether a task that has a node should have been running by now. */

@@ -1,5 +1,5 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
-import { type ClusterProblem, getProblemId, type Rollout } from "../../model/index.ts";
+import { type ClusterProblem, explain, getProblemId, type Rollout } from "../../model/index.ts";
 import {
   CONTAINER_PAUSED_REASON,
   findRolloutFailure,
@@ -11,7 +11,6 @@ import {
   listPersistentVolumes,
   NODE_SHUTDOWN_REASON,
   type NodeRow,
-  ROUTE_LABEL,
   type ServiceCondition,
   type ServiceRow,
   type TaskRow,
@@ -27,17 +26,19 @@ import {
   shouldTaskRun,
 } from "../plan/index.ts";
 import { listTaskFailureProblems } from "./failures.ts";
-import { listJobFailures } from "./jobs.ts";
+import { findMissingGlobalTasks } from "./global.ts";
+import { attributeToCronJob, listJobFailures } from "./jobs.ts";
 import { findStalledUpdate } from "./kubernetes.ts";
 import {
   BRIEF_WAIT_MS,
   RECENT_ROLLBACK_WINDOW_MS,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./limits.ts";
-import { findOutageId, getNodeCondition } from "./node.ts";
+import { findOutageId, getNodeCondition, isEngineOutageId } from "./node.ts";
 import {
   buildServiceProblem,
   getServiceState,
+  isServer,
   isSlowToStart,
   type ServiceState,
 } from "./service-state.ts";
@@ -56,7 +57,7 @@ export function assessService(
   now: number,
 ): ServiceAssessment {
   const state = getServiceState(view, service, now);
-  const problems = listServiceProblems(state);
+  const problems = attributeToCronJob(state, listServiceProblems(state));
   const rollout = getRollout(state);
   const condition = getFaultCondition(problems) ?? getNormalCondition(state, rollout);
   // The user who runs a one-off job sees its result, so its failure needs no other attention.
@@ -107,9 +108,10 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
     : (findPaused(state) ??
       findUnready(state) ??
       findMissingReplicas(state) ??
+      findMissingGlobalTasks(state) ??
       findStuckStart(state));
   const cause = knownCause ?? symptom;
-  const update = findFailedUpdate(state) ?? findStalledUpdate(state.view, state.service);
+  const update = findFailedUpdate(state, cause) ?? findStalledUpdate(state.view, state.service);
   const isEffect =
     update !== undefined && cause !== undefined && update.Code !== "update-rolled-back";
   return [
@@ -131,17 +133,20 @@ function attributeToOutage(
   return node && findOutageId(node) === CausedBy ? { ...failure, CausedBy } : failure;
 }
 
-/** Finds a dependency that has failed or does not exist. To wait for any other is normal. */
+/** Finds a dependency that has failed, is stopped or does not exist. Other waits are normal. */
 function findDependencyProblem(state: ServiceState): ClusterProblem | undefined {
   const { view, service, slots, now } = state;
   const blocking = findBlockingDependency(view, service, slots);
-  if (blocking === undefined || blocking.progress === "waiting") return undefined;
-  if (blocking.progress === "missing" && now - service.updatedAt < BRIEF_WAIT_MS) return undefined;
+  if (blocking === undefined) return undefined;
+  const awaited = view.services.get(view.idOf("services", blocking.service) ?? "");
+  if (blocking.progress === "waiting" && awaited?.spec.Suspended !== true) return undefined;
+  const changedAt = Math.max(service.updatedAt, awaited?.updatedAt ?? 0);
+  if (blocking.progress !== "failed" && now - changedAt < BRIEF_WAIT_MS) return undefined;
   const problem = buildServiceProblem(state, "dependency-unmet", {
     Message: blocking.message,
     Severity: "warning",
   });
-  if (blocking.progress === "missing") return problem;
+  if (blocking.progress !== "failed") return problem;
   const CausedBy = getProblemId({ ...problem, Service: blocking.service, Code: "task-failed" });
   return { ...problem, CausedBy };
 }
@@ -159,7 +164,8 @@ function findUnschedulable(state: ServiceState): ClusterProblem | undefined {
   const { task, node } = first;
   const CausedBy = node && findOutageId(node);
   return buildServiceProblem(state, "unschedulable", {
-    Message: task.status.error,
+    // The scheduler's message would repeat the engine's error for each service.
+    Message: isEngineOutageId(CausedBy) ? explain("no-node").Text : task.status.error,
     Count: pending.length,
     At: task.createdAt,
     TaskID: task.id,
@@ -278,9 +284,7 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   // A replica that has completed for good may be a one-time command. One with a port or route is a
   // server, and servers commonly exit with status 0 on SIGTERM.
   const hasCompleted = overdue === undefined && stopped?.status.state === "complete";
-  const hasPorts = (service.spec.EndpointSpec?.Ports?.length ?? 0) > 0;
-  const isServer = service.job === undefined && (hasPorts || ROUTE_LABEL in service.spec.Labels);
-  if (hasCompleted && !isServer) return undefined;
+  if (hasCompleted && !isServer(service)) return undefined;
   const task = overdue ?? stopped;
   const node = task && view.nodes.get(task.nodeId);
   const CausedBy = node && findOutageId(node);
@@ -314,11 +318,17 @@ function findStuckStart(state: ServiceState): ClusterProblem | undefined {
   );
 }
 
-function findFailedUpdate(state: ServiceState): ClusterProblem | undefined {
-  const { service, tasks, now } = state;
+function findFailedUpdate(
+  state: ServiceState,
+  cause: ClusterProblem | undefined,
+): ClusterProblem | undefined {
+  const { service, tasks, active, desired, now } = state;
   const status = service.updateStatus;
   if (status === undefined || status.awaitsPromotion === true) return undefined;
   if (status.state === "updating" || status.state === "completed") return undefined;
+  // One early exit pauses even an update that has replaced every task, and the service may recover.
+  const isUpToDate = active.length >= desired && active.every(state.isCurrent);
+  if (status.state.endsWith("paused") && isUpToDate && cause === undefined) return undefined;
   const failure = findRolloutFailure(service, tasks);
   const At = status.completedAt ?? status.startedAt;
   const details = {
@@ -329,9 +339,9 @@ function findFailedUpdate(state: ServiceState): ClusterProblem | undefined {
   if (status.state === "paused") return buildServiceProblem(state, "update-paused", details);
   if (status.state === "rollback_paused")
     return buildServiceProblem(state, "rollback-paused", details);
-  // Report a rollback only if the update failed, because users also roll back healthy versions.
-  const hasFailed = failure !== undefined || service.versions[0]?.unhealthy === true;
-  return hasFailed && isWithinWindow(At, RECENT_ROLLBACK_WINDOW_MS, now)
+  // Only an automatic rollback clears the previous spec. A requested one needs no attention.
+  const isAutomatic = service.previousSpec === undefined;
+  return isAutomatic && isWithinWindow(At, RECENT_ROLLBACK_WINDOW_MS, now)
     ? buildServiceProblem(state, "update-rolled-back", {
         ...details,
         // A later outage has another cause.

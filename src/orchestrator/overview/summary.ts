@@ -18,9 +18,16 @@ import { hasLeftCluster, isTaskScheduled, isTaskTerminal, suggestRemedies } from
 import { summarizeBackups } from "./backups.ts";
 import { listCertificateProblems } from "./certificates.ts";
 import { listDeletedJobFailures } from "./deleted-jobs.ts";
+import { isRepeatingFailedRun } from "./jobs.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { MAX_PROBLEMS_WITH_REMEDIES } from "./limits.ts";
-import { getNodeCondition, getNodeName, isDraining, listNodeProblems } from "./node.ts";
+import {
+  getNodeCondition,
+  getNodeName,
+  isDraining,
+  isEngineOutageId,
+  listNodeProblems,
+} from "./node.ts";
 import { listRouteProblems } from "./routes.ts";
 import { assessService } from "./service.ts";
 
@@ -44,8 +51,8 @@ export function* summarizeWorkloads(
     const { state, problems: own, rollout, condition } = assessService(view, service, now);
     problems.push(...own);
     conditions.push({ Name: service.spec.Name, Condition: condition });
-    if (state.desired > 0 && state.ready === 0 && condition !== "completed")
-      unavailable.add(service.spec.Name);
+    const isDown = state.desired > 0 && state.ready === 0 && condition !== "completed";
+    if (isDown || isRepeatingFailedRun(state)) unavailable.add(service.spec.Name);
     if (rollout !== undefined) rollouts.push(rollout);
     runningTasks += state.running.length;
     for (const task of state.tasks) {
@@ -126,8 +133,9 @@ function* addRemedies(
   problems: readonly ClusterProblem[],
   now: number,
 ): Generator<void, readonly ClusterProblem[]> {
-  const isWaiting = ({ Code }: ClusterProblem): boolean =>
-    Code === "unschedulable" || Code === "replicas-missing";
+  // The remedy for a stopped engine is to start it, not to move or give up a service's data.
+  const isWaiting = ({ Code, CausedBy }: ClusterProblem): boolean =>
+    (Code === "unschedulable" || Code === "replicas-missing") && !isEngineOutageId(CausedBy);
   const tasks = problems
     .filter(isWaiting)
     .slice(0, MAX_PROBLEMS_WITH_REMEDIES)

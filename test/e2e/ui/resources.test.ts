@@ -232,6 +232,15 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     const team = await createToken("team", 'kubernetes_namespace "shop" { policy = "write" }');
     const page = await open(t, "kubernetes", team.SecretID);
     if (page === undefined) return;
+    await click(page, "Pages");
+    await page.getByRole("navigation").getByRole("link", { name: "Overview" }).click();
+    await page
+      .getByRole("list", { name: "Problems" })
+      .getByText("Ingress shop/shop")
+      .first()
+      .waitFor();
+    await page.locator(".tiles.applications").getByText("shop").waitFor();
+    assert.doesNotMatch(await page.content(), /rival|good/);
     for (const area of ["volumes", "routes", "secrets", "kubernetes"]) {
       await click(page, "Pages");
       await page.getByRole("navigation").getByRole("link", { name: area }).click();

@@ -257,6 +257,81 @@ describe("the condition of a service", () => {
     assert.deepEqual([details.RunningTasks, details.Versions[0]?.Number], [1, 1]);
   });
 
+  it("is degraded while no node matches a global service, and failing if its node drains", async () => {
+    await using swarm = createCluster();
+    const TaskTemplate = template({ Placement: { Constraints: ["node.hostname==n3"] } });
+    swarm.addService("agent", { TaskTemplate, Mode: { Global: {} } });
+    await swarm.run(600);
+    assert.deepEqual(listProblems(swarm), []);
+    swarm.clock.advanceTo(swarm.clock.wall() + 31_000);
+    assert.deepEqual(await readConditions(swarm), { agent: "degraded" });
+    swarm.addNode("n3");
+    await swarm.run(600, () => assert.deepEqual(listProblems(swarm), []));
+    swarm.setNode("n3", { Availability: "drain" });
+    await swarm.run(600);
+    assert.deepEqual(await readConditions(swarm), { agent: "failing" });
+  });
+
+  it("is degraded when a global server has exited with status 0 on one node", async () => {
+    const ends: Behaviour["ends"] = ({ nodeId }) => (nodeId === "n1" ? "complete" : undefined);
+    await using swarm = new ApiSwarm({ behaviour: { ...behaviour, ends } });
+    for (const name of ["n1", "n2"]) swarm.addNode(name);
+    swarm.addService("proxy", {
+      TaskTemplate: template({ RestartPolicy: { Condition: "on-failure" } }),
+      Mode: { Global: {} },
+      Labels: { "kvorum.route": "/:80" },
+    });
+    await swarm.run(1_500);
+    swarm.clock.advanceTo(swarm.clock.wall() + 31_000);
+    assert.deepEqual(await readConditions(swarm), { proxy: "degraded" });
+  });
+
+  it("has a problem while it waits for a stopped dependency", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { Suspended: true });
+    swarm.addService("web", { DependsOn: [{ Service: "db", Condition: "started" }] });
+    await swarm.run(600);
+    assert.deepEqual(listProblems(swarm), []);
+    assert.deepEqual(listProblems(swarm, 31_000), ["service/web/dependency-unmet"]);
+  });
+
+  it("recovers in two minutes from a crash loop that followed a long run", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    swarm.clock.advanceTo(swarm.clock.wall() + 3_600_000);
+    for (let round = 0; round < 3; round++) await endTask(swarm, "web", { exitCode: 1 });
+    await swarm.run(1_000);
+    assert.equal(summarize(swarm, 130_000).conditions[0]?.Condition, "running");
+  });
+
+  it("is running once the last replica of a paused update has recovered", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    swarm.setImage("web", "app:2");
+    await swarm.run(1_000);
+    await endTask(swarm, "web", { exitCode: 1 });
+    assert.equal(swarm.service("web").updateStatus?.state, "paused");
+    assert.equal(summarize(swarm, 60_000).conditions[0]?.Condition, "running");
+  });
+
+  it("has no problem after a requested rollback of a failed update", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    swarm.setImage("web", "crash");
+    await swarm.run(2_000);
+    const { modifyIndex, spec } = swarm.service("web");
+    await swarm.requestOk(
+      `POST /services/web/update?version=${modifyIndex}&rollback=previous`,
+      spec,
+    );
+    await swarm.run(2_000);
+    assert.match(swarm.service("web").updateStatus?.state ?? "", /^rollback_/);
+    assert.deepEqual(listProblems(swarm), []);
+  });
+
   it("is waiting, without a problem, while its node reboots", async () => {
     await using swarm = createCluster();
     swarm.addService("db", { TaskTemplate: ON_N2 });

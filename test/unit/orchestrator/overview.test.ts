@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import { type ClusterProblem, describeProblem, getProblemId } from "../../../src/model/index.ts";
 import {
   CONTAINER_PAUSED_REASON,
@@ -12,8 +13,10 @@ import {
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "../../../src/orchestrator/overview/limits.ts";
 import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
+import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { isRoutable } from "../../../src/orchestrator/routing-backends.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
+import { selectTenantWorkloads } from "../../../src/server/tenant-overview.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";
@@ -492,6 +495,102 @@ describe("the workload summary", () => {
     deploy({});
     await swarm.run(1_000);
     assert.deepEqual(listCodes(swarm), []);
+  });
+
+  it("does not call a container recovered if it fails every few minutes", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    swarm.addService("web", { TaskTemplate: template() });
+    await swarm.run(1_000);
+    const now = swarm.clock.wall();
+    const lastExit = { code: 137, startedAt: now - 180_000, finishedAt: now, outOfMemory: true };
+    await report(swarm, "web", container({ restarts: 3, startedAt: now, lastExit }));
+    const conditions = [180_000, 361_000].map(
+      (ms) => summarize(swarm, ms).conditions[0]?.Condition,
+    );
+    assert.deepEqual(conditions, ["degraded", "running"]);
+  });
+
+  it("reports a crash loop as a warning while the previous version still serves", async () => {
+    const starts: Behaviour["starts"] = ({ spec }) => spec.ContainerSpec?.Image !== "web:2";
+    await using swarm = await KubeSwarm.start({ behaviour: { starts } });
+    for (const image of ["web:1", "web:2"]) {
+      swarm.apply("Deployment", "web", buildWorkload(image, { replicas: 1 }));
+      await swarm.run(2_000);
+    }
+    const task =
+      listActive(swarm, swarm.view.idOf("services", "web") ?? "").find(
+        ({ status }) => status.state !== "running",
+      ) ?? assert.fail("no new task");
+    const lastExit = { code: 1, startedAt: task.createdAt, finishedAt: task.createdAt };
+    const looping = container({ state: "waiting", reason: "backoff", ready: false, lastExit });
+    const status = { ...task.status, ...looping, state: "running", ready: false } as const;
+    await swarm.context.report([{ taskId: task.id, seen: task.modifyIndex, status }]);
+    assert.deepEqual(listCodes(swarm), ["web crash-loop warning"]);
+  });
+
+  it("reports the unschedulable runs of a CronJob under its name", async () => {
+    await using swarm = await KubeSwarm.start();
+    const pod = buildTemplate("app:1", { restartPolicy: "Never", nodeSelector: { gpu: "yes" } });
+    const jobTemplate = { spec: { template: pod } };
+    swarm.apply("CronJob", "dump", { spec: { schedule: "* * * * *", jobTemplate } });
+    swarm.clock.advanceTo(swarm.clock.wall() + 60_000);
+    await swarm.run(2_000);
+    assert.deepEqual(summarize(swarm).problems.map(getProblemId), [
+      "CronJob/default/dump/unschedulable",
+    ]);
+  });
+
+  it("counts a failed job as unavailable until its next run has finished", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    const TaskTemplate = template({ RestartPolicy: { Condition: "none" } });
+    swarm.addService("job", { TaskTemplate, Mode: { ReplicatedJob: { TotalCompletions: 1 } } });
+    await swarm.run(600);
+    await report(swarm, "job", { state: "failed", exitCode: 1 });
+    await swarm.run(600);
+    swarm.setService("job", { TaskTemplate: { ...TaskTemplate, ForceUpdate: 1 } });
+    await swarm.run(600);
+    assert.deepEqual([...summarize(swarm).unavailable], ["job"]);
+    await report(swarm, "job", { state: "complete" });
+    assert.deepEqual([...summarize(swarm).unavailable], []);
+  });
+
+  it("gives the error of a lost engine once, without remedies for its services", async () => {
+    await using swarm = createSwarm(1);
+    swarm.addService("web");
+    await swarm.run(600);
+    const node = swarm.view.nodes.get("n1") ?? assert.fail("no node");
+    const description = {
+      ...(node.description ?? assert.fail("no description")),
+      Engine: { EngineVersion: "28" },
+      EngineOutage: "lost",
+      MissingCapabilities: { containers: { reason: "no socket" } },
+    } as const;
+    swarm.write([
+      { table: "nodes", seen: undefined, put: { ...omitStoreMetadata(node), description } },
+    ]);
+    await swarm.run(2_000);
+    const details = summarize(swarm).problems.flatMap((each) => describeProblem(each).details);
+    assert.deepEqual(details, ["no suitable node", "no socket"]);
+  });
+
+  it("shows a tenant its own problems, but not those of a project with the same name", async () => {
+    await using swarm = await KubeSwarm.start({ behaviour: CRASHING });
+    const defaultBackend = { service: { name: "web", port: { number: 80 } } };
+    swarm.apply("Ingress", "site", { spec: { defaultBackend } });
+    swarm.apply("Job", "bad", buildJob("crash"));
+    swarm.addService("other", { Namespace: "default", TaskTemplate: template(CRASH) });
+    await swarm.run(2_000);
+    const summary = summarize(swarm);
+    const listVisible = (namespace: string): readonly string[] => {
+      const steps = selectTenantWorkloads(swarm.view, summary, (name) => name === namespace);
+      return runAllSteps(steps).problems.map(getProblemId);
+    };
+    assert.equal(summary.problems.length, 3);
+    assert.deepEqual(listVisible("default"), [
+      "Ingress/default/site/route-broken",
+      "service/bad/failing",
+    ]);
+    assert.deepEqual(listVisible("rival"), []);
   });
 
   it("is cached and shared between callers until the cluster state changes", async () => {

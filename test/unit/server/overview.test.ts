@@ -161,6 +161,42 @@ describe("the notifier's view of the cluster", () => {
     );
   });
 
+  it("lists a problem by itself, and first, if its cause has recovered", async () => {
+    const facts = { Severity: "warning", Node: "", Message: "", Count: 1 };
+    const problems = [
+      { ...facts, Service: "db", Code: "task-failed", Recovered: true },
+      { ...facts, Service: "web", Code: "dependency-unmet", CausedBy: "service/db/failing" },
+    ];
+    const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
+    const listed = await listClusterProblems(context, {
+      summarize: async () => ({ nodes: [], problems }),
+      listClosedPorts: async () => new Map(),
+    } as unknown as OrchestratorService);
+    assert.deepEqual(
+      listed.map(({ Service }) => Service),
+      ["web", "db"],
+    );
+  });
+
+  it("has maintenance mode as a warning, which hides no critical check", async () => {
+    const check = { node: "n1", status: "critical", name: "", output: "", notes: "" };
+    const checks = [
+      { ...check, checkId: "_node_maintenance", serviceName: "" },
+      { ...check, checkId: "_service_maintenance:web1", serviceName: "web" },
+      { ...check, checkId: "http", serviceName: "web" },
+    ];
+    const view = {
+      health: { state: (status: string) => ({ value: status === "critical" ? checks : [] }) },
+      catalog: { nodes: () => ({ value: [] }) },
+    };
+    const state = { freeze: () => view, notifications: { listReceivers: () => [] } };
+    const problems = await listClusterProblems(createLeaderContext(state), undefined);
+    assert.deepEqual(
+      problems.map(({ ID, Severity }) => `${ID} ${Severity}`),
+      ["service/web/check-failing critical", "node/n1/check-failing warning"],
+    );
+  });
+
   it("tells a mistyped silence from one for a healthy node", async () => {
     await using cluster = await TestCluster.start(1);
     const { leader } = cluster;

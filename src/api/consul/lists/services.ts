@@ -65,7 +65,7 @@ async function readWorkloads(
   context: RouteContext,
 ): Promise<readonly Workload[]> {
   const { overview, services } = await readConditions(call, context);
-  if (overview === undefined || overview.Totals.Services === 0) return [];
+  if (overview?.Orchestrated !== true || overview.Totals.Services === 0) return [];
   const options = parseWriteOptions(call, context);
   const counts = await countServiceReplicas(context.backend, options).catch(ignoreOperationalError);
   const current = overview.Problems.flatMap((each) => [each, ...(each.Effects ?? [])]).filter(

@@ -1,4 +1,4 @@
-import { useContext, useRef } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import type { ClusterProblem } from "../../../model/index.ts";
 import type { ApplicationDetails } from "../../../model/workload/index.ts";
 import { Breadcrumbs, LoadingBoundary, PageTitle, Tabs } from "../../components.tsx";
@@ -9,7 +9,7 @@ import { IfWritable, NamespaceContext } from "../../permissions.tsx";
 import { ReplicaCount } from "../../replica-count.tsx";
 import { buildHref } from "../../router.ts";
 import { SettingsEditor } from "../../settings/editor.tsx";
-import { SiteContext } from "../../site.ts";
+import { useIsTenant } from "../../site.ts";
 import { t } from "../../text.ts";
 import { useOverview } from "../overview/data.ts";
 import { ProblemList } from "../overview/problems.tsx";
@@ -50,7 +50,7 @@ export function ApplicationPage({ segments }: { readonly segments: readonly stri
   const lastKnown = useRef(live.value);
   lastKnown.current = live.value ?? lastKnown.current;
   const { current: known } = lastKnown;
-  const isTenant = useContext(SiteContext).value?.Tenant === true;
+  const isTenant = useIsTenant();
   return (
     <NamespaceContext.Provider value={parseApplicationId(id).namespace}>
       <Breadcrumbs of={[[t("applications"), buildHref("applications")]]} />
@@ -99,10 +99,11 @@ function Summary({ application }: TabProps) {
   );
 }
 
-/** Shows an application without the overview and the services, which need the `operator` rule. */
+/** Shows an application without the list of services, which needs the `operator` rule. */
 function TenantSummary({ application }: TabProps) {
   return (
     <>
+      <ProblemsAndRollouts application={application} />
       <WorkloadTable services={application.Services} />
       <RouteTable routes={application.Routes} />
       <ObjectSection id={application.ID} />

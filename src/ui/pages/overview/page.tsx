@@ -35,7 +35,7 @@ export function OverviewPage() {
                   <RolloutList overview={overview} />
                 </Section>
               )}
-              {overview.Orchestrated ? <ApplicationTiles /> : null}
+              {overview.Orchestrated || overview.Totals.Services > 0 ? <ApplicationTiles /> : null}
               <ClusterTopologyView nodes={nodes} leader={overview.Quorum.Leader} />
             </>
           );

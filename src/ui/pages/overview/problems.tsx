@@ -3,9 +3,11 @@ import type { ClusterOverview, ClusterProblem, ReportedProblem } from "../../../
 import { StatusBadge } from "../../components.tsx";
 import { PROBLEM_MESSAGES } from "../../messages/problems.ts";
 import { buildHref, buildServiceHref } from "../../router.ts";
+import { useIsTenant } from "../../site.ts";
 import { explain, formatElapsed, formatTime, t } from "../../text.ts";
 import { formatMemory } from "../../usage/format.ts";
 import { buildLogsHref } from "../service/logs.tsx";
+import { ServiceLink } from "./service-link.tsx";
 
 /** The number of problems that are shown until the user expands the list. */
 const COLLAPSED_LENGTH = 10;
@@ -96,6 +98,7 @@ function Description({ problem }: { readonly problem: ClusterProblem }) {
 
 function LogsLink({ problem }: { readonly problem: ClusterProblem }) {
   const { Code, Service, TaskID, Container, PreviousRun } = problem;
+  if (useIsTenant()) return null;
   if (TaskID === undefined || problem.NeverStarted || !CODES_WITH_LOGS.has(Code)) return null;
   return <a href={buildLogsHref(Service, TaskID, Container, PreviousRun)}>{t("lastLogLines")}</a>;
 }
@@ -106,6 +109,7 @@ function Subject({ problem }: { readonly problem: ClusterProblem }) {
   if (/^(certificate|route)-/.test(Code))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;
   if (Resource !== undefined || problem.Deleted) return <b>{Resource ?? Service}</b>;
+  if (Service !== "" && Code !== "check-failing") return <ServiceLink name={Service} />;
   if (Service !== "") return <a href={buildServiceHref(Service)}>{Service}</a>;
   if (Node !== "") return <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a>;
   return <a href={buildHref("cluster")}>{t("cluster")}</a>;

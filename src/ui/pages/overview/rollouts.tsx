@@ -1,7 +1,7 @@
 import type { ClusterOverview, Rollout } from "../../../model/index.ts";
 import { StatusBadge } from "../../components.tsx";
-import { buildServiceHref } from "../../router.ts";
 import { formatElapsed, type MessageKey, t } from "../../text.ts";
+import { ServiceLink } from "./service-link.tsx";
 
 const STATE_NAMES = {
   updating: "rolloutUpdating",
@@ -22,7 +22,7 @@ export function RolloutList({
           <li key={Service}>
             <StatusBadge status="none" sign="↻" word={t(STATE_NAMES[State])} />
             <div>
-              <a href={buildServiceHref(Service)}>{Service}</a>{" "}
+              <ServiceLink name={Service} />{" "}
               <small>{t("updatedOf", { updated: Updated, n: Desired })}</small>
               <progress value={Updated} max={Math.max(1, Desired)} aria-label={Service} />
             </div>

@@ -201,3 +201,5 @@ export const WRITE_WINDOW_BYTES = 4 * 1024 * 1024;
 export const MIN_WRITE_COST_BYTES = 32 * 1024;
 /** Maximum waiting bytes of one kind. It allows 256 writes of the largest default KV value. */
 export const MAX_QUEUED_WRITE_BYTES = 128 * 1024 * 1024;
+/** A waiting write counts as at least this size, which bounds the number of those without a body. */
+export const MIN_WAITING_WRITE_BYTES = 8 * 1024;

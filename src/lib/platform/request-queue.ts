@@ -4,6 +4,7 @@ import type { MaybeAsync } from "../util/maybe-async.ts";
 import type { Clock } from "./interfaces.ts";
 import {
   MAX_QUEUED_WRITE_BYTES,
+  MIN_WAITING_WRITE_BYTES,
   MIN_WRITE_COST_BYTES,
   SMALL_BODY_BYTES,
   WRITE_WINDOW_BYTES,
@@ -73,9 +74,10 @@ export class RequestQueue {
     cost: number,
   ): Promise<void> {
     if (window.waitingBytes >= MAX_QUEUED_WRITE_BYTES) throw createBusyError();
+    const heldBytes = Math.max(bodyBytes, MIN_WAITING_WRITE_BYTES);
     return new Promise((resolve, reject) => {
       const dequeue = (): void => {
-        if (window.waiting.delete(start)) window.waitingBytes -= bodyBytes;
+        if (window.waiting.delete(start)) window.waitingBytes -= heldBytes;
         timer?.[Symbol.dispose]();
       };
       const start = (): void => {
@@ -90,7 +92,7 @@ export class RequestQueue {
       const expire = (): void => fail(createBusyError());
       const timer = timeoutMs === undefined ? undefined : this.#clock.after(timeoutMs, expire);
       window.waiting.add(start);
-      window.waitingBytes += bodyBytes;
+      window.waitingBytes += heldBytes;
       onGone(() => fail(new CancelledError()));
     });
   }

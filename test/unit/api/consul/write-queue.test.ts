@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { WRITE_QUEUE_TIMEOUT_MS } from "../../../../src/api/consul/limits.ts";
 import { WriteQueue } from "../../../../src/api/consul/write-queue.ts";
-import { MAX_QUEUED_WRITE_BYTES, WRITE_WINDOW_BYTES } from "../../../../src/lib/platform/limits.ts";
+import { RequestQueue } from "../../../../src/lib/platform/index.ts";
+import {
+  MAX_QUEUED_WRITE_BYTES,
+  MIN_WAITING_WRITE_BYTES,
+  WRITE_WINDOW_BYTES,
+} from "../../../../src/lib/platform/limits.ts";
 import { CancelledError } from "../../../../src/lib/util/errors.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { until } from "../../../support/until.ts";
@@ -46,6 +51,23 @@ describe("the write queue", () => {
     await unblock();
     await Promise.all(waiting);
     assert.deepEqual(sent, ["small", "medium", "remote", "a", "b"]);
+  });
+
+  it("bounds the number of waiting writes that have no body", async () => {
+    const queue = new RequestQueue(new ManualClock());
+    const request = {
+      kind: "",
+      bodyBytes: 0,
+      costBytes: WRITE_WINDOW_BYTES,
+      onGone: () => undefined,
+    };
+    const write = () => queue.run(request, async () => undefined);
+    const accepted = Array.from(
+      { length: MAX_QUEUED_WRITE_BYTES / MIN_WAITING_WRITE_BYTES + 1 },
+      write,
+    );
+    await assert.rejects(write(), { code: "too-many-requests" });
+    await Promise.all(accepted);
   });
 
   it("refuses writes when full, until a disconnected client's write is dropped", async () => {

@@ -154,6 +154,7 @@ export const RECOGNIZED_SENTENCES = {
   "volumes-on-node": "volumes {text} are on node {node}",
   "volume-absent": "volume {volume} does not exist",
   "volume-removing": "volume {volume} is being removed",
+  "task-had-not-started": "the task had not started: {reason}",
   "volume-held": "volume {volume} is held for {text}",
   "volume-data-missing": "the data of volume {volume} is missing on node {node}",
   "volume-ambiguous": "several nodes have data for {volume}: {text}",
@@ -327,6 +328,8 @@ export const RECOGNIZED_SENTENCES = {
     "This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: {text}",
   "backup-earlier-volume":
     "An earlier volume had this name. For its data, use --force and --backup: {text}",
+  "backup-later-volume":
+    "A later volume had this name, and has a newer backup. For its data, use --force and --backup: {text}",
   "backup-other-volume":
     "The volume has no backup of its own, so this is the backup of another volume that had its name ({text}).",
   "backup-absent": "the repository has no backup of the volume",

@@ -181,6 +181,7 @@ export function restoreVolume(
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
     const warnings = [
       ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId)),
+      ...(job.backupId ? [] : listSuccessorWarnings(stored, volume, notBefore)),
       ...listSetWarnings(stored, { backup, newest }, companions),
       ...fileWarnings,
     ];
@@ -296,6 +297,36 @@ function findPredecessorBackup(
     (backup) => backup.volumeId !== volume.id && !isFromOtherNamespace(backup, volume, notBefore),
   );
   return newest !== undefined && newest.time < volume.createdAt ? newest : undefined;
+}
+
+/**
+ * Warns of a volume of the same name whose backups began after this one's ended, as when a snapshot
+ * predates the volume's replacement.
+ */
+function listSuccessorWarnings(
+  stored: readonly StoredBackup[],
+  volume: VolumeRow,
+  notBefore: number,
+): readonly string[] {
+  const name = getVolumeDisplayName(volume);
+  const tenant = getVolumeTenant(volume);
+  const related = listVolumeBackups(stored, { volumeId: volume.id, name, tenant });
+  const own = related.findLast(({ volumeId }) => volumeId === volume.id);
+  if (own === undefined) return [];
+  const earlierIds = new Set(
+    related.filter(({ time }) => time <= own.time).map(({ volumeId }) => volumeId),
+  );
+  const later = related.findLast(
+    (backup) =>
+      !earlierIds.has(backup.volumeId) &&
+      !isFromOtherNamespace(backup, volume, notBefore) &&
+      // The replicas of a service have volumes of the same name on other nodes.
+      (volume.service === undefined || backup.node === own.node),
+  );
+  if (later === undefined) return [];
+  return [
+    `A later volume had this name, and has a newer backup. For its data, use --force and --backup: ${describeBackups([later])}`,
+  ];
 }
 
 function describeBackups(backups: readonly StoredBackup[]): string {

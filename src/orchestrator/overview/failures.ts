@@ -15,6 +15,7 @@ import {
 import {
   hasSlotExhaustedRestarts,
   isRunning,
+  isSlowToStart,
   isTaskTerminal,
   shouldTaskRun,
 } from "../plan/index.ts";
@@ -24,7 +25,7 @@ import {
   RECENT_FAILURE_WINDOW_MS,
   RECOVERED_AFTER_MS,
 } from "./limits.ts";
-import { buildServiceProblem, isSlowToStart, type ServiceState } from "./service-state.ts";
+import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
 const PROBLEM_CODES: Readonly<Record<TaskFailure["cause"], ProblemCode>> = {
   "out-of-memory": "out-of-memory",

@@ -1,7 +1,11 @@
 import { type ClusterProblem, explain } from "../../model/index.ts";
 import { getServiceView, type NodeRow } from "../../model/workload/index.ts";
-import { compilePlacement, hasLeftCluster, hasSlotExhaustedRestarts } from "../plan/index.ts";
-import { BRIEF_WAIT_MS } from "./limits.ts";
+import {
+  BRIEF_WAIT_MS,
+  compilePlacement,
+  hasLeftCluster,
+  hasSlotExhaustedRestarts,
+} from "../plan/index.ts";
 import { findOutageId, getNodeCondition } from "./node.ts";
 import { buildServiceProblem, isServer, type ServiceState } from "./service-state.ts";
 

@@ -6,10 +6,6 @@ export const RECENT_ROLLBACK_WINDOW_MS = 60 * 60_000;
 export const CRASH_LOOP_FAILURE_THRESHOLD = 3;
 /** A replica that has run for this long is no longer in a crash loop. */
 export const CRASH_LOOP_RESET_AFTER_MS = 2 * 60_000;
-/** How long a new task may take to pull its image, start and become ready before it is reported. */
-export const TASK_STARTUP_GRACE_PERIOD_MS = 5 * 60_000;
-/** How long a state that normally passes at once, such as a missing volume, is not reported. */
-export const BRIEF_WAIT_MS = 30_000;
 /** A replica has recovered from a failure once it has run for this long since. */
 export const RECOVERED_AFTER_MS = 30_000;
 /** Maximum number of problems that get remedies. Finding them examines every node. */

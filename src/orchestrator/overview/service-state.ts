@@ -12,11 +12,9 @@ import {
   groupBySlot,
   isRunning,
   isTaskTerminal,
-  needsScheduling,
   shouldTaskRun,
   TaskSpecMatcher,
 } from "../plan/index.ts";
-import { BRIEF_WAIT_MS, TASK_STARTUP_GRACE_PERIOD_MS } from "./limits.ts";
 import { getNodeName } from "./node.ts";
 
 /** A service and its tasks, grouped in the ways that the overview needs. */
@@ -111,12 +109,4 @@ function hasNeverStarted({ status }: TaskRow, container: string | undefined): bo
 export function isServer({ spec, job }: ServiceRow): boolean {
   const hasPorts = (spec.EndpointSpec?.Ports?.length ?? 0) > 0;
   return job === undefined && (hasPorts || ROUTE_LABEL in spec.Labels);
-}
-
-/** Reports whether a task that has a node should have been running by now. */
-export function isSlowToStart(task: TaskRow, now: number): boolean {
-  const { status, reason, createdAt, notBefore = 0 } = task;
-  if (needsScheduling(task) || status.state === "running") return false;
-  const since = Math.max(notBefore, reason?.kind === "placed" ? reason.at : createdAt);
-  return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
 }

@@ -17,29 +17,28 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
+  BRIEF_WAIT_MS,
   describeTask,
   findBlockingDependency,
+  getSlowStartNote,
   hasSlotExhaustedRestarts,
+  isSlowToStart,
   isTaskScheduled,
   isTaskTerminal,
   needsScheduling,
   shouldTaskRun,
+  TASK_STARTUP_GRACE_PERIOD_MS,
 } from "../plan/index.ts";
 import { listTaskFailureProblems } from "./failures.ts";
 import { findMissingGlobalTasks } from "./global.ts";
 import { attributeToCronJob, listJobFailures } from "./jobs.ts";
 import { findStalledUpdate } from "./kubernetes.ts";
-import {
-  BRIEF_WAIT_MS,
-  RECENT_ROLLBACK_WINDOW_MS,
-  TASK_STARTUP_GRACE_PERIOD_MS,
-} from "./limits.ts";
+import { RECENT_ROLLBACK_WINDOW_MS } from "./limits.ts";
 import { findOutageId, getNodeCondition, isEngineOutageId } from "./node.ts";
 import {
   buildServiceProblem,
   getServiceState,
   isServer,
-  isSlowToStart,
   type ServiceState,
 } from "./service-state.ts";
 
@@ -109,7 +108,8 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
       findUnready(state) ??
       findMissingReplicas(state) ??
       findMissingGlobalTasks(state) ??
-      findStuckStart(state));
+      findStuckStart(state) ??
+      findInterruptedStart(state));
   const cause = knownCause ?? symptom;
   const update = findFailedUpdate(state, cause) ?? findStalledUpdate(state.view, state.service);
   const isEffect =
@@ -315,6 +315,22 @@ function findStuckStart(state: ServiceState): ClusterProblem | undefined {
       task,
       Message: task.status.error || task.status.message,
     })
+  );
+}
+
+/** Finds the replicas that were overdue before a backup or a move, and have not started since. */
+function findInterruptedStart(state: ServiceState): ClusterProblem | undefined {
+  const interrupted = state.slots.flatMap((slot) => {
+    const task = slot.find(shouldTaskRun);
+    const decisive = slot.find(
+      (each) => each.status.startedAt !== undefined || getSlowStartNote(each) !== undefined,
+    );
+    const Message = decisive && state.isCurrent(decisive) && getSlowStartNote(decisive);
+    return task && !isTaskTerminal(task) && Message ? { task, Message } : [];
+  });
+  const [first] = interrupted;
+  return (
+    first && buildServiceProblem(state, "replicas-missing", { ...first, Count: interrupted.length })
   );
 }
 

@@ -29,6 +29,12 @@ export {
 } from "./revisions.ts";
 export { getJobSchedule } from "./schedule.ts";
 export { groupBySlot } from "./service-tasks.ts";
+export {
+  BRIEF_WAIT_MS,
+  getSlowStartNote,
+  isSlowToStart,
+  TASK_STARTUP_GRACE_PERIOD_MS,
+} from "./slow-start.ts";
 export { haveSameWorkload } from "./spec-changes.ts";
 export { TaskSpecMatcher } from "./spec-matcher.ts";
 export {

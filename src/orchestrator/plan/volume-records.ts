@@ -28,6 +28,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { MAX_IMAGE_VOLUMES } from "./limits.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import { isTaskScheduled } from "./node-loads.ts";
+import { noteSlowStart } from "./slow-start.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { isAbsentFromNode } from "./volume-inventories.ts";
 import { resolveVolumeClaims } from "./volume-objects.ts";
@@ -185,7 +186,7 @@ function recordTaskVolumes(draft: ServiceDraft, task: TaskRow, node: NodeRow): b
   );
   if (obstacle !== undefined) {
     if (isTaskTerminal(task)) return false;
-    draft.stop(task, { by: "user", message: obstacle });
+    draft.stop(task, { by: "user", message: noteSlowStart(obstacle, task, context.now) });
     return true;
   }
   if (!hasTaskEverStarted(task)) return false;

@@ -13,7 +13,7 @@ import { isAbsentFromNode } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
 
 export function* listBackupStatuses(
-  { view, now }: QueryContext,
+  { view, now }: Pick<QueryContext, "view" | "now">,
   { target }: WorkloadQuery<"Backup.Status">,
 ): Generator<void, readonly VolumeBackupStatus[]> {
   const statuses: VolumeBackupStatus[] = [];
@@ -24,6 +24,10 @@ export function* listBackupStatuses(
     if (target === "" && !hasBackupLabels(row) && savedAt === undefined) continue;
     const job = getActiveBackupJob(row, now);
     const node = view.nodes.get(row.binding?.nodeId ?? "");
+    const waitsFor =
+      node?.status.state === "down"
+        ? `node ${row.binding?.hostname}, which is down`
+        : job?.waitsFor;
     const companions = only && job === undefined ? listBackupCompanions(view, row) : [];
     const [group] = [row, ...companions].map(({ id }) => id).sort();
     statuses.push({
@@ -38,7 +42,7 @@ export function* listBackupStatuses(
           : row.data === "required" && isAbsentFromNode(row, node),
       ...(companions.length > 0 && { group, sharesStop: canShareStop(row) }),
       savedAt,
-      job: job && { id: job.id, kind: job.kind, ...(job.waitsFor && { waitsFor: job.waitsFor }) },
+      job: job && { id: job.id, kind: job.kind, ...(waitsFor && { waitsFor }) },
       outcome,
     });
   }

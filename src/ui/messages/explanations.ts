@@ -238,6 +238,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   },
   "volume-absent": { ru: "том {volume} не существует", zh: "卷 {volume} 不存在" },
   "volume-removing": { ru: "том {volume} удаляется", zh: "卷 {volume} 正在删除" },
+  "task-had-not-started": {
+    ru: "задача не запустилась: {reason}",
+    zh: "任务此前未能启动：{reason}",
+  },
   "volume-held": { ru: "том {volume} занят: {text}", zh: "卷 {volume} 被占用：{text}" },
   "volume-data-missing": {
     ru: "на узле {node} нет данных тома {volume}",
@@ -580,6 +584,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "backup-earlier-volume": {
     ru: "Это имя раньше носил другой том. Для его данных укажите --force и --backup: {text}",
     zh: "之前有卷使用过此名称。如需其数据，请使用 --force 和 --backup：{text}",
+  },
+  "backup-later-volume": {
+    ru: "Позже это имя носил другой том, и его копия новее. Для его данных укажите --force и --backup: {text}",
+    zh: "之后有卷使用过此名称，且其备份更新。如需其数据，请使用 --force 和 --backup：{text}",
   },
   "backup-other-volume": {
     ru: "У тома нет своей копии, поэтому это копия другого тома с тем же именем ({text}).",

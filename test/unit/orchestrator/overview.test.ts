@@ -8,12 +8,12 @@ import {
   type TaskStatus,
 } from "../../../src/model/workload/index.ts";
 import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.ts";
-import {
-  RECENT_FAILURE_WINDOW_MS,
-  TASK_STARTUP_GRACE_PERIOD_MS,
-} from "../../../src/orchestrator/overview/limits.ts";
+import { RECENT_FAILURE_WINDOW_MS } from "../../../src/orchestrator/overview/limits.ts";
 import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
-import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
+import {
+  omitStoreMetadata,
+  TASK_STARTUP_GRACE_PERIOD_MS,
+} from "../../../src/orchestrator/plan/index.ts";
 import { isRoutable } from "../../../src/orchestrator/routing-backends.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
 import { selectTenantWorkloads } from "../../../src/server/tenant-overview.ts";

@@ -22,6 +22,7 @@ import { findVolume } from "../../../../src/orchestrator/control/volumes/referen
 import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
 import { assessService } from "../../../../src/orchestrator/overview/service.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { listBackupStatuses } from "../../../../src/orchestrator/queries/backup-status.ts";
 import { VolumeTransferManager } from "../../../../src/orchestrator/transfers/manager.ts";
 import type { AuthorizationContext } from "../../../../src/server/access/authorization.ts";
 import { BACKUP_ACL_CHECKS } from "../../../../src/server/access/backups.ts";
@@ -422,6 +423,48 @@ describe("a volume's backup", () => {
     assert.match(fixture.problems, /did not finish.* kvorum volume backup data/);
   });
 
+  it("does not end the problem of a replica that was failing to start", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm } = fixture;
+    const cluster = omitStoreMetadata(swarm.view.cluster ?? assert.fail());
+    const spec = { ...cluster.spec, Orchestration: { TaskHistoryRetentionLimit: 5 } };
+    swarm.write([{ table: "clusters", seen: undefined, put: { ...cluster, spec } }]);
+    const getCondition = (): string => {
+      const service = listRows(swarm.view.services)[0] ?? assert.fail();
+      return assessService(swarm.view, service, swarm.clock.wall()).condition;
+    };
+    const duringBackups: string[] = [];
+    fixture.onTransfer = async () => void duringBackups.push(getCondition());
+    swarm.hasImages = false;
+    await fixture.request("backup");
+    await fixture.skip(300_000);
+    assert.equal(getCondition(), "failing");
+    await fixture.request("backup");
+    assert.equal(getCondition(), "failing");
+    swarm.hasImages = true;
+    await fixture.run(500);
+    assert.equal(getCondition(), "running");
+    await fixture.request("backup");
+    assert.deepEqual(duringBackups, ["waiting", "failing", "waiting"]);
+  });
+
+  it("says that it waits for its node once that is down", async () => {
+    await using fixture = await Fixture.create(STOP);
+    const { swarm, host } = fixture;
+    fixture.onTransfer = hang;
+    await fixture.request("backup");
+    await fixture.stopAgent();
+    swarm.setPower(host, false);
+    await swarm.run(1_000);
+    const steps = listBackupStatuses(
+      { view: swarm.view, now: swarm.clock.wall() },
+      { target: "data" },
+    );
+    let step = steps.next();
+    while (step.done !== true) step = steps.next();
+    assert.equal(step.value[0]?.job?.waitsFor, `node ${host}, which is down`);
+  });
+
   it("is a problem while it stalls with the tasks stopped, and can be canceled", async () => {
     await using fixture = await Fixture.create(STOP);
     let resume = () => {};
@@ -669,6 +712,21 @@ describe("a restore", () => {
     assert.equal(await fixture.request("restore", { replaces: true }), undefined);
     assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /earlier volume.* 0000 /);
     assert.match(fixture.row.backup?.outcome?.warnings?.[1] ?? "", /after this backup .*\dZ/);
+  });
+
+  it("names the newer backup of a volume that replaced it after the snapshot", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    const own = fixture.backups[0] ?? assert.fail();
+    fixture.backups.push(
+      { ...own, id: "0001", volumeId: "later", time: own.time + 1 },
+      { ...own, id: "0002", volumeId: "replica", node: "other", time: own.time + 2 },
+    );
+    await fixture.replaceMachine();
+    assert.equal(await fixture.request("restore", { needsOwnBackup: true }), undefined);
+    const { backupId, warnings = [] } = fixture.row.backup?.outcome ?? {};
+    assert.equal(backupId, own.id);
+    assert.match(warnings.join(), /later volume.* 0001 /);
   });
 
   it("does not queue behind a backup that waits for a lock, which says so", async () => {

@@ -61,11 +61,15 @@ export class VolumeSwarm extends KubeSwarm {
   applied: ControlResponseValue<"Workload.Apply"> | undefined;
   #joins = 0;
 
+  /** While false, new tasks stay in the state `preparing`. */
+  hasImages = true;
+
   static async create(options: FakeSwarmOptions = {}): Promise<VolumeSwarm> {
     const behaviour = {
       startMs: 50,
       stopMs: options.behaviour?.stopMs ?? 50,
       prepares: (task: TaskRow) => swarm.#mount(task) !== undefined,
+      starts: () => swarm.hasImages,
       ends: (task: TaskRow) => swarm.#count(task),
     };
     const swarm: VolumeSwarm = new VolumeSwarm({ ...options, behaviour });

@@ -1,0 +1,32 @@
+// Tasks that take too long to start. A backup or a move replaces such a task, which erases its
+// status, so the reason for the stop records why it had not started.
+import type { TaskRow } from "../../model/workload/index.ts";
+import { isTaskScheduled } from "./node-loads.ts";
+
+/** How long a new task may take to pull its image, start and become ready before it is reported. */
+export const TASK_STARTUP_GRACE_PERIOD_MS = 5 * 60_000;
+/** How long a state that normally passes at once, such as a missing volume, is not reported. */
+export const BRIEF_WAIT_MS = 30_000;
+const SLOW_START_NOTE = "; the task had not started: ";
+
+/** Reports whether a task that has a node should have been running by now. */
+export function isSlowToStart(task: TaskRow, now: number): boolean {
+  const { status, reason, createdAt, notBefore = 0 } = task;
+  if (!isTaskScheduled(task) || status.state === "running") return false;
+  const since = Math.max(notBefore, reason?.kind === "placed" ? reason.at : createdAt);
+  return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
+}
+
+/** Returns the reason for stopping a task, followed by why it had not started if it was overdue. */
+export function noteSlowStart(reason: string, task: TaskRow, now: number): string {
+  const { error, message, state, containers = [] } = task.status;
+  // An init container may work for any length of time.
+  const isWorking = containers.some((container) => container.state === "running");
+  if (isWorking || !isSlowToStart(task, now)) return reason;
+  return reason + SLOW_START_NOTE + (error || message || state);
+}
+
+/** Returns why a stopped task had not started, if `noteSlowStart` has recorded that. */
+export function getSlowStartNote({ reason }: TaskRow): string | undefined {
+  return reason?.kind === "stopped" ? reason.message.split(SLOW_START_NOTE)[1] : undefined;
+}

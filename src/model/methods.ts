@@ -570,6 +570,7 @@ export const RPC_METHODS = {
       seen: stringSchema,
       busy: list(stringSchema),
       closed: optional(pairs),
+      refusingUpstreams: optional(list(stringSchema)),
       partial: optional(booleanSchema),
       extended: optional(booleanSchema),
       routeOptions: optional(booleanSchema),

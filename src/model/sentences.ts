@@ -252,6 +252,8 @@ export const RECOGNIZED_SENTENCES = {
     "The backend {name} of {address} matches no pods. Check the Service's selector and targetPort",
   "route-backend-blocked":
     "NetworkPolicy {policy} blocks the backend {name} of {address}. Allow its target port from pods with the label k8s-app=kvorum-proxy in the namespace kube-system",
+  "route-backend-refusing":
+    "All tasks of {name} refuse connections on port {port}. Check the route's target port, and that the application listens on 0.0.0.0",
   "route-path-literal":
     "The path of {address} is matched literally, not as a pattern. Use a prefix, such as /api",
   "acme-refused": "{name}: The CA refuses this name, so give the route a TLS secret: {text}",

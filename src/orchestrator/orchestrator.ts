@@ -211,6 +211,7 @@ export function createOrchestrator(
       summaries ??= new WorkloadSummaryCache(context);
       return summaries.get();
     },
+    listRefusingUpstreams: async () => traffic.listRefusingUpstreams(),
     listClosedPorts: async () => traffic.listClosedPorts(),
     admit: onceReady((admission) => admissions.submit(admission)),
   };

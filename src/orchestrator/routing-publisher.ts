@@ -29,6 +29,7 @@ interface Subscriber {
   busySince: number;
   /** Error messages by published port, for ports that the node failed to open. */
   closed: Readonly<Record<string, string>>;
+  refusingUpstreams: readonly string[];
   /** Number of long polls in progress. */
   waiting: number;
   gone: Disposable | undefined;
@@ -121,6 +122,14 @@ export class RoutingTablePublisher {
     return new Map([...this.#subscribers].map(([nodeId, { closed }]) => [nodeId, closed]));
   }
 
+  /** Returns the route backends, as `ID:PORT`, that refuse a node which is not down. */
+  listRefusingUpstreams(): readonly string[] {
+    const reported = [...this.#subscribers].flatMap(([nodeId, { refusingUpstreams }]) =>
+      this.#isDown(nodeId) ? [] : refusingUpstreams,
+    );
+    return [...new Set(reported)].sort();
+  }
+
   /** Calls `listener` with each port whose errors change, until the result is disposed of. */
   watchPortErrors(listener: (port: string) => void): Disposable {
     this.#portListeners.add(listener);
@@ -139,6 +148,7 @@ export class RoutingTablePublisher {
     seen,
     busy,
     closed = {},
+    refusingUpstreams = [],
     partial = false,
     extended = false,
     routeOptions = false,
@@ -152,6 +162,7 @@ export class RoutingTablePublisher {
       busy: new Set(),
       busySince: 0,
       closed: {},
+      refusingUpstreams,
       waiting: 0,
       gone: undefined,
     };
@@ -164,6 +175,7 @@ export class RoutingTablePublisher {
     subscriber.version = known;
     subscriber.busy = new Set(busy);
     this.#setPortErrors(subscriber, closed);
+    subscriber.refusingUpstreams = refusingUpstreams;
     subscriber.waiting += 1;
     this.#servesAddresses ||= nodesDigest !== undefined;
     wake(this.#tasks);

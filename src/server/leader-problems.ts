@@ -10,13 +10,18 @@ import {
 import type { ServerContext } from "./context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "./limits.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
+import type { WorkloadStateView } from "./state/index.ts";
 
 /** Returns the problems that this server knows of because it is the leader. */
 export async function listLeaderProblems(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly ClusterProblem[]> {
-  return [...listBackupProblems(context), ...(await listPortProblems(context, orchestrator))];
+  return [
+    ...listBackupProblems(context),
+    ...(await listPortProblems(context, orchestrator)),
+    ...(await listRefusalProblems(context, orchestrator)),
+  ];
 }
 
 function listBackupProblems(context: ServerContext): readonly ClusterProblem[] {
@@ -60,6 +65,44 @@ async function listPortProblems(
     if (problems.length === MAX_OVERVIEW_ITEMS) break;
   }
   return problems;
+}
+
+/** Returns a problem for each service or endpoint whose tasks all refuse a route's connections. */
+async function listRefusalProblems(
+  { state }: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+): Promise<readonly ClusterProblem[]> {
+  const problems = new Map<string, ClusterProblem>();
+  for (const key of (await orchestrator?.listRefusingUpstreams()) ?? []) {
+    const [, id = "", port] = /^(.+):(\d+)$/.exec(key) ?? [];
+    const backend = describeBackend(state.workloads.view(), id, Number(port));
+    if (backend === undefined) continue;
+    const Reason = explain("route-backend-refusing", backend.params);
+    problems.set(id, {
+      Code: "route-broken",
+      Severity: "warning",
+      Node: "",
+      ...backend.subject,
+      Message: Reason.Text,
+      Reason,
+      Count: (problems.get(id)?.Count ?? 0) + 1,
+    });
+    if (problems.size === MAX_OVERVIEW_ITEMS) break;
+  }
+  return [...problems.values()];
+}
+
+/** Returns a backend's name and its tasks' port, or `undefined` if it no longer exists. */
+function describeBackend(view: WorkloadStateView, id: string, port: number) {
+  const name = view.services.get(id)?.spec.Name;
+  if (name !== undefined) return { subject: { Service: name }, params: { name, port: `${port}` } };
+  const spec = view.endpoints.get(id)?.spec;
+  const target = spec?.Ports.find(({ Port, Protocol }) => Port === port && Protocol === "tcp");
+  if (spec === undefined || target === undefined) return undefined;
+  return {
+    subject: { Service: "", Resource: `Service ${spec.Namespace}/${spec.Name.split(".")[0]}` },
+    params: { name: spec.Name, port: `${target.TargetPort}` },
+  };
 }
 
 /** Returns the leader's problems, or none if it is unreachable or runs an older release. */

@@ -102,6 +102,8 @@ export interface OrchestratorService {
   summarize(): Promise<WorkloadSummary | undefined>;
   /** Returns, by node ID, why each port such as `8080/tcp` is closed. It is empty on a follower. */
   listClosedPorts(): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
+  /** Returns the route backends, as `ID:PORT`, that refuse connections. Empty on a follower. */
+  listRefusingUpstreams(): Promise<readonly string[]>;
   admit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult>;
   /**
    * Adds task output to a log session. Resolves with `false` if the session no longer has a reader.

@@ -104,6 +104,8 @@ export function createOnDemandOrchestrator(
     convertObjects: async (request) => (await load()).convertObjects(request),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,
+    listRefusingUpstreams: async () =>
+      areWorkloadsActive(context.view()) ? (await load()).listRefusingUpstreams() : [],
     listClosedPorts: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listClosedPorts() : new Map(),
     report: async (report) => (await get()).report(report),

@@ -152,6 +152,8 @@ export interface RoutingUpdateRequest {
   readonly busy: readonly string[];
   /** Maps published ports, such as `8080/tcp`, to the reason why they are not open on the node. */
   readonly closed?: Readonly<Record<string, string>> | undefined;
+  /** The backends of routes, as `ID:PORT`, whose tasks all keep refusing connections. */
+  readonly refusingUpstreams?: readonly string[] | undefined;
   /**
    * True if the node supports incremental updates. Otherwise, it receives all of a service's tasks
    * whenever one changes.

@@ -405,6 +405,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "NetworkPolicy {policy} блокирует бэкенд {name} для {address}. Разрешите доступ к его целевому порту подам с меткой k8s-app=kvorum-proxy в пространстве имён kube-system",
     zh: "NetworkPolicy {policy} 阻止了对 {address} 的后端 {name} 的访问。请允许命名空间 kube-system 中带有标签 k8s-app=kvorum-proxy 的 Pod 访问其目标端口",
   },
+  "route-backend-refusing": {
+    ru: "Все задачи {name} отклоняют соединения на порту {port}. Проверьте целевой порт маршрута и убедитесь, что приложение слушает 0.0.0.0",
+    zh: "{name} 的所有任务都拒绝端口 {port} 上的连接。请检查路由的目标端口，并确认应用监听 0.0.0.0",
+  },
   "route-path-literal": {
     ru: "Путь в {address} сравнивается буквально, а не как шаблон. Используйте префикс, например /api",
     zh: "{address} 的路径按字面匹配，而不是按模式匹配。请使用前缀，例如 /api",

@@ -132,6 +132,7 @@ describe("the notifier's view of the cluster", () => {
     const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
     const orchestrator = {
       summarize: async () => ({ nodes: [], problems: [cause, ...effects] }),
+      listRefusingUpstreams: async () => [],
       listClosedPorts: async () => new Map(),
     } as unknown as OrchestratorService;
     const problems = await listClusterProblems(context, orchestrator);
@@ -170,6 +171,7 @@ describe("the notifier's view of the cluster", () => {
     const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
     const listed = await listClusterProblems(context, {
       summarize: async () => ({ nodes: [], problems }),
+      listRefusingUpstreams: async () => [],
       listClosedPorts: async () => new Map(),
     } as unknown as OrchestratorService);
     assert.deepEqual(

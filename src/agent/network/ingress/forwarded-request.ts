@@ -1,9 +1,10 @@
-import type { BackendProtocol } from "../../../model/workload/index.ts";
+import type { BackendProtocol, IngressRoute } from "../../../model/workload/index.ts";
 import { type HttpExchange, sendStatusResponse } from "./exchange.ts";
 
 /** A request that has passed its route's checks, in the form in which a task receives it. */
 export interface ForwardedRequest {
   readonly exchange: HttpExchange;
+  readonly upstream: NonNullable<IngressRoute["backend"]>;
   readonly clientAddress: string;
   readonly authority: string;
   /** The path with its query. */

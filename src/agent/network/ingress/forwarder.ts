@@ -23,6 +23,8 @@ const NO_ATTEMPTS: Attempts = { tried: new Set(), count: 0, wasDropped: false };
 /** Sends requests to tasks over pooled connections, and tracks which tasks are still responding. */
 export class HttpRequestForwarder implements Disposable {
   readonly #clock: Clock;
+  /** Called with each request that no task has answered. */
+  readonly #onFailure: (request: ForwardedRequest) => void;
   readonly #pool: ConnectionPool;
   readonly #sessions: Http2SessionPool;
   readonly #lostTasks: LostTaskDetector;
@@ -35,7 +37,8 @@ export class HttpRequestForwarder implements Disposable {
   /** Until this time, a request waits if its route has no task. */
   #emptyDeadline = 0;
 
-  constructor(clock: Clock, startupWaitMs = 0) {
+  constructor(clock: Clock, onFailure: (request: ForwardedRequest) => void, startupWaitMs = 0) {
+    this.#onFailure = onFailure;
     this.#unreachableDeadline = clock.now() + startupWaitMs;
     this.#clock = clock;
     this.#pool = new ConnectionPool(clock);
@@ -80,8 +83,7 @@ export class HttpRequestForwarder implements Disposable {
       }
       this.#count(backend.taskId, -1);
       if (outcome === "finished" || outcome === "reusable") return;
-      if (outcome === "unanswered" && !isRepeatable(exchange))
-        return sendStatusResponse(exchange, 502);
+      if (outcome === "unanswered" && !isRepeatable(exchange)) return this.#fail(request);
       // A closed pooled connection does not mean that the task has failed, so the task stays
       // eligible for the retry.
       if (!wasPooled) balancer.markFailed(backend);
@@ -95,6 +97,11 @@ export class HttpRequestForwarder implements Disposable {
     this.#send(request, backend, getBalancer, onOutcome);
   }
 
+  #fail(request: ForwardedRequest): void {
+    sendStatusResponse(request.exchange, 502);
+    this.#onFailure(request);
+  }
+
   #waitOrFail(
     request: ForwardedRequest,
     getBalancer: () => RoundRobinBalancer,
@@ -102,7 +109,8 @@ export class HttpRequestForwarder implements Disposable {
   ): void {
     const deadline = count === 0 ? this.#emptyDeadline : this.#unreachableDeadline;
     if (wasDropped || this.#clock.now() >= deadline || this.#waiting.size >= MAX_WAITING_REQUESTS) {
-      sendStatusResponse(request.exchange, count === 0 ? 503 : 502);
+      if (count === 0) sendStatusResponse(request.exchange, 503);
+      else this.#fail(request);
       return;
     }
     // Each attempt adds a listener. The deadline limits their number.

@@ -31,6 +31,7 @@ import {
   rewritePath,
   toCanonicalPath,
 } from "./paths.ts";
+import { RefusalDetector } from "./refusal-detector.ts";
 import { RouteGuard } from "./route-guard.ts";
 import { RouteMatcher } from "./route-matcher.ts";
 
@@ -45,6 +46,7 @@ interface Upstream {
 export class HttpIngressProxy implements IngressProxy {
   readonly #options: IngressOptions;
   readonly #forwarder: HttpRequestForwarder;
+  readonly #refusals: RefusalDetector;
   readonly #guard: RouteGuard;
   readonly #trustedProxies: readonly Subnet[];
   readonly #tlsServer: TlsServer;
@@ -52,6 +54,8 @@ export class HttpIngressProxy implements IngressProxy {
   readonly #https: IngressListener;
   /** Upstreams by backend ID and port. They are created on first use. */
   readonly #upstreams = new Map<string, Upstream>();
+  /** The keys of the upstreams that the current routes use. */
+  #usedUpstreams: ReadonlySet<string | undefined> = new Set();
   #config: IngressProxyConfig | undefined;
   #configuring: Promise<void> | undefined;
   #restoreIndex: number | undefined;
@@ -61,7 +65,12 @@ export class HttpIngressProxy implements IngressProxy {
 
   constructor(options: IngressOptions) {
     this.#options = options;
-    this.#forwarder = new HttpRequestForwarder(options.clock, options.startupWaitMs);
+    this.#forwarder = new HttpRequestForwarder(
+      options.clock,
+      ({ upstream }) => this.#suspect(upstream),
+      options.startupWaitMs,
+    );
+    this.#refusals = new RefusalDetector(options.clock);
     this.#guard = new RouteGuard(options.ports.https, options.logger);
     this.#trustedProxies = parseCidrs(options.trustedProxies);
     this.#certificates = new CertificateStore(options.logger);
@@ -91,6 +100,10 @@ export class HttpIngressProxy implements IngressProxy {
     return { ...this.#http.portErrors, ...this.#https.portErrors };
   }
 
+  get refusingUpstreams(): readonly string[] {
+    return this.#refusals.refusing;
+  }
+
   async update({ config, openPorts }: IngressState): Promise<void> {
     if (config !== this.#config) this.#configuring = this.#configure(config);
     const { http, https } = this.#options.ports;
@@ -102,11 +115,12 @@ export class HttpIngressProxy implements IngressProxy {
   drain(): void {
     this.#http.drain();
     this.#https.drain();
+    this.#refusals[Symbol.dispose]();
   }
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
-    for (const part of [this.#http, this.#https, this.#forwarder, this.#guard])
+    for (const part of [this.#http, this.#https, this.#forwarder, this.#guard, this.#refusals])
       part[Symbol.dispose]();
   }
 
@@ -119,6 +133,7 @@ export class HttpIngressProxy implements IngressProxy {
     this.#matcher = new RouteMatcher(addDefaultRedirects(config));
     this.#guard.setPasswordFiles(config.passwordFiles ?? []);
     const used = new Set(config.routes.map(({ backend }) => backend && getUpstreamKey(backend)));
+    this.#usedUpstreams = used;
     for (const key of this.#upstreams.keys()) if (!used.has(key)) this.#upstreams.delete(key);
     await this.#certificates.configure(config);
     this.#tlsServer.setSecureContext(this.#certificates.serverOptions);
@@ -171,6 +186,7 @@ export class HttpIngressProxy implements IngressProxy {
     const omitsCredentials = options?.BasicAuth !== undefined;
     const request = {
       exchange,
+      upstream: backend,
       clientAddress: client.address,
       authority,
       url: path + query,
@@ -179,6 +195,13 @@ export class HttpIngressProxy implements IngressProxy {
       maxBodyBytes: options?.MaxBodyBytes ?? Number.POSITIVE_INFINITY,
     };
     this.#forwarder.forward(request, () => this.#getBalancer(backend));
+  }
+
+  #suspect(backend: NonNullable<IngressRoute["backend"]>): void {
+    const key = getUpstreamKey(backend);
+    this.#refusals.suspect(key, () =>
+      this.#usedUpstreams.has(key) ? this.#getBalancer(backend).backends : [],
+    );
   }
 
   /** Returns a backend's balancer, with the tasks that the routing table lists now. */

@@ -66,6 +66,8 @@ export interface IngressState {
 /** Serves HTTP routes. */
 export interface IngressProxy extends Disposable {
   readonly portErrors: Readonly<Record<string, string>>;
+  /** See `RoutingUpdateRequest.refusingUpstreams`. */
+  readonly refusingUpstreams: readonly string[];
   /** IDs of the tasks that have requests in progress. */
   readonly activeTasks: Iterable<string>;
   /** The number of client connections. */
@@ -110,6 +112,8 @@ export interface ProxyStatus {
   readonly ports: Readonly<Record<string, string>>;
   /** Why each ingress port, such as `80/tcp`, is closed. A proxy of an older release omits it. */
   readonly ingressErrors?: Readonly<Record<string, string>> | undefined;
+  /** See `RoutingUpdateRequest.refusingUpstreams`. A proxy of an older release omits it. */
+  readonly refusingUpstreams?: readonly string[] | undefined;
   /** IDs of the tasks that a client is waiting for. */
   readonly activeTasks: readonly string[];
   /** The number of client connections. */

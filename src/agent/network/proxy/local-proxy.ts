@@ -50,6 +50,7 @@ export class LocalProxy implements TrafficProxy {
     return {
       ports: this.#ports.results,
       ingressErrors: this.#ingress?.portErrors,
+      refusingUpstreams: this.#ingress?.refusingUpstreams,
       activeTasks: [...this.#relays.activeTasks, ...(this.#ingress?.activeTasks ?? [])],
       connections: this.#relays.size + (this.#ingress?.connections ?? 0),
     };

@@ -292,7 +292,8 @@ export class TrafficRouter implements AsyncDisposable {
     const backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
     while (!signal.aborted) {
       try {
-        const { activeTasks, ports, ingressErrors } = await this.#proxy.getStatus();
+        const { activeTasks, ports, ingressErrors, refusingUpstreams } =
+          await this.#proxy.getStatus();
         // The proxy opens a port by itself once another program has released it.
         if (this.#portResults !== undefined && !deepEqual(ports, this.#portResults))
           await this.#updateKernelRoutes(ports);
@@ -314,6 +315,7 @@ export class TrafficRouter implements AsyncDisposable {
           seen,
           busy,
           closed: { ...closed, ...this.#ports.listIngressErrors(this.#ingress.ports) },
+          refusingUpstreams,
           partial: true,
           extended: true,
           routeOptions: true,

@@ -94,7 +94,7 @@ const SERVICES = {
   web: { path: "", labels: {}, middlewares: [] },
   admin: {
     path: "/admin",
-    labels: { "basic-auth": "users" },
+    labels: { "basic-auth": "users", redirect: "false" },
     middlewares: [{ basicAuth: { users: [USERS], realm: "Restricted", removeHeader: true } }],
   },
   api: {

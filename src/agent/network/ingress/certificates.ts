@@ -56,7 +56,6 @@ export class CertificateStore {
   async configure({ routes, certificates, needsTls }: IngressProxyConfig): Promise<void> {
     if (certificates.length > 0 || needsTls === true)
       this.#selfSigned ??= Promise.all([loadSelfSigned("ec"), loadSelfSigned("rsa")]);
-    const [ec, rsa] = (await this.#selfSigned) ?? [];
     const previous = this.#loaded;
     this.#loaded = new Map();
     this.#byHost = new Map();
@@ -69,22 +68,33 @@ export class CertificateStore {
     }
     this.#routedHosts = new Set(routes.map(({ host }) => host));
     this.#excepted = new Set(certificates.flatMap(({ except = [] }) => except));
+    // The HTTP port is serving meanwhile, and needs `covers` to be current.
+    const [ec, rsa] = (await this.#selfSigned) ?? [];
     this.#placeholder = ec;
     this.#own = this.#findHarmlessDefault() ?? rsa;
   }
 
   find(serverName: string): SecureContext | undefined {
+    return (this.#findConfigured(serverName) ?? this.#placeholder)?.context;
+  }
+
+  /** Reports whether a name gets a certificate other than the self-signed one. */
+  covers(serverName: string): boolean {
+    return this.#findConfigured(serverName) !== undefined;
+  }
+
+  #findConfigured(serverName: string): LoadedCertificate | undefined {
     const name = serverName.toLowerCase();
     const patterns = this.#excepted.has(name)
       ? [name]
       : listHostPatterns(name).filter((pattern) => pattern !== "");
     const named = patterns.map((pattern) => this.#byHost.get(pattern)).find(Boolean);
-    if (named !== undefined) return named.context;
+    if (named !== undefined) return named;
     // The certificate without a host may belong to another tenant than the name's routes.
     const unnamed = this.#byHost.get("");
     const isRouted = patterns.some((pattern) => this.#routedHosts.has(pattern));
     const applies = !isRouted || unnamed?.leaf.checkHost(name) !== undefined;
-    return ((applies ? unnamed : undefined) ?? this.#placeholder)?.context;
+    return applies ? unnamed : undefined;
   }
 
   /** Returns the certificate without a host, unless OpenSSL would prefer it to a selected one. */

@@ -149,7 +149,7 @@ export class HttpIngressProxy implements IngressProxy {
     if (route === undefined) return sendStatusResponse(exchange, 404);
     if (this.#isAmbiguous(route, target.authority, path)) return sendStatusResponse(exchange, 400);
     const client = identifyClient(exchange, this.#trustedProxies);
-    const { options } = route;
+    const options = client.usesTls ? route.options : this.#protectPassword(route, target);
     const refusal = options && this.#guard.check(exchange, target, client, options);
     if (refusal !== undefined) return sendStatusResponse(exchange, refusal.status, refusal.headers);
     if (options?.BasicAuth === undefined) return this.#forward(exchange, target, client, route);
@@ -159,6 +159,16 @@ export class HttpIngressProxy implements IngressProxy {
       else sendStatusResponse(exchange, denial.status, denial.headers);
     });
     runInBackground(serving, () => exchange.abort());
+  }
+
+  /**
+   * Returns a route's options, with a default redirect if it has a password and the requested host
+   * has a certificate. The request decides, because a route can match many hosts.
+   */
+  #protectPassword({ options }: IngressRoute, target: RequestTarget): IngressRoute["options"] {
+    if (options?.BasicAuth === undefined) return options;
+    const host = target.authority.replace(/\.?(:\d*)?$/, "");
+    return this.#certificates.covers(host) ? { RedirectToHttps: true, ...options } : options;
   }
 
   /**

@@ -73,7 +73,14 @@ async function start(
         backend,
         options,
       })),
-      certificates: [{ name: "tls", hosts: [""], certificate: SERVER_CERT, key: SERVER_KEY }],
+      certificates: [
+        {
+          name: "tls",
+          hosts: ["tls.test", "*.tls.test"],
+          certificate: SERVER_CERT,
+          key: SERVER_KEY,
+        },
+      ],
       passwordFiles: [file],
     },
   });
@@ -133,6 +140,23 @@ describe("the restrictions of a route", () => {
     }
     assert.equal(await getStatus("/", logIn("nobody", PASSWORD)), 401);
     assert.equal(await getStatus("/lost", logIn("md5", PASSWORD)), 503);
+  });
+
+  it("redirects before it asks for a password if the host has a certificate", async () => {
+    await start({ "/": { BasicAuth }, "/open": {}, "/off": { BasicAuth, RedirectToHttps: false } });
+    const headers = { ...logIn("md5", PASSWORD), Host: "a.tls.test", "X-Forwarded-Proto": "https" };
+    for (const Host of ["tls.test", "A.tls.test.:80"])
+      assert.equal(await getStatus("/", { Host }), 308, Host);
+    assert.equal(await getStatus("/", headers), 308);
+    assert.equal(await getStatus("/", { ...headers, Host: "plain.test" }), 200);
+    for (const path of ["/open", "/off"]) assert.equal(await getStatus(path, headers), 200, path);
+  });
+
+  it("accepts a password that a trusted proxy has received over HTTPS", async () => {
+    await start({ "/": { BasicAuth } }, undefined, ["127.0.0.0/8"]);
+    const headers = { ...logIn("md5", PASSWORD), Host: "tls.test" };
+    assert.equal(await getStatus("/", { ...headers, "X-Forwarded-Proto": "https" }), 200);
+    assert.equal(await getStatus("/", { ...headers, "X-Forwarded-Proto": "http" }), 308);
   });
 
   it("applies to every spelling of its path, although a broader route is open", async () => {

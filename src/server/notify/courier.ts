@@ -49,6 +49,7 @@ export class Courier {
       await this.#storeDelivery(id);
       const changes = this.#planner.plan(scan, spec, this.#deps.listNotices(id));
       if (changes.length > 0) await this.#deps.writeNotices(id, changes);
+      this.#planner.confirm(scan, changes);
       for (const { phase, problem } of changes)
         if (phase === "deleted")
           this.#deps.logger.warn("Gave up a notification", { receiver: id, id: problem.id });

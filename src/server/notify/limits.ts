@@ -29,6 +29,11 @@ export const MAX_SCAN_PAUSE_MS = 20_000;
  * first view of the cluster can be wrong.
  */
 export const WARM_UP_MS = 10_000;
+/** The time that a new leader gets to find a problem that was only in its predecessor's memory. */
+export const REDISCOVERY_MS: ReadonlyMap<string, number> = new Map([
+  ["backup-failing", 15 * 60_000],
+  ["port-closed", 2 * 60_000],
+]);
 /** The pause between two messages to one receiver is its delay, but at most this. */
 export const MAX_MESSAGE_GAP_MS = 60_000;
 

@@ -1,5 +1,10 @@
 import type { NoticeRow, NotifiedProblem, ReceiverSpec } from "../../model/index.ts";
-import { MAX_NOTICES_PER_RECEIVER, MAX_UNDELIVERED_MS, WARM_UP_MS } from "./limits.ts";
+import {
+  MAX_NOTICES_PER_RECEIVER,
+  MAX_UNDELIVERED_MS,
+  REDISCOVERY_MS,
+  WARM_UP_MS,
+} from "./limits.ts";
 import type { Sighting } from "./sightings.ts";
 import { matchesProblem } from "./silences.ts";
 
@@ -31,6 +36,10 @@ interface History {
   /** The total time for which the problem has been active, and for which it has been critical. */
   activeMs: number;
   criticalMs: number;
+  /** The time since which each service has been affected without interruption. */
+  affectedAt?: ReadonlyMap<string, number>;
+  /** The affected services that an earlier message has covered. */
+  reported: ReadonlySet<string>;
 }
 
 type Policy = Pick<ReceiverSpec, "delayMs" | "severity">;
@@ -44,6 +53,11 @@ const REPLICA_CAUSES: readonly string[] = [
   "unschedulable",
 ];
 
+/** Reports whether a service that no message has covered was already affected at `cutoff`. */
+function hasNewEffect({ affectedAt, reported }: History, cutoff: number): boolean {
+  return [...(affectedAt ?? [])].some(([name, since]) => since <= cutoff && !reported.has(name));
+}
+
 /**
  * Decides what one receiver must be told. A problem is due when it has been active for the delay
  * in total, and ends when it has been absent for the delay. A flapping problem therefore starts and
@@ -53,6 +67,8 @@ export class NoticePlanner {
   readonly #histories = new Map<string, History>();
   /** The time at which this planner first saw each notice in the phase `ending`. */
   #endedAt = new Map<string, number>();
+  /** The IDs of the notices of earlier leaders whose problems this planner has not seen. */
+  #inherited: Set<string> | undefined;
   #firstScanAt: number | undefined;
   #lastScanAt: number | undefined;
 
@@ -60,12 +76,17 @@ export class NoticePlanner {
   observe({ now, wall, sightings }: Scan, { delayMs }: Policy): void {
     for (const sighting of sightings) {
       const { problem, isActive, isTimed = isActive } = sighting;
-      const history = this.#histories.get(problem.id) ?? {
+      const history: History = this.#histories.get(problem.id) ?? {
         sighting,
         seenAt: now,
         activeMs: 0,
         criticalMs: 0,
+        reported: new Set(sighting.affected),
       };
+      history.affectedAt = new Map(
+        sighting.affected?.map((name) => [name, history.affectedAt?.get(name) ?? now]),
+      );
+      this.#inherited?.delete(problem.id);
       let elapsedMs = history.seenAt === this.#lastScanAt ? now - history.seenAt : 0;
       // Count the time under earlier leaders, or frequent elections would postpone a message
       // forever. A wrong clock can only shorten the wait to the warm-up.
@@ -83,7 +104,20 @@ export class NoticePlanner {
 
   /** Returns the changes that bring the stored notices up to date. */
   plan(scan: Scan, policy: Policy, notices: readonly Notice[]): NoticeChange[] {
+    this.#inherited ??= new Set(
+      notices.map(({ problem }) => problem.id).filter((id) => !this.#histories.has(id)),
+    );
     return [...this.#planEnds(scan, policy, notices), ...this.#planStarts(scan, policy, notices)];
+  }
+
+  /** Records that the changes planned for a scan have been stored. */
+  confirm({ sightings }: Scan, changes: readonly NoticeChange[]): void {
+    const ids = new Set(changes.map(({ problem }) => problem.id));
+    for (const { problem, affected = [] } of sightings) {
+      const history = this.#histories.get(problem.id);
+      if (history !== undefined && ids.has(problem.id))
+        history.reported = new Set([...history.reported, ...affected]);
+    }
   }
 
   /**
@@ -100,14 +134,14 @@ export class NoticePlanner {
     const changes: NoticeChange[] = [];
     const { now } = scan;
     const endedAt = new Map<string, number>();
-    const hasWatchedForDelay = now - (this.#firstScanAt ?? now) >= delayMs;
+    const watchedMs = now - (this.#firstScanAt ?? now);
     for (const { phase, problem } of notices) {
       if (phase === "ending") {
         const since = this.#endedAt.get(problem.id) ?? now;
         endedAt.set(problem.id, since);
         if (now - since >= MAX_UNDELIVERED_MS) changes.push({ phase: "deleted", problem });
       } else if (
-        hasWatchedForDelay &&
+        watchedMs >= Math.max(delayMs, this.#getRediscoveryMs(problem)) &&
         !this.#histories.has(problem.id) &&
         !this.#isMasked(problem, scan)
       )
@@ -117,18 +151,24 @@ export class NoticePlanner {
     return changes;
   }
 
+  #getRediscoveryMs({ id, code }: NotifiedProblem): number {
+    return this.#inherited?.has(id) === true ? (REDISCOVERY_MS.get(code) ?? 0) : 0;
+  }
+
   /**
    * Reports whether a problem may be absent only because another one hides it: its node is down or
    * restarting, or its service lacks replicas for another reason that is at least as severe.
    */
   #isMasked(
-    { id, subject, severity }: NotifiedProblem,
+    { id, code, subject, severity }: NotifiedProblem,
     { unavailable, restarting }: Scan,
   ): boolean {
     const prefix = id.slice(0, id.lastIndexOf("/") + 1);
     if (id.startsWith("node/") && restarting?.has(subject) === true) return true;
     if (id.startsWith("node/"))
       return id !== `${prefix}node-down` && this.#histories.has(`${prefix}node-down`);
+    // The notice of a service does not record the nodes on which its check fails.
+    if (code === "check-failing") return (restarting?.size ?? 0) > 0;
     if (!REPLICA_CAUSES.includes(id.slice(prefix.length))) return false;
     // A new version clears the old failures, and may take five minutes to become a problem itself.
     if (unavailable?.has(subject) === true) return true;
@@ -148,13 +188,15 @@ export class NoticePlanner {
     const changes: NoticeChange[] = [];
     let count = notices.length;
     let isAnyDue = false;
-    for (const { sighting, seenAt, activeMs, criticalMs } of this.#histories.values()) {
+    for (const history of this.#histories.values()) {
+      const { sighting, seenAt, activeMs, criticalMs } = history;
       if (seenAt !== now || !sighting.isActive) continue;
       const notice = known.get(sighting.problem.id);
-      // The receiver hears of a known problem again only if a warning has become critical.
+      // The receiver hears of a known problem again only if it has become critical or spread.
       const isKnown = notice !== undefined && notice.phase !== "ending";
-      if (isKnown && notice.problem.severity === "critical") continue;
-      const mustBeCritical = isKnown || severity === "critical";
+      const hasSpread = hasNewEffect(history, now - delayMs);
+      if (isKnown && notice.problem.severity === "critical" && !hasSpread) continue;
+      const mustBeCritical = (isKnown && !hasSpread) || severity === "critical";
       const isCritical = sighting.problem.severity === "critical";
       if (mustBeCritical && !isCritical) continue;
       const lastedMs = mustBeCritical ? criticalMs : activeMs;

@@ -15,6 +15,8 @@ export interface Sighting {
   readonly isActive: boolean;
   /** True if the time counts toward the delay although the problem is inactive. */
   readonly isTimed?: boolean;
+  /** The services that have a critical problem because this node is down. */
+  readonly affected?: readonly string[];
   /** The names besides the subject by which a silence matches the problem. */
   readonly aliases?: readonly string[];
 }
@@ -28,7 +30,12 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
   for (const problem of problems) {
     if (problem.Recovered !== true) {
       const aliases = listAliases(problem);
-      sightings.set(problem.ID, { problem: toNotifiedProblem(problem), isActive: true, aliases });
+      sightings.set(problem.ID, {
+        problem: toNotifiedProblem(problem),
+        isActive: true,
+        aliases,
+        affected: listAffectedServices(problem),
+      });
     }
     for (const effect of problem.Effects ?? []) {
       const reported = { ...effect, ID: getProblemId(effect), Since: problem.Since };
@@ -46,6 +53,13 @@ export function* listSightings(problems: readonly ReportedProblem[]): Generator<
     yield;
   }
   return [...sightings.values()];
+}
+
+function listAffectedServices({ Code, Effects = [] }: ReportedProblem): string[] {
+  if (Code !== "node-down") return [];
+  return Effects.flatMap(({ Service, Severity, Recovered }) =>
+    Service !== "" && Severity === "critical" && Recovered !== true ? Service : [],
+  );
 }
 
 function listAliases({ Service, Namespace = "", Resource = "" }: ReportedProblem): string[] {

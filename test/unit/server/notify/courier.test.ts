@@ -237,6 +237,44 @@ describe("the messages to a receiver", () => {
     assert.deepEqual(bench.messages, ["60 +n1 +web"]);
   });
 
+  for (const [Code, endS] of [
+    ["backup-failing", 1_000],
+    ["port-closed", 220],
+  ] as const)
+    it(`end ${Code} late only if a new leader has not seen it`, async () => {
+      const sightings = sightFailure({ ID: `cluster/${Code}`, Code });
+      for (const isSeen of [false, true]) {
+        const bench = new Bench();
+        await bench.run(100, sightings);
+        bench.changeLeader();
+        await bench.run(10);
+        await bench.run(5, isSeen ? sightings : []);
+        await bench.run(1_000);
+        assert.deepEqual(bench.messages, ["60 +web", `${isSeen ? 170 : endS} -web`]);
+      }
+    });
+
+  it("do not end a service's failing check while a node restarts", async () => {
+    const bench = new Bench();
+    await bench.run(100, sightFailure({ ID: "service/web/check-failing", Code: "check-failing" }));
+    bench.restarting.add("n1");
+    await bench.run(200);
+    bench.restarting.clear();
+    await bench.run(100);
+    assert.deepEqual(bench.messages, ["60 +web", "300 -web"]);
+  });
+
+  it("repeat a node outage once when it affects another service", async () => {
+    const bench = new Bench();
+    const outage = { ID: "node/n1/node-down", Code: "node-down", Service: "", Node: "n1" } as const;
+    const spread = sightFailure({ ...outage, Effects: [{ ...FACTS, Code: "unschedulable" }] });
+    await bench.run(100, sightFailure(outage));
+    await bench.run(300, spread);
+    bench.changeLeader();
+    await bench.run(300, spread);
+    assert.deepEqual(bench.messages, ["60 +n1", "160 +n1"]);
+  });
+
   it("do not end a node's problem while the node restarts", async () => {
     const bench = new Bench();
     await bench.run(100, sightFailure({ ID: "node/n1/disk-pressure", Service: "", Node: "n1" }));

@@ -175,8 +175,10 @@ export interface WorkloadSummary {
   readonly nodes: readonly OverviewNode[];
   readonly services: number;
   readonly conditions: readonly NamedCondition<ServiceCondition>[];
-  /** The names of the services that lack any ready task, and of jobs that repeat a failed run. */
+  /** The problem subjects that lack any ready task, or that repeat a failed run of a job. */
   readonly unavailable: ReadonlySet<string>;
+  /** The problem subjects whose rollout waits for a task to become ready. */
+  readonly updating: ReadonlySet<string>;
   readonly runningTasks: number;
   readonly backups: readonly VolumeBackupSummary[];
 }

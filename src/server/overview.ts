@@ -38,6 +38,7 @@ const NO_WORKLOADS: WorkloadSummary = {
   services: 0,
   conditions: [],
   unavailable: new Set(),
+  updating: new Set(),
   runningTasks: 0,
   backups: [],
 };

@@ -10,6 +10,7 @@ import {
   isTaskServing,
   type NodeRow,
   type ServiceCondition,
+  type ServiceRow,
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadSummary } from "../../server/index.ts";
@@ -46,13 +47,19 @@ export function* summarizeWorkloads(
   const conditions: NamedCondition<ServiceCondition>[] = [];
   const tasksByNode = new Map<string, TaskRow[]>();
   const unavailable = new Set<string>();
+  const updating = new Set<string>();
   let runningTasks = 0;
   for (const [, service] of view.services.entries()) {
     const { state, problems: own, rollout, condition } = assessService(view, service, now);
     problems.push(...own);
     conditions.push({ Name: service.spec.Name, Condition: condition });
     const isDown = state.desired > 0 && state.ready === 0 && condition !== "completed";
-    if (isDown || isRepeatingFailedRun(state)) unavailable.add(service.spec.Name);
+    // A rollout that is held on purpose, as by a partition, has only ready tasks.
+    const awaitsTasks = state.ready < Math.max(state.desired, state.active.length);
+    for (const subject of listSubjects(service)) {
+      if (isDown || isRepeatingFailedRun(state)) unavailable.add(subject);
+      if (rollout !== undefined && awaitsTasks) updating.add(subject);
+    }
     if (rollout !== undefined) rollouts.push(rollout);
     runningTasks += state.running.length;
     for (const task of state.tasks) {
@@ -81,8 +88,14 @@ export function* summarizeWorkloads(
     services: view.services.size,
     conditions,
     unavailable,
+    updating,
     runningTasks,
   };
+}
+
+/** Returns the subjects of a service's problems: its name, and its Kubernetes object if any. */
+function listSubjects({ spec: { Name, Namespace, Owner } }: ServiceRow): readonly string[] {
+  return Owner === undefined ? [Name] : [Name, `${Owner.Kind} ${Namespace}/${Owner.Name}`];
 }
 
 function summarizeNode(row: NodeRow, tasks: readonly TaskRow[]): OverviewNode {

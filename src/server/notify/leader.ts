@@ -43,8 +43,11 @@ export async function notifyAsLeader(
       .listReceivers()
       .some(({ spec }) => spec.type !== "heartbeat");
     const problems = needsProblems ? await listClusterProblems(context, deps.orchestrator) : [];
-    const { unavailable, nodes = [] } =
-      (needsProblems && (await deps.orchestrator?.summarize())) || {};
+    const {
+      unavailable,
+      updating,
+      nodes = [],
+    } = (needsProblems && (await deps.orchestrator?.summarize())) || {};
     const sightings = await new TimeSlicer(clock).drive(listSightings(problems));
     if (signal.aborted) return;
     logged = needsProblems ? logChanges(logger, logged, sightings) : new Map();
@@ -56,6 +59,7 @@ export async function notifyAsLeader(
       sightings,
       silences,
       unavailable,
+      updating,
       restarting: new Set(
         nodes.flatMap((node) => (node.Condition === "restarting" ? node.Name : [])),
       ),

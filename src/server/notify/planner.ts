@@ -24,6 +24,8 @@ export interface Scan {
   readonly sightings: readonly Sighting[];
   /** The services without a ready task, including those that are still starting. */
   readonly unavailable?: ReadonlySet<string> | undefined;
+  /** The services whose rollout waits for a task to become ready. */
+  readonly updating?: ReadonlySet<string> | undefined;
   /** The nodes that are restarting, and therefore report no problems. */
   readonly restarting?: ReadonlySet<string>;
   /** The patterns of the active silences. */
@@ -51,6 +53,14 @@ const REPLICA_CAUSES: readonly string[] = [
   "replicas-missing",
   "task-unready",
   "unschedulable",
+];
+
+/** The causes that keep a version from being deployed. Any new version clears them. */
+const ROLLOUT_CAUSES: readonly string[] = [
+  "rollback-paused",
+  "update-paused",
+  "update-stalled",
+  "workload-invalid",
 ];
 
 /** Reports whether a service that no message has covered was already affected at `cutoff`. */
@@ -157,11 +167,12 @@ export class NoticePlanner {
 
   /**
    * Reports whether a problem may be absent only because another one hides it: its node is down or
-   * restarting, or its service lacks replicas for another reason that is at least as severe.
+   * restarting, its service's new version is not ready yet, or its service lacks replicas for
+   * another reason that is at least as severe.
    */
   #isMasked(
     { id, code, subject, severity }: NotifiedProblem,
-    { unavailable, restarting }: Scan,
+    { unavailable, updating, restarting }: Scan,
   ): boolean {
     const prefix = id.slice(0, id.lastIndexOf("/") + 1);
     if (id.startsWith("node/") && restarting?.has(subject) === true) return true;
@@ -169,9 +180,14 @@ export class NoticePlanner {
       return id !== `${prefix}node-down` && this.#histories.has(`${prefix}node-down`);
     // The notice of a service does not record the nodes on which its check fails.
     if (code === "check-failing") return (restarting?.size ?? 0) > 0;
-    if (!REPLICA_CAUSES.includes(id.slice(prefix.length))) return false;
+    const ownCause = id.slice(prefix.length);
+    const isAboutReplicas = REPLICA_CAUSES.includes(ownCause);
+    if (!isAboutReplicas && !ROLLOUT_CAUSES.includes(ownCause)) return false;
     // A new version clears the old failures, and may take five minutes to become a problem itself.
     if (unavailable?.has(subject) === true) return true;
+    // A critical problem is an outage, which ends with the first ready replica.
+    if (severity === "warning" && updating?.has(subject) === true) return true;
+    if (!isAboutReplicas) return false;
     return REPLICA_CAUSES.some((cause) => {
       if (prefix + cause === id) return false;
       const other = this.#histories.get(prefix + cause)?.sighting.problem;

@@ -308,6 +308,24 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), []);
   });
 
+  it("lists a Deployment under both of its names until its new version is ready", async () => {
+    const starts: Behaviour["starts"] = ({ spec }) => spec.ContainerSpec?.Image === "good";
+    await using swarm = await KubeSwarm.start({ behaviour: { starts } });
+    const names = ["web", "Deployment default/web"];
+    for (const [image, expected] of [
+      ["bad:1", [names, []]],
+      ["good", [[], []]],
+      ["bad:2", [[], names]],
+      ["bad:3", [[], names]],
+      ["good", [[], []]],
+    ] as const) {
+      swarm.apply("Deployment", "web", buildWorkload(image));
+      await swarm.run(4_000);
+      const { unavailable, updating } = summarize(swarm);
+      assert.deepEqual([[...unavailable], [...updating]], expected, image);
+    }
+  });
+
   it("reports a Kubernetes Job that fails or exceeds its deadline, but not a suspended one", async () => {
     await using swarm = await KubeSwarm.start({ behaviour: CRASHING });
     swarm.apply("Job", "bad", buildJob("crash"));

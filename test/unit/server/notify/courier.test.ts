@@ -29,6 +29,7 @@ class Bench {
   };
   silences: string[] = [];
   unavailable = new Set<string>();
+  updating = new Set<string>();
   restarting = new Set<string>();
   failure: string | undefined;
   isReachable = true;
@@ -53,6 +54,7 @@ class Bench {
           sightings,
           silences: this.silences,
           unavailable: this.unavailable,
+          updating: this.updating,
           restarting: this.restarting,
         })
         .catch((error: unknown) => assert.ok(!this.isWritable, String(error)));
@@ -205,6 +207,31 @@ describe("the messages to a receiver", () => {
     bench.unavailable.clear();
     await bench.run(100);
     assert.deepEqual(bench.messages, ["60 +web", "300 -web"]);
+  });
+
+  for (const [cause, Severity, state] of [
+    ["workload-invalid", "critical", "unavailable"],
+    ["update-stalled", "warning", "updating"],
+    ["update-paused", "warning", "updating"],
+    ["rollback-paused", "warning", "updating"],
+    ["failing", "warning", "updating"],
+  ] as const)
+    it(`do not end ${cause} while the service is ${state}`, async () => {
+      const bench = new Bench();
+      await bench.run(100, sightFailure({ ID: `service/web/${cause}`, Severity }));
+      bench[state].add("web");
+      await bench.run(200);
+      bench[state].clear();
+      await bench.run(100);
+      assert.deepEqual(bench.messages, ["60 +web", "300 -web"]);
+    });
+
+  it("end an outage although the rollout that repaired it continues", async () => {
+    const bench = new Bench();
+    await bench.run(100, [WEB]);
+    bench.updating.add("web");
+    await bench.run(100);
+    assert.deepEqual(bench.messages, ["60 +web", "155 -web"]);
   });
 
   it("end an outage although a warning or an unrelated problem remains", async () => {

@@ -64,7 +64,8 @@ function listAffectedServices({ Code, Effects = [] }: ReportedProblem): string[]
 
 function listAliases({ Service, Namespace = "", Resource = "" }: ReportedProblem): string[] {
   const [, ...namespaceAndName] = Resource.split(/[ /]/);
-  return [Service, Namespace, ...namespaceAndName].filter((name) => name !== "");
+  const names = [Service, Namespace, ...namespaceAndName, namespaceAndName.join("/")];
+  return names.filter((name) => name !== "");
 }
 
 export function toNotifiedProblem(problem: ReportedProblem): NotifiedProblem {

@@ -433,6 +433,12 @@ describe("a silence", () => {
     assert.deepEqual(listMatches({ Resource: "CronJob shop/dump" }), ["shop", "dump", "web"]);
   });
 
+  it("matches a Kubernetes object by NAMESPACE/NAME", () => {
+    const [sighting = assert.fail("no sighting")] = sightFailure({ Resource: "CronJob shop/dump" });
+    assert.ok(matchesProblem("shop/dump", sighting));
+    assert.ok(!matchesProblem("other/dump", sighting));
+  });
+
   it("does not apply if a wrong clock has dated it in the future", () => {
     const row = { id: "all", comment: "", createIndex: 1, modifyIndex: 1, createdAt: START };
     const silence = { ...row, updatedAt: START, durationMs: 60_000 };

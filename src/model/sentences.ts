@@ -46,6 +46,7 @@ export const COMPOSED_SENTENCES = {
   // Containers.
   container: "container {name} {reason}",
   "container-creating": "is being created",
+  "container-initializing": "has not finished initializing the task",
   "container-image-missing": "waits for an image that is not on the node",
   "container-image-pull-failed": "cannot pull its image",
   "container-invalid-config": "has an invalid configuration",

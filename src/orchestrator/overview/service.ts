@@ -1,5 +1,11 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
-import { type ClusterProblem, explain, getProblemId, type Rollout } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  explain,
+  getProblemId,
+  joinExplanations,
+  type Rollout,
+} from "../../model/index.ts";
 import {
   CONTAINER_PAUSED_REASON,
   findRolloutFailure,
@@ -18,6 +24,7 @@ import {
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
   BRIEF_WAIT_MS,
+  describeContainers,
   describeTask,
   findBlockingDependency,
   getSlowStartNote,
@@ -288,6 +295,9 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   const task = overdue ?? stopped;
   const node = task && view.nodes.get(task.nodeId);
   const CausedBy = node && findOutageId(node);
+  // The task's own message is only "starting" while one of its containers holds it up.
+  const reasons = overdue?.status.error === "" ? describeContainers(overdue) : [];
+  const Reason = reasons.length > 0 && joinExplanations(reasons);
   return buildServiceProblem(state, "replicas-missing", {
     Count: desired - ready,
     Message:
@@ -295,6 +305,7 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
       stopped?.reason?.message ??
       "",
     ...(task && { task }),
+    ...(Reason && { Message: Reason.Text, Reason }),
     ...(hasCompleted && { ExitCode: 0 }),
     ...(CausedBy !== undefined && { CausedBy }),
   });

@@ -49,6 +49,7 @@ export { omitStoreMetadata } from "./store-metadata.ts";
 export { isAbsentFromNode } from "./volume-inventories.ts";
 export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes.ts";
 export { suggestRemedies } from "./why/advisor.ts";
+export { describeContainers } from "./why/containers.ts";
 export { describeTask } from "./why/describe-task.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";

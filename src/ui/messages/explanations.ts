@@ -77,6 +77,7 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   candidates: { ru: "подходящих узлов: {n}", zh: "有 {n} 个合适的节点" },
   container: { ru: "контейнер {name} {reason}", zh: "容器 {name} {reason}" },
   "container-creating": { ru: "создаётся", zh: "正在创建" },
+  "container-initializing": { ru: "не завершил инициализацию задачи", zh: "尚未完成任务初始化" },
   "container-image-missing": {
     ru: "ожидает образ, которого нет на узле",
     zh: "正在等待节点上不存在的镜像",

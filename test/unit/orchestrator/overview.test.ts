@@ -572,6 +572,16 @@ describe("the workload summary", () => {
     assert.deepEqual([...summarize(swarm).unavailable], []);
   });
 
+  it("names the init container that keeps a replica from starting", async () => {
+    await using swarm = createSwarm(1, { starts: () => false });
+    const TaskTemplate = template({ InitContainers: [{ Name: "wait", Image: "app:1" }] });
+    swarm.addService("web", { TaskTemplate });
+    await swarm.run(600);
+    await report(swarm, "web", { state: "starting", ...container({ name: "wait", ready: false }) });
+    const [problem] = summarize(swarm, TASK_STARTUP_GRACE_PERIOD_MS).problems;
+    assert.equal(problem?.Message, "container wait has not finished initializing the task");
+  });
+
   it("gives the error of a lost engine once, without remedies for its services", async () => {
     await using swarm = createSwarm(1);
     swarm.addService("web");

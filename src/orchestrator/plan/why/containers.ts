@@ -8,13 +8,16 @@ import {
 } from "../../../model/workload/index.ts";
 
 /**
- * Returns a description of each container in a task that is waiting, is failing a probe or has
- * restarted.
+ * Returns a description of each container in a task that is waiting, is failing a probe, has
+ * restarted, or is a running init container.
  */
 export function describeContainers({ spec, status }: TaskRow): readonly Explanation[] {
   const { containers } = getTaskView(spec);
   return (status.containers ?? []).flatMap((container, position) => {
-    const state = describeState(container, containers[position]?.spec);
+    const isInitializing = containers[position]?.role === "init" && container.state === "running";
+    const state = isInitializing
+      ? explain("container-initializing")
+      : describeState(container, containers[position]?.spec);
     const restarts = describeRestarts(container);
     const reason =
       state && restarts ? explain("and", { what: state, reason: restarts }) : (state ?? restarts);

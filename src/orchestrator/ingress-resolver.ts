@@ -28,6 +28,7 @@ import {
   protectPassword,
   readKeyPair,
 } from "./route-certificates.ts";
+import { TlsHostIndex } from "./tls-redirects.ts";
 
 interface RouteSource {
   readonly createIndex: number;
@@ -125,9 +126,11 @@ export class IngressResolver {
   *#resolve(view: WorkloadStateView): Generator<void, void> {
     const sources: RouteSource[] = [];
     const looseMatches = new LooseMatchIndex();
+    const tlsHosts = new TlsHostIndex();
     for (const [, row] of view.routes.entries()) {
       sources.push(row);
       looseMatches.add(row.spec);
+      tlsHosts.add(row.spec);
       yield;
     }
     // Sort by age, because the first of several identical rules wins.
@@ -145,7 +148,7 @@ export class IngressResolver {
     for (const spec of specs) {
       for (const rule of spec.Rules) {
         const resolved = { ...resolveRule(view, rule), ...looseMatches.find(spec, rule) };
-        const route = protectPassword(view, resolved);
+        const route = protectPassword(view, tlsHosts.addRedirect(spec, resolved));
         routes.push(route);
         isolation.add(spec, route);
         this.#references.add(getReferenceKey(rule.Backend.Kind, rule.Backend.Name));

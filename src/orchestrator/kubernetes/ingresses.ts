@@ -11,6 +11,7 @@ import {
 } from "../../model/workload/index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 import { buildLoosePathLabels } from "../loose-paths.ts";
+import { buildRedirectLabels } from "../tls-redirects.ts";
 import { recordWarning } from "./events.ts";
 import { admitIngressClass } from "./ingress-classes.ts";
 import { claimHosts } from "./ingress-hosts.ts";
@@ -128,7 +129,11 @@ function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labe
   };
   return {
     Name: qualifyName(namespace, ingress.metadata.name),
-    Labels: { ...labels, ...buildLoosePathLabels(ingress, settings, restrictsAccess(shared)) },
+    Labels: {
+      ...labels,
+      ...buildRedirectLabels(settings),
+      ...buildLoosePathLabels(ingress, settings, restrictsAccess(shared)),
+    },
     Namespace: namespace,
     Owner: toObjectOwner(ingress),
     Rules: [

@@ -145,6 +145,21 @@ describe("the annotations of an Ingress", () => {
     assert.match(findRoute(swarm, "a")?.options?.Closed ?? "", /not in namespace default/);
   });
 
+  it("redirect with ssl-redirect while another Ingress declares TLS for the host", async () => {
+    await using swarm = await start();
+    await applyIngress(swarm, "a", { "ssl-redirect": "true" });
+    await applyIngress(swarm, "plain");
+    for (const [host, expected] of [
+      ["a.test", true],
+      ["*.test", true],
+      ["b.test", undefined],
+    ] as const) {
+      await applyIngress(swarm, "b", {}, { tls: [{ hosts: [host] }] });
+      assert.equal(findRoute(swarm, "a")?.options?.RedirectToHttps, expected, host);
+      assert.equal(findRoute(swarm, "plain")?.options, undefined);
+    }
+  });
+
   it("close the route if they restrict it in a way that the proxy cannot enforce", () => {
     const closes = (key: string, value: string) =>
       readIngressAnnotations({ [key]: value }).unenforced.length > 0;

@@ -8,6 +8,7 @@ import {
   type Labels,
   parseOptionLabel,
   parseRouteOptionLabel,
+  parseRoutesFromLabels,
   ROUTE_SECRET_LABELS,
   ROUTE_TLS_LABEL,
   SERVICE_OPTION_LABELS,
@@ -42,12 +43,20 @@ export function checkLabels(
     const { routes } = SERVICE_OPTION_LABELS;
     if (name.startsWith(`${routes}.`) && !(routes in spec.Labels))
       return [`Label ${name} has no effect without ${routes}`];
+    if (name === routes) return warnAboutJoinedRoutes(spec.Labels);
     if (name !== SERVICE_OPTION_LABELS.schedule) return [];
     if (!getServiceView(spec).isJob)
       return [`Label ${name} has no effect: only jobs run at set times (--mode replicated-job)`];
     const isNeverDue = getNextCronTime(getJobSchedule({ spec }), now) === undefined;
     return isNeverDue ? [`Schedule "${value}" is never due: the job runs only with --force`] : [];
   });
+}
+
+/** Returns a warning for each path that looks like several routes with a wrong separator. */
+function warnAboutJoinedRoutes(labels: Labels): readonly string[] {
+  return parseRoutesFromLabels(labels)
+    .filter(({ path }) => /:\d+[;|&]/.test(path))
+    .map(({ path }) => `Route path "${path}" is read as one path; separate routes with commas`);
 }
 
 /** Returns a warning for each route label that names a secret that does not exist. */

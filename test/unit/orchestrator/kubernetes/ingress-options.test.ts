@@ -7,7 +7,10 @@ import {
   readIngressAnnotations,
   toRouteSpec,
 } from "../../../../src/model/workload/index.ts";
-import { checkRouteOptionSupport } from "../../../../src/orchestrator/control/services/labels.ts";
+import {
+  checkLabels,
+  checkRouteOptionSupport,
+} from "../../../../src/orchestrator/control/services/labels.ts";
 import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
 import { translatePath } from "../../../../src/orchestrator/kubernetes/ingress-paths.ts";
 import { closeRoutesWithOptions } from "../../../../src/orchestrator/legacy-routes.ts";
@@ -427,5 +430,22 @@ describe("route options", () => {
       closed.map(({ backend }) => backend?.id ?? ""),
       ["", "", "", "", "web", "other"],
     );
+  });
+});
+
+describe("the separator of a route label", () => {
+  it("causes a warning if it joins two routes into one path", () => {
+    const check = (routes: string) =>
+      checkLabels(
+        {
+          Name: "web",
+          Labels: { "kvorum.route": routes },
+          TaskTemplate: { ForceUpdate: 0 },
+          Mode: { Replicated: {} },
+        },
+        0,
+      );
+    assert.match(check("a.test/x:80;a.test/y:80").join(), /separate routes with commas/);
+    assert.deepEqual(check("a.test/x:80,a.test/y;v=1:80"), []);
   });
 });

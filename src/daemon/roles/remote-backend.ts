@@ -14,6 +14,7 @@ import {
 import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
 import { MAX_RPC_RETRY_DELAY_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
+import { StallDetector } from "./stall-detector.ts";
 
 export interface RemoteBackendOptions {
   readonly rpc: RpcTransport;
@@ -53,9 +54,11 @@ interface RetryPolicy {
 export class RemoteBackend implements RpcBackend {
   readonly look = undefined;
   readonly #options: RemoteBackendOptions;
+  readonly #stalls: StallDetector;
 
   constructor(options: RemoteBackendOptions) {
     this.#options = options;
+    this.#stalls = new StallDetector(options);
   }
 
   call<M extends MethodName>(
@@ -68,13 +71,16 @@ export class RemoteBackend implements RpcBackend {
     const { gone, registerCancel } = trackCancellation(onCancel);
     return this.#callWithRetries(
       { isIdempotent: RPC_METHODS[method].isReadOnly, gone },
-      ({ address }) => {
+      (server) => {
+        const { address } = server;
         const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
-        return rpc.call({ address, datacenter }, method, adjusted.request, {
+        const response = rpc.call({ address, datacenter }, method, adjusted.request, {
           waitMs: adjusted.waitMs,
           ...this.#getTimeoutOverride(method, adjusted.waitMs),
           onCancel: registerCancel,
         });
+        if (adjusted.waitMs === 0) this.#stalls.watch(server, response);
+        return response;
       },
     );
   }

@@ -100,6 +100,30 @@ describe("RemoteBackend", () => {
     assert.equal(list.first?.name, "s1");
   });
 
+  it("sends new calls past a silent server, and lets its pending write finish", async () => {
+    let resume = (): void => undefined;
+    const resumed = new Promise<void>((resolve) => {
+      resume = resolve;
+    });
+    servers[1]?.serve(
+      createFakeBackend({
+        "Status.Leader": () => resumed.then(() => "silent"),
+        "Session.Destroy": () => resumed,
+      }),
+    );
+    servers[0]?.serve(createFakeBackend({ "Status.Leader": async () => "responsive" }));
+    addServers();
+    const writes: Promise<void>[] = [];
+    await until("the client has moved", () => {
+      if (list.first?.name === "s1") return true;
+      writes.push(destroy());
+      return false;
+    });
+    assert.equal(await remote.call("Status.Leader", { datacenter: "" }), "responsive");
+    resume();
+    await Promise.all(writes);
+  });
+
   it("retries reads but not writes after a lost connection", async () => {
     const break_ = (): Promise<never> =>
       new Promise(() => void servers[1]?.[Symbol.asyncDispose]());

@@ -10,15 +10,22 @@ import { getServerStats } from "./status.ts";
 export function getRaftConfiguration(context: ServerContext): RaftConfigurationInfo {
   const { configuration, configurationIndex } = context.raft.status();
   const leader = context.leadership.view.leader?.id;
+  const liveNames = getLiveServerNames(context);
   const servers = configuration.servers.map((server) => ({
     id: server.id,
-    node: server.name,
+    node: liveNames.get(server.id) ?? server.name,
     address: server.address,
     leader: server.id === leader,
     protocolVersion: "3",
     voter: server.suffrage === "voter",
   }));
   return { servers, index: configurationIndex };
+}
+
+/** Returns the current names of live servers, by ID. Raft keeps the name that each joined with. */
+function getLiveServerNames({ members }: ServerContext): ReadonlyMap<string, string> {
+  const live = members.servers().filter(({ status }) => status === "alive");
+  return new Map(live.map(({ id, name }) => [id, name]));
 }
 
 /** Removes a server from the Raft configuration. Error messages match Consul's. */
@@ -28,7 +35,12 @@ export async function removePeer(
 ): Promise<void> {
   const { id, address, byAddress = address !== "" } = request;
   const { servers } = context.raft.status().configuration;
-  const server = servers.find((known) => (byAddress ? known.address === address : known.id === id));
+  const matches = servers.filter((known) =>
+    byAddress ? known.address === address : known.id === id,
+  );
+  // A dead server can share its address with its replacement, which must stay.
+  const liveNames = getLiveServerNames(context);
+  const server = matches.find((known) => !liveNames.has(known.id)) ?? matches[0];
   if (server === undefined)
     throw unknownServerError(byAddress ? `address "${address}"` : `id "${id}"`);
   context.logger.warn("Removing server as requested by an operator", {

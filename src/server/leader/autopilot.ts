@@ -85,10 +85,15 @@ export class Autopilot {
     );
   }
 
-  /** Returns the cluster's health as of the last round. */
+  /** Returns the health of the Raft peers and of joining servers, as of the last round. */
   health(): OperatorHealth {
+    const peers = new Set(this.#context.raft.status().configuration.servers.map(({ id }) => id));
+    const removed = this.#context.state.workloads.cluster().value?.removedAgents;
     const servers = this.#context.members
       .servers()
+      .filter(
+        ({ id, status }) => peers.has(id) || (status === "alive" && removed?.[id] === undefined),
+      )
       .filter(({ id, status }) => status !== "left" || this.#tracked.get(id)?.health.voter)
       .map((member) => this.#tracked.get(member.id)?.health)
       .filter((health) => health !== undefined);
@@ -109,6 +114,7 @@ export class Autopilot {
     if (!term.closed) await this.#promote();
     if (!term.closed) await this.#removeLeft();
     if (!term.closed) await this.#removeDemoted();
+    if (!term.closed) await this.#forceLeaveRemoved();
     if (!term.closed && this.config().cleanupDeadServers) await this.#removeDeadServers();
   }
 
@@ -250,6 +256,17 @@ export class Autopilot {
       logger.info("Removing server that is no longer a manager", { server: name, id });
       await raft.changeMembership({ kind: "remove", id });
     }
+  }
+
+  /** Marks failed members as left if their swarm node was deleted, because they cannot return. */
+  async #forceLeaveRemoved(): Promise<void> {
+    const { members, state, settings } = this.#context;
+    // Without swarm certificates, an agent can remain a member after its node is deleted.
+    if (settings.usesSwarmCertificates !== true) return;
+    const removed = state.workloads.cluster().value?.removedAgents;
+    if (removed === undefined) return;
+    for (const { id, name, status } of members.members())
+      if (status === "failed" && removed[id] !== undefined) await members.forceLeave(name);
   }
 
   /**

@@ -122,6 +122,13 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
     await h1.run(["node", "rm", "h3"]);
 
     assert.match((await h2.try(["swarm", "leave"])).err, /leaves 1 managers out of 2/);
+    await until("h3 has left the pool", async () =>
+      /^h3 .* left /m.test(await h1.run(["members"])),
+    );
+    await until("autopilot is healthy without h3", async () => {
+      const response = await fetch(`http://${h1.address}:8500/v1/operator/autopilot/health`);
+      return !(await response.text()).includes('"h3"') && response.ok;
+    });
     await h1.run(["node", "demote", "h2"]);
     await until(
       "h1 is the only manager",

@@ -1,14 +1,25 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { MAX_SMALL_LOOKUP_ROWS, SHORT_CACHE_TTL_MS } from "./limits.ts";
 
+/** Just under a second, which is the shortest common retry interval of DNS clients. */
+const FIRST_RETRY_DELAY_MS = 900;
+
+interface SharedRead<T> {
+  readonly result: Promise<T>;
+  readonly retryDelayMs: number;
+  /** Monotonic time from which a query repeats the read. Infinite once there is a result. */
+  retryAt: number;
+}
+
 /**
  * Shares stale reads among DNS queries. Identical reads that overlap become one, and a large result
- * is reused for a short time, so that a large service is not read again for every query.
+ * is reused for a short time, so that a large service is not read again for every query. A late
+ * read is repeated with exponential backoff, because its server may have stopped responding.
  */
 export class SharedLookups<T> {
   readonly #clock: Clock;
   readonly #countRows: (result: T) => number;
-  readonly #entries = new Map<string, Promise<T>>();
+  readonly #entries = new Map<string, SharedRead<T>>();
   readonly #timers = new Set<Disposable>();
 
   constructor(clock: Clock, countRows: (result: T) => number) {
@@ -18,15 +29,19 @@ export class SharedLookups<T> {
 
   get(key: string, load: () => Promise<T>): Promise<T> {
     const known = this.#entries.get(key);
-    if (known !== undefined) return known;
-    const loading = load();
-    this.#entries.set(key, loading);
+    const now = this.#clock.now();
+    if (known !== undefined && now < known.retryAt) return known.result;
+    const loading = known === undefined ? load() : Promise.race([known.result, load()]);
+    const retryDelayMs = known === undefined ? FIRST_RETRY_DELAY_MS : 2 * known.retryDelayMs;
+    const entry = { result: loading, retryDelayMs, retryAt: now + retryDelayMs };
+    this.#entries.set(key, entry);
     const forget = (): void => {
-      if (this.#entries.get(key) === loading) this.#entries.delete(key);
+      if (this.#entries.get(key) === entry) this.#entries.delete(key);
     };
     loading.then((result) => {
-      const isCurrent = this.#entries.get(key) === loading;
+      const isCurrent = this.#entries.get(key) === entry;
       if (!isCurrent || this.#countRows(result) <= MAX_SMALL_LOOKUP_ROWS) return forget();
+      entry.retryAt = Number.POSITIVE_INFINITY;
       const timer = this.#clock.after(SHORT_CACHE_TTL_MS, () => {
         this.#timers.delete(timer);
         forget();

@@ -73,6 +73,12 @@ export class RemovalFixture {
   /** Removes an entry from the catalog, advancing the clock by one second before and after. */
   async remove(what: { readonly serviceId?: string; readonly checkId?: string }): Promise<void> {
     await this.clock.pass(1_000);
+    this.removeNow(what);
+    await this.clock.pass(1_000);
+  }
+
+  /** Removes an entry without advancing the clock, so that no periodic sync can notice it yet. */
+  removeNow(what: { readonly serviceId?: string; readonly checkId?: string }): void {
     assertDone(
       this.#bench.run("catalog.remove", {
         node: "N1",
@@ -82,7 +88,6 @@ export class RemovalFixture {
         at: this.#leaderTime,
       }),
     );
-    await this.clock.pass(1_000);
   }
 
   /**

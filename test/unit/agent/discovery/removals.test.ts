@@ -117,7 +117,7 @@ describe("removal from the catalog", () => {
     await fixture.start();
     await fixture.fullSync();
     await fixture.waitForState(NO_DISK);
-    await fixture.remove({ checkId: "beat" });
+    fixture.removeNow({ checkId: "beat" });
     await fixture.agent.report("beat", "passing", "fine");
     await fixture.clock.pass(0);
     await fixture.waitForState("here web; there web; files 1");

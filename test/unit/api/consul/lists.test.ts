@@ -89,7 +89,7 @@ describe("web UI lists", () => {
     const { port } = await start({
       ...script,
       "Internal.Overview": () =>
-        ({ Totals: { Services: 3 }, Problems }) as unknown as ClusterOverview,
+        ({ Orchestrated: true, Totals: { Services: 3 }, Problems }) as unknown as ClusterOverview,
       "Service.CountReplicas": ({ options }) => {
         if (isServerOld) throw new KvorumError("not-found", "Unknown method");
         if (options.token !== "") throw new KvorumError("permission-denied", "Permission denied");

@@ -8,6 +8,7 @@ import {
   getTaskView,
   type NodeDescription,
   type SpecTemplateContext,
+  type TaskRow,
 } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { ContainerAssignment, TaskAssignment } from "./interfaces.ts";
@@ -52,15 +53,24 @@ export function expandTemplates(
     Expansion === "templates" ? expandContainerSpec(spec, context) : expandMounts(work, spec);
   const hostNetwork = work.assigned.networks.find((network) => network.spec.Driver === "host");
   const isOnHostNetwork = task.networks.some(({ networkId }) => networkId === hostNetwork?.id);
-  const instance = (
-    isOnHostNetwork ? undefined : (getOrdinalHostname(task) ?? getInstanceName(task))
-  )
-    ?.slice(0, MAX_HOSTNAME_LENGTH)
-    .replace(/[-.]+$/, "");
+  const instance = isOnHostNetwork ? undefined : getDefaultHostname(task);
   return {
     spec: instance && !expanded.Hostname ? { ...expanded, Hostname: instance } : expanded,
     context,
   };
+}
+
+/**
+ * Returns a pod's default host name. The engine resolves it for all local containers on the network
+ * before it asks the agent, so a tenant must not be able to choose a name such as `example.com`.
+ */
+function getDefaultHostname(task: TaskRow): string | undefined {
+  const instanceName = getInstanceName(task);
+  const hostname = (getOrdinalHostname(task) ?? instanceName)
+    ?.slice(0, MAX_HOSTNAME_LENGTH)
+    .replace(/[-.]+$/, "");
+  const hasRandomSuffix = task.spec.Instance?.Suffix === "id" && hostname === instanceName;
+  return hasRandomSuffix || task.networks.length === 0 ? hostname : hostname?.replaceAll(".", "-");
 }
 
 /**

@@ -150,6 +150,20 @@ describe("variable expansion", () => {
     return { task: row, assigned: { ...NOTHING, configs }, run };
   };
   const expand = (spec: ContainerSpec): ContainerSpec => expandTaskSpec(assign(spec), node).spec;
+
+  it("replaces the dots in a pod's host name unless it ends in a random suffix", () => {
+    const getHostname = (Prefix: string, Suffix: "id" | "ordinal" | "none") => {
+      const networks = [{ networkId: "pods", addresses: [], aliases: [] }];
+      const row = supervisedTask({ Instance: { Prefix, Suffix } }, { id: "1234567", networks });
+      return expandTaskSpec({ task: row, assigned: NOTHING }, node).spec.Hostname;
+    };
+    assert.equal(getHostname("db.shop.svc.cluster.local", "none"), "db-shop-svc-cluster-local");
+    assert.equal(getHostname("db.shop", "ordinal"), "db-shop-0");
+    assert.equal(getHostname("web.v1", "id"), "web.v1-1234567");
+    const long = "a".repeat(58);
+    assert.equal(getHostname(`${long}.test`, "id"), `${long}-test`);
+  });
+
   const withVariables: ContainerSpec = {
     Expansion: "variables",
     EnvSources: [

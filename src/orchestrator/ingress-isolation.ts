@@ -16,6 +16,10 @@ interface HostRules {
   coversAllPaths: boolean;
 }
 
+function createHostRules(): HostRules {
+  return { tenants: new Set(), defaults: new Map(), coversAllPaths: false };
+}
+
 /**
  * Keeps each tenant's fallback rules and certificates away from other tenants' hosts. A tenant owns
  * the hosts of its stored rules, because the Ingress controller stores no rule for a foreign host.
@@ -24,6 +28,8 @@ export class IngressIsolation {
   readonly #hosts = new Map<string, HostRules>();
   /** Maps each wildcard to the host names below it that have rules. */
   readonly #covered = new Map<string, string[]>();
+  /** The hosts without rules that an operator has assigned to namespaces. */
+  readonly #reserved = new Map<string, HostRules>();
   readonly #isAssigned: (namespace: string, host: string) => boolean;
 
   /** `isAssigned` reports whether an operator has assigned a host to a namespace. */
@@ -43,13 +49,22 @@ export class IngressIsolation {
     rules.coversAllPaths ||= route.match === "prefix" && route.path === "/";
   }
 
+  /** Records that a host is assigned to a namespace, so that it gets a barrier without any rule. */
+  reserve(namespace: string, host: string): void {
+    if (this.#hosts.has(host)) return;
+    const rules = this.#reserved.get(host) ?? createHostRules();
+    rules.tenants.add(namespace);
+    this.#reserved.set(host, rules);
+  }
+
   /**
    * Returns a last route for each host whose unmatched paths would otherwise reach another
    * namespace's wildcard, rule without a host, or default backend.
    */
   listBarriers(): readonly IngressRoute[] {
     const anyHost = this.#hosts.get("");
-    return [...this.#hosts].flatMap(([host, { tenants, defaults, coversAllPaths }]) => {
+    const hosts = [...this.#hosts, ...this.#reserved];
+    return hosts.flatMap(([host, { tenants, defaults, coversAllPaths }]) => {
       if (host === "" || coversAllPaths) return [];
       const next = this.#findWildcardRules(host) ?? anyHost;
       const isForeign = (tenant: string) => tenant !== OPERATOR_TENANT && !tenants.has(tenant);
@@ -100,7 +115,7 @@ export class IngressIsolation {
   }
 
   #addHost(host: string): HostRules {
-    const rules = { tenants: new Set<string>(), defaults: new Map(), coversAllPaths: false };
+    const rules = createHostRules();
     this.#hosts.set(host, rules);
     const wildcard = findCoveringWildcard(host);
     if (wildcard === undefined) return rules;

@@ -1,7 +1,7 @@
 import { diffTrees, type TreeDiffEntry } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
-import { getResource } from "../model/index.ts";
+import { getResource, iterateResources, type ResourceRow } from "../model/index.ts";
 import { listAssignedHosts } from "../model/kubernetes/index.ts";
 import {
   type BasicAuthOptions,
@@ -47,6 +47,8 @@ export class IngressResolver {
   readonly #references = new Set<string>();
   /** The namespaces that share a host with an operator's route. */
   readonly #sharingNamespaces = new Set<string>();
+  /** Whether a rule has a wildcard or no host, and so could match a reserved host. */
+  #hasFallbacks = false;
   #ingress: IngressProxyConfig = { routes: [], certificates: [] };
   #backendIds: ReadonlySet<string> = new Set();
   #hostsWithoutSecret: ReadonlyMap<string, string> = new Map();
@@ -92,6 +94,11 @@ export class IngressResolver {
         isStale ||= affectsProxy(change);
       for (const name of this.#sharingNamespaces)
         isStale ||= !deepEqual(readAssignedHosts(before, name), readAssignedHosts(view, name));
+      if (this.#hasFallbacks)
+        for (const change of diffTrees(before.resources, view.resources)) {
+          isStale ||= !deepEqual(listReservedHosts(change.before), listReservedHosts(change.after));
+          yield;
+        }
     }
     if (isStale) yield* this.#resolve(view);
   }
@@ -157,6 +164,8 @@ export class IngressResolver {
     }
     // The sort is stable, so the oldest of equally restricted rules still wins.
     routes.sort((a, b) => getRulePriority(b.options) - getRulePriority(a.options));
+    this.#hasFallbacks = routes.some(({ host }) => host === "" || host.startsWith("*"));
+    if (this.#hasFallbacks) yield* reserveHosts(view, isolation);
     for (const barrier of isolation.listBarriers()) routes.push(barrier);
     for (const spec of specs) {
       for (const { Secret } of spec.Tls ?? [])
@@ -185,8 +194,21 @@ export class IngressResolver {
 }
 
 function readAssignedHosts({ resources }: WorkloadStateView, namespace: string): readonly string[] {
-  const row = getResource(resources, "Namespace", "", namespace);
-  return row === undefined ? [] : listAssignedHosts(row.object);
+  return listReservedHosts(getResource(resources, "Namespace", "", namespace));
+}
+
+function listReservedHosts(row: ResourceRow | undefined): readonly string[] {
+  return row?.object.kind === "Namespace" ? listAssignedHosts(row.object) : [];
+}
+
+function* reserveHosts(
+  view: WorkloadStateView,
+  isolation: IngressIsolation,
+): Generator<void, void> {
+  for (const { object } of iterateResources(view.resources, "Namespace")) {
+    for (const host of listAssignedHosts(object)) isolation.reserve(object.metadata.name, host);
+    yield;
+  }
 }
 
 function getReferenceKey(kind: string, name: string): string {

@@ -242,6 +242,23 @@ describe("owners of route hosts", () => {
     assert.equal(findReceiver(swarm, "shop.test"), "shop");
   });
 
+  it("keeps a reserved host without rules from a foreign default backend", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "other", { rules: [rule("", "/login")], defaultBackend: backend });
+    const resolver = new IngressResolver();
+    const before = swarm.view;
+    runSteps(resolver.applyView(undefined, before));
+    swarm.apply("Namespace", "shop", {}, { annotations: { "kvorum.io/hosts": "a.test,*.a.test" } });
+    swarm.apply("Namespace", "other", {}, { annotations: { "kvorum.io/hosts": "b.test" } });
+    runSteps(resolver.applyView(before, swarm.view));
+    assert.deepEqual(resolver.ingress, resolve(swarm));
+    for (const path of ["/", "/login"]) {
+      const hosts = ["a.test", "www.a.test", "b.test", "unlisted.test"];
+      const receivers = hosts.map((host) => findReceiver(swarm, host, path));
+      assert.deepEqual(receivers, [undefined, undefined, "other", "other"]);
+    }
+  });
+
   it("keeps serving a host that an earlier release let two namespaces share, with a warning", async () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });

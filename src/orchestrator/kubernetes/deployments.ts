@@ -49,9 +49,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     (a, b) => getRevisionNumber(b) - getRevisionNumber(a),
   );
   if (spec.paused === true && history.length === 0) return reportUnstarted(pass, deployment);
-  const current =
-    (spec.paused === true ? history[0] : undefined) ??
-    buildCurrentSet(pass, deployment, history[0]);
+  const { current, replicas, observedGeneration } = selectRevision(pass, deployment, history);
   const older = history.filter((set) => getHash(set) !== getHash(current));
   const budget = resolveSurgeAndUnavailable(spec.strategy.rollingUpdate, spec.replicas, "down");
   const tasks = yield* syncService(pass, {
@@ -63,7 +61,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     },
     replace: "always",
     service: {
-      Mode: { Replicated: { Replicas: spec.replicas } },
+      Mode: { Replicated: { Replicas: replicas } },
       UpdateConfig: buildUpdateConfig(
         spec,
         spec.strategy.type === "Recreate" ? { Recreate: true } : { Budget: budget },
@@ -76,7 +74,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     return { controller: set, template: set.spec.template };
   });
   const failures = listReplicaFailures(pass);
-  updateSet(pass, current, live, { replicas: spec.replicas, failures });
+  updateSet(pass, current, live, { replicas, failures });
   for (const [age, set] of older.entries()) {
     const remaining = filterByRevision(live, getHash(set)).length;
     const isExpired = age >= spec.revisionHistoryLimit && remaining === 0;
@@ -94,7 +92,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
   const counts = countPods(pass, live, spec.minReadySeconds);
   const isCurrent = getHash(current) === getTemplateRevision(spec.template);
   const status = {
-    observedGeneration: metadata.generation ?? 0,
+    observedGeneration,
     ...omitZeroCounters({
       ...counts,
       updatedReplicas: isCurrent ? filterByRevision(live, getHash(current)).length : 0,
@@ -114,6 +112,38 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
       conditions: setConditionTransitionTimes(conditions, deployment.status?.conditions, pass.now),
     },
   });
+}
+
+/**
+ * Returns the revision to run and its size. A rollout waits until its ReplicaSet is stored, which
+ * the quota can refuse. Without that owner, the new tasks would have no Pods, and so no traffic.
+ */
+function selectRevision(
+  pass: ReconcileContext,
+  deployment: Deployment,
+  [newest]: readonly ReplicaSet[],
+): {
+  readonly current: ReplicaSet;
+  readonly replicas: number;
+  readonly observedGeneration: number;
+} {
+  const { spec, metadata, status } = deployment;
+  const desired =
+    (spec.paused === true ? newest : undefined) ?? buildCurrentSet(pass, deployment, newest);
+  const isNewestRunning =
+    newest !== undefined && getRevisionNumber(newest) === getRevisionNumber(deployment);
+  if (!isNewestRunning || pass.isStored(desired))
+    return {
+      current: desired,
+      replicas: spec.replicas,
+      observedGeneration: metadata.generation ?? 0,
+    };
+  updateSet(pass, desired, [], { replicas: spec.replicas, failures: [] });
+  return {
+    current: newest,
+    replicas: Math.min(spec.replicas, newest.spec.replicas),
+    observedGeneration: status?.observedGeneration ?? 0,
+  };
 }
 
 /** Writes the status of a Deployment that has been paused since its creation, and has no pods. */

@@ -370,6 +370,9 @@ describe("the store quota", () => {
     assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES * 0.5);
     for (let at = 0; at < 10; at++)
       assert.ok(bench.submit("swarm.write", batch(add("team-b", `b${at}`))), "another tenant");
+    const metadata = { name: "web-2", namespace: "team-a", annotations: data };
+    const revision = resource("ReplicaSet", "web-2", { metadata });
+    assert.ok(bench.admits("swarm.write", batch(revision), "leader"), "a rollout");
     for (let at = 0; bench.submit("swarm.write", batch(addPod(at)), "leader"); at++);
     assert.ok(bench.harness.store.sizeBytes < QUOTA_BYTES * 0.9);
     const other = add("default", "b");

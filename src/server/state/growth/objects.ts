@@ -36,6 +36,8 @@ interface TableRule<Row> {
 const TIME = Number.MAX_SAFE_INTEGER;
 /** Kinds whose objects only hold data, so that even a small edit adds data. */
 const DATA_KINDS: ReadonlySet<string> = new Set(["ConfigMap", "Secret"]);
+/** Kinds that controllers must create to keep workloads reachable and to roll out small edits. */
+const UPKEEP_KINDS: ReadonlySet<string> = new Set(["Node", "EndpointSlice", "ReplicaSet"]);
 
 const DATA: TableRule<unknown> = {
   create: (_, { origin }) => (origin === "client" ? "data" : "generated"),
@@ -168,7 +170,7 @@ function classifyNewResource(
   { tables, origin }: BatchContext,
 ): GrowthPriority | undefined {
   if (origin === "client") return "data";
-  if (object.kind === "Node" || object.kind === "EndpointSlice") return "upkeep";
+  if (UPKEEP_KINDS.has(object.kind)) return "upkeep";
   return object.kind === "Pod" ? classifyControllerPodWrite(tables, object) : "generated";
 }
 

@@ -117,6 +117,38 @@ describe("translated specs", () => {
 });
 
 describe("a full store", () => {
+  it("keeps a Deployment's pods until its new ReplicaSet fits", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Deployment", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    let isFull = true;
+    swarm.overrides = {
+      logger: swarm.context.logger,
+      write: async (changes, options) => {
+        const fitting = changes.filter(
+          (change) =>
+            !(
+              isFull &&
+              "put" in change &&
+              change.seen === 0 &&
+              change.put.id.startsWith("ReplicaSet/")
+            ),
+        );
+        const result = await swarm.context.write(fitting, options);
+        if (fitting.length < changes.length) throw new KvorumError("quota", "The store is full");
+        return result;
+      },
+    };
+    swarm.restartControllers();
+    const listImages = () => swarm.list("Pod").map(({ spec }) => spec.containers[0]?.image);
+    swarm.apply("Deployment", "web", buildWorkload("web:2", { replicas: 2 }));
+    await swarm.run(5000);
+    assert.deepEqual(listImages(), ["web:1"]);
+    isFull = false;
+    await swarm.run(30_000);
+    assert.deepEqual(listImages(), ["web:2", "web:2"]);
+  });
+
   it("backs off from refused objects, keeps reconciling the others, and recovers", async () => {
     await using swarm = await KubeSwarm.start();
     for (const name of ["web", "old"]) swarm.apply("Deployment", name, buildWorkload("web:1"));

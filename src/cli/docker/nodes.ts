@@ -1,5 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { EngineNode, NodeSpec } from "../../model/workload/index.ts";
+import { warnOfRemainingVolumes } from "../volumes/drain-warning.ts";
 import { drainWithVolumes } from "../volumes/move.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
 import { capitalize, compareNaturally } from "./display.ts";
@@ -150,7 +151,7 @@ export const nodeUpdateCommand: DockerCommand = {
     const movesVolumes = flags.bool("move-volumes");
     if (movesVolumes && flags.string("availability") !== "drain")
       throw new BadRequestError("--move-volumes needs --availability drain");
-    await changeNode(call, nameOrId, (spec) => {
+    const nodeId = await changeNode(call, nameOrId, (spec) => {
       const labels: Record<string, string> = {
         ...spec.Labels,
         ...parseKeyValuePairs(flags.strings("label-add")),
@@ -170,6 +171,8 @@ export const nodeUpdateCommand: DockerCommand = {
       };
     });
     if (movesVolumes && !(await drainWithVolumes(call, nameOrId))) return 1;
+    if (!movesVolumes && flags.string("availability") === "drain")
+      await warnOfRemainingVolumes(call, nodeId);
     terminal.print(nameOrId);
     return 0;
   },
@@ -214,11 +217,12 @@ function roleCommand(
   };
 }
 
+/** Updates the spec of a node, and returns its ID. */
 async function changeNode(
   call: DockerCommandContext,
   nameOrId: string,
   change: (spec: NodeSpec) => object,
-): Promise<void> {
+): Promise<string> {
   const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
   const request = {
     query: { version: node.Version.Index },
@@ -227,4 +231,5 @@ async function changeNode(
   await withNotFoundError(SWARM_OBJECT_KINDS.node, nameOrId, () =>
     call.api.request("POST", `/nodes/${node.ID}/update`, request),
   );
+  return node.ID;
 }

@@ -88,6 +88,7 @@ export const COMPOSED_SENTENCES = {
     "Start or reconnect servers until a majority of the voters can reach each other. Until then, the cluster accepts no writes and replaces no tasks",
   "fix-deleted-job":
     "The Job was deleted with its logs. To keep them, raise ttlSecondsAfterFinished or failedJobsHistoryLimit. To dismiss this problem, run: {command}",
+  "fix-node-drained": "Remove {node} from the cluster or, to use it again, run: {command}",
   "fix-node-down": "Bring {node} back or, if it is gone for good, run: {command}",
 } as const;
 
@@ -465,6 +466,7 @@ export const RECOGNIZED_SENTENCES = {
   "fix-choose-copy": "Choose a copy with: {command}",
   "fix-constrain-copy": "Choose a copy with a placement constraint, or with: {command}",
   "fix-bring-data": "Bring the data back with: {command}",
+  "fix-restore-if-backed-up": "If the volume has a backup, run: {command}",
   "fix-use-data": "To use the data, run: {command}",
   "fix-gather": "Bring the volumes to one node with: {command}",
   "fix-gather-listed": "Bring the volumes to one node ({text}) with: {command}",

@@ -108,7 +108,7 @@ function explainDeletedVolume(error: unknown): never {
  * Names the other missing volumes: the repository can have backups that a snapshot predates.
  */
 async function selectForBulkRestore(
-  { api, terminal }: DockerCommandContext,
+  { api, flags, terminal }: DockerCommandContext,
   backedUp: readonly VolumeBackupStatus[],
 ): Promise<readonly VolumeBackupStatus[]> {
   const { volumes } = await callAgent<VolumeList>(api, "GET", "/v1/volumes");
@@ -116,17 +116,19 @@ async function selectForBulkRestore(
     volumes.filter(({ state }) => IDLE_COPY_STATES.has(state)).map((copy) => [copy.name, copy]),
   );
   const selected = new Map(backedUp.map((volume) => [volume.volumeId, volume]));
+  const target = flags.string("node");
+  const command = `kvorum volume restore${target ? ` --node ${target}` : ""}`;
   for (const { id, name, node, backedUpAt } of volumes.filter(({ state }) => state === "missing")) {
     const reason = backedUpAt ? "was deleted after its backup" : "has no recorded backup";
     const copy = copies.get(name);
     if (!selected.has(id))
       terminal.error(
-        `Warning: skipping ${name} on ${node}, which ${reason}. If kvorum backup ls lists one, run: kvorum volume restore ${id}`,
+        `Warning: skipping ${name} on ${node}, which ${reason}. If kvorum backup ls lists one, run: ${command} ${id}`,
       );
     else if (copy !== undefined) {
       selected.delete(id);
       terminal.error(
-        `Error: skipping ${name}, because ${copy.node} has a copy that may be newer than the backup. Use that copy with kvorum volume adopt, or run: kvorum volume restore ${id}`,
+        `Error: skipping ${name}, because ${copy.node} has a copy that may be newer than the backup. Use that copy with kvorum volume adopt, or run: ${command} ${id}`,
       );
     }
   }

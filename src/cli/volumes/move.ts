@@ -60,7 +60,9 @@ export async function drainWithVolumes(call: TransferCall, node: string): Promis
   );
   const hasMoved = await followMoves(call, started);
   if (!hasMoved)
-    call.terminal.error("The node was not drained, so that its workloads keep running.");
+    call.terminal.error(
+      "The node's availability is unchanged, because not all volumes have moved.",
+    );
   return hasMoved;
 }
 

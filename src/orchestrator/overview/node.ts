@@ -37,7 +37,12 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
     return [{ ...subject, Code: "node-down", Message: status.message, Since: updatedAt, Remedies }];
   }
   const problems: ClusterProblem[] = [];
-  if (isDraining(node)) problems.push({ ...subject, Code: "node-draining", Severity: "warning" });
+  if (isDraining(node)) {
+    const command = `kvorum node update --availability active ${node.id}`;
+    const Remedies =
+      status.code === "leaving" ? [] : [explain("fix-node-drained", { node: Node, command })];
+    problems.push({ ...subject, Code: "node-draining", Severity: "warning", Remedies });
+  }
   if (description?.DiskPressure !== undefined) {
     const Message = `The node gets no new tasks: ${description.DiskPressure}`;
     problems.push({ ...subject, Code: "disk-pressure", Message });

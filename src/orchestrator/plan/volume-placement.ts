@@ -486,7 +486,7 @@ function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacl
       ({ localName }) =>
         `To use the data of another claim that had this name, run: kvorum volume adopt --from ${localName} ${reference}`,
     ),
-    `Bring the data back with: kvorum volume restore ${reference}`,
+    `If the volume has a backup, run: kvorum volume restore ${reference}`,
     `If you have an archive of the data, run: kvorum volume import ${reference} FILE`,
     `If another node has the data, run: kvorum volume adopt --node NODE ${reference}`,
     `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${reference}`,

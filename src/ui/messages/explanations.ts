@@ -151,6 +151,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Job удалён вместе с журналами. Чтобы сохранять их, увеличьте ttlSecondsAfterFinished или failedJobsHistoryLimit. Чтобы убрать эту проблему, выполните: {command}",
     zh: "Job 及其日志已被删除。如需保留，请调大 ttlSecondsAfterFinished 或 failedJobsHistoryLimit。要清除此问题，请运行：{command}",
   },
+  "fix-node-drained": {
+    ru: "Удалите {node} из кластера или, чтобы вернуть его в работу, выполните: {command}",
+    zh: "请将 {node} 移出集群；如需再次使用，请运行：{command}",
+  },
   "fix-node-down": {
     ru: "Верните {node} в работу или, если он утрачен, выполните: {command}",
     zh: "请恢复 {node}；如果它已永久下线，请运行：{command}",
@@ -893,6 +897,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "用放置约束或以下命令选择副本：{command}",
   },
   "fix-bring-data": { ru: "Восстановите данные: {command}", zh: "恢复数据：{command}" },
+  "fix-restore-if-backed-up": {
+    ru: "Если у тома есть резервная копия, выполните: {command}",
+    zh: "如果该卷有备份，请运行：{command}",
+  },
   "fix-use-data": {
     ru: "Чтобы использовать данные, выполните: {command}",
     zh: "要使用这些数据，请运行：{command}",

@@ -19,6 +19,18 @@ describe("volume restore --missing", () => {
     assert.match(err, /^Warning: skipping data on h1, .* kvorum volume restore v1\n$/);
   });
 
+  it("keeps --node in the command that it suggests", async () => {
+    const volumes = [{ id: "v1", name: "data", node: "h1", state: "missing" }];
+    await using agent = await ScriptedAgent.start([
+      { request: "GET /v1/backup/volumes?volume=", answer: "[]" },
+      { request: "GET /v1/volumes", answer: JSON.stringify({ volumes }) },
+    ]);
+    const { err } = await kvorum(["volume", "restore", "--missing", "--node", "h2"], {
+      env: agent.env,
+    });
+    assert.match(err, /kvorum volume restore --node h2 v1\n$/);
+  });
+
   it("restores no backup of a volume while a node has a copy of it", async () => {
     const volumes = [
       { id: "v1", name: "data", node: "h1", state: "missing" },

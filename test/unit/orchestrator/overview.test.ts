@@ -471,6 +471,8 @@ describe("the workload summary", () => {
     swarm.setNode("n2", { Availability: "drain" });
     await swarm.run(1_000);
     assert.deepEqual(listCodes(swarm), ["n1 node-down critical", "n2 node-draining warning"]);
+    const [remedy] = findProblem(swarm, "node-draining").Remedies ?? [];
+    assert.match(remedy?.Text ?? "", /node update --availability active n2$/);
   });
 
   it("advises to demote a lost manager before removing it", async () => {

@@ -166,7 +166,7 @@ describe("a volume with backups", () => {
       await swarm.run(500);
       assert.match(swarm.pending(), /is missing on node h2/);
       const text = explain(swarm, swarm.view.idOf("services", "db") ?? "");
-      assert.match(text, /volume restore data.*volume import data/s);
+      assert.match(text, /has a backup, run: kvorum volume restore data.*volume import data/s);
       assert.deepEqual([swarm.hosts("db"), swarm.ls()], ["", ["data h2 missing"]]);
     });
 

@@ -130,12 +130,13 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
     writeFileSync(keyFile, `${randomBytes(32).toString("base64")}\n`);
     server.settings = { ...baseSettings, encrypt: randomBytes(32).toString("base64") };
     await server.start();
+    // With a short log, each snapshot replaces the previous one, so they rarely exist together.
+    const snapshots = new Set<string>();
     await until("the log has been compacted", async () => {
       await server.run(["kv", "put", "greeting", "hello"]);
-      return (
-        readdirSync(join(server.dataDir, "raft", "snapshots")).filter((name) => /^\d/.test(name))
-          .length > 1
-      );
+      for (const name of readdirSync(join(server.dataDir, "raft", "snapshots")))
+        if (/^\d/.test(name)) snapshots.add(name);
+      return snapshots.size > 2;
     });
     await server.stop();
     cpSync(server.dataDir, original, { recursive: true });

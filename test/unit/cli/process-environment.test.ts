@@ -45,8 +45,7 @@ describe("a hostile process environment", { timeout: 120_000 }, () => {
       `a handler has run: ${agent.log()}`,
       () => existsSync(markerFile) || !agent.running,
       60_000,
-    );
-    agent.signal("SIGTERM");
+    ).finally(() => agent.signal("SIGTERM"));
     assert.deepEqual(await agent.exited, { code: 0, signal: null }, agent.log());
     assert.equal(readFileSync(markerFile, "utf8"), "done\n");
   }

@@ -136,9 +136,11 @@ describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
 
       await daemon.docker("rm", "-f", "box");
       const gone = await until("the check detects the removed container", async () =>
-        (await getResult("well")).Status === "critical" ? getResult("well") : undefined,
+        (await getResult("well")).Output.includes("No such container: box")
+          ? getResult("well")
+          : undefined,
       );
-      assert.match(gone.Output, /No such container: box|is not running|stopped container/);
+      assert.equal(gone.Status, "critical");
     } finally {
       await agent.kill();
       removeDirectory(directory);

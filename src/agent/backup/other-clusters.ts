@@ -3,7 +3,7 @@
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 
-/** Omits the backups that other clusters have saved since this cluster's first of that volume. */
+/** Omits other clusters' backups that are newer than this cluster's first backup of the volume. */
 export function omitOtherClusters(
   stored: readonly StoredBackup[],
   clusterId: string,

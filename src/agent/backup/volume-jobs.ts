@@ -141,7 +141,7 @@ export function restoreVolume(
   return runInTurn(context, "restore", lease, async () => {
     const exists = await checkExists();
     const all = await repository.list(signal);
-    // Lost data was this cluster's. A user who replaces data may be migrating from another one.
+    // Prefer this cluster's backups for missing data. A forced restore may be a migration.
     const stored = exists || job.backupId ? all : omitOtherClusters(all, clusterId);
     const { backup: newest, alternatives } = chooseBackup(stored, volume, job.backupId);
     const { companions = [] } = await lease.renew({ listsCompanions: true });

@@ -79,7 +79,7 @@ export function buildPodStatus(
   const node = pass.getNode(task.nodeId);
   const isUnreachable = isTaskNodeUnreachable(task, node);
   const isReady = isTaskReady(task) && !isUnreachable;
-  // The READY column of kubectl counts containers, whose last report may be out of date.
+  // Mark an unreachable pod's containers as not ready, because kubectl's READY column counts them.
   const withCurrentReadiness = (status: ContainerStatus): ContainerStatus =>
     isUnreachable && status.state?.running !== undefined ? { ...status, ready: false } : status;
   const { initContainers = [], containers } = pod.spec;

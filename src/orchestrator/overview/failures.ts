@@ -151,7 +151,7 @@ function getRunTimeAfterMs(task: TaskRow, failure: TaskFailure, now: number): nu
 function getRecoveryTimeMs(failures: readonly TaskFailure[]): number {
   const runsMs = failures.flatMap((failure) => getRepeatedRunTimeMs(failure) ?? []);
   if (failures.length >= CRASH_LOOP_FAILURE_THRESHOLD) {
-    // The healthy time before the first failure does not predict the next one.
+    // Ignore uptime before the first failure, or a long healthy run would delay the recovery.
     const firstAt = Math.min(...failures.map(({ at }) => at));
     for (const { task, at } of failures)
       runsMs.push(at - Math.max(firstAt, task.status.startedAt ?? at));

@@ -329,7 +329,7 @@ function findStuckStart(state: ServiceState): ClusterProblem | undefined {
   );
 }
 
-/** Finds the replicas that were overdue before a backup or a move, and have not started since. */
+/** Finds replicas that were late to start when a backup or move stopped them, and still are. */
 function findInterruptedStart(state: ServiceState): ClusterProblem | undefined {
   const interrupted = state.slots.flatMap((slot) => {
     const task = slot.find(shouldTaskRun);

@@ -214,7 +214,7 @@ function checkLeftBehind(
   const names = storage.map(({ localName }) => localName);
   if (!names.some((name) => volumes.findPlace(name, own)?.row.generation)) return undefined;
   const origins = names.flatMap((name) => volumes.findPlace(name, own)?.row.staleCopies ?? []);
-  // The row of data that Compose services share names only one of them.
+  // Several Compose services can share a volume, but its row records only one service.
   const isSharedOnLostOrigin = ({ row, node }: VolumePlace): boolean =>
     hasComposeStorage(service) &&
     row.data === "required" &&

@@ -55,7 +55,7 @@ function isKeptForBackups({ volumes }: PlanState, row: VolumeRow): boolean {
   return !namesakes.some((other) => other.row.createdAt > row.updatedAt);
 }
 
-/** Reports whether a new row may make that of a deleted volume with its name unnecessary. */
+/** Reports whether a released volume has the new row's name, and so may need to be cleaned up. */
 export function mayReplaceDeletedVolume({ volumes }: PlanState, row: VolumeRow): boolean {
   return volumes.listPlaces(getVolumeLocalName(row)).some((one) => one.row.data === "removable");
 }

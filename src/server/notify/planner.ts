@@ -38,7 +38,7 @@ interface History {
   /** The total time for which the problem has been active, and for which it has been critical. */
   activeMs: number;
   criticalMs: number;
-  /** The time since which each service has been affected without interruption. */
+  /** When this node outage began to affect each service, by service name. */
   affectedAt?: ReadonlyMap<string, number>;
   /** The affected services that an earlier message has covered. */
   reported: ReadonlySet<string>;

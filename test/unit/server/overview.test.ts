@@ -162,7 +162,7 @@ describe("the notifier's view of the cluster", () => {
     );
   });
 
-  it("lists a problem by itself, and first, if its cause has recovered", async () => {
+  it("lists a problem first and ungrouped if its cause has recovered", async () => {
     const facts = { Severity: "warning", Node: "", Message: "", Count: 1 };
     const problems = [
       { ...facts, Service: "db", Code: "task-failed", Recovered: true },

@@ -43,7 +43,7 @@ export function disownOtherRenewals(tx: Transaction, { spec }: ServiceRow): void
       tx.put("volumes", { ...omitStoreMetadata(row), service: "" });
 }
 
-/** Warns of each new named volume at a path where the first replica has used an anonymous one. */
+/** Warns if a new named volume replaces an anonymous volume of the first replica. */
 export function warnAboutReplacedVolumes(
   view: WorkloadStateView,
   spec: ServiceSpec,

@@ -55,7 +55,7 @@ export function removeVolume(
   return { name: getVolumeDisplayName(row), node: row.binding?.hostname ?? "" };
 }
 
-/** A user who names the node that has lost the data does not mean the copy on another node. */
+/** Throws if the live data is lost and the removal would delete a stale copy on another node. */
 function checkNoLastCopyElsewhere(view: WorkloadStateView, row: VolumeRow): void {
   const hasData = (nodeId = ""): boolean => {
     const node = view.nodes.get(nodeId);

@@ -96,7 +96,7 @@ describe("the backend of an Ingress", () => {
     }
   });
 
-  it("is a problem if its path is a pattern that matches only literally", async () => {
+  it("reports a problem for a wildcard or regex path that is matched as plain text", async () => {
     await using swarm = await start();
     const backend = { service: { name: "web", port: { number: 80 } } };
     const paths = [{ path: "/*", pathType: "ImplementationSpecific", backend }];

@@ -11,6 +11,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.3.0": 6,
   "0.3.1": 6,
   "0.3.2": 6,
+  "0.3.3": 6,
 };
 
 describe("the version", () => {

@@ -22,7 +22,7 @@ export default {
     create("bad", "--mode replicated-job --restart-condition none", "busybox false"),
     {
       do: 'docker service ps bad --no-trunc --format "{{.DesiredState}} {{.Error}}"',
-      until: /non-zero/,
+      until: /Shutdown.*non-zero/,
     },
     create("x", "--mode replicated-job --update-parallelism 2", "busybox true"),
     create("x", "--mode global-job --replicas 2", "busybox true"),

@@ -18,11 +18,18 @@ const COMMITS = {
   "format-3": "2cb7a45",
   "format-4": "0bacf2ec",
   "format-5": "ff3a4c75",
+  "format-6": "a1707824",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
 /** The earlier builds that the rolling upgrade test starts from, oldest first. */
-export const OLD_BUILDS: readonly OldBuild[] = ["format-1", "format-2", "format-4", "format-5"];
+export const OLD_BUILDS: readonly OldBuild[] = [
+  "format-1",
+  "format-2",
+  "format-4",
+  "format-5",
+  "format-6",
+];
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [
   "format-2",

@@ -34,7 +34,10 @@ const UNCHANGED_FORMATS = {
   "format-3": 3,
   "format-4": 4,
   "format-5": 5,
+  "format-6": 6,
 };
+/** This build writes the current format, so its servers can rejoin after the upgrade. */
+const CURRENT_FORMAT_BUILD: OldBuild = "format-6";
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 
 /** Three servers of an earlier release under write load, with an old and a new client agent. */
@@ -205,9 +208,11 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   await cli(PROGRAM, leader, "network", "create", "--driver=overlay", "upgraded");
 
   scenario.start(stopped, old);
-  await until("the old build exits", () => !stopped.running);
-  assert.match(stopped.logTail(5), /format 6 is newer than/);
-  scenario.start(stopped, PROGRAM);
+  if (scenario.build !== CURRENT_FORMAT_BUILD) {
+    await until("the old build exits", () => !stopped.running);
+    assert.match(stopped.logTail(5), /format 6 is newer than/);
+    scenario.start(stopped, PROGRAM);
+  }
   await waitUntilHealthy(cluster);
 }
 
@@ -244,7 +249,7 @@ describe("a rolling upgrade", { concurrency: true }, () => {
       await withLogs([...cluster.servers, ...scenario.clients], async () => {
         await upgradeOneServer(scenario);
         await upgradeAllServers(scenario);
-        await checkOldServerIsRejected(scenario);
+        if (build !== CURRENT_FORMAT_BUILD) await checkOldServerIsRejected(scenario);
         await scenario.writers.stop();
         await scenario.writers.check();
       });

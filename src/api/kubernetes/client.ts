@@ -57,11 +57,11 @@ export class ResourceClient {
   readonly #backend: RpcBackend;
   readonly #options: ReadOptions;
 
-  constructor(backend: RpcBackend, token: string) {
+  constructor(backend: RpcBackend, token: string, datacenter = "") {
     this.token = token;
     this.#backend = backend;
     this.#options = {
-      datacenter: "",
+      datacenter,
       token,
       consistency: "default",
       maxStaleMs: undefined,
@@ -125,7 +125,10 @@ export class ResourceClient {
    * is none. Rejects with code `permission-denied` if the token may not read services.
    */
   findServiceDetails(name: string): Promise<ServiceDetails | undefined> {
-    return findServiceDetails(this.#backend, name, { datacenter: "", token: this.token });
+    return findServiceDetails(this.#backend, name, {
+      datacenter: this.#options.datacenter,
+      token: this.token,
+    });
   }
 
   async listNodeUsage(): Promise<readonly NodeUsage[]> {
@@ -172,14 +175,14 @@ export class ResourceClient {
   }
 
   write(request: Omit<MethodRequest<"Kubernetes.Write">, "options">): Promise<WriteOutcome> {
-    const options = { datacenter: "", token: this.token };
+    const options = { datacenter: this.#options.datacenter, token: this.token };
     return explainDenial(request.target, "write", async () =>
       this.#toOutcome(await this.#backend.call("Kubernetes.Write", { ...request, options })),
     );
   }
 
   delete(request: Omit<MethodRequest<"Kubernetes.Delete">, "options">): Promise<WriteOutcome> {
-    const options = { datacenter: "", token: this.token };
+    const options = { datacenter: this.#options.datacenter, token: this.token };
     return explainDenial(request.target, "write", async () =>
       this.#toOutcome(await this.#backend.call("Kubernetes.Delete", { ...request, options })),
     );
@@ -191,7 +194,7 @@ export class ResourceClient {
     apiVersion: string,
     objects: readonly AnyKubeObject[],
   ): Promise<readonly AnyKubeObject[]> {
-    const options = { datacenter: "", token: this.token };
+    const options = { datacenter: this.#options.datacenter, token: this.token };
     const result = await explainDenial(target, "read", async () =>
       this.#backend.call("Kubernetes.Convert", { target, apiVersion, objects, options }),
     );

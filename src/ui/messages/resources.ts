@@ -21,6 +21,26 @@ export const RESOURCE_MESSAGES = {
     ru: "Изменить или удалить объект можно через kubectl.",
     zh: "请使用 kubectl 修改或删除。",
   },
+  objectEditIsLocal: {
+    en: "Change your manifest or chart too. Otherwise the next kubectl apply or helm upgrade can undo this edit or report a conflict.",
+    ru: "Измените также манифест или чарт. Иначе следующий kubectl apply или helm upgrade может отменить эту правку или сообщить о конфликте.",
+    zh: "请同时修改清单或 Chart，否则下次 kubectl apply 或 helm upgrade 可能撤销此修改或报告冲突。",
+  },
+  objectOutdated: {
+    en: "The object has changed since you began editing, so nothing was deployed.",
+    ru: "С начала редактирования объект изменился, поэтому ничего не развёрнуто.",
+    zh: "开始编辑后该对象已发生变化，因此未部署任何内容。",
+  },
+  objectChangesPods: {
+    en: "The pod template changes. The update strategy determines when pods are replaced.",
+    ru: "Шаблон пода изменится. Когда будут заменены поды, определяет стратегия обновления.",
+    zh: "Pod 模板将发生变化。何时替换 Pod 由更新策略决定。",
+  },
+  objectNeedsRestart: {
+    en: "Pods that read these values as environment variables need a restart.",
+    ru: "Поды, которые получают эти значения через переменные окружения, нужно перезапустить.",
+    zh: "通过环境变量读取这些值的 Pod 需要重启。",
+  },
   objectRemovalIsFinal: {
     en: "This cannot be undone.",
     ru: "Это действие нельзя отменить.",

@@ -107,10 +107,10 @@ export const WORK_MESSAGES = {
     ru: "Значения, похожие на пароли, скрыты. При правке они сохраняются, если их не заменить.",
     zh: "疑似密码的值已隐藏。除非你替换它们，否则编辑时会保留原值。",
   },
-  editWithKubectl: {
-    en: "Kubernetes objects define these settings. Change them with kubectl or Helm.",
-    ru: "Эти настройки заданы объектами Kubernetes. Меняйте их через kubectl или Helm.",
-    zh: "这些设置由 Kubernetes 对象定义。请使用 kubectl 或 Helm 修改。",
+  editKubernetesObject: {
+    en: "Kubernetes objects define these settings. Open an object to edit it.",
+    ru: "Эти настройки заданы объектами Kubernetes. Откройте объект, чтобы изменить его.",
+    zh: "这些设置由 Kubernetes 对象定义。打开对象即可编辑。",
   },
   editMode: { en: "Editing mode", ru: "Режим правки", zh: "编辑方式" },
   editForm: { en: "Image and variables", ru: "Образ и переменные", zh: "镜像和变量" },

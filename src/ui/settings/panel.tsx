@@ -1,4 +1,5 @@
 // Loads on demand, together with the YAML library.
+
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ServiceSpec, VersionedSpec } from "../../model/workload/index.ts";
@@ -6,6 +7,7 @@ import { fetchJson, useMutation } from "../api.ts";
 import { ErrorMessage, LoadingBoundary } from "../components.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
 import { useLiveQuery } from "../live.ts";
+import { renderOwner } from "../pages/resources/parts.tsx";
 import { IfWritable } from "../permissions.tsx";
 import { t } from "../text.ts";
 import { DraftEditor } from "./draft.tsx";
@@ -74,7 +76,7 @@ export function SettingsPanel({ services, children }: SettingsPanelProps) {
                 </button>
               </IfWritable>
             ) : (
-              t("editWithKubectl")
+              t("editKubernetesObject")
             )}
             {children}
             <span role="status">{deployed ? t("specDeployed") : ""}</span>
@@ -96,7 +98,9 @@ function SpecList({ specs }: { readonly specs: readonly ServiceSpec[] }) {
     <>
       {specs.map((spec) => (
         <div key={spec.Name} class="card spec">
-          {specs.length > 1 ? <b>{spec.Name}</b> : null}
+          {spec.Owner?.FrontEnd === "kubernetes"
+            ? renderOwner({ ...spec.Owner, Namespace: spec.Namespace ?? "" })
+            : specs.length > 1 && <b>{spec.Name}</b>}
           <SpecView spec={spec} />
         </div>
       ))}

@@ -278,7 +278,54 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     await page.getByText("password: hunter2").waitFor();
     await waitForAudit("/v1/kubernetes/reveal/Secret/shop/shop", team.AccessorID);
 
+    const appendText = async (text: string) => {
+      await page.locator(".writable").getByRole("textbox").press("ControlOrMeta+End");
+      await page.keyboard.insertText(text);
+      await click(page, "Show plan");
+    };
+    await click(page, "Edit");
+    await appendText("  expires: 2030-01-02\n");
+    await page.locator(".diff .added", { hasText: "2030-01-02" }).waitFor();
+    await assertAccessible(page);
+    const readSecret = () => send(server, "POST /v1/kubernetes/edit/Secret/shop/shop");
+    assert.doesNotMatch(JSON.stringify(await readSecret()), /expires/);
+    await click(page, "Deploy");
+    await page.getByText("The change is deployed").waitFor();
+    const { data } = (await readSecret()) as { data: object };
+    assert.deepEqual(data, { password: btoa("hunter2"), expires: btoa("2030-01-02") });
+
+    await goTo(page, "kubernetes/Deployment/shop/shop");
+    await page.getByText("kind: Deployment").waitFor();
+    await click(page, "Edit");
+    await appendText("  minReady: 3\n");
+    await page.getByRole("alert").getByText('Unknown field "spec.minReady"').waitFor();
+    await send(server, "POST /v1/kubernetes/rollout/Deployment/shop/shop/scale?replicas=4");
+    await click(page, "Show plan");
+    await click(page, "Start again from the current settings");
+    await page.getByRole("alert").getByText("has changed").waitFor({ state: "hidden" });
+    await appendText("  minReadySeconds: 3\n");
+    await page.locator(".diff .added").first().waitFor();
+    assert.match(await page.locator(".diff .added, .diff .removed").innerText(), /minReadySeconds/);
+    await click(page, "Deploy");
+    await page.getByText("The change is deployed").waitFor();
+    const base = await send(server, "POST /v1/kubernetes/edit/Deployment/shop/shop");
+    const { spec } = base as { spec: Record<string, unknown> };
+    assert.deepEqual([spec["replicas"], spec["minReadySeconds"]], [4, 3]);
+
+    const reader = await createToken("viewer", 'kubernetes_namespace "shop" { policy = "read" }');
+    const edit = (text: string) =>
+      send(server, "PUT /v1/kubernetes/edit/Deployment/shop/shop", {
+        base,
+        object: JSON.parse(text),
+      });
+    server.api.token = reader.SecretID;
+    await assert.rejects(edit(JSON.stringify(base)), /403/);
+    await assert.rejects(readSecret(), /403/);
+
     server.api.token = team.SecretID;
+    const onHost = JSON.stringify(base).replace('"containers"', '"hostNetwork":true,"containers"');
+    await assert.rejects(edit(onHost), /hostNetwork/);
+    await assert.rejects(send(server, "POST /v1/kubernetes/edit/Secret/rival/rival"), /403/);
     await assert.rejects(send(server, "POST /v1/kubernetes/reveal/Secret/rival/rival"), /403/);
     await assert.rejects(send(server, "GET /v1/kubernetes/object/Ingress/rival/rival"), /403/);
   });

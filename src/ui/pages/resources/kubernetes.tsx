@@ -1,3 +1,4 @@
+import type { ComponentProps } from "preact";
 import { useState } from "preact/hooks";
 import type { KindSummary } from "../../../model/workload/index.ts";
 import { sendJson, useMutation } from "../../api.ts";
@@ -15,6 +16,7 @@ import { useModule } from "../../on-demand.ts";
 import { IfWritable, NamespaceContext } from "../../permissions.tsx";
 import { buildHref, useQueryParam } from "../../router.ts";
 import { formatNumber, formatTime, t } from "../../text.ts";
+import type { ObjectEditor } from "./object-editor.tsx";
 import { buildObjectHref, EmptyHint, MAX_ROWS } from "./parts.tsx";
 
 interface ObjectRow {
@@ -151,21 +153,33 @@ export function KubernetesObjectPage({ path }: { readonly path: readonly string[
   const toggle = (): void =>
     run(async () => {
       if (revealed !== undefined) setRevealed(undefined);
-      else setRevealed(decodeSecret(await sendJson("POST", `v1/kubernetes/reveal/${target}`)));
+      else setRevealed(await sendJson<object>("POST", `v1/kubernetes/reveal/${target}`));
       return undefined;
     });
+  const [mode, setMode] = useState<"viewing" | "editing" | "deployed">("viewing");
+  const closeEditor = (isDeployed: boolean): void => {
+    setRevealed(undefined);
+    setMode(isDeployed ? "deployed" : "viewing");
+  };
+  const isCustom = kind.includes(".");
   const list = buildHref("kubernetes");
   const crumbs = [
     [t("kubernetes"), list],
     [namespace, `${list}?${new URLSearchParams({ namespace })}`],
     [live.value?.kind ?? kind, `${list}?${new URLSearchParams({ namespace, kind })}`],
   ] as const;
-  const isSecret = kind === "Secret" && live.value !== undefined;
-  const button = (
+  const isSecret = kind === "Secret";
+  const hasActions = live.value !== undefined && !isCustom && mode !== "editing";
+  const actions = (
     <NamespaceContext.Provider value={namespace}>
       <IfWritable>
-        <button type="button" onClick={toggle}>
-          {t(revealed ? "maskSecretValues" : "revealSecretValues")}
+        {isSecret && (
+          <button type="button" onClick={toggle}>
+            {t(revealed ? "maskSecretValues" : "revealSecretValues")}
+          </button>
+        )}
+        <button type="button" class="main" onClick={() => setMode("editing")}>
+          {t("edit")}
         </button>
       </IfWritable>
     </NamespaceContext.Provider>
@@ -173,42 +187,33 @@ export function KubernetesObjectPage({ path }: { readonly path: readonly string[
   return (
     <>
       <Breadcrumbs of={crumbs.filter(([name]) => name !== "")} />
-      <PageTitle actions={isSecret ? button : null}>{path.at(-1)}</PageTitle>
+      <PageTitle actions={hasActions ? actions : null}>{path.at(-1)}</PageTitle>
       <ErrorMessage text={error || loadError} />
-      <LoadingBoundary live={live}>
-        {(object) => (
-          <>
-            <p class="hint-above">{t(isSecret ? "revealIsAudited" : "objectNeedsKubectl")}</p>
-            {yaml && (
-              <CodeEditor
-                label="YAML"
-                language="yaml"
-                value={yaml.formatManifest(revealed ?? object)}
-              />
-            )}
-          </>
-        )}
-      </LoadingBoundary>
+      {mode === "editing" ? (
+        <LazyObjectEditor target={target} onClose={closeEditor} />
+      ) : (
+        <LoadingBoundary live={live}>
+          {(object) => (
+            <>
+              {mode === "deployed" && <p role="status">{t("specDeployed")}</p>}
+              {isSecret && <p class="hint-above">{t("revealIsAudited")}</p>}
+              {isCustom && <p class="hint-above">{t("objectNeedsKubectl")}</p>}
+              {yaml && (
+                <CodeEditor
+                  label="YAML"
+                  language="yaml"
+                  value={yaml.formatManifest(revealed ? yaml.decodeSecret(revealed) : object)}
+                />
+              )}
+            </>
+          )}
+        </LoadingBoundary>
+      )}
     </>
   );
 }
 
-/** Moves the values that are text to `stringData`, which is readable and means the same. */
-function decodeSecret({
-  data = {},
-  ...secret
-}: {
-  readonly data?: Record<string, string>;
-}): object {
-  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-  const fields: { data?: object; stringData?: object } = {};
-  for (const [key, base64] of Object.entries(data)) {
-    try {
-      const text = decoder.decode(Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
-      fields.stringData = { ...fields.stringData, [key]: text };
-    } catch {
-      fields.data = { ...fields.data, [key]: base64 };
-    }
-  }
-  return { ...secret, ...fields };
+function LazyObjectEditor(props: ComponentProps<typeof ObjectEditor>) {
+  const [module, error] = useModule(() => import("./object-editor.tsx"));
+  return module === undefined ? <ErrorMessage text={error} /> : <module.ObjectEditor {...props} />;
 }

@@ -23,6 +23,10 @@ export function Page({ segments: [area, ...path] }: { readonly segments: readonl
         <SharedObjectPage type={area} name={name} />
       );
     default:
-      return name === "" ? <KubernetesPage /> : <KubernetesObjectPage path={path} />;
+      return name === "" ? (
+        <KubernetesPage />
+      ) : (
+        <KubernetesObjectPage key={path.join("/")} path={path} />
+      );
   }
 }

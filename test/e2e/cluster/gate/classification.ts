@@ -57,6 +57,7 @@ const ROUTES = {
     POST /v1/workload/compose/plan; POST /v1/workload/compose/deploy;
     GET /v1/workload/service/*name; POST /v1/kubernetes/rollout/*action;
     GET /v1/kubernetes/object/*object; POST /v1/kubernetes/reveal/*object;
+    POST,PUT /v1/kubernetes/edit/*object;
     POST /v1/workload/run-state; GET /v1/workload/projects;
     POST /v1/workload/streams; POST /v1/workload/stream/*operation;
     GET /v1/internal/ui/list/*of; DELETE /v1/operator/raft/peer; PUT /v1/operator/kvorum/server;

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { toFileError } from "../lib/util/file-error.ts";
-import { selectShell } from "../lib/util/shell.ts";
+import { selectShell, withNestedShellLevel } from "../lib/util/shell.ts";
 
 /** Describes a user command to run as a child process. */
 export interface ChildProcessOptions {
@@ -42,7 +42,7 @@ export function startChildProcess({
   const args = shell ? ["-c", words.join(" ")] : words.slice(1);
   const stdin = input === "inherit" ? "inherit" : input === "none" ? "ignore" : "pipe";
   const child = spawn(program, args, {
-    env: { ...env },
+    env: stdin === "pipe" ? withNestedShellLevel(env) : { ...env },
     stdio: [stdin, "inherit", "inherit"],
     detached: input !== "inherit",
   });

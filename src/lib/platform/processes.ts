@@ -5,7 +5,7 @@ import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { PassThrough, type Readable, type Writable } from "node:stream";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
-import { selectShell } from "../util/shell.ts";
+import { selectShell, withNestedShellLevel } from "../util/shell.ts";
 import { getSystemErrorCode, Timer } from "./dial/index.ts";
 import { requireInPath } from "./executable.ts";
 import type { ProcessResult, ProcessRunner, RunProcessOptions } from "./host-interfaces.ts";
@@ -38,7 +38,7 @@ export class OsProcessRunner implements ProcessRunner {
     const [program = "", ...args] = argv;
     const spawnOptions =
       place === undefined
-        ? { env: { ...process.env, ...env } }
+        ? { env: withNestedShellLevel({ ...process.env, ...env }) }
         : { env, cwd: place.workingDirectory };
     return new Promise((resolve, reject) => {
       const child = spawn(program, args, {

@@ -13,3 +13,13 @@ export function selectShell({
 }: Readonly<Record<string, string | undefined>>): string {
   return shell === "" || NON_INTERACTIVE_SHELLS.test(shell) ? "/bin/sh" : shell;
 }
+
+/**
+ * Returns an environment in which `bash -c` does not read `~/.bashrc`. Node's pipes are sockets,
+ * and a top-level bash whose standard input is a socket assumes that it serves a remote login.
+ */
+export function withNestedShellLevel(
+  env: Readonly<Record<string, string | undefined>>,
+): Record<string, string | undefined> {
+  return { ...env, SHLVL: Number(env["SHLVL"]) >= 1 ? env["SHLVL"] : "1" };
+}

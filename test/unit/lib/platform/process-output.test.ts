@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { rename } from "node:fs/promises";
+import { dirname } from "node:path";
 import { describe, it } from "node:test";
 import { PROCESS_OUTPUT_DRAIN_TIMEOUT_MS } from "../../../../src/lib/platform/limits.ts";
 import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
@@ -8,6 +10,20 @@ function stall(ms: number): void {
 }
 
 describe("the output of a program", () => {
+  it("has nothing from ~/.bashrc when no shell started the agent", async () => {
+    const processes = new OsProcessRunner();
+    await using script = await processes.scriptFile(Buffer.from("echo bashrc"));
+    const home = dirname(script.path);
+    await rename(script.path, `${home}/.bashrc`);
+    const { output } = await processes.run({
+      command: ["bash", "-c", "echo check"],
+      env: { HOME: home, SHLVL: "" },
+      timeoutMs: undefined,
+      keepBytes: 100,
+    });
+    assert.equal(output.retained.toString(), "check\n");
+  });
+
   it("is complete even if the event loop stalls after the program exits and before its pipe is read", async () => {
     const processes = new OsProcessRunner();
     const common = { timeoutMs: undefined, keepBytes: 100 };

@@ -1,6 +1,6 @@
 import { ConnectionLostError, type RpcTransport } from "../../cluster/rpc/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
 import {
   type MethodName,
   type MethodRequest,
@@ -68,21 +68,24 @@ export class RemoteBackend implements RpcBackend {
   ): Promise<MethodResponse<M>> {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
-    const { gone, registerCancel } = trackCancellation(onCancel);
-    return this.#callWithRetries(
-      { isIdempotent: RPC_METHODS[method].isReadOnly, gone },
-      (server) => {
-        const { address } = server;
-        const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
-        const response = rpc.call({ address, datacenter }, method, adjusted.request, {
-          waitMs: adjusted.waitMs,
-          ...this.#getTimeoutOverride(method, adjusted.waitMs),
-          onCancel: registerCancel,
-        });
-        if (adjusted.waitMs === 0) this.#stalls.watch(server, response);
-        return response;
-      },
-    );
+    const { gone, registerCancel, cancelAttempt } = trackCancellation(onCancel);
+    const { isReadOnly, timeoutMs } = RPC_METHODS[method];
+    return this.#callWithRetries({ isIdempotent: isReadOnly, gone }, (server, isFirst) => {
+      const { address } = server;
+      const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
+      const response = rpc.call({ address, datacenter }, method, adjusted.request, {
+        waitMs: adjusted.waitMs,
+        ...this.#getTimeoutOverride(method, adjusted.waitMs),
+        onCancel: registerCancel,
+      });
+      if (adjusted.waitMs > 0) return response;
+      this.#stalls.watch(server, response);
+      // A read moves only once, so that a costly one cannot keep stalling one server after
+      // another. Long polls stay, because moving thousands would overload the next server.
+      if (isReadOnly && isFirst && timeoutMs === RPC_TIMEOUT_MS)
+        this.#stalls.trackRead(server, response, cancelAttempt);
+      return response;
+    });
   }
 
   saveSnapshot(
@@ -120,7 +123,7 @@ export class RemoteBackend implements RpcBackend {
 
   async #callWithRetries<T>(
     call: RetryPolicy,
-    run: (server: KnownServer) => Promise<T>,
+    run: (server: KnownServer, isFirst: boolean) => Promise<T>,
   ): Promise<T> {
     const { servers, platform, holdMs, noServersError } = this.#options;
     let failingSince: number | undefined;
@@ -129,8 +132,10 @@ export class RemoteBackend implements RpcBackend {
       if (server === undefined) throw noServersError();
       const began = platform.clock.now();
       try {
-        return await run(server);
+        return await run(server, tried === 1);
       } catch (error) {
+        const isInterrupted = error instanceof CancelledError && !call.gone();
+        if (isInterrupted && call.isIdempotent && tried === 1) continue;
         if (!(error instanceof KvorumError)) throw error;
         const unsent = error.code === "unavailable";
         const broken = error instanceof ConnectionLostError;
@@ -201,6 +206,7 @@ export class RemoteBackend implements RpcBackend {
 function trackCancellation(onCancel: ((cancel: () => void) => void) | undefined): {
   readonly gone: () => boolean;
   readonly registerCancel: (cancel: () => void) => void;
+  readonly cancelAttempt: () => void;
 } {
   let isGone = false;
   let stop: (() => void) | undefined;
@@ -210,6 +216,7 @@ function trackCancellation(onCancel: ((cancel: () => void) => void) | undefined)
   });
   return {
     gone: () => isGone,
+    cancelAttempt: () => stop?.(),
     registerCancel: (cancel) => {
       stop = cancel;
       if (isGone) cancel();

@@ -17,12 +17,14 @@ interface StallDetectorOptions {
 /**
  * Sends new calls elsewhere when a server stops responding without closing its connection, as after
  * a power failure. Gossip and the connection's idle timeout take several seconds to detect that.
- * Pending calls are not interrupted, so suspecting a healthy server fails no request.
+ * Pending writes are not interrupted, so suspecting a healthy server fails no request.
  */
 export class StallDetector {
   readonly #options: StallDetectorOptions;
   /** True while a call is being timed or a probe is running. One sample at a time is enough. */
   #isWatching = false;
+  /** The functions that interrupt pending reads, with the name of each read's server. */
+  readonly #reads = new Map<() => void, string>();
 
   constructor(options: StallDetectorOptions) {
     this.#options = options;
@@ -46,13 +48,23 @@ export class StallDetector {
     response.then(onSettled, onSettled);
   }
 
+  /** Calls `interrupt` if the agent moves past the server before `response` settles. */
+  trackRead(server: KnownServer, response: Promise<unknown>, interrupt: () => void): void {
+    this.#reads.set(interrupt, server.name);
+    const forget = (): void => void this.#reads.delete(interrupt);
+    response.then(forget, forget);
+  }
+
   /** Moves only to a server that responds in time, so that a slow network causes no rotation. */
   async #failOverIfStalled(server: KnownServer): Promise<void> {
     const { servers } = this.#options;
     try {
       if (await this.#probe(server)) return;
       const next = servers.all.find(({ name }) => name !== server.name);
-      if (next !== undefined) servers.markFailed((await this.#probe(next)) ? server : next);
+      if (next === undefined) return;
+      if (!(await this.#probe(next))) return servers.markFailed(next);
+      servers.markFailed(server);
+      for (const [interrupt, name] of this.#reads) if (name === server.name) interrupt();
     } finally {
       this.#isWatching = false;
     }

@@ -124,6 +124,19 @@ describe("RemoteBackend", () => {
     await Promise.all(writes);
   });
 
+  it("repeats a pending read on the next server when its server is silent", async () => {
+    servers[1]?.serve(createFakeBackend({ "Status.Leader": () => new Promise(() => undefined) }));
+    servers[0]?.serve(createFakeBackend({ "Status.Leader": async () => "responsive" }));
+    addServers();
+    const reads: Promise<string>[] = [];
+    await until("the client has moved", () => {
+      if (list.first?.name === "s1") return true;
+      reads.push(remote.call("Status.Leader", { datacenter: "" }));
+      return false;
+    });
+    assert.deepEqual(new Set(await Promise.all(reads)), new Set(["responsive"]));
+  });
+
   it("retries reads but not writes after a lost connection", async () => {
     const break_ = (): Promise<never> =>
       new Promise(() => void servers[1]?.[Symbol.asyncDispose]());

@@ -27,6 +27,7 @@ export function isClusterPath(path: string): boolean {
 export async function handleClusterRequest(
   swarm: SwarmNodeApi,
   request: EngineRequest,
+  onCancel?: (cancel: () => void) => void,
 ): Promise<EngineResponse> {
   switch (`${request.method} ${request.path}`) {
     case "POST /swarm/init":
@@ -44,7 +45,9 @@ export async function handleClusterRequest(
         return swarm.unlock(request);
       const reason = getNotManagerReason(local);
       if (reason !== undefined) return createEngineApiError(503, reason);
-      return request.path === "/swarm/unlock" ? swarm.unlock(request) : swarm.request(request);
+      return request.path === "/swarm/unlock"
+        ? swarm.unlock(request)
+        : swarm.request(request, onCancel);
     }
   }
 }

@@ -59,7 +59,7 @@ export interface SwarmNodeApi {
    */
   accessorId?(): Promise<string>;
   /** Forwards a cluster request to the leader. Called only on managers. */
-  request(request: EngineRequest): Promise<EngineResponse>;
+  request(request: EngineRequest, onCancel?: (cancel: () => void) => void): Promise<EngineResponse>;
   /** Handles `POST /swarm/init`. The response body is the node ID. */
   init(request: EngineRequest): Promise<EngineResponse>;
   /** `POST /swarm/join` */

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { onClientGone } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
@@ -318,10 +319,10 @@ export async function findSwarmNetwork(
 
 function callCluster(
   { port }: EngineApiContext,
-  { method, path, query, version }: DockerNetworkRequest,
+  { method, path, query, version, response }: DockerNetworkRequest,
   body?: JsonValue,
 ): Promise<EngineResponse> {
-  return port.request({
+  const request = {
     method,
     path,
     query,
@@ -329,7 +330,9 @@ function callCluster(
     body,
     node: port.state().nodeId,
     registryAuth: "",
-  });
+  };
+  const onGone = (cancel: () => void): void => onClientGone(response, cancel);
+  return port.request(request, method === "GET" ? onGone : undefined);
 }
 
 /** Calls the local engine. Returns `undefined` if this node has none. */

@@ -234,6 +234,7 @@ async function handleInAgent(
   if (method === "GET" && getNotManagerReason(context.port.state()) === undefined)
     await waitForIndex(context.port, response, { path, query });
   const body = await readRequestBody(request);
+  const onGone = (cancel: () => void): void => onClientGone(response, cancel);
   const forward = async (): Promise<EngineResponse> => {
     const forwarded: EngineRequest = {
       method,
@@ -245,14 +246,14 @@ async function handleInAgent(
       node: context.port.state().nodeId,
       registryAuth: String(request.headers["x-registry-auth"] ?? ""),
     };
-    const send = async (each: EngineRequest) => handleClusterRequest(context.port, each);
+    const send = async (each: EngineRequest) =>
+      handleClusterRequest(context.port, each, method === "GET" ? onGone : undefined);
     if (context.platform.audit !== undefined)
       audited.object = await findAuditedName(forwarded, send);
     return send(forwarded);
   };
   if (method === "GET") return forward();
   const [, kind = ""] = path.split("/");
-  const onGone = (cancel: () => void): void => onClientGone(response, cancel);
   return context.writes.run({ kind, bodyBytes: body.length, onGone }, forward);
 }
 

@@ -32,8 +32,13 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
     checkHost: async (access) => node.agent.access?.checkHost(token, access),
     checkSwarm: async (action) => node.agent.access?.checkSwarm(token, action),
     accessorId: async () => (await node.agent.access?.accessorId(token)) ?? "",
-    request: async (request) => {
-      const response = await forwardToLeader(node, { backend: backend(), request, token });
+    request: async (request, onCancel) => {
+      const base = backend();
+      const cancellable: RpcBackend = {
+        ...base,
+        call: (method, body, own) => base.call(method, body, own ?? onCancel),
+      };
+      const response = await forwardToLeader(node, { backend: cancellable, request, token });
       // A malformed request is rejected before it reaches the leader, which normally checks
       // permissions. Check them here so that an unauthorized caller gets a permission error rather
       // than a validation error.

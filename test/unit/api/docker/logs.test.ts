@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { text as readText } from "node:stream/consumers";
 import { describe, it } from "node:test";
-import { readLogs } from "../../../../src/api/docker/index.ts";
+import { readLogs, type SwarmNodeApi } from "../../../../src/api/docker/index.ts";
 import { encodeDockerFrame } from "../../../../src/lib/docker-client/index.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import type { TaskLogEvent } from "../../../../src/model/workload/index.ts";
@@ -105,6 +105,21 @@ describe("service logs", () => {
       await getErrorMessage("/services/nosuch/logs?stdout=1"),
       "service nosuch not found",
     );
+  });
+});
+
+describe("cluster requests", () => {
+  it("can be cancelled by a disconnect only if they read", async () => {
+    await using api = await Door.open();
+    const cancellable: string[] = [];
+    const request: SwarmNodeApi["request"] = async ({ method, path }, onCancel) => {
+      if (onCancel !== undefined) cancellable.push(`${method} ${path}`);
+      return { status: 200, body: [] };
+    };
+    Object.assign(api.swarm, { request });
+    await api.send("GET", "/tasks");
+    await api.send("DELETE", "/services/web");
+    assert.deepEqual(cancellable, ["GET /tasks"]);
   });
 });
 

@@ -14,7 +14,7 @@ import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
 import { findDiscoveryDocument } from "./discovery.ts";
 import { explainNotFound } from "./foreign-services.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
-import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
+import { BODY_COST_FACTOR, MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
 import { isMetricsPath, readMetrics } from "./metrics.ts";
 import { isNodeProxyPath, proxyToNode } from "./node-proxy.ts";
 import { findOpenApiDocument } from "./openapi.ts";
@@ -171,7 +171,7 @@ async function queueWrite(
   const queued = {
     kind: `${http.method} ${target.kind}`,
     bodyBytes: body.length,
-    costBytes: estimateSizeBySampling(stored),
+    costBytes: Math.max(body.length * BODY_COST_FACTOR, estimateSizeBySampling(stored)),
     onGone: (cancel: () => void) => onClientGone(http.res, cancel),
   };
   return writes.run(queued, () => handler(request));

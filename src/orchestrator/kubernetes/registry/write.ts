@@ -1,4 +1,6 @@
+import { waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
 import {
   buildResourceDeleteChange,
   buildResourcePutChange,
@@ -37,7 +39,7 @@ import { withDefinitionStatus } from "../definitions.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
-import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
+import { LARGE_OBJECT_BYTES, MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
 import { withOptInMark } from "./namespace-labels.ts";
 import { findPodSecurityDenial, withPodSecurityMark } from "./pod-security.ts";
 import {
@@ -56,11 +58,13 @@ export type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
  * Decodes an object, fills in defaults, validates it and stores it. If the object is unchanged,
  * nothing is committed.
  */
-export function writeBuiltInObject(
+export async function writeBuiltInObject(
   context: RegistryContext,
   request: WriteRequest,
   privileges: ObjectWritePrivileges,
 ): Promise<ResourceWriteResult> {
+  if (estimateSizeBySampling(request.object) > LARGE_OBJECT_BYTES)
+    await waitForTimeSlice(context.platform.clock, "large objects");
   return planAndCommitWrite(context, request, (view) =>
     planWrite(context, view, request, privileges),
   );

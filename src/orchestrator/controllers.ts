@@ -45,6 +45,8 @@ export class ControllerManager {
   #planner: Planner | undefined;
   /** The monotonic time at which to try adding tasks again, after the store quota refused some. */
   #growthResumesAt = Number.NEGATIVE_INFINITY;
+  /** The services whose new tasks the quota refused in the latest plan. */
+  readonly #refusedServices = new Set<string>();
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -122,14 +124,23 @@ export class ControllerManager {
       const work = untilAborted(this.#plan(view, planner, nodePlanner, nodes), signal);
       const changes = (await slices.drive(work)) ?? [];
       if (changes.length === 0) return;
+      this.#refusedServices.clear();
       try {
         await this.#write(planner, changes, signal);
       } catch (error) {
         nodes.reset();
         if (!isQuotaError(error)) throw error;
+        this.#recordRefusedServices(changes);
         await this.#backOff(error, signal);
       }
     }
+  }
+
+  #recordRefusedServices(plan: readonly WorkloadChange[]): void {
+    const { tasks } = this.#context.view();
+    for (const change of plan)
+      if (change.table === "tasks" && "put" in change && tasks.get(change.put.id) === undefined)
+        this.#refusedServices.add(change.put.serviceId);
   }
 
   /** Pauses the creation of new replicas, so that the next plans contain only what fits. */
@@ -169,7 +180,11 @@ export class ControllerManager {
     const growthPausedUntil = now + Math.max(0, this.#growthResumesAt - clock.now());
     this.#ids.beginBatch();
     while (changes.length < MAX_PLAN_CHANGES) {
-      const planned = yield* planner.next({ now, growthPausedUntil });
+      const planned = yield* planner.next({
+        now,
+        growthPausedUntil,
+        refusedServices: this.#refusedServices,
+      });
       if (planned === undefined) break;
       for (const change of planned) changes.push(change);
       yield;

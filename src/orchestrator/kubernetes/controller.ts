@@ -1,7 +1,7 @@
 import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getBackoffMs } from "../../lib/util/backoff.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, isQuotaError } from "../../lib/util/errors.ts";
 import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -51,6 +51,8 @@ export class KubernetesController {
   readonly #fired = new Set<string>();
   /** The number of consecutive failures of each object. */
   readonly #failures = new Map<string, number>();
+  /** The objects whose latest changes were in a batch that the quota refused in part. */
+  readonly #overQuota = new Set<string>();
   readonly #activity: Activity = { kind: "controller", name: "kubernetes" };
   #view: WorkloadStateView;
   /** The monotonic time before which no further failure is logged. */
@@ -154,6 +156,7 @@ export class KubernetesController {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const pass = new ReconcileContext(batch, this.#index, this.#reviews, id);
+    pass.wasOverQuota = this.#overQuota.delete(id);
     if (batch.get(id) === undefined) {
       this.#reviews.templates.forget(id);
       this.#reviews.deletions.forget(id);
@@ -182,6 +185,7 @@ export class KubernetesController {
     // A name can stay taken, whereas other conflicts end with a newer view. An object whose changes
     // were applied does not wait for the retry, because those changes queue it.
     if (hasChanges && (error !== undefined || conflicts.has("name"))) {
+      if (isQuotaError(error)) this.#overQuota.add(id);
       if (error !== undefined) this.#logFailure(id, error);
       this.#retry(id);
       return;

@@ -2,7 +2,7 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getScheduleBaseTime } from "../../lib/util/wall-time.ts";
 import { type CronJob, formatTime, type Job, parseTime } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
-import { deleteIfAdmitted } from "./admitted-deletions.ts";
+import { admitDeletion, deleteIfAdmitted } from "./admitted-deletions.ts";
 import { getNextDueTime } from "./cron-schedule.ts";
 import { recordEvent } from "./events.ts";
 import { isNamespaceTerminating } from "./garbage.ts";
@@ -45,10 +45,15 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
   const hasStarted =
     dueAt !== undefined &&
     (jobs.some((job) => job.metadata.name === name) || pass.get("Job", name) !== undefined);
-  if (starts && !hasStarted) {
-    if (spec.concurrencyPolicy === "Replace")
-      active = active.filter((job) => !deleteIfAdmitted(pass, job));
-    if (spec.concurrencyPolicy !== "Replace" || active.length === 0)
+  if (starts) {
+    const replaced =
+      spec.concurrencyPolicy === "Replace"
+        ? active.filter((job) => job.metadata.name !== name)
+        : [];
+    // A running Job is deleted only once the quota has admitted its successor.
+    if (hasStarted)
+      active = active.filter((job) => !(replaced.includes(job) && deleteIfAdmitted(pass, job)));
+    else if (replaced.every((job) => admitDeletion(pass, job)))
       createJob(pass, cronJob, { name, dueAt });
   }
   // Record the run only once its Job is stored, or a run that the quota refuses would be lost.

@@ -9,7 +9,7 @@ import {
 } from "../../model/kubernetes/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import { deleteIfAdmitted } from "./admitted-deletions.ts";
-import { recordEvent } from "./events.ts";
+import { recordEvent, reportQuotaRefusal } from "./events.ts";
 import {
   findCondition,
   isTerminating,
@@ -20,6 +20,7 @@ import {
   withAnnotation,
   withMetadata,
 } from "./objects.ts";
+import { findOrphanedService, findService } from "./orphans.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import {
@@ -50,6 +51,15 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
   );
   if (spec.paused === true && history.length === 0) return reportUnstarted(pass, deployment);
   const { current, replicas, observedGeneration } = selectRevision(pass, deployment, history);
+  if (!pass.isStored(current)) {
+    reportQuotaRefusal(pass, deployment);
+    const service = findService(pass, deployment) ?? (yield* findOrphanedService(pass, deployment));
+    if (service === undefined) {
+      updateSet(pass, current, [], { replicas, failures: [] });
+      if (pass.wasOverQuota) reportUnstarted(pass, deployment, current.metadata.name);
+      return;
+    }
+  }
   const older = history.filter((set) => getHash(set) !== getHash(current));
   const budget = resolveSurgeAndUnavailable(spec.strategy.rollingUpdate, spec.replicas, "down");
   const tasks = yield* syncService(pass, {
@@ -138,6 +148,7 @@ function selectRevision(
       replicas: spec.replicas,
       observedGeneration: metadata.generation ?? 0,
     };
+  reportQuotaRefusal(pass, deployment);
   updateSet(pass, desired, [], { replicas: spec.replicas, failures: [] });
   return {
     current: newest,
@@ -146,13 +157,14 @@ function selectRevision(
   };
 }
 
-/** Writes the status of a Deployment that has been paused since its creation, and has no pods. */
-function reportUnstarted(pass: ReconcileContext, deployment: Deployment): void {
+/** Writes the status of a Deployment that has no ReplicaSet yet, and so no pods. */
+function reportUnstarted(pass: ReconcileContext, deployment: Deployment, name = ""): void {
   const { spec, metadata } = deployment;
   const status = { observedGeneration: metadata.generation ?? 0 };
   const conditions = [
     buildAvailability(spec.replicas === 0),
-    buildProgress(pass, deployment, status, { name: "", isNewRevision: false }),
+    buildProgress(pass, deployment, status, { name, isNewRevision: false }),
+    ...listReplicaFailures(pass),
   ];
   const timed = setConditionTransitionTimes(conditions, deployment.status?.conditions, pass.now);
   pass.put({ ...deployment, status: { ...status, conditions: timed } });

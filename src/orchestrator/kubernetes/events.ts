@@ -69,6 +69,16 @@ export function recordCreationFailure(
   recordWarning(pass, workload, "FailedCreate", message);
 }
 
+/** Names the quota as the reason if a workload has to repeat a write that its pods depend on. */
+export function reportQuotaRefusal(pass: ReconcileContext, workload: KubeObject): void {
+  if (!pass.wasOverQuota || pass.creationFailure !== undefined) return;
+  // The store's own message is not used, because it can name another tenant of the same batch.
+  const message =
+    "Store quota exceeded: the servers have no room for this revision. " +
+    "Delete objects, or ask an operator for a higher quota or more disk space";
+  recordCreationFailure(pass, workload, message);
+}
+
 /** Deletes expired events, and the oldest ones if the namespace has too many. */
 export function expireEvents(pass: ReconcileContext): void {
   const events = pass.index.getEvents(pass.namespace);

@@ -53,6 +53,8 @@ export class ReconcileContext extends ObjectEditor {
   due = Number.POSITIVE_INFINITY;
   /** Why the pods of the object's current template were refused in this pass, if they were. */
   creationFailure: string | undefined;
+  /** Whether the quota refused a part of the batch that held the object's previous changes. */
+  wasOverQuota = false;
   readonly #initialSize: number;
 
   constructor(batch: ChangeBatch, index: StoreIndex, reviews: ReviewQueues, id: string) {

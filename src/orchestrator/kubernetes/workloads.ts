@@ -13,7 +13,7 @@ import {
 } from "../../model/workload/index.ts";
 import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../plan/index.ts";
 import { admitTemplate } from "./admitted-templates.ts";
-import { recordCreationFailure, recordEvent } from "./events.ts";
+import { recordCreationFailure, recordEvent, reportQuotaRefusal } from "./events.ts";
 import { MAX_LABEL_LENGTH } from "./limits.ts";
 import { hashValue, toObjectOwner } from "./objects.ts";
 import { findOrphanedService, findService } from "./orphans.ts";
@@ -66,6 +66,7 @@ export function* syncService(
       reason: "InvalidSpec",
       message: violation,
     });
+  if (isTranslated) reportQuotaRefusal(pass, workload.object);
   if (row === undefined) createService(pass, spec);
   else {
     const updated = applyServiceSpecUpdate(row, spec, { at: pass.now, listTasks: () => tasks });

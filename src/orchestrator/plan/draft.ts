@@ -31,6 +31,8 @@ export interface PlanContext {
   readonly view: Pick<WorkloadStateView, "services" | "tasks" | "idOf" | "tasksOfService">;
   /** The Unix time in milliseconds before which empty slots stay empty. See `mayFillSlot`. */
   readonly growthPausedUntil: number;
+  /** The IDs of the services for which the quota has just refused a task. */
+  readonly refusedServices?: ReadonlySet<string> | undefined;
   /** Number of tasks retained per slot. A negative value retains all. */
   readonly taskHistory: number;
   /**

@@ -25,12 +25,16 @@ export function reapTasks(draft: ServiceDraft): void {
   // status of the tasks, or the job has a failure limit, which requires counting the failed tasks.
   const keepsRun =
     draft.service.spec.Owner !== undefined || getFailureLimit(draft.view) !== undefined;
+  const isRefused = draft.context.refusedServices?.has(draft.service.id) === true;
   for (const [, slot] of draft.openSlots()) {
     // If a slot has exhausted its restarts, keep its last task, which records why the slot stopped.
     const last = hasSlotExhaustedRestarts(slot)
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;
     const resumed = findResumedTask(draft, slot);
+    // A full store admits a successor only beside a single task, so the older ones make room.
+    const needsRoom = isRefused && slot.some(({ modifyIndex }) => modifyIndex === 0);
+    const predecessor = slot.find(({ modifyIndex }) => modifyIndex !== 0);
     // A slot's active tasks count toward the history limit. This does not apply to jobs, which have
     // one task per run.
     let retained =
@@ -46,6 +50,7 @@ export function reapTasks(draft: ServiceDraft): void {
       if (!isFinal(draft, task, now)) continue;
       retained += 1;
       if (
+        (needsRoom && !isOfRun && task !== predecessor) ||
         task.desiredState === "remove" ||
         getTaskStateRank(task.status.state) < ASSIGNED ||
         retained > (isOfRun && keepsRun ? MAX_TASK_HISTORY : limit)

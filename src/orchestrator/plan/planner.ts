@@ -327,7 +327,8 @@ export class Planner {
   *next({
     now,
     growthPausedUntil,
-  }: Pick<PlanContext, "now" | "growthPausedUntil">): Generator<
+    refusedServices,
+  }: Pick<PlanContext, "now" | "growthPausedUntil" | "refusedServices">): Generator<
     void,
     readonly WorkloadChange[] | undefined
   > {
@@ -359,6 +360,7 @@ export class Planner {
       {
         now,
         growthPausedUntil,
+        refusedServices,
         index: view.index,
         view,
         taskHistory,

@@ -35,6 +35,7 @@ import {
   createTenantShareError,
   type QuotaUsage,
 } from "./messages.ts";
+import { estimateWithFreeReplacements, omitUnreplacedStops } from "./replacements.ts";
 import {
   buildReserveRecord,
   RESERVE_RECORD_LOG_VERSION,
@@ -183,7 +184,11 @@ export class StoreQuota implements Disposable {
       this.#pendingBytes += roughBytes;
       return roughBytes;
     }
-    const growth = this.#options.state.estimateGrowth(type, body, origin);
+    let growth = this.#options.state.estimateGrowth(type, body, origin);
+    if (type === "swarm.write" && !this.#fits(usedBytes, growth))
+      growth = sumGrowth(
+        this.#estimateChanges((body as CommandBodies["swarm.write"]).changes, origin),
+      );
     if (!this.#fits(usedBytes, growth) || !this.#fitsTokenShare(usedBytes, growth, token))
       throw this.#refuse();
     if (type === "swarm.write" && this.#exceedsTenantShare(growth))
@@ -204,10 +209,10 @@ export class StoreQuota implements Disposable {
   ): readonly WorkloadChange[] {
     const { state } = this.#options;
     const usedBytes = state.sizeBytes + this.#pendingBytes;
-    const growths = state.estimateChangesGrowth(changes, origin);
+    const growths = this.#estimateChanges(changes, origin);
     const isDiskShort = this.#options.raft.getDiskShortage() !== undefined;
     let selected = sumGrowth([]);
-    return changes.filter((change, at) => {
+    const fitting = changes.filter((change, at) => {
       const growth = sumGrowth(growths.slice(at, at + 1));
       const total = sumGrowth([selected, growth]);
       if (this.#findRefusedTenant(change, growth, selected.bytes) !== undefined) return false;
@@ -215,6 +220,7 @@ export class StoreQuota implements Disposable {
       selected = total;
       return true;
     });
+    return omitUnreplacedStops(changes, fitting);
   }
 
   /**
@@ -238,6 +244,14 @@ export class StoreQuota implements Disposable {
 
   [Symbol.dispose](): void {
     this.#gauges?.[Symbol.dispose]();
+  }
+
+  /** Estimates a batch that may not fit. This reads all tasks of the services that it extends. */
+  #estimateChanges(changes: readonly WorkloadChange[], origin: WriteOrigin): readonly Growth[] {
+    const { state } = this.#options;
+    return origin === "leader"
+      ? estimateWithFreeReplacements(state, changes)
+      : state.estimateChangesGrowth(changes, origin);
   }
 
   /** Counts a refused write and returns the error for its caller. */
@@ -290,7 +304,7 @@ export class StoreQuota implements Disposable {
 
   /** Throws an error with code `quota` if a change of the batch exceeds the tenants' share. */
   #checkTenants(changes: readonly WorkloadChange[], origin: WriteOrigin): void {
-    const growths = this.#options.state.estimateChangesGrowth(changes, origin);
+    const growths = this.#estimateChanges(changes, origin);
     let earlierBytes = 0;
     for (const [at, change] of changes.entries()) {
       const growth = sumGrowth(growths.slice(at, at + 1));

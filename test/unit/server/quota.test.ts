@@ -325,6 +325,20 @@ describe("the store quota", () => {
     });
   }
 
+  for (const [table, origin, stored, progress] of [
+    ["volumes", "client", { spec: { Name: "data" } }, { backup: { job: { id: "job" } } }],
+    ["certificates", "leader", { issued: { certificate: "old" } }, { order: { url: "order" } }],
+  ] as const)
+    it(`records the progress of backups and renewals in ${table} beyond the reserve`, async () => {
+      await using bench = new Bench();
+      const put = (more: object) =>
+        batch({ table, seen: undefined, put: { id: "a", ...stored, ...more } } as WorkloadChange);
+      assert.ok(bench.submit("swarm.write", put({})));
+      bench.fill(QUOTA_BYTES + RESERVE_BYTES);
+      assert.ok(bench.admits("swarm.write", put(progress), origin));
+      assert.equal(bench.admits("swarm.write", put({ id: "b" }), origin), false);
+    });
+
   it("counts the proposals in flight", async () => {
     await using bench = new Bench();
     const write = set("big", "x".repeat(3 * MIB));

@@ -1,3 +1,4 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { MANAGEMENT_POLICY_ID, type ObjectRow, type RowInput } from "../../../model/index.ts";
 import { type AnyKubeObject, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
 import type { TaskRow } from "../../../model/workload/index.ts";
@@ -37,7 +38,12 @@ const TIME = Number.MAX_SAFE_INTEGER;
 /** Kinds whose objects only hold data, so that even a small edit adds data. */
 const DATA_KINDS: ReadonlySet<string> = new Set(["ConfigMap", "Secret"]);
 /** Kinds that controllers must create to keep workloads reachable and to roll out small edits. */
-const UPKEEP_KINDS: ReadonlySet<string> = new Set(["Node", "EndpointSlice", "ReplicaSet"]);
+const UPKEEP_KINDS: ReadonlySet<string> = new Set([
+  "Node",
+  "EndpointSlice",
+  "ReplicaSet",
+  "ControllerRevision",
+]);
 
 const DATA: TableRule<unknown> = {
   create: (_, { origin }) => (origin === "client" ? "data" : "generated"),
@@ -57,10 +63,13 @@ const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> }
   services: {
     create: DATA.create,
     update: ({ spec }, { spec: old }, { origin }) =>
-      classifyWorkloadEdit(origin, {
-        addedBytes: measureValue(spec) - measureValue(old),
-        addedReplicas: (spec.Mode.Replicated?.Replicas ?? 0) - (old.Mode.Replicated?.Replicas ?? 0),
-      }),
+      origin === "leader" && deepEqual(spec, old)
+        ? undefined
+        : classifyWorkloadEdit(origin, {
+            addedBytes: measureValue(spec) - measureValue(old),
+            addedReplicas:
+              (spec.Mode.Replicated?.Replicas ?? 0) - (old.Mode.Replicated?.Replicas ?? 0),
+          }),
   },
   tasks: {
     create: (task, { tables, changedSlots }) =>
@@ -70,10 +79,20 @@ const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> }
   networks: DATA,
   secrets: DATA,
   configs: DATA,
-  volumes: DATA,
+  volumes: {
+    create: DATA.create,
+    // Bindings, transfers and backups record their progress outside the spec.
+    update: (row, old, batch) =>
+      deepEqual(row.spec, old.spec) ? undefined : DATA.update(row, old, batch),
+  },
   endpoints: DATA,
   routes: DATA,
-  certificates: DATA,
+  certificates: {
+    create: DATA.create,
+    // A renewal adds only its order, until the new certificate replaces the old one.
+    update: (row, old, batch) =>
+      old.issued === undefined ? DATA.update(row, old, batch) : undefined,
+  },
   resources: { create: classifyNewResource, update: classifyResourceEdit },
   aclTokens: {
     // A node needs its token to join, and an operator may need a management token to delete data.
@@ -196,10 +215,20 @@ function classifyResourceEdit(
   if (metadata.deletionTimestamp !== undefined && (!wasDeleted || origin === "leader"))
     return undefined;
   if (origin === "leader" && kind === "Pod") return classifyControllerPodWrite(tables, row.object);
+  if (origin === "leader" && isStatusUpdate(row.object, old.object)) return undefined;
   const addedBytes = measureContent(row.object) - measureContent(old.object);
   if (origin === "client" && DATA_KINDS.has(kind) && addedBytes > 0) return "data";
   const addedReplicas = countReplicas(row) - countReplicas(old);
   return classifyWorkloadEdit(origin, { addedBytes, addedReplicas });
+}
+
+/** Reports whether an edit adds to nothing but the status. */
+function isStatusUpdate(object: AnyKubeObject, old: AnyKubeObject): boolean {
+  const omitted = { status: undefined, metadata: undefined };
+  return (
+    measureValue(object.metadata) <= measureValue(old.metadata) &&
+    deepEqual({ ...object, ...omitted }, { ...old, ...omitted })
+  );
 }
 
 /** Returns the size of an object without the ordinary field ownership that any write may extend. */

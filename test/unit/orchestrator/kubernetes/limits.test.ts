@@ -142,8 +142,11 @@ describe("a full store", () => {
     swarm.restartControllers();
     const listImages = () => swarm.list("Pod").map(({ spec }) => spec.containers[0]?.image);
     swarm.apply("Deployment", "web", buildWorkload("web:2", { replicas: 2 }));
+    swarm.apply("Deployment", "new", buildWorkload("new:1"));
     await swarm.run(5000);
     assert.deepEqual(listImages(), ["web:1"]);
+    assert.equal(swarm.view.tasks.size, 1, "a first revision runs nothing without its ReplicaSet");
+    swarm.delete("Deployment", "new");
     isFull = false;
     await swarm.run(30_000);
     assert.deepEqual(listImages(), ["web:2", "web:2"]);

@@ -30,6 +30,14 @@ export const WATCH_NOTIFY_MIN_COUNTED_ROWS = 16;
  */
 export const MAX_READ_STREAMS = 256;
 export const MAX_READ_STREAMS_PER_METHOD = 128;
+/** Number of large reads of one method that produce a page at once. */
+export const MAX_PAGE_PRODUCERS = 4;
+/** Number of pages that a read produces without a turn, so that its response starts at once. */
+export const UNQUEUED_PAGES = 2;
+/** Number of pages after which a read moves behind the others, so that huge ones take turns. */
+export const PAGES_PER_RANK = 64;
+/** How long a read waits before it gets a page out of turn, which prevents idle timeouts. */
+export const MAX_PAGE_WAIT_MS = 4_000;
 /** How long a large read waits for its turn. It must be shorter than the RPC timeout. */
 export const READ_STREAM_QUEUE_MS = 20_000;
 /** How long the client of a large read may read nothing: normally, and while other reads wait. */
@@ -289,6 +297,11 @@ export const LEADER_PROBLEMS_TIMEOUT_MS = 1_000;
 
 /** Maximum number of snapshot saves that wait for their archive to start. */
 export const MAX_PENDING_SNAPSHOT_SAVES = 1024;
+/** Maximum number of open downloads. Each keeps a version of the state and a compressor. */
+export const MAX_SNAPSHOT_DOWNLOADS = 16;
+/** How long the client of a download may read nothing while another save waits for its place. */
+export const SNAPSHOT_CONTENDED_IDLE_MS = 10_000;
+export const SNAPSHOT_SLOT_POLL_INTERVAL_MS = 50;
 
 /** Reads of one kind that compute at once. They share a time slice, so more would be no faster. */
 export const MAX_COMPUTED_READS_PER_KIND = 8;

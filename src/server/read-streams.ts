@@ -8,12 +8,15 @@ import {
   MAX_READ_STREAM_AGE_MS,
   MAX_READ_STREAMS,
   MAX_READ_STREAMS_PER_METHOD,
+  PAGES_PER_RANK,
   READ_STREAM_CONTENDED_IDLE_MS,
   READ_STREAM_GRACE_MS,
   READ_STREAM_IDLE_MS,
   READ_STREAM_QUEUE_MS,
   READ_STREAM_SWEEP_INTERVAL_MS,
+  UNQUEUED_PAGES,
 } from "./limits.ts";
+import { type PageRequest, PageTurns } from "./page-turns.ts";
 
 /** One large read, from its arrival to its last page. */
 interface Entry {
@@ -39,6 +42,8 @@ export class ReadStreamLimiter {
   readonly #counts = new Map<string, number>();
   /** The waiting reads of each method that has any, in arrival order. */
   readonly #queues = new Map<string, Set<Entry>>();
+  readonly #turns = new Map<string, PageTurns>();
+  #nextRank = 0;
   #timer: Disposable | undefined;
 
   constructor(options: {
@@ -72,7 +77,7 @@ export class ReadStreamLimiter {
       retainsTooMuch,
       isPreparing,
       start: () => {
-        pages = streamPages(clock, produce());
+        pages = this.#takeTurns(method, streamPages(clock, produce()));
         wake?.();
       },
       stop: (reason) => {
@@ -109,6 +114,32 @@ export class ReadStreamLimiter {
     const waiting = [...this.#queues.values()].flatMap((queue) => [...queue]);
     for (const entry of [...waiting, ...this.#running])
       entry.stop(new KvorumError("unavailable", "Server is closing"));
+  }
+
+  /** Makes a stream wait for its turn among those of its method before it produces a page. */
+  #takeTurns<Page>(method: string, pages: PageStream<Page>): PageStream<Page> {
+    const turns = this.#turns.get(method) ?? new PageTurns();
+    this.#turns.set(method, turns);
+    let count = 0;
+    let rank = this.#nextRank++;
+    let request: PageRequest | undefined;
+    return {
+      next: async () => {
+        if (++count <= UNQUEUED_PAGES) return pages.next();
+        if (count % PAGES_PER_RANK === 0) rank = this.#nextRank++;
+        request = { rank, since: this.#options.clock.now() };
+        try {
+          await turns.acquire(request);
+          return await pages.next();
+        } finally {
+          turns.release(request);
+        }
+      },
+      [Symbol.dispose]() {
+        pages[Symbol.dispose]();
+        if (request !== undefined) turns.release(request);
+      },
+    };
   }
 
   #add(entry: Entry): void {
@@ -156,6 +187,7 @@ export class ReadStreamLimiter {
     const { clock, logger } = this.#options;
     const now = clock.now();
     this.#timer = clock.after(READ_STREAM_SWEEP_INTERVAL_MS, this.#sweep);
+    for (const turns of this.#turns.values()) turns.expire(now);
     let ended = 0;
     let reason = "";
     for (const entry of [...this.#running]) {

@@ -30,6 +30,7 @@ import {
   type SnapshotArchive,
   writeArchive,
 } from "../snapshot-archive/index.ts";
+import { SnapshotDownloads } from "../snapshot-downloads.ts";
 import {
   measureSnapshot,
   PRESERVE_MEMBERSHIP_LOG_VERSION,
@@ -47,6 +48,7 @@ export class SnapshotEndpoint {
   readonly #spoolDirectory: string;
   /** Runs restores one at a time, because the start of one aborts the previous one. */
   readonly #restores = new SerialQueue(MAX_PENDING_SNAPSHOT_RESTORES);
+  readonly #downloads: SnapshotDownloads;
   #pendingSaves = 0;
   /** Resolves when the latest client's save has been measured or has failed. */
   #lastSave: Promise<void> = Promise.resolve();
@@ -62,6 +64,7 @@ export class SnapshotEndpoint {
     this.#context = context;
     this.#duties = leaderTasks;
     this.#reads = reads;
+    this.#downloads = new SnapshotDownloads(context.platform.clock);
     this.#spoolDirectory = spoolDirectory;
   }
 
@@ -78,9 +81,10 @@ export class SnapshotEndpoint {
     if (this.#pendingSaves >= MAX_PENDING_SNAPSHOT_SAVES)
       throw new KvorumError("too-many-requests", "Too many snapshots are being saved. Retry later");
     this.#pendingSaves += 1;
-    const saving = this.#lastSave.then(() => {
-      if (cancel.fired) throw createCancelledError();
-      return this.saveUnchecked(options.consistency === "stale", cancel);
+    const saving = this.#lastSave.then(async () => {
+      await this.#downloads.waitForRoom(cancel);
+      const { meta, chunks } = await this.saveUnchecked(options.consistency === "stale", cancel);
+      return { meta, chunks: this.#downloads.track(chunks, cancel) };
     });
     const finish = (): void => {
       this.#pendingSaves -= 1;

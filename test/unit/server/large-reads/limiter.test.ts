@@ -46,6 +46,19 @@ function setUp(stepMs = 0) {
 }
 
 describe("ReadStreamLimiter", () => {
+  it("finishes the first reads of a burst early, although older clients have stalled", async () => {
+    const { limiter, counts, open } = setUp();
+    const readPages = async (count: number): Promise<number> => {
+      const stream = open();
+      for (let page = 0; page < count; page++) await stream.next();
+      return counts.steps;
+    };
+    await Promise.all(Array.from({ length: 10 }, () => readPages(3)));
+    const [first = 0] = await Promise.all(Array.from({ length: 100 }, () => readPages(40)));
+    assert.ok(first < counts.steps / 5, `finished after ${first} of ${counts.steps} pages`);
+    limiter.close();
+  });
+
   it("counts a consumer as idle only after the server has prepared its result", async () => {
     const { limiter, counts, wait } = setUp();
     let isPreparing = true;

@@ -1,7 +1,22 @@
 import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
 import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
-import { LABEL_TASK_ID } from "../labels.ts";
+import { LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
 import { getObjectField } from "./container-state.ts";
+
+/**
+ * Reports whether a listed container is a task's sandbox. The label alone proves nothing, because a
+ * container inherits the labels of its image.
+ */
+export function isTaskSandbox(container: JsonObject): boolean {
+  const labels = getObjectField(container, "Labels");
+  const { Names } = container;
+  const suffix = `.sandbox.${String(labels[LABEL_TASK_ID])}`;
+  return (
+    LABEL_SANDBOX in labels &&
+    isJsonArray(Names) &&
+    Names.some((name) => String(name).endsWith(suffix))
+  );
+}
 
 /**
  * Returns the ID of the task that a listed container was created for, even if the container was

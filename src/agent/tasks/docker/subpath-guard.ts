@@ -1,9 +1,8 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { FileSystem } from "../../../lib/platform/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import { LABEL_SANDBOX } from "../labels.ts";
-import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
+import { isTaskSandbox } from "./ownership.ts";
 
 /** A subpath that is bind-mounted from a volume's directory on the host. */
 export interface SubpathBindMount {
@@ -102,7 +101,7 @@ export class SubpathGuard {
 /** Reports whether a listed container can write to a directory above one of the subpaths. */
 function canModify(container: JsonObject, subpaths: readonly SubpathBindMount[]): boolean {
   const { Mounts } = container;
-  if (!isJsonArray(Mounts) || LABEL_SANDBOX in getObjectField(container, "Labels")) return false;
+  if (!isJsonArray(Mounts) || isTaskSandbox(container)) return false;
   return Mounts.filter(isJsonObject).some(({ RW, Name, Source }) =>
     subpaths.some(({ volume, hostPath }) => {
       // Ignore containers that mount a parent directory of the volume, because they already have

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SubpathGuard } from "../../../../src/agent/tasks/docker/subpath-guard.ts";
+import { LABEL_SANDBOX, LABEL_TASK_ID } from "../../../../src/agent/tasks/labels.ts";
 import type { DockerClient, DockerRequest } from "../../../../src/lib/docker-client/index.ts";
 
 const ROOT = "/var/lib/docker/volumes/data/_data";
@@ -13,13 +14,18 @@ const MOUNTS = {
   other: { Name: "other", RW: true },
 };
 
-function createGuard(stored?: string) {
+function createGuard(stored?: string, fields: object = {}) {
   const calls: string[] = [];
   let content = stored === undefined ? undefined : Buffer.from(stored);
   const record = async ({ path }: DockerRequest) =>
     void calls.push(path.split("/").slice(2).join(" "));
   const list = async () =>
-    Object.entries(MOUNTS).map(([Id, mount]) => ({ Id, State: "running", Mounts: [mount] }));
+    Object.entries(MOUNTS).map(([Id, mount]) => ({
+      Id,
+      State: "running",
+      Mounts: [mount],
+      ...fields,
+    }));
   const files = {
     read: async () => content,
     replace: async (_path: string, bytes: Uint8Array) => {
@@ -51,6 +57,17 @@ describe("starting a container with a bind-mounted volume subpath", () => {
       "parent unpause",
       "other start",
     ]);
+  });
+
+  it("spares a sandbox, but not a container whose image has the label of one", async () => {
+    const Labels = { [LABEL_SANDBOX]: "", [LABEL_TASK_ID]: "t1" };
+    const isPaused = async (name: string) => {
+      const { calls, guard } = createGuard(undefined, { Labels, Names: [name] });
+      await guard.run(SUBPATHS, async () => undefined);
+      return calls.includes("writer pause");
+    };
+    assert.equal(await isPaused("/web.1.sandbox.t1"), false);
+    assert.equal(await isPaused("/web.1.sandbox.0.t1"), true);
   });
 
   it("unpauses a container exactly once if an agent crash left it paused", async () => {

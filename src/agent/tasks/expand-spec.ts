@@ -61,8 +61,8 @@ export function expandTemplates(
 }
 
 /**
- * Returns a pod's default host name. The engine resolves it for all local containers on the network
- * before it asks the agent, so a tenant must not be able to choose a name such as `example.com`.
+ * Returns a pod's default host name. The engine resolves it for all containers on its network before
+ * it asks the agent, so it must not be a name such as `example.com`.
  */
 function getDefaultHostname(task: TaskRow): string | undefined {
   const instanceName = getInstanceName(task);

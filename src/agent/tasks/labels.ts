@@ -2,7 +2,7 @@ import { buildTaskName, STACK_SERVICE_LABEL, type TaskRow } from "../../model/wo
 
 const PREFIX = "com.docker.swarm";
 export const LABEL_TASK_ID = `${PREFIX}.task.id`;
-/** Docker network label that holds the ID of the corresponding cluster network. */
+/** Docker network label that holds the cluster network's ID, or a `getPodNetworkKey`. */
 export const LABEL_NETWORK = "io.kvorum.network.id";
 /** Label that marks a sandbox container. */
 export const LABEL_SANDBOX = "io.kvorum.sandbox";

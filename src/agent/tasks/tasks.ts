@@ -5,13 +5,12 @@ import { Backoff } from "../../lib/util/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import {
-  getTaskDependencyIds,
-  type NodeAssignments,
-  type TaskRow,
-  type TaskStatus,
-  type TaskWithPorts,
-  type VolumeRow,
+import type {
+  NodeAssignments,
+  TaskRow,
+  TaskStatus,
+  TaskWithPorts,
+  VolumeRow,
 } from "../../model/workload/index.ts";
 import { TaskController, type TaskControllerOptions } from "./controller.ts";
 import type { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
@@ -27,6 +26,7 @@ import type {
 } from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { TaskOutcomeLog } from "./outcomes.ts";
+import { listNetworkKeys } from "./pod-networks.ts";
 import type { TaskStatusReporter } from "./reporter.ts";
 import {
   buildEndedStatus,
@@ -223,7 +223,7 @@ export class TaskManager {
     this.#hasAssignments = true;
     this.#announcePorts();
     if (delta === undefined || networks.length + this.#usedNetworks.size > 0)
-      this.#usedNetworks = getTaskDependencyIds(tasks).networks;
+      this.#usedNetworks = new Set(tasks.flatMap(listNetworkKeys));
     this.#keepNetworks();
     this.#volumes = volumes;
     this.#options.inventory?.follow({ tasks, volumes, searchedPaths });

@@ -5,6 +5,8 @@ import type { Annotations, Labels } from "./spec.ts";
 
 /** Name of the overlay network on which the endpoints' virtual IPs are reachable. */
 export const ENDPOINT_NETWORK = "kubernetes";
+/** Name prefix of the engine networks through which each namespace joins `ENDPOINT_NETWORK`. */
+export const POD_NETWORK_PREFIX = "kvorum-pods.";
 /** The subnet for the virtual IPs of endpoints. It is never allocated from the address pools. */
 export const ENDPOINT_SUBNET = "10.96.0.0/16";
 export const ENDPOINT_DOMAIN = "cluster.local";

@@ -6,7 +6,7 @@ import {
 } from "../../../lib/docker-client/index.ts";
 import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { stripPrefixLength } from "../../../lib/util/subnet.ts";
-import { ENDPOINT_NETWORK } from "../../../model/workload/index.ts";
+import { ENDPOINT_NETWORK, POD_NETWORK_PREFIX } from "../../../model/workload/index.ts";
 import type { GatewayState } from "./rule-sets.ts";
 
 /** The overlay devices of this node's containers. */
@@ -21,6 +21,10 @@ interface Endpoint {
   /** The address on the pod network, if that is the endpoint's network. */
   readonly podAddress: string | undefined;
   readonly gatewayAddress: string | undefined;
+}
+
+function isPodNetwork({ Name }: JsonObject): boolean {
+  return Name === ENDPOINT_NETWORK || String(Name).startsWith(POD_NETWORK_PREFIX);
 }
 
 /**
@@ -60,7 +64,7 @@ export class GatewayTracker {
       for (const [id, endpoint] of Object.entries(asJsonObject(network["Containers"])))
         endpoints.push({
           id: String(asJsonObject(endpoint)["EndpointID"]),
-          podAddress: network["Name"] === ENDPOINT_NETWORK ? getAddress(network, id) : undefined,
+          podAddress: isPodNetwork(network) ? getAddress(network, id) : undefined,
           gatewayAddress: getAddress(gateway, id),
         });
     this.#endpoints = endpoints;

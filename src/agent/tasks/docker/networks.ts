@@ -8,11 +8,17 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { ENDPOINT_NETWORK, getTaskView, type NetworkRow } from "../../../model/workload/index.ts";
+import {
+  ENDPOINT_NETWORK,
+  getTaskView,
+  type NetworkRow,
+  POD_NETWORK_PREFIX,
+} from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { OverlayNetworkProvider, TaskAssignment } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";
 import { ATTACHABLE_NETWORK_CHECK_INTERVAL_MS, ATTACHABLE_NETWORK_RETRY_MS } from "../limits.ts";
+import { getPodNetworkKey } from "../pod-networks.ts";
 import { isConfined, readInterfaces } from "./confinement.ts";
 import { chooseNameServers } from "./name-servers.ts";
 import { buildNetworkDriverSettings } from "./network-settings.ts";
@@ -51,6 +57,12 @@ interface LocalNetwork {
   readonly isShared: boolean;
 }
 
+/** Identifies an engine network. `key` is its `LABEL_NETWORK`, normally the cluster network's ID. */
+interface LocalIdentity {
+  readonly key: string;
+  readonly name: string;
+}
+
 /**
  * Manages the cluster's networks on this node's engine. An overlay network uses the overlay driver
  * or, if that is unavailable, a local bridge with the cluster's subnet and addresses.
@@ -59,7 +71,7 @@ export class DockerNetworkManager {
   readonly #engine: DockerClient;
   readonly #sharedNetworks: OverlayNetworkProvider | undefined;
   readonly #logger: Logger;
-  /** Docker network names, by cluster network ID. */
+  /** Docker network names, by `LocalIdentity.key`. */
   readonly #localNames = new Map<string, string>();
   /**
    * In-flight lookups and creations, by cluster network ID. Tasks that start concurrently share one
@@ -126,10 +138,15 @@ export class DockerNetworkManager {
         mode = network.spec.Name;
         continue;
       }
-      const { name, isShared } = await this.#ensure(network);
-      if (isShared) await this.#checkAddressesFree(name, task.id, addresses);
-      if (network.spec.Name === ENDPOINT_NETWORK && task.spec.Namespace !== undefined)
-        await this.#shared?.admitPod(task);
+      const common = await this.#ensure(network);
+      const { isShared } = common;
+      const podNetwork = findPodNetwork(network, task.spec.Namespace);
+      const { name } = isShared && podNetwork ? await this.#ensure(network, podNetwork) : common;
+      if (isShared) {
+        const copies = [common.name, ...(await this.#listPodNetworks(network))];
+        await Promise.all(copies.map((copy) => this.#checkAddressesFree(copy, task.id, addresses)));
+      }
+      if (podNetwork !== undefined) await this.#shared?.admitPod(task);
       mode ??= name;
       const bare = addresses.map((one) => one.slice(0, one.indexOf("/")));
       for (const one of bare) this.#shared?.expect(networkId, one, isConfined(task.spec));
@@ -188,13 +205,27 @@ export class DockerNetworkManager {
     }
   }
 
-  /** Returns the names of a task's networks that the agent's overlay driver provides. */
+  /** Returns the names of the namespaces' copies of a network. */
+  async #listPodNetworks({ id, spec }: NetworkRow): Promise<readonly string[]> {
+    if (spec.Name !== ENDPOINT_NETWORK) return [];
+    await this.#scanOnce();
+    const prefix = getPodNetworkKey(id, "");
+    return [...this.#localNames].flatMap(([key, name]) => (key.startsWith(prefix) ? name : []));
+  }
+
+  /**
+   * Returns the names of the overlay driver's networks that a task may be on. A pod that an earlier
+   * release has created is on the pod network itself.
+   */
   listOverlayNames({ task, assigned }: TaskAssignment): readonly string[] {
     if (this.#shared === undefined) return [];
     return assigned.networks
       .filter(({ id }) => task.networks.some(({ networkId }) => networkId === id))
       .filter(({ spec }) => spec.Driver === "overlay" && !spec.Ingress)
-      .map(({ spec }) => spec.Name);
+      .flatMap((network) => {
+        const podNetwork = findPodNetwork(network, task.spec.Namespace);
+        return podNetwork ? [network.spec.Name, podNetwork.name] : network.spec.Name;
+      });
   }
 
   /** Limits the started container that owns a task's network namespace to its own addresses. */
@@ -219,11 +250,7 @@ export class DockerNetworkManager {
    */
   async keepOnly(ids: ReadonlySet<string>): Promise<void> {
     this.#used = ids;
-    this.#initialScan ??= this.#findAll();
-    await this.#initialScan.catch((error: unknown) => {
-      this.#initialScan = undefined;
-      throw error;
-    });
+    await this.#scanOnce();
     for (const [id, name] of [...this.#localNames]) {
       if (
         this.#used.has(id) ||
@@ -292,6 +319,14 @@ export class DockerNetworkManager {
     return new Set(containers.map(({ IPv4Address }) => String(IPv4Address).split("/")[0] ?? ""));
   }
 
+  async #scanOnce(): Promise<void> {
+    this.#initialScan ??= this.#findAll();
+    await this.#initialScan.catch((error: unknown) => {
+      this.#initialScan = undefined;
+      throw error;
+    });
+  }
+
   async #findAll(): Promise<void> {
     for (const network of await this.#list(LABEL_NETWORK)) {
       const { Name, Labels } = network;
@@ -313,11 +348,14 @@ export class DockerNetworkManager {
    * Finds or creates the network in Docker Engine. The result is not cached, because the network
    * may be removed externally.
    */
-  #ensure(network: NetworkRow): Promise<LocalNetwork> {
-    const { id } = network;
+  #ensure(
+    network: NetworkRow,
+    identity: LocalIdentity = { key: network.id, name: network.spec.Name },
+  ): Promise<LocalNetwork> {
+    const id = identity.key;
     const ensure = async (): Promise<LocalNetwork> => {
       await Promise.allSettled([this.#removals.get(id)]);
-      const local = (await this.#find(network)) ?? (await this.#create(network));
+      const local = (await this.#find(network, id)) ?? (await this.#create(network, identity));
       this.#localNames.set(id, local.name);
       return local;
     };
@@ -330,8 +368,8 @@ export class DockerNetworkManager {
    * Finds the network in Docker Engine. An unused fallback bridge is removed if the network should
    * now use another driver.
    */
-  async #find({ id, spec }: NetworkRow): Promise<LocalNetwork | undefined> {
-    const [found] = await this.#list(`${LABEL_NETWORK}=${id}`);
+  async #find({ spec }: NetworkRow, key: string): Promise<LocalNetwork | undefined> {
+    const [found] = await this.#list(`${LABEL_NETWORK}=${key}`);
     if (found === undefined) return undefined;
     const isBridge = found["Driver"] === "bridge";
     const needsOtherDriver =
@@ -391,22 +429,22 @@ export class DockerNetworkManager {
       throw new KvorumError("unavailable", `tasks of an earlier network ${name} are stopping`);
   }
 
-  async #create(network: NetworkRow): Promise<LocalNetwork> {
-    const { id, spec } = network;
-    await this.#releaseName(spec.Name);
+  async #create(network: NetworkRow, { key, name }: LocalIdentity): Promise<LocalNetwork> {
+    const { spec } = network;
+    await this.#releaseName(name);
     const resolvers = chooseNameServers(
       this.#getResolvers(network),
       this.#shared?.nameServers ?? [],
     );
     const body = {
-      Name: spec.Name,
+      Name: name,
       CheckDuplicate: true,
       Internal: spec.Internal,
       EnableIPv6: spec.EnableIPv6,
       ...(await buildNetworkDriverSettings(network, this.#engine, this.#shared)),
       Labels: {
         ...spec.Labels,
-        [LABEL_NETWORK]: id,
+        [LABEL_NETWORK]: key,
         ...(resolvers === undefined ? {} : { [LABEL_RESOLVERS]: resolvers.join(" ") }),
       },
     };
@@ -423,14 +461,23 @@ export class DockerNetworkManager {
       if (!(error instanceof DockerApiError)) throw error;
       const fix =
         error.status === 409
-          ? `; remove it on the task's node with docker compose down or docker network rm ${spec.Name}`
+          ? `; remove it on the task's node with docker compose down or docker network rm ${name}`
           : "";
-      throw new TaskError(`could not create network ${spec.Name}: ${error.message}${fix}`, {
+      throw new TaskError(`could not create network ${name}: ${error.message}${fix}`, {
         cause: error,
       });
     }
-    return { name: spec.Name, isShared: spec.Driver === "overlay" && this.#shared !== undefined };
+    return { name, isShared: spec.Driver === "overlay" && this.#shared !== undefined };
   }
+}
+
+/** Returns a namespace's copy of a network, if that is the pod network. */
+function findPodNetwork(
+  { id, spec }: NetworkRow,
+  namespace: string | undefined,
+): LocalIdentity | undefined {
+  if (spec.Name !== ENDPOINT_NETWORK || namespace === undefined) return undefined;
+  return { key: getPodNetworkKey(id, namespace), name: POD_NETWORK_PREFIX + namespace };
 }
 
 /** Builds an endpoint's static address settings in the engine's format. */

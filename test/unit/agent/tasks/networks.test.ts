@@ -5,6 +5,7 @@ import {
   type DockerNetworkManagerOptions,
 } from "../../../../src/agent/tasks/docker/networks.ts";
 import { LABEL_NETWORK } from "../../../../src/agent/tasks/labels.ts";
+import { listNetworkKeys } from "../../../../src/agent/tasks/pod-networks.ts";
 import type { Scope } from "../../../../src/lib/util/scope.ts";
 import type { NetworkRow } from "../../../../src/model/workload/index.ts";
 import { task } from "./servers.ts";
@@ -36,6 +37,45 @@ class NetworkEngine {
 }
 
 describe("a task's Docker networks", () => {
+  it("include a copy of the pod network for each namespace, while it has pods", async () => {
+    const local = new Map<string, { Name: string; Labels: Record<string, string> }>();
+    const engine = {
+      list: async ({ path }: { path: string }) => {
+        const [, key] = /id=(.+)"/.exec(decodeURIComponent(path)) ?? [];
+        return [...local.values()].filter(({ Labels }) => !key || Labels[LABEL_NETWORK] === key);
+      },
+      object: async () => ({}),
+      request: async ({ body }: { body: { Name: string; Labels: Record<string, string> } }) =>
+        local.set(body.Name, body),
+      call: async ({ method, path }: { method: string; path: string }) => ({
+        status: method === "DELETE" && local.delete(path.replace("/networks/", "")) ? 204 : 404,
+      }),
+    };
+    const noop = () => undefined;
+    const sharedNetworks = {
+      onAttachable: noop,
+      adopt: noop,
+      admitPod: noop,
+      getDriverSettings: noop,
+    };
+    const options = { engine, sharedNetworks } as unknown as DockerNetworkManagerOptions;
+    const manager = new DockerNetworkManager({ spawn: noop } as unknown as Scope, options);
+    const spec = { Name: "kubernetes", Driver: "overlay", Labels: {}, Options: {} };
+    const network = { id: "pods", spec, ipam: { Config: [] } } as unknown as NetworkRow;
+    const assigned = { secrets: [], configs: [], networks: [network] };
+    const plain = task(
+      { Image: "a" },
+      { networks: [{ networkId: "pods", aliases: [], addresses: [] }] },
+    );
+    const buildPod = (Namespace: string) => ({ ...plain, spec: { ...plain.spec, Namespace } });
+    const modes: unknown[] = [];
+    for (const each of [plain, buildPod("a"), buildPod("b"), buildPod("a")])
+      modes.push((await manager.attach({ task: each, assigned })).mode);
+    assert.deepEqual(modes, ["kubernetes", "kvorum-pods.a", "kvorum-pods.b", "kvorum-pods.a"]);
+    await manager.keepOnly(new Set(listNetworkKeys(buildPod("b"))));
+    assert.deepEqual([...local.keys()], ["kubernetes", "kvorum-pods.b"]);
+  });
+
   it("replace a deleted network of the same name once only ended tasks refer to it", async () => {
     const engine = new NetworkEngine();
     const options = { engine } as unknown as DockerNetworkManagerOptions;

@@ -15,6 +15,7 @@ import {
   recognizeExplanation,
 } from "../model/index.ts";
 import { TASK_CHECK_NAME } from "../model/workload/index.ts";
+import { filterLeaderProblems } from "./access/leader-problems.ts";
 import { canReadSomeNamespace } from "./access/volumes.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "./cancel.ts";
 import type { ServerContext } from "./context.ts";
@@ -87,10 +88,14 @@ export async function readClusterOverview(
       : NO_WORKLOADS;
   const scheduled = summary ?? tenant;
   const { rollouts, services, runningTasks } = scheduled;
-  const otherProblems =
-    workloads && canReadOperator
+  const leaderProblems =
+    workloads && (canReadOperator || isTenant)
       ? await fetchLeaderProblems(context, orchestrator, options)
-      : tenant.problems;
+      : [];
+  const otherProblems = [
+    ...tenant.problems,
+    ...(authorizer ? filterLeaderProblems(authorizer, leaderProblems) : leaderProblems),
+  ];
   const found = await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
     inspectCluster(context, summary, otherProblems, { canRead, canReadOperator }),
   );

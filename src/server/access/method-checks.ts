@@ -17,6 +17,7 @@ import {
   throwPermissionDenied,
 } from "./authorization.ts";
 import { BACKUP_ACL_CHECKS } from "./backups.ts";
+import { filterLeaderProblems } from "./leader-problems.ts";
 import { filterObjectSummaries } from "./object-summaries.ts";
 import { authorizeDeregistration, authorizeRegistration } from "./registrations.ts";
 import { canRunHostAccessPods, RESOURCE_ACL_CHECKS } from "./resources.ts";
@@ -39,7 +40,7 @@ import {
   redactJoinTokens,
   redactTokenSecrets,
 } from "./visible.ts";
-import { checkVolumeListAccess, filterVolumeList } from "./volumes.ts";
+import { canReadSomeNamespace, checkVolumeListAccess, filterVolumeList } from "./volumes.ts";
 
 const OPEN = {};
 /** Requires no permission, but rejects a token that has expired and is not deleted yet. */
@@ -324,7 +325,13 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Notify.SetSilence": operatorWrite,
   "Notify.DeleteSilence": operatorWrite,
   "Operator.Usage": operatorRead,
-  "Internal.LeaderProblems": operatorRead,
+  "Internal.LeaderProblems": {
+    authorize: (requester) =>
+      requirePermission(
+        requester.authorizer.allowsGlobal("operator", "read") || canReadSomeNamespace(requester),
+      ),
+    filter: ({ authorizer }, problems) => filterLeaderProblems(authorizer, problems),
+  },
   "Operator.RaftServers": operatorRead,
   "Operator.RaftTrace": operatorRead,
   "Operator.RaftConfiguration": operatorRead,

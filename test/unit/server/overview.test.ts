@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
-import type { ClusterOverview } from "../../../src/model/index.ts";
+import type { Authorizer } from "../../../src/model/acl/index.ts";
+import type { ClusterOverview, ClusterProblem } from "../../../src/model/index.ts";
+import { filterLeaderProblems } from "../../../src/server/access/leader-problems.ts";
 import { ComputedReadLimiter } from "../../../src/server/computed-reads.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { listLeaderProblems } from "../../../src/server/leader-problems.ts";
@@ -95,6 +97,18 @@ function createLeaderContext(state: object): ServerContext {
     state,
   } as unknown as ServerContext;
 }
+
+describe("the leader's problems", () => {
+  it("are visible to a tenant only for the Services of its namespace", () => {
+    const own = { Resource: "Service shop/web" };
+    const problems = [own, { Resource: "Service other/web" }, { Service: "shop" }, { Node: "n1" }];
+    const authorizer = {
+      allowsGlobal: () => false,
+      allows: (_resource: string, name: string) => name === "shop",
+    } as unknown as Authorizer;
+    assert.deepEqual(filterLeaderProblems(authorizer, problems as ClusterProblem[]), [own]);
+  });
+});
 
 describe("a leader without backup settings", () => {
   it("is a problem only if a node has a repository", async () => {

@@ -78,6 +78,8 @@ export interface IngressProxyConfig {
   readonly needsTls?: boolean;
   /** The index at which the leader last saw a restore. When it rises, tasks may be restarting. */
   readonly restoreIndex?: number;
+  /** Set by a node that had no routes before, so that its new proxy treats these as a change. */
+  readonly isFirst?: boolean;
   /**
    * The hosts whose routes redirect to HTTPS by default. Unlike a route option, this does not close
    * the routes on a node of an older release.

@@ -21,7 +21,7 @@ import { type Client, identifyClient } from "./client.ts";
 import { type HttpExchange, sendStatusResponse, sendTextResponse } from "./exchange.ts";
 import { HttpRequestForwarder } from "./forwarder.ts";
 import { buildRequestHeaders } from "./headers.ts";
-import { RESTORE_WAIT_MS } from "./limits.ts";
+import { RESTORE_WAIT_MS, ROUTE_SETTLE_MS } from "./limits.ts";
 import { INGRESS_HTTP_SERVER_OPTIONS, IngressListener } from "./listener.ts";
 import {
   hasDotSegment,
@@ -34,6 +34,7 @@ import {
 import { RefusalDetector } from "./refusal-detector.ts";
 import { RouteGuard } from "./route-guard.ts";
 import { RouteMatcher } from "./route-matcher.ts";
+import { RouteSettler } from "./route-settler.ts";
 
 /** The tasks behind one port of a service or endpoint. */
 interface Upstream {
@@ -48,6 +49,7 @@ export class HttpIngressProxy implements IngressProxy {
   readonly #forwarder: HttpRequestForwarder;
   readonly #refusals: RefusalDetector;
   readonly #guard: RouteGuard;
+  readonly #settler: RouteSettler;
   readonly #trustedProxies: readonly Subnet[];
   readonly #tlsServer: TlsServer;
   readonly #http: IngressListener;
@@ -72,6 +74,7 @@ export class HttpIngressProxy implements IngressProxy {
     );
     this.#refusals = new RefusalDetector(options.clock);
     this.#guard = new RouteGuard(options.ports.https, options.logger);
+    this.#settler = new RouteSettler(options.clock, options.routeSettleMs ?? ROUTE_SETTLE_MS);
     this.#trustedProxies = parseCidrs(options.trustedProxies);
     this.#certificates = new CertificateStore(options.logger);
     this.#tlsServer = createTlsServer({
@@ -120,6 +123,7 @@ export class HttpIngressProxy implements IngressProxy {
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
+    this.#settler[Symbol.dispose]();
     for (const part of [this.#http, this.#https, this.#forwarder, this.#guard, this.#refusals])
       part[Symbol.dispose]();
   }
@@ -129,6 +133,8 @@ export class HttpIngressProxy implements IngressProxy {
     if (restoreIndex > (this.#restoreIndex ?? restoreIndex))
       this.#forwarder.expectRestarts(RESTORE_WAIT_MS);
     this.#restoreIndex = Math.max(this.#restoreIndex ?? 0, restoreIndex);
+    if (this.#config !== undefined || config.isFirst === true)
+      this.#settler.recordChange(this.#matcher);
     this.#config = config;
     this.#matcher = new RouteMatcher(addDefaultRedirects(config));
     this.#guard.setPasswordFiles(config.passwordFiles ?? []);
@@ -148,8 +154,11 @@ export class HttpIngressProxy implements IngressProxy {
     const route = this.#matcher.find(target.authority, path);
     if (route === undefined) return sendStatusResponse(exchange, 404);
     if (this.#isAmbiguous(route, target.authority, path)) return sendStatusResponse(exchange, 400);
+    const delayMs = this.#settler.getDelayMs(route, target.authority, path);
+    if (delayMs > 0) return this.#handleLater(exchange, delayMs);
     const client = identifyClient(exchange, this.#trustedProxies);
-    const options = client.usesTls ? route.options : this.#protectPassword(route, target);
+    const canUpgrade = !client.usesTls && (this.#options.ports.https > 0 || client.isProxied);
+    const options = canUpgrade ? this.#protectPassword(route, target) : route.options;
     const refusal = options && this.#guard.check(exchange, target, client, options);
     if (refusal !== undefined) return sendStatusResponse(exchange, refusal.status, refusal.headers);
     if (options?.BasicAuth === undefined) return this.#forward(exchange, target, client, route);
@@ -159,6 +168,13 @@ export class HttpIngressProxy implements IngressProxy {
       else sendStatusResponse(exchange, denial.status, denial.headers);
     });
     runInBackground(serving, () => exchange.abort());
+  }
+
+  #handleLater(exchange: HttpExchange, delayMs: number): void {
+    const isQueued = this.#settler.delay(delayMs, () => {
+      if (!exchange.isClosed) this.#handle(exchange);
+    });
+    if (!isQueued) sendStatusResponse(exchange, 503);
   }
 
   /**

@@ -49,7 +49,8 @@ export class IngressController {
 
   /** IDs of the networks that the node must join to reach the services behind routes. */
   get networkIds(): readonly string[] {
-    if (this.ports.length === 0) return [];
+    // The connections of the last route still need their networks, or they would never see a close.
+    if (this.routes.length > 0 && this.ports.length === 0) return [];
     const upcoming = this.routes.flatMap(({ backend }) => {
       const service = backend && this.#table.get(backend.id);
       return (backend && service && findRouteNetwork(service, backend.port)) ?? [];
@@ -59,7 +60,9 @@ export class IngressController {
 
   /** Applies an update that the routing table already contains. */
   setConfig({ whole, ingress }: Pick<RoutingTableUpdate, "whole" | "ingress">): void {
-    this.#config = ingress ?? (whole ? NO_ROUTES : this.#config);
+    const isFirst = !whole && ingress !== undefined && this.routes.length === 0;
+    if (isFirst) this.#config = { ...ingress, isFirst };
+    else this.#config = ingress ?? (whole ? NO_ROUTES : this.#config);
     for (const taskId of this.#taskNetworks.keys())
       if (this.#table.has(taskId)) this.#taskNetworks.delete(taskId);
     for (const { backend } of this.routes) {

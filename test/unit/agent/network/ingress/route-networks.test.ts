@@ -49,6 +49,19 @@ it("stays on the network of an old task until the task has drained", () => {
   assert.deepEqual(controller.networkIds, ["new"]);
 });
 
+it("stays on the network of the last route until its connections have closed", () => {
+  const table = new RoutingTable();
+  const controller = new IngressController({ http: 80, https: 443 }, table);
+  const route = { host: "", path: "/", match: "prefix", backend: { id: "web", port: 80 } } as const;
+  table.apply({ whole: true, services: [SERVICE], removed: [] });
+  controller.setConfig({ whole: true, ingress: { routes: [route], certificates: [] } });
+  table.apply({ whole: true, services: [], removed: [] });
+  controller.setConfig({ whole: true });
+  assert.deepEqual(controller.networkIds, ["old"]);
+  assert(controller.releaseDrainedTasks([]));
+  assert.deepEqual(controller.networkIds, []);
+});
+
 it("routes to a service that has a virtual IP on the ingress network for another port", () => {
   const virtualIps = [
     { networkId: "ingress", address: "10.0.0.2/24" },

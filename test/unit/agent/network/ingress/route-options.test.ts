@@ -47,6 +47,7 @@ async function start(
   routes: Readonly<Record<string, RouteOptions>>,
   task: Server = createServer(echo),
   trustedProxies: readonly string[] = [],
+  httpsPort = HTTPS_PORT,
 ): Promise<void> {
   await once(task.listen(0, host), "listening");
   scope.defer(() => void task.close());
@@ -54,7 +55,7 @@ async function start(
   const { random, log } = createRealPlatform(scope, {
     log: { level: "error", write: assert.fail },
   });
-  const ports = { http: HTTP_PORT, https: HTTPS_PORT };
+  const ports = { http: HTTP_PORT, https: httpsPort };
   const common = { clock, random, logger: log.logger, hosts: [host], ports, trustedProxies };
   const proxy = scope.use(
     new HttpIngressProxy({ ...common, listen: listenOnPort, findService: () => web }),
@@ -150,6 +151,11 @@ describe("the restrictions of a route", () => {
     assert.equal(await getStatus("/", headers), 308);
     assert.equal(await getStatus("/", { ...headers, Host: "plain.test" }), 200);
     for (const path of ["/open", "/off"]) assert.equal(await getStatus(path, headers), 200, path);
+  });
+
+  it("asks for a password without a redirect if the HTTPS port is disabled", async () => {
+    await start({ "/": { BasicAuth } }, undefined, [], -1);
+    assert.equal(await getStatus("/", { Host: "tls.test" }), 401);
   });
 
   it("accepts a password that a trusted proxy has received over HTTPS", async () => {

@@ -74,7 +74,8 @@ export class TestRouter {
         firewall: undefined,
         ingress: {
           ports: { http: HTTP_PORT, https: HTTPS_PORT },
-          load: async (ingressOptions) => new HttpIngressProxy(ingressOptions),
+          load: async (ingressOptions) =>
+            new HttpIngressProxy({ ...ingressOptions, routeSettleMs: 0 }),
         },
         ...options,
       }),

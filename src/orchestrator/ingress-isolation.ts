@@ -83,7 +83,7 @@ export class IngressIsolation {
     const tenant = getRouteTenant(spec);
     const hosts = requested.map((host) => host.toLowerCase());
     if (tenant === OPERATOR_TENANT) return hosts.length === 0 ? [""] : hosts;
-    const isOwn = (host: string): boolean => this.#isOwn(tenant, host);
+    const isOwn = (host: string): boolean => this.isOwn(tenant, host);
     if (hosts.length === 0) return listRouteHosts(spec).filter(isOwn);
     return hosts.flatMap((host) => {
       // Namespaces often hold copies of one wildcard certificate. Each serves its own hosts.
@@ -98,10 +98,11 @@ export class IngressIsolation {
     if (tenant === OPERATOR_TENANT) return [];
     return hosts
       .flatMap((host) => this.#covered.get(host) ?? [])
-      .filter((host) => !this.#isOwn(tenant, host));
+      .filter((host) => !this.isOwn(tenant, host));
   }
 
-  #isOwn(tenant: string, host: string): boolean {
+  /** Reports whether a tenant has the most specific rules for a host, and no operator does. */
+  isOwn(tenant: string, host: string): boolean {
     const patterns = [host, findCoveringWildcard(host) ?? host];
     const pattern = patterns.find((each) => this.#hosts.has(each)) ?? "";
     const tenants = this.#hosts.get(pattern)?.tenants;

@@ -29,6 +29,7 @@ import {
   readKeyPair,
 } from "./route-certificates.ts";
 import { TlsHostIndex } from "./tls-redirects.ts";
+import { affectsUnservedPaths, closeUnservedPaths } from "./unserved-restrictions.ts";
 
 interface RouteSource {
   readonly createIndex: number;
@@ -94,9 +95,12 @@ export class IngressResolver {
         isStale ||= affectsProxy(change);
       for (const name of this.#sharingNamespaces)
         isStale ||= !deepEqual(readAssignedHosts(before, name), readAssignedHosts(view, name));
-      if (this.#hasFallbacks)
+      if (this.#ingress.routes.length > 0)
         for (const change of diffTrees(before.resources, view.resources)) {
-          isStale ||= !deepEqual(listReservedHosts(change.before), listReservedHosts(change.after));
+          isStale ||= affectsUnservedPaths(view, change);
+          isStale ||=
+            this.#hasFallbacks &&
+            !deepEqual(listReservedHosts(change.before), listReservedHosts(change.after));
           yield;
         }
     }
@@ -162,6 +166,7 @@ export class IngressResolver {
       }
       yield;
     }
+    for (const closed of yield* closeUnservedPaths(view, routes, isolation)) routes.push(closed);
     // The sort is stable, so the oldest of equally restricted rules still wins.
     routes.sort((a, b) => getRulePriority(b.options) - getRulePriority(a.options));
     this.#hasFallbacks = routes.some(({ host }) => host === "" || host.startsWith("*"));

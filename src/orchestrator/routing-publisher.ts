@@ -8,6 +8,7 @@ import {
   type NodeAddresses,
   type RoutingTableUpdate,
   type RoutingUpdateRequest,
+  WORKLOAD_TABLES,
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
@@ -356,12 +357,13 @@ export class RoutingTablePublisher {
   #arm(): void {
     if (this.#armed) return;
     this.#armed = true;
+    // Kubernetes objects count too, because they reserve hosts and close paths without a route row.
     this.#context.onceChanged(() => {
       this.#armed = false;
       if (this.#nodes.size + this.#tasks.size === 0) return;
       this.#arm();
       this.#refreshInBackground();
-    });
+    }, WORKLOAD_TABLES);
   }
 }
 

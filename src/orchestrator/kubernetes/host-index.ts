@@ -1,3 +1,5 @@
+import { unescape as decodeEscapes } from "node:querystring";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { ResourceRow } from "../../model/index.ts";
 import { listAssignedHosts } from "../../model/kubernetes/index.ts";
 import {
@@ -5,6 +7,7 @@ import {
   getRouteLabels,
   getRouteTenant,
   listRouteHosts,
+  type RouteRule,
   type ServiceRow,
   toRouteSpec,
 } from "../../model/workload/index.ts";
@@ -23,6 +26,8 @@ export class HostIndex {
   /** The hosts that an operator has assigned to namespaces. */
   readonly assigned = new HostOwners();
   readonly rules: RuleIndex;
+  /** The path prefixes of route labels, by host and service ID. */
+  readonly #labelPaths = new Map<string, Map<string, readonly string[]>>();
   readonly #onChange: (host: string) => void;
 
   /**
@@ -43,7 +48,9 @@ export class HostIndex {
       yield;
     }
     for (const { before, after } of diffRows(previous?.services, view.services)) {
-      this.#replaceRoute(toLabelRoute(before), toLabelRoute(after));
+      const [old, current] = [before, after].map(toLabelRoute);
+      this.#replaceRoute(old, current);
+      if (!deepEqual(old, current)) this.#replaceLabelPaths(old, current);
       yield;
     }
   }
@@ -51,6 +58,17 @@ export class HostIndex {
   /** Reports whether several tenants serve a host that no operator has assigned. */
   isSharedWithoutAssignment(host: string): boolean {
     return this.held.countHolders(host) > 1 && this.assigned.countHolders(host) === 0;
+  }
+
+  /** Reports whether a namespace's rule would take requests from a route label that names its host. */
+  isCoveredByLabel(namespace: string, { Host, Path }: RouteRule): boolean {
+    const host = Host.toLowerCase();
+    const prefixes = this.#labelPaths.get(host);
+    if (host === "" || prefixes === undefined) return false;
+    const patterns = [host, findCoveringWildcard(host) ?? host];
+    if (patterns.some((pattern) => this.assigned.holds(namespace, pattern))) return false;
+    const path = normalizePrefix(Path);
+    return [...prefixes.values()].flat().some((prefix) => path.startsWith(prefix));
   }
 
   /** Applies a change to a Kubernetes object. */
@@ -64,6 +82,23 @@ export class HostIndex {
     this.rules.replace(before, after);
   }
 
+  #replaceLabelPaths(before: IndexedRoute | undefined, after: IndexedRoute | undefined): void {
+    for (const [, host] of listRouteClaims(before)) {
+      const services = this.#labelPaths.get(host);
+      services?.delete(before?.id ?? "");
+      if (services?.size === 0) this.#labelPaths.delete(host);
+      this.#onChange(host);
+    }
+    if (after === undefined) return;
+    for (const { Host, Path } of after.spec.Rules) {
+      const host = Host.toLowerCase();
+      const services = this.#labelPaths.get(host) ?? new Map<string, readonly string[]>();
+      services.set(after.id, [...(services.get(after.id) ?? []), normalizePrefix(Path)]);
+      this.#labelPaths.set(host, services);
+      this.#onChange(host);
+    }
+  }
+
   #replace(owners: HostOwners, before: readonly Claim[], after: readonly Claim[]): void {
     const count = ([tenant, host]: Claim, change: 1 | -1): void => {
       if (!owners.count(tenant, host, change)) return;
@@ -74,6 +109,11 @@ export class HostIndex {
     for (const claim of after) count(claim, 1);
     for (const claim of before) count(claim, -1);
   }
+}
+
+/** Returns one form, with a final slash, for all spellings of a path that a rule can match. */
+function normalizePrefix(path: string): string {
+  return `/${decodeEscapes(path)}/`.replace(/\/{2,}/g, "/").toLowerCase();
 }
 
 function listRouteClaims(row: IndexedRoute | undefined): readonly Claim[] {

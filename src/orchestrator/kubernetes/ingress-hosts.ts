@@ -16,7 +16,8 @@ const REFUSED_HOSTS_LABEL = "kvorum.io/refused-hosts";
  * Returns an Ingress's route without the rules and certificates for other tenants' hosts, and
  * records an event for each such host. The stored route is the namespace's claim on the others.
  */
-export function claimHosts(pass: ReconcileContext, ingress: Ingress, spec: RouteSpec): RouteSpec {
+export function claimHosts(pass: ReconcileContext, ingress: Ingress, wanted: RouteSpec): RouteSpec {
+  const { spec, lost } = yieldToLabels(pass, ingress, wanted);
   const granted = new Set(listRouteHosts(spec).filter((host) => claimHost(pass, ingress, host)));
   for (const host of new Set(spec.Tls?.flatMap(({ Hosts }) => Hosts)))
     if (!host.startsWith("*") && isForeign(pass, host)) reportForeignHost(pass, ingress, host);
@@ -26,7 +27,8 @@ export function claimHosts(pass: ReconcileContext, ingress: Ingress, spec: Route
     return rule.Match === "default" ? [...granted].map((Host) => ({ ...rule, Host })) : [];
   });
   const needed = spec.Rules.filter(({ Match }) => Match !== "default" || granted.size === 0);
-  const refused = listRouteHosts({ ...spec, Rules: needed }).filter((host) => !granted.has(host));
+  const foreign = listRouteHosts({ ...spec, Rules: needed }).filter((host) => !granted.has(host));
+  const refused = [...new Set([...foreign, ...lost])];
   if (refused.length === 0) return { ...spec, Rules };
   const Tls = (granted.size === 0 ? [] : (spec.Tls ?? [])).flatMap((entry) => {
     // The certificate of a refused wildcard still serves the names that its own Ingress has.
@@ -42,6 +44,27 @@ export function claimHosts(pass: ReconcileContext, ingress: Ingress, spec: Route
     [REFUSED_HOSTS_LABEL]: refused.map((host) => host || "*").join(),
   };
   return { ...spec, Labels, Rules, Tls };
+}
+
+/**
+ * Removes the rules that route labels cover, and returns their hosts. Age does not count, because
+ * a namespace can claim a host while the operator's service is being recreated.
+ */
+function yieldToLabels(
+  pass: ReconcileContext,
+  ingress: Ingress,
+  spec: RouteSpec,
+): { readonly spec: RouteSpec; readonly lost: readonly string[] } {
+  const covered = new Set(
+    spec.Rules.filter((rule) => pass.index.hosts.isCoveredByLabel(pass.namespace, rule)),
+  );
+  const lost = listRouteHosts({ ...spec, Rules: [...covered] });
+  for (const host of lost) {
+    pass.subscribe(TOPICS.host(host));
+    pass.subscribe(TOPICS.host(findCoveringWildcard(host) ?? host));
+    reportForeignHost(pass, ingress, host);
+  }
+  return { spec: { ...spec, Rules: spec.Rules.filter((rule) => !covered.has(rule)) }, lost };
 }
 
 /** Returns a message for each host whose rules `claimHosts` has left out of a route. */

@@ -70,7 +70,11 @@ export class RuleIndex {
 }
 
 /** Returns a key that is equal for rules that match the same requests. */
-export function getRuleKey({ Host, Path, Match }: RouteRule): string {
+export function getRuleKey({
+  Host,
+  Path,
+  Match,
+}: Pick<RouteRule, "Host" | "Path" | "Match">): string {
   const path = (Match === "prefix" ? `${Path}/` : Path).replace(/\/{2,}/g, "/");
   return `${Match} ${Host.toLowerCase()}${path}`;
 }

@@ -129,11 +129,60 @@ describe("an Ingress that is not served as written", () => {
   });
 });
 
+describe("a restricted Ingress of an unknown class", () => {
+  it("closes its paths below an open route of its own namespace, until it is deleted", async () => {
+    await using swarm = await startTenants();
+    await applyIngress(swarm, "other", { rules: [rule("other.test")] });
+    await applyIngress(swarm, "shop", { rules: [rule("shop.test")] });
+    const resolver = new IngressResolver();
+    let previous: KubeSwarm["view"] | undefined;
+    const listClosed = () => {
+      runSteps(resolver.applyView(previous, swarm.view));
+      previous = swarm.view;
+      return resolver.ingress.routes.flatMap(({ host, path, options }) =>
+        options?.Closed ? host + path : [],
+      );
+    };
+    assert.deepEqual(listClosed(), []);
+    const rules = ["shop.test", "other.test", "free.test", ""].flatMap((host) => [
+      rule(host),
+      rule(host, "/admin"),
+    ]);
+    const spec = { ingressClassName: "internal", rules };
+    swarm.apply("Ingress", "open", { spec });
+    swarm.apply("Ingress", "admin", { spec }, RESTRICTED);
+    assert.deepEqual(listClosed(), ["shop.test/admin"]);
+    swarm.delete("Ingress", "admin");
+    await swarm.run(200);
+    assert.deepEqual(listClosed(), []);
+  });
+});
+
 describe("owners of route hosts", () => {
+  it("gives a label its paths back from an older Ingress, unless the host is assigned", async () => {
+    await using swarm = await startTenants();
+    const rules = ["/app", "/%61pp/login", "/apple"].map((path) => rule("a.test", path));
+    await applyIngress(swarm, "shop", { rules });
+    swarm.addService("blog", { Labels: { "kvorum.route": "A.test/app:80" } });
+    const listReceivers = async () => {
+      await swarm.run(300);
+      return ["/app", "/app/login", "/apple"].map((path) => findReceiver(swarm, "a.test", path));
+    };
+    assert.deepEqual(await listReceivers(), ["blog", "blog", "shop"]);
+    assert(listEvents(swarm).includes("shop HostInUse"));
+    swarm.apply("Namespace", "shop", {}, { annotations: { "kvorum.io/hosts": "a.test" } });
+    assert.deepEqual(await listReceivers(), ["shop", "shop", "shop"]);
+    swarm.apply("Namespace", "shop", {}, { annotations: { "kvorum.io/hosts": "b.test" } });
+    swarm.addService("site", { Labels: { "kvorum.route": "a.test:80" } });
+    assert.deepEqual(await listReceivers(), ["blog", "blog", "site"]);
+    swarm.namespace = "shop";
+    assert.equal(hasAddress(swarm, "web"), false);
+  });
+
   it("reports a label on the host of an Ingress, and withholds its certificate until it is assigned", async () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "shop", { rules: [rule("a.test", "/api")], tls: tls("a.test") });
-    swarm.addService("blog", { Labels: { "kvorum.route": "a.test:80" } });
+    swarm.addService("blog", { Labels: { "kvorum.route": "a.test/blog:80" } });
     await swarm.run(300);
     assert.deepEqual(listConflicts(swarm), ["blog"]);
     const resolver = new IngressResolver();

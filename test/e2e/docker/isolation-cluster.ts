@@ -133,7 +133,12 @@ export class IsolationCluster implements AsyncDisposable {
       500,
     );
     // The address of a pod may belong to its sandbox.
-    const format = `{{with index .NetworkSettings.Networks "${network}"}}{{.IPAddress}}{{end}}`;
+    // Its only engine network is its namespace's copy of `kubernetes`.
+    const selection =
+      network === "kubernetes"
+        ? "range .NetworkSettings.Networks"
+        : `with index .NetworkSettings.Networks "${network}"`;
+    const format = `{{${selection}}}{{.IPAddress}}{{end}}`;
     const ids = (await host.engine(...list)).split("\n");
     const address = (await host.engine("inspect", "-f", format, ...ids)).trim();
     return { id, address, run: (script) => host.engine("exec", id, "sh", "-c", script) };

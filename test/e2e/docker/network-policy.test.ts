@@ -104,6 +104,11 @@ describe("network policies across real hosts", { timeout: 600_000 }, () => {
   });
   after(() => cluster?.[Symbol.asyncDispose]());
 
+  clusterTest("are not needed to hide a pod's host name from another namespace", async () => {
+    const targets = { address: fetchFrom(pods.stranger.address), name: fetchFrom("stranger") };
+    await assertReaches(pods.db.run, targets, { from: "db", expected: "address" });
+  });
+
   clusterTest("cannot be bypassed with a source address that is not the pod's", async () => {
     const { worker } = cluster;
     const capabilities = { add: ["NET_ADMIN"] };

@@ -10,8 +10,8 @@ import {
 } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import type { IngressIsolation } from "./ingress-isolation.ts";
-import { explainUnknownClass } from "./kubernetes/ingress-classes.ts";
 import { translatePath } from "./kubernetes/ingress-paths.ts";
+import { explainUnknownClass } from "./kubernetes/known-classes.ts";
 import { getRuleKey } from "./kubernetes/rule-index.ts";
 
 /** Reports whether a change to an object can affect the result of `closeUnservedPaths`. */

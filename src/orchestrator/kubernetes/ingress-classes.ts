@@ -1,16 +1,18 @@
-import { getResource, listResources } from "../../model/index.ts";
+import { listResources } from "../../model/index.ts";
 import type { Ingress, IngressClass } from "../../model/kubernetes/index.ts";
 import type { Labels } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { recordWarning } from "./events.ts";
+import {
+  BUILT_IN_CLASSES,
+  CLASS_ANNOTATION,
+  formatUnknownClass,
+  INGRESS_CONTROLLER,
+} from "./known-classes.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { validateDnsSubdomain } from "./registry/validation/names.ts";
 import { INDEXES } from "./topics.ts";
 
-export const INGRESS_CONTROLLER = "kvorum.io/ingress";
-/** The classes that Kvorum serves unless an IngressClass gives them to another controller. */
-const BUILT_IN_CLASSES = ["kvorum", "nginx", "traefik"];
-const CLASS_ANNOTATION = "kubernetes.io/ingress.class";
 const DEFAULT_CLASS_ANNOTATION = "ingressclass.kubernetes.io/is-default-class";
 /** Marks the routes whose class was checked. Earlier releases served every class. */
 const CLASS_LABEL = "kvorum.io/ingress-class";
@@ -42,23 +44,6 @@ export function admitIngressClass(pass: ReconcileContext, ingress: Ingress): Lab
   if (found !== undefined) return labels;
   recordWarning(pass, ingress, "UnknownClass", formatUnknownClass(name));
   return undefined;
-}
-
-/** Returns why no controller serves an Ingress, if it names a class that does not exist. */
-export function explainUnknownClass(
-  view: WorkloadStateView,
-  { spec, metadata }: Ingress,
-): string | undefined {
-  const name = spec.ingressClassName || metadata.annotations?.[CLASS_ANNOTATION];
-  // A name that no IngressClass can have is an annotation for a controller that needs none.
-  if (!name || BUILT_IN_CLASSES.includes(name) || validateDnsSubdomain(name) !== undefined)
-    return undefined;
-  const found = getResource(view.resources, "IngressClass", undefined, name);
-  return found === undefined ? formatUnknownClass(name) : undefined;
-}
-
-function formatUnknownClass(name: string): string {
-  return `This Ingress is not served, because no IngressClass is named ${name}. To serve the class on every node, an operator can create one with the controller ${INGRESS_CONTROLLER}`;
 }
 
 /** Stores another controller's default class in a new Ingress, which it might otherwise ignore. */

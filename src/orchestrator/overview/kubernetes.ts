@@ -8,7 +8,7 @@ import {
 } from "../../model/kubernetes/index.ts";
 import type { ServiceRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { explainUnknownClass } from "../kubernetes/ingress-classes.ts";
+import { explainUnknownClass } from "../kubernetes/known-classes.ts";
 import { getTaskRevision, getTemplateRevision } from "../kubernetes/template-revision.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 

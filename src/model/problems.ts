@@ -1,4 +1,5 @@
 import type { ClusterProblem, ProblemCode, ReportedProblem } from "./overview.ts";
+import type { ServiceCondition } from "./workload/conditions.ts";
 
 const TITLES: Readonly<Record<ProblemCode, string>> = {
   "no-leader": "No leader",
@@ -82,6 +83,16 @@ export function isProblemCause(text: string): boolean {
 
 function getCause(code: ProblemCode): string {
   return FAILURE_CODES.has(code) ? "failing" : (STAGES[code] ?? code);
+}
+
+/** Returns the condition of a service or an application that also has these problems. */
+export function applyProblems<C extends ServiceCondition | null>(
+  condition: C,
+  problems: readonly ClusterProblem[],
+): C | "degraded" | "failing" {
+  const current = problems.filter(({ Recovered }) => Recovered !== true);
+  if (current.length === 0 || condition === "failing") return condition;
+  return current.some(({ Severity }) => Severity === "critical") ? "failing" : "degraded";
 }
 
 /** A problem in English. It may contain text from workloads, so escape it for its destination. */

@@ -6,6 +6,7 @@ export {
   type EngineAdapterFactory,
   type OrchestratorOptions,
 } from "./orchestrator.ts";
+export type { ObjectProblems } from "./overview/object-problems.ts";
 export { assessService } from "./overview/service.ts";
 export { handleQuery } from "./queries/handlers.ts";
 export { getServiceModeName } from "./queries/service-details.ts";

@@ -18,7 +18,7 @@ import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
 import { removeEndedOneOffs } from "./one-offs.ts";
-import type { WorkloadSummaryCache } from "./overview/cache.ts";
+import { OverviewReader } from "./overview/reader.ts";
 import type { LeaderQuerySources } from "./queries/context.ts";
 import { handleQuery } from "./queries/handlers.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
@@ -85,6 +85,7 @@ export function createOrchestrator(
   const deliveries = new DeliveryBroker(context.platform.clock, spareCopies);
   const traffic = new RoutingTablePublisher(context);
   const volumeSizes = new VolumeSizeCache();
+  const overview = new OverviewReader(context);
   const sources = {
     context,
     ports: traffic,
@@ -92,10 +93,10 @@ export function createOrchestrator(
     volumeSizes,
     spareCopies,
     taskCounts: new ServiceTaskCounter(),
+    readObjectProblems: () => overview.readObjectProblems(traffic.listRefusingUpstreams()),
   };
   let policies: NetworkPolicyPublisher | undefined;
   let staleNodes: StaleNodeFinder | undefined;
-  let summaries: WorkloadSummaryCache | undefined;
   /**
    * The latest leadership term in which this server became ready. The server is ready once it has
    * applied all earlier writes and the swarm exists.
@@ -205,12 +206,8 @@ export function createOrchestrator(
         unusedImages: await new TimeSlicer(context.platform.clock).drive(search),
       };
     }),
-    async summarize() {
-      if (context.view().cluster === undefined) return undefined;
-      const { WorkloadSummaryCache } = await import("./overview/cache.ts");
-      summaries ??= new WorkloadSummaryCache(context);
-      return summaries.get();
-    },
+    summarize: async () =>
+      context.view().cluster === undefined ? undefined : overview.summarize(),
     listRefusingUpstreams: async () => traffic.listRefusingUpstreams(),
     listClosedPorts: async () => traffic.listClosedPorts(),
     admit: onceReady((admission) => admissions.submit(admission)),

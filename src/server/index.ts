@@ -14,6 +14,7 @@ export type {
   ServerSettings,
   SuspectedMember,
 } from "./interfaces.ts";
+export { listRefusalProblems } from "./leader-problems.ts";
 export { DEAD_SERVER_TIMEOUT_MS, MAX_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 
 export type {

@@ -17,10 +17,11 @@ export async function listLeaderProblems(
   context: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly ClusterProblem[]> {
+  const refusing = (await orchestrator?.listRefusingUpstreams()) ?? [];
   return [
     ...listBackupProblems(context),
     ...(await listPortProblems(context, orchestrator)),
-    ...(await listRefusalProblems(context, orchestrator)),
+    ...(refusing.length === 0 ? [] : listRefusalProblems(context.state.workloads.view(), refusing)),
   ];
 }
 
@@ -68,14 +69,14 @@ async function listPortProblems(
 }
 
 /** Returns a problem for each service or endpoint whose tasks all refuse a route's connections. */
-async function listRefusalProblems(
-  { state }: ServerContext,
-  orchestrator: OrchestratorService | undefined,
-): Promise<readonly ClusterProblem[]> {
+export function listRefusalProblems(
+  view: WorkloadStateView,
+  upstreams: Iterable<string>,
+): readonly ClusterProblem[] {
   const problems = new Map<string, ClusterProblem>();
-  for (const key of (await orchestrator?.listRefusingUpstreams()) ?? []) {
+  for (const key of upstreams) {
     const [, id = "", port] = /^(.+):(\d+)$/.exec(key) ?? [];
-    const backend = describeBackend(state.workloads.view(), id, Number(port));
+    const backend = describeBackend(view, id, Number(port));
     if (backend === undefined) continue;
     const Reason = explain("route-backend-refusing", backend.params);
     problems.set(id, {

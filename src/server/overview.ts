@@ -2,6 +2,7 @@ import { TimeSlicer } from "../lib/platform/index.ts";
 import { compareStrings, sortInSteps } from "../lib/util/sort-steps.ts";
 import type { Authorizer } from "../model/acl/index.ts";
 import {
+  applyProblems,
   type Check,
   type ClusterOverview,
   type ClusterProblem,
@@ -120,11 +121,23 @@ export async function readClusterOverview(
     },
     ...(conditions === true && {
       Conditions: {
-        Services: scheduled.conditions,
+        Services: adjustConditions(scheduled, otherProblems),
         Nodes: scheduled.nodes.map(({ Name, Condition }) => ({ Name, Condition })),
       },
     }),
   };
+}
+
+/** Returns the services' conditions, including the problems that only the leader knows of. */
+function adjustConditions(
+  { conditions }: WorkloadSummary,
+  problems: readonly ClusterProblem[],
+): WorkloadSummary["conditions"] {
+  const byService = new Map(problems.map((problem) => [problem.Service, problem]));
+  return conditions.map((each) => {
+    const problem = byService.get(each.Name);
+    return problem ? { ...each, Condition: applyProblems(each.Condition, [problem]) } : each;
+  });
 }
 
 async function summarizeForTenant(

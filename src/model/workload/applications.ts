@@ -10,10 +10,10 @@ export type ApplicationKind = "compose" | "stack" | "helm" | "namespace";
 export interface ApplicationSummary {
   /** `compose/NAME`, `stack/NAME`, `namespace/NAME` or `helm/NAMESPACE/NAME`. */
   readonly ID: string;
-  /** The condition of the service that most needs attention, or `null` if there is no service. */
+  /** Follows from the worst problem, or else from the services. `null` if it has neither. */
   readonly Condition: ServiceCondition | null;
   readonly ServiceCount: number;
-  /** The first few services that have this condition. */
+  /** The first few of the services that most need attention. */
   readonly Examples: readonly string[];
   /** The numbers of ready and desired tasks, without those of jobs. */
   readonly Running: number;
@@ -29,6 +29,8 @@ export interface ApplicationDetails extends ApplicationSummary {
   /** False for the namespaces that always exist. */
   readonly Removable: boolean;
   readonly Services: readonly ApplicationService[];
+  /** The overview's problems of its routes, volumes and other objects. Older servers omit it. */
+  readonly ProblemIDs?: readonly string[];
   readonly Routes: readonly ServiceRoute[];
   /** The objects that a removal deletes. Empty unless they were requested. */
   readonly Objects: readonly ApplicationObject[];

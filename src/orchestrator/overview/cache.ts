@@ -1,12 +1,12 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
-import type { OrchestratorContext, WorkloadSummary } from "../../server/index.ts";
+import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
   MAX_SUMMARY_AGE_MS,
   MAX_SUMMARY_STALENESS_MS,
   SUMMARY_CACHE_TTL_MULTIPLIER,
 } from "./limits.ts";
-import { summarizeWorkloads } from "./summary.ts";
+import { type DetailedSummary, summarizeWorkloads } from "./summary.ts";
 
 const SUMMARIZED_TABLES = [
   "nodes",
@@ -16,11 +16,12 @@ const SUMMARIZED_TABLES = [
   "routes",
   "endpoints",
   "secrets",
+  "volumes",
   "certificates",
 ] as const;
 
 interface CachedSummary {
-  readonly summary: WorkloadSummary;
+  readonly summary: DetailedSummary;
   /** Held weakly, so that the cache does not retain an old version of the tables. */
   readonly roots: readonly WeakRef<object>[];
   readonly finishedAt: number;
@@ -31,13 +32,13 @@ interface CachedSummary {
 export class WorkloadSummaryCache {
   readonly #context: Pick<OrchestratorContext, "platform" | "view">;
   #cached: CachedSummary | undefined;
-  #pending: Promise<WorkloadSummary> | undefined;
+  #pending: Promise<DetailedSummary> | undefined;
 
   constructor(context: Pick<OrchestratorContext, "platform" | "view">) {
     this.#context = context;
   }
 
-  async get(): Promise<WorkloadSummary> {
+  async get(): Promise<DetailedSummary> {
     const view = this.#context.view();
     if (this.#cached !== undefined && this.#isUsable(this.#cached, view))
       return this.#cached.summary;
@@ -55,7 +56,7 @@ export class WorkloadSummaryCache {
     return this.#context.platform.clock.now() - finishedAt < maxAgeMs;
   }
 
-  async #compute(view: WorkloadStateView): Promise<WorkloadSummary> {
+  async #compute(view: WorkloadStateView): Promise<DetailedSummary> {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const summary = await new TimeSlicer(clock).drive(summarizeWorkloads(view, clock.wall()));

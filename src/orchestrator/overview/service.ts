@@ -1,5 +1,6 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import {
+  applyProblems,
   type ClusterProblem,
   explain,
   getProblemId,
@@ -56,7 +57,7 @@ interface ServiceAssessment {
   readonly condition: ServiceCondition;
 }
 
-/** Finds a service's problems and its condition. Every view of a service gets them from here. */
+/** Finds the problems of a service's tasks and rollout. Views add its `ObjectProblems`. */
 export function assessService(
   view: WorkloadStateView,
   service: ServiceRow,
@@ -65,17 +66,10 @@ export function assessService(
   const state = getServiceState(view, service, now);
   const problems = attributeToCronJob(state, listServiceProblems(state));
   const rollout = getRollout(state);
-  const condition = getFaultCondition(problems) ?? getNormalCondition(state, rollout);
+  const faults = problems.filter(({ Code }) => Code !== "update-rolled-back");
+  const condition = applyProblems(getNormalCondition(state, rollout), faults);
   // The user who runs a one-off job sees its result, so its failure needs no other attention.
   return { state, problems: isOneOff(service.spec) ? [] : problems, rollout, condition };
-}
-
-function getFaultCondition(problems: readonly ClusterProblem[]): ServiceCondition | undefined {
-  const current = problems.filter(
-    ({ Code, Recovered }) => Recovered !== true && Code !== "update-rolled-back",
-  );
-  if (current.length === 0) return undefined;
-  return current.some(({ Severity }) => Severity === "critical") ? "failing" : "degraded";
 }
 
 function getNormalCondition(state: ServiceState, rollout: Rollout | undefined): ServiceCondition {

@@ -29,20 +29,20 @@ import {
   isEngineOutageId,
   listNodeProblems,
 } from "./node.ts";
+import { ObjectProblems } from "./object-problems.ts";
 import { listRouteProblems } from "./routes.ts";
 import { assessService } from "./service.ts";
+
+export interface DetailedSummary extends WorkloadSummary {
+  readonly objectProblems: ObjectProblems;
+}
 
 /** Summarizes all services and nodes. Yields after each one, since there may be many. */
 export function* summarizeWorkloads(
   view: WorkloadStateView,
   now: number,
-): Generator<void, WorkloadSummary> {
-  const problems = [
-    ...(yield* listKubernetesProblems(view)),
-    ...(yield* listDeletedJobFailures(view)),
-    ...(yield* listRouteProblems(view)),
-    ...(yield* listCertificateProblems(view, now)),
-  ];
+): Generator<void, DetailedSummary> {
+  const problems: ClusterProblem[] = [];
   const rollouts: Rollout[] = [];
   const conditions: NamedCondition<ServiceCondition>[] = [];
   const tasksByNode = new Map<string, TaskRow[]>();
@@ -79,14 +79,24 @@ export function* summarizeWorkloads(
     yield;
   }
   const { backups, problems: missed } = yield* summarizeBackups(view, now);
-  problems.push(...missed);
+  const objectProblems = new ObjectProblems([
+    ...(yield* listKubernetesProblems(view)),
+    ...(yield* listDeletedJobFailures(view)),
+    ...(yield* listRouteProblems(view)),
+    ...(yield* listCertificateProblems(view, now)),
+    ...missed,
+  ]);
   return {
-    problems: yield* addRemedies(view, problems, now),
+    problems: yield* addRemedies(view, [...objectProblems.all, ...problems], now),
+    objectProblems,
     rollouts,
     nodes,
     backups,
     services: view.services.size,
-    conditions,
+    conditions: conditions.map(({ Name, Condition }) => ({
+      Name,
+      Condition: objectProblems.adjustCondition(Name, Condition),
+    })),
     unavailable,
     updating,
     runningTasks,

@@ -1,6 +1,7 @@
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import type { Autoscaler } from "../autoscale/autoscaler.ts";
+import type { ObjectProblems } from "../overview/object-problems.ts";
 import type { SpareCopyPlanner } from "../spare-copies.ts";
 import type { ServiceTaskCounter } from "./task-counts.ts";
 import type { VolumeSizeCache } from "./volumes.ts";
@@ -19,6 +20,8 @@ export interface LeaderQuerySources {
   readonly volumeSizes?: VolumeSizeCache;
   readonly spareCopies?: Pick<SpareCopyPlanner, "describe">;
   readonly taskCounts: ServiceTaskCounter;
+  /** Reads from the cached overview, which `kvorum status` prints. */
+  readObjectProblems(): Promise<ObjectProblems>;
 }
 
 export interface QueryContext extends LeaderQuerySources {
@@ -26,4 +29,6 @@ export interface QueryContext extends LeaderQuerySources {
   readonly view: WorkloadStateView;
   /** The Unix time in milliseconds at the start of the query. */
   readonly now: number;
+  /** Empty unless the query reports a condition that depends on them. */
+  readonly objectProblems: ObjectProblems;
 }

@@ -1,5 +1,7 @@
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import {
+  applyProblems,
+  type ClusterProblem,
   type Explanation,
   explain,
   joinExplanations,
@@ -51,28 +53,65 @@ export function* explainWorkload(
   call: QueryContext,
   request: WorkloadQuery<"Workload.Explain">,
 ): Generator<void, WorkloadExplainResponse> {
-  const subject = resolveSubject(call.view, request);
+  const subject = resolveSubject(call.view, request) ?? (yield* findWorkload(call.view, request));
+  if (subject === undefined) return explainObject(call, request);
   const explained = yield* explainPlacement(call.view, subject, call.now);
   if (subject.kind === "node") return { ...explained, condition: getNodeCondition(subject.row) };
   if (subject.kind === "task") {
     const condition = explained.tasks[0]?.condition;
     return { ...explained, ...(condition && { condition }) };
   }
+  const problems = call.objectProblems.listForService(subject.row.spec.Name);
   const explanation = joinExplanations([
     explained.explanation,
     describeNextRun(call, subject.row),
     ...describeClosedPorts(call, subject.row),
+    ...problems.map(getReason),
   ]);
   const autoscaling = call.autoscaler?.explain(subject.row);
   return {
     ...explained,
     summary: explanation.Text,
     explanation,
-    condition: assessService(call.view, subject.row, call.now).condition,
+    condition: applyProblems(assessService(call.view, subject.row, call.now).condition, problems),
     ...(autoscaling && {
       autoscaling: { ...autoscaling, explanation: recognizeExplanation(autoscaling.summary) },
     }),
   };
+}
+
+/** Finds the service of the Kubernetes workload `NAMESPACE/NAME`. Yields after each service. */
+function* findWorkload(
+  view: WorkloadStateView,
+  { target, kind = "service" }: WorkloadQuery<"Workload.Explain">,
+): Generator<void, ExplanationSubject | undefined> {
+  if (kind !== "service" || !target.includes("/")) return undefined;
+  for (const [, row] of view.services.entries()) {
+    const { Owner, Namespace } = row.spec;
+    if (Owner?.FrontEnd === "kubernetes" && `${Namespace}/${Owner.Name}` === target)
+      return { kind, row };
+    yield;
+  }
+  return undefined;
+}
+
+/** Explains a Kubernetes object that has no service. Throws `not-found` if it has no problem. */
+function explainObject(
+  { objectProblems }: QueryContext,
+  { target, kind }: WorkloadQuery<"Workload.Explain">,
+): WorkloadExplainResponse {
+  const name = target.includes("/") ? target : `default/${target}`;
+  const problems = objectProblems.all.filter(({ Resource }) => Resource?.endsWith(` ${name}`));
+  if (problems.length === 0 || kind !== undefined)
+    throw createNotFoundError(`${kind ?? "service, task or node"} ${target} not found`);
+  const explanation = joinExplanations(problems.map(getReason));
+  const condition = applyProblems("degraded", problems);
+  const summary = explanation.Text;
+  return { kind: "service", id: "", name, summary, explanation, condition, tasks: [], omitted: 0 };
+}
+
+function getReason({ Reason, Message }: ClusterProblem): Explanation {
+  return Reason ?? recognizeExplanation(Message);
 }
 
 function describeNextRun({ now }: QueryContext, service: ServiceRow): Explanation | undefined {
@@ -138,7 +177,7 @@ export function explainPort(
 function resolveSubject(
   view: WorkloadStateView,
   { target: name, kind }: WorkloadQuery<"Workload.Explain">,
-): ExplanationSubject {
+): ExplanationSubject | undefined {
   const found = FINDERS.flatMap((find) => {
     try {
       return [find(view, name)];
@@ -147,8 +186,5 @@ function resolveSubject(
       return [];
     }
   }).filter((subject) => kind === undefined || subject.kind === kind);
-  const subject = found.find(({ row }) => !row.id.startsWith(name) || row.id === name) ?? found[0];
-  if (subject === undefined)
-    throw createNotFoundError(`${kind ?? "service, task or node"} ${name} not found`);
-  return subject;
+  return found.find(({ row }) => !row.id.startsWith(name) || row.id === name) ?? found[0];
 }

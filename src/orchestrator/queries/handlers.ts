@@ -10,6 +10,7 @@ import {
 } from "../../model/workload/index.ts";
 import { getNodeHostname } from "../control/index.ts";
 import { supportsDeliveries } from "../delivery-broker.ts";
+import { canHaveObjectProblems, ObjectProblems } from "../overview/object-problems.ts";
 import { describeApplication, listApplications } from "./applications/summaries.ts";
 import { listBackupStatuses } from "./backup-status.ts";
 import type { LeaderQuerySources, QueryContext } from "./context.ts";
@@ -49,13 +50,30 @@ export async function handleQuery<M extends WorkloadQueryMethod>(
   request: WorkloadQuery<M>,
 ): Promise<ControlResult<WorkloadQueryValue<M>>> {
   const { clock } = sources.context.platform;
-  const call = { ...sources, view: sources.context.view(), now: clock.wall() };
+  const objectProblems = needsObjectProblems(sources, method, request)
+    ? await sources.readObjectProblems()
+    : new ObjectProblems([]);
+  const call = { ...sources, objectProblems, view: sources.context.view(), now: clock.wall() };
   try {
     return { value: await new TimeSlicer(clock).drive(HANDLERS[method](call, request)) };
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;
     return { error: error.failure };
   }
+}
+
+/** Reports whether a query must wait for the overview, whose cost grows with the cluster. */
+function needsObjectProblems(
+  { context }: LeaderQuerySources,
+  method: WorkloadQueryMethod,
+  request: object,
+): boolean {
+  if (method === "Application.List" || method === "Application.Describe") return true;
+  if (method !== "Service.Describe" && method !== "Workload.Explain") return false;
+  const view = context.view();
+  const target = "target" in request ? String(request.target) : "";
+  const service = view.services.get(view.idOf("services", target) ?? target);
+  return service === undefined || canHaveObjectProblems(service);
 }
 
 function* listInventory({ view, spareCopies }: QueryContext): Generator<void, ClusterInventory> {

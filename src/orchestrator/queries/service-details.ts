@@ -41,7 +41,7 @@ export function getServiceModeName({ Mode }: ServiceSpec): ServiceDetails["Mode"
 }
 
 export function* describeService(
-  { view, taskCounts, now }: QueryContext,
+  { view, taskCounts, now, objectProblems }: QueryContext,
   { target, includesSpec }: WorkloadQuery<"Service.Describe">,
 ): Generator<void, ServiceDetails> {
   const service = findService(view, target);
@@ -52,7 +52,10 @@ export function* describeService(
   return {
     ID: service.id,
     Name: spec.Name,
-    Condition: assessService(view, service, now).condition,
+    Condition: objectProblems.adjustCondition(
+      spec.Name,
+      assessService(view, service, now).condition,
+    ),
     Mode: getServiceModeName(spec),
     Owner: describeOwner(spec),
     Applications: listApplicationIds(view, spec),

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
 import { listApplicationObjects } from "../../../src/orchestrator/queries/applications/objects.ts";
-import { listApplications } from "../../../src/orchestrator/queries/applications/summaries.ts";
 import { buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
+import { readApplications } from "./support/views.ts";
 
 const drive = <T>(steps: Generator<void, T>): Promise<T> => new TimeSlicer(realClock).drive(steps);
 
@@ -38,7 +38,7 @@ describe("applications", () => {
     const Labels = { "com.docker.stack.namespace": "shop" };
     const readState = async (): Promise<string> => {
       await swarm.run(3_000);
-      const [shop] = await drive(listApplications({ view: swarm.view, now: swarm.clock.wall() }));
+      const [shop] = readApplications(swarm);
       return `${shop?.Condition} ${shop?.Examples} ${shop?.Running}/${shop?.Desired}`;
     };
     swarm.addService("api", { Labels });

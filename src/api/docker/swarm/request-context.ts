@@ -9,7 +9,11 @@ import type {
   WorkloadQueryMethod,
   WorkloadQueryValue,
 } from "../../../model/workload/index.ts";
-import { createBadRequestError, type ServiceTaskCounter } from "../../../orchestrator/index.ts";
+import {
+  createBadRequestError,
+  type ObjectProblems,
+  type ServiceTaskCounter,
+} from "../../../orchestrator/index.ts";
 import type { ChunkStreamOpener, OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { decodeGoJson, type GoSchema } from "./schemas/go-schema.ts";
@@ -43,6 +47,7 @@ export interface SwarmReadContext extends SwarmQueryContext {
   /** Snapshot of all objects at the start of the request. */
   readonly view: WorkloadStateView;
   readonly taskCounts: ServiceTaskCounter;
+  readObjectProblems(): Promise<ObjectProblems>;
   /** Set if the caller can receive a long list in chunks. */
   readonly openChunks?: ChunkStreamOpener | undefined;
 }

@@ -1,17 +1,19 @@
 // Decides which applications an object belongs to.
-import { getResource } from "../../../model/index.ts";
+import { type ClusterProblem, getResource } from "../../../model/index.ts";
 import { isResourceKind, type KubeObject } from "../../../model/kubernetes/index.ts";
-import { type ServiceSpec, STACK_NAMESPACE_LABEL } from "../../../model/workload/index.ts";
+import {
+  formatVolumeReference,
+  type ServiceSpec,
+  STACK_NAMESPACE_LABEL,
+} from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+
+type Member = Pick<ServiceSpec, "Owner" | "Namespace" | "Labels">;
 
 /** Returns the IDs of an object's applications. A Helm release precedes its namespace. */
 export function listApplicationIds(
   view: WorkloadStateView,
-  {
-    Owner: owner,
-    Namespace: namespace,
-    Labels,
-  }: Pick<ServiceSpec, "Owner" | "Namespace" | "Labels">,
+  { Owner: owner, Namespace: namespace, Labels }: Member,
 ): readonly string[] {
   if (owner === undefined) {
     const stack = Labels[STACK_NAMESPACE_LABEL];
@@ -25,6 +27,47 @@ export function listApplicationIds(
   const [parent] = workload?.metadata.ownerReferences ?? [];
   const release = getReleaseId(workload) ?? getReleaseId(find(parent?.kind, parent?.name));
   return [...(release === undefined ? [] : [release]), `namespace/${namespace}`];
+}
+
+/** Returns the problems by application ID, each with the namespace of its object. */
+export function* groupProblems(
+  view: WorkloadStateView,
+  problems: readonly ClusterProblem[],
+): Generator<void, ReadonlyMap<string, readonly ClusterProblem[]>> {
+  const volumes = new Map<string, Member>();
+  for (const [, row] of problems.some(({ Volume }) => Volume) ? view.volumes.entries() : []) {
+    volumes.set(formatVolumeReference(row), findServiceSpec(view, row.service ?? "") ?? row.spec);
+    yield;
+  }
+  const groups = new Map<string, ClusterProblem[]>();
+  for (const problem of problems) {
+    yield;
+    const member = volumes.get(problem.Volume ?? "") ?? findSubject(view, problem);
+    if (member === undefined) continue;
+    for (const id of listApplicationIds(view, member)) {
+      const group = groups.get(id) ?? [];
+      group.push({ ...problem, Namespace: member.Namespace ?? "" });
+      groups.set(id, group);
+    }
+  }
+  return groups;
+}
+
+function findServiceSpec(view: WorkloadStateView, name: string): ServiceSpec | undefined {
+  return view.services.get(view.idOf("services", name) ?? "")?.spec;
+}
+
+/** Returns the service, route or Kubernetes object that has a problem. It may have been deleted. */
+function findSubject(view: WorkloadStateView, problem: ClusterProblem): Member | undefined {
+  const service = findServiceSpec(view, problem.Service);
+  if (service !== undefined) return service;
+  const [Kind = "", path = ""] = problem.Resource?.split(" ") ?? [];
+  const isRoute = Kind === "Ingress" || Kind === "Route";
+  const route = isRoute ? view.routes.get(view.idOf("routes", path) ?? "") : undefined;
+  if (route !== undefined) return route.spec;
+  const [, Namespace = problem.Namespace, Name = ""] = /^(.+?)\/(.+)$/.exec(path) ?? [];
+  if (Namespace === undefined) return undefined;
+  return { Owner: { FrontEnd: "kubernetes", Kind, Name }, Namespace, Labels: {} };
 }
 
 /** Returns the ID of the Helm release that installed an object. */

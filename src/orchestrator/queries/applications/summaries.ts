@@ -1,7 +1,12 @@
-// Lists and describes applications. An application has its least healthy service's condition.
+// Lists and describes applications. Their conditions follow from their services and problems.
 
 import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
-import { iterateResources } from "../../../model/index.ts";
+import {
+  applyProblems,
+  type ClusterProblem,
+  getProblemId,
+  iterateResources,
+} from "../../../model/index.ts";
 import {
   type ApplicationDetails,
   type ApplicationService,
@@ -19,7 +24,7 @@ import { PERMANENT_NAMESPACES } from "../../kubernetes/objects.ts";
 import { assessService } from "../../overview/service.ts";
 import type { QueryContext } from "../context.ts";
 import { describeOwner, listRoutes } from "../service-details.ts";
-import { getRecordedReleaseId, listApplicationIds } from "./membership.ts";
+import { getRecordedReleaseId, groupProblems, listApplicationIds } from "./membership.ts";
 import { listApplicationObjects } from "./objects.ts";
 
 /** An application has the first of these conditions that one of its services has. */
@@ -34,18 +39,21 @@ const CONDITION_PRECEDENCE: readonly ServiceCondition[] = [
   "completed",
 ];
 const MAX_EXAMPLES = 5;
+/** The overview lists no more problems than this either. */
+const MAX_PROBLEM_IDS = 200;
 /** The routes of further services are omitted, because each service scans all endpoints. */
 const MAX_SERVICES_WITH_ROUTES = 50;
 
-type Snapshot = Pick<QueryContext, "view" | "now">;
+type Snapshot = Pick<QueryContext, "view" | "now" | "objectProblems">;
 
 export function* listApplications(
   snapshot: Snapshot,
 ): Generator<void, readonly ApplicationSummary[]> {
   const summaries: ApplicationSummary[] = [];
+  const problems = yield* groupProblems(snapshot.view, snapshot.objectProblems.all);
   for (const [id, rows] of yield* groupServices(snapshot.view)) {
-    if (rows.length > 0 || !isPermanent(id))
-      summaries.push((yield* assess(snapshot, id, rows)).summary);
+    if (rows.length > 0 || problems.has(id) || !isPermanent(id))
+      summaries.push((yield* assess(snapshot, id, rows, problems.get(id) ?? [])).summary);
     yield;
   }
   return summaries;
@@ -59,7 +67,8 @@ export function* describeApplication(
   const { view } = snapshot;
   const rows = (yield* groupServices(view)).get(id);
   if (rows === undefined) throw createNotFoundError(`application ${id} not found`);
-  const { summary, services } = yield* assess(snapshot, id, rows);
+  const problems = (yield* groupProblems(view, snapshot.objectProblems.all)).get(id) ?? [];
+  const { summary, services } = yield* assess(snapshot, id, rows, problems);
   const routes = new Map<string, ServiceRoute>();
   for (const row of rows.slice(0, MAX_SERVICES_WITH_ROUTES))
     for (const route of yield* listRoutes(view, row)) routes.set(JSON.stringify(route), route);
@@ -73,6 +82,7 @@ export function* describeApplication(
     Index: view.index,
     Removable: !isPermanent(id),
     Services: services,
+    ProblemIDs: problems.slice(0, MAX_PROBLEM_IDS).map(getProblemId),
     Routes: [...routes.values()],
     Objects: objects,
   };
@@ -118,34 +128,35 @@ function* groupServices(
 }
 
 function* assess(
-  { view, now }: Snapshot,
+  { view, now, objectProblems }: Snapshot,
   id: string,
   rows: readonly ServiceRow[],
+  ofObjects: readonly ClusterProblem[],
 ): Generator<void, { summary: ApplicationSummary; services: readonly ApplicationService[] }> {
   const services: ApplicationService[] = [];
+  const problems = [...ofObjects];
   const tasks = { Running: 0, Desired: 0 };
   for (const row of yield* sortInSteps(rows, (a, b) => compareStrings(a.spec.Name, b.spec.Name))) {
-    const { state, condition } = assessService(view, row, now);
+    const { state, condition, problems: own } = assessService(view, row, now);
+    problems.push(...own);
     if (row.job === undefined) tasks.Running += state.ready;
     tasks.Desired += state.desired;
     services.push({
       ID: row.id,
       Name: row.spec.Name,
       Owner: describeOwner(row.spec),
-      Condition: condition,
+      Condition: objectProblems.adjustCondition(row.spec.Name, condition),
       Job: row.job !== undefined,
       Suspended: row.spec.Suspended === true,
     });
     yield;
   }
-  const mark = markIfExceeding(
-    id,
-    rows.map(({ spec }) => spec),
-  );
+  const mark = markIfExceeding(id, [...rows.map(({ spec }) => spec), ...ofObjects]);
   const present = new Set(services.map((each) => each.Condition));
-  const Condition = CONDITION_PRECEDENCE.find((each) => present.has(each)) ?? null;
+  const worst = CONDITION_PRECEDENCE.find((each) => present.has(each)) ?? null;
+  const Condition = applyProblems(worst, problems);
   const Examples = services
-    .filter((each) => each.Condition === Condition)
+    .filter((each) => each.Condition === worst)
     .slice(0, MAX_EXAMPLES)
     .map(({ Name }) => Name);
   return {

@@ -112,7 +112,7 @@ function TenantSummary({ application }: TabProps) {
 }
 
 /** Shows the part of the cluster's overview that concerns an application. */
-function ProblemsAndRollouts({ application: { ID, Services } }: TabProps) {
+function ProblemsAndRollouts({ application: { ID, Services, ProblemIDs = [] } }: TabProps) {
   const cluster = useOverview().value;
   if (cluster === undefined) return null;
   const { kind, namespace } = parseApplicationId(ID);
@@ -122,7 +122,9 @@ function ProblemsAndRollouts({ application: { ID, Services } }: TabProps) {
   const Problems = cluster.Problems.map((problem) => ({
     ...problem,
     Effects: problem.Effects?.filter(isOwn) ?? [],
-  })).filter((problem) => isOwn(problem) || problem.Effects.length > 0);
+  })).filter(
+    (problem) => isOwn(problem) || ProblemIDs.includes(problem.ID) || problem.Effects.length > 0,
+  );
   const Rollouts = cluster.Rollouts.filter(({ Service }) => names.has(Service));
   const Totals = { ...cluster.Totals, Problems: Problems.length, Rollouts: Rollouts.length };
   const overview = { ...cluster, Problems, Rollouts, Totals };

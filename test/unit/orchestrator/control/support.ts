@@ -4,6 +4,7 @@ import { CONTROL_METHODS, type ControlRequest } from "../../../../src/model/work
 import { handleControlRequest } from "../../../../src/orchestrator/control/index.ts";
 import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
 import { FakeSwarm } from "../support/fake-swarm.ts";
+import { summarize } from "../support/views.ts";
 
 export interface ApiRequestOptions {
   readonly version?: string;
@@ -21,6 +22,7 @@ export class ApiSwarm extends FakeSwarm {
   readonly #handle = createEngineAdapter({
     context: this.context,
     taskCounts: new ServiceTaskCounter(),
+    readObjectProblems: async () => summarize(this).objectProblems,
     ports: {
       getPortError: () => this.#portFault,
     },

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Explanation } from "../../../../src/model/index.ts";
 import {
+  type ApplicationSummary,
   type EngineService,
   getTaskCondition,
   isTaskNodeUnreachable,
@@ -8,12 +9,25 @@ import {
   type ServiceDetails,
   type WorkloadExplainResponse,
 } from "../../../../src/model/workload/index.ts";
-import { summarizeWorkloads } from "../../../../src/orchestrator/overview/summary.ts";
-import type { WorkloadSummary } from "../../../../src/server/index.ts";
+import {
+  type DetailedSummary,
+  summarizeWorkloads,
+} from "../../../../src/orchestrator/overview/summary.ts";
+import { listApplications } from "../../../../src/orchestrator/queries/applications/summaries.ts";
 import type { ApiSwarm } from "../control/support.ts";
+import type { FakeSwarm } from "./fake-swarm.ts";
 
-export function summarize(swarm: ApiSwarm, afterMs = 0): WorkloadSummary {
-  const steps = summarizeWorkloads(swarm.view, swarm.clock.wall() + afterMs);
+export function summarize(swarm: FakeSwarm, afterMs = 0): DetailedSummary {
+  return finish(summarizeWorkloads(swarm.view, swarm.clock.wall() + afterMs));
+}
+
+export function readApplications(swarm: FakeSwarm, afterMs = 0): readonly ApplicationSummary[] {
+  const { objectProblems } = summarize(swarm, afterMs);
+  const now = swarm.clock.wall() + afterMs;
+  return finish(listApplications({ view: swarm.view, now, objectProblems }));
+}
+
+function finish<T>(steps: Generator<void, T>): T {
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   return step.value;

@@ -8,6 +8,7 @@ import { toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts
 import { ControlError, type VolumeRow } from "../../../../src/model/workload/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
+import { ObjectProblems } from "../../../../src/orchestrator/overview/object-problems.ts";
 import { explainPlacement } from "../../../../src/orchestrator/plan/why/explain.ts";
 import { handleQuery } from "../../../../src/orchestrator/queries/handlers.ts";
 import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
@@ -42,6 +43,7 @@ describe("a long list of volumes, read through a follower", () => {
           context,
           ports: { getPortError: () => "" },
           taskCounts: new ServiceTaskCounter(),
+          readObjectProblems: async () => new ObjectProblems([]),
         };
         return {
           ...createOrchestrator(context),
@@ -130,7 +132,11 @@ describe("with many claims", () => {
     return { volumeId, nodeId: binding?.nodeId, jobId: "job" };
   };
   const query = (method: "Backup.Status", target: string) => {
-    const sources = { ports: { getPortError: () => "" }, taskCounts: new ServiceTaskCounter() };
+    const sources = {
+      ports: { getPortError: () => "" },
+      taskCounts: new ServiceTaskCounter(),
+      readObjectProblems: async () => new ObjectProblems([]),
+    };
     return handleQuery({ ...sources, context: swarm.context }, method, { target });
   };
   /** A request may be refused, because it has looked for its volume by then. */

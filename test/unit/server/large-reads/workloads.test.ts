@@ -11,6 +11,7 @@ import { Scope } from "../../../../src/lib/util/scope.ts";
 import { buildResourceId, getMorePages } from "../../../../src/model/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
+import { ObjectProblems } from "../../../../src/orchestrator/overview/object-problems.ts";
 import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
 import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
 import { CORE, TestApi } from "../../../support/kubernetes-api.ts";
@@ -72,6 +73,7 @@ describe("a large list of workloads, read through a follower", () => {
         const ports = { getPortError: () => "" };
         const taskCounts = new ServiceTaskCounter();
         const request = createEngineAdapter({
+          readObjectProblems: async () => new ObjectProblems([]),
           context,
           ports,
           taskCounts,

@@ -49,7 +49,9 @@ export const listServices: SwarmReadHandler = async (call) => {
     matchesLabelFilter(filters, "label", spec.Labels) &&
     matchesFilter(filters, "mode", getServiceModeName(spec)) &&
     matchesFilter(filters, "runtime", "container");
-  const withCondition = parseLenientBoolParam(call, "condition");
+  const problems = parseLenientBoolParam(call, "condition")
+    ? await call.readObjectProblems()
+    : undefined;
   const now = context.platform.clock.wall();
   const counts = status
     ? await new TimeSlicer(context.platform.clock).drive(taskCounts.count(view))
@@ -57,10 +59,14 @@ export const listServices: SwarmReadHandler = async (call) => {
   return respondWithList(call, iterateRows(view.services), (service) => {
     if (!matches(service)) return undefined;
     const ServiceStatus = counts && getServiceStatus(counts, service);
+    const Condition = problems?.adjustCondition(
+      service.spec.Name,
+      assessService(view, service, now).condition,
+    );
     return {
       ...serialize(service),
       ...(ServiceStatus && { ServiceStatus }),
-      ...(withCondition && { Condition: assessService(view, service, now).condition }),
+      ...(Condition && { Condition }),
     };
   });
 };

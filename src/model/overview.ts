@@ -93,6 +93,11 @@ export type ProblemCode =
   | "policy-unenforced"
   | "certificate-invalid"
   | "certificate-not-issued"
+  | "autoscaler-failing"
+  | "claim-unbound"
+  | "deletion-stuck"
+  | "schedule-blocked"
+  | "stop-stuck"
   | "workload-invalid";
 
 /** A health problem in the cluster. `getProblemId` gives its identity. */

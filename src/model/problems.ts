@@ -36,6 +36,11 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "policy-unenforced": "Policy not enforced",
   "certificate-invalid": "No valid certificate",
   "certificate-not-issued": "Certificate not issued",
+  "autoscaler-failing": "Autoscaler failing",
+  "claim-unbound": "Claim has no volume",
+  "deletion-stuck": "Deletion stuck",
+  "schedule-blocked": "Schedule blocked",
+  "stop-stuck": "Task does not stop",
   "workload-invalid": "Invalid workload",
 };
 

@@ -71,6 +71,18 @@ export const COMPOSED_SENTENCES = {
     "each replica starts when all lower ones are ready and its previous task has ended",
   "no-next-run": "its schedule has no future runs",
   "next-run": "the next run begins at {time}",
+  "awaits-finalizers": "Its deletion waits for these finalizers: {text}",
+  "schedule-blocked":
+    "Job {name} has not finished, and blocks the run that was due at {time}. Set activeDeadlineSeconds, or run: {command}",
+  "ports-stay-closed": "The ports stay closed because of {text}",
+  "port-used-by-proxy":
+    "The ingress proxy uses port {port}. Choose another port, or the type NodePort",
+  "port-used-by-service":
+    "Another service uses port {port}. Choose another port, or the type NodePort",
+  "account-missing":
+    "Its pods have no token, because the ServiceAccount {name} does not exist. Create it",
+  "stop-overdue":
+    "The task has not stopped within its grace period. Check its processes and mounts on {node}",
   "port-closed": "port {port} is closed on {node}: {text}",
   "port-closed-on-many": "port {port} is closed on {n} nodes, such as {node}: {text}",
 

@@ -4,6 +4,30 @@ import type { ObjectEditor } from "./object-editor.ts";
 import { getEventExpiry, hashValue, isTerminating } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
+/** The reasons of lasting warnings, each with its problem in `../overview`. A new one needs both. */
+type LastingReason =
+  | "BackendNotFound" // route-broken
+  | "CertificateNotIssued" // certificate-not-issued
+  | "ClusterIPInUse" // workload-invalid
+  | "FailedBinding" // claim-unbound
+  | "FailedCreate" // workload-invalid
+  | "FailedDelete" // deletion-stuck
+  | "FailedGetScale" // autoscaler-failing
+  | "HostInUse" // route-conflict
+  | "HostShared" // None, because both Ingresses are served.
+  | "NotEnforced" // policy-unenforced
+  | "PortClosed" // port-closed, unless only nodes of an older release are affected
+  | "PortInUse" // port-closed
+  | "PortUnavailable" // port-closed, of the node
+  | "ProvisioningFailed" // claim-unbound
+  | "RouteClosed" // route-closed
+  | "RuleShadowed" // route-conflict
+  | "SecretNotFound" // certificate-invalid
+  | "TokenUnavailable" // workload-invalid, unless the node runs an older release
+  | "Unhealthy" // task-unready
+  | "UnknownClass" // route-closed
+  | "UnsupportedBackend"; // route-broken
+
 export interface EventReport {
   readonly type: "Normal" | "Warning";
   readonly reason: string;
@@ -51,7 +75,7 @@ export function recordEvent(
 export function recordWarning(
   pass: ObjectEditor,
   involvedObject: KubeObject,
-  reason: string,
+  reason: LastingReason,
   message: string,
 ): void {
   const report = { type: "Warning", reason, message } as const;

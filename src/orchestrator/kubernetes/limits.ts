@@ -44,3 +44,5 @@ export const MAX_TERMINATION_GRACE_SECONDS = 20 * 86_400;
 export const COOLDOWN_FACTOR = 10;
 export const MAX_COOLDOWN_MS = 200;
 export const MIN_COOLDOWN_PASS_MS = 5;
+/** The TCP ports that a load balancer cannot have while the ingress proxy serves routes. */
+export const INGRESS_PORTS: readonly number[] = [80, 443];

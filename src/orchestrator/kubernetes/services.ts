@@ -15,15 +15,13 @@ import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 import { API_SERVICE_ID, syncApiService } from "./api-service.ts";
 import { syncEndpointObjects } from "./endpoint-slices.ts";
 import { recordWarning } from "./events.ts";
-import { MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
+import { INGRESS_PORTS, MAX_LOAD_BALANCER_ADDRESSES } from "./limits.ts";
 import { isTerminating, toObjectOwner } from "./objects.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
 import { INDEXES, ROW_INDEXES, TOPICS } from "./topics.ts";
 import { toProtocol } from "./translate/container.ts";
-
-const INGRESS_PORTS = [80, 443];
 
 /** Translates a Service to an endpoint, and reports its addresses. */
 export function* reconcileService(pass: ReconcileContext): Steps {

@@ -23,14 +23,14 @@ export function findMissingGlobalTasks(state: ServiceState): ClusterProblem | un
 }
 
 function findExitedServers(state: ServiceState): ClusterProblem | undefined {
-  if (!isServer(state.service)) return undefined;
   const usable = new Set(
     listMatchingNodes(state).flatMap((node) => (isUsable(node) ? node.id : [])),
   );
   const exited = state.slots
     .filter(hasSlotExhaustedRestarts)
     .flatMap(([newest]) => newest ?? [])
-    .filter(({ status, nodeId }) => status.state === "complete" && usable.has(nodeId));
+    .filter(({ status, nodeId }) => status.state === "complete" && usable.has(nodeId))
+    .filter((each) => isServer(state.service, each));
   const [task] = exited;
   if (task === undefined) return undefined;
   return buildServiceProblem(state, "replicas-missing", {

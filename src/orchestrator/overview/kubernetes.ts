@@ -1,4 +1,4 @@
-import { type ClusterProblem, getResource, iterateResources } from "../../model/index.ts";
+import { type ClusterProblem, explain, getResource, iterateResources } from "../../model/index.ts";
 import {
   explainInactivePolicy,
   isPolicyEnforced,
@@ -6,11 +6,13 @@ import {
   type KubeObject,
   parseTime,
 } from "../../model/kubernetes/index.ts";
-import type { ServiceRow } from "../../model/workload/index.ts";
+import { listTokenFiles, type ServiceRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { explainUnknownClass } from "../kubernetes/known-classes.ts";
 import { getTaskRevision, getTemplateRevision } from "../kubernetes/template-revision.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
+import { MAX_OBJECT_WAIT_MS } from "./limits.ts";
+import { buildServiceProblem, type ServiceState } from "./service-state.ts";
 
 /** Services by the UID of the object that owns them. */
 type OwnedServices = ReadonlyMap<string | undefined, ServiceRow>;
@@ -122,6 +124,25 @@ function isApplied(
   );
 }
 
+/** Finds pods that run without their token, because their ServiceAccount does not exist. */
+export function findMissingAccount(state: ServiceState): ClusterProblem | undefined {
+  const { view, service, running, now } = state;
+  const [task] = running;
+  if (task === undefined || now - service.createdAt < MAX_OBJECT_WAIT_MS) return undefined;
+  const name = listTokenFiles(task.spec)[0]?.Account ?? "default";
+  if (
+    name === "default" ||
+    getResource(view.resources, "ServiceAccount", service.spec.Namespace, name)
+  )
+    return undefined;
+  const Reason = explain("account-missing", { name });
+  return buildServiceProblem(state, "workload-invalid", {
+    Severity: "warning",
+    Message: Reason.Text,
+    Reason,
+  });
+}
+
 /** Returns the problem of a service whose Deployment has exceeded its progress deadline. */
 export function findStalledUpdate(
   view: WorkloadStateView,
@@ -144,10 +165,11 @@ export function findStalledUpdate(
   };
 }
 
-function describeObject(
+export function describeObject(
   { kind, metadata }: KubeObject,
   service: ServiceRow | undefined,
 ): Pick<ClusterProblem, "Service" | "Node" | "Count"> & { readonly Resource: string } {
-  const Resource = `${kind} ${metadata.namespace}/${metadata.name}`;
+  const { namespace, name } = metadata;
+  const Resource = namespace ? `${kind} ${namespace}/${name}` : `${kind} ${name}`;
   return { Service: service?.spec.Name ?? "", Node: "", Count: 1, Resource };
 }

@@ -25,3 +25,13 @@ export const SUMMARY_CACHE_TTL_MULTIPLIER = 10;
 export const MAX_SUMMARY_STALENESS_MS = 1_000;
 /** A backup counts as missed this long after its time, or when the next one is due. */
 export const MAX_BACKUP_DELAY_MS = 3_600_000;
+/** How long a claim may lack a volume, or an autoscaler its target, while a chart is installed. */
+export const MAX_OBJECT_WAIT_MS = 60_000;
+/** How long an autoscaler may lack metrics. Its pods may take as long to start. */
+export const MAX_METRICS_DELAY_MS = 5 * 60_000;
+/** How long a CronJob's run may delay the next one. `Forbid` exists to allow some delay. */
+export const MAX_SCHEDULE_DELAY_MS = 15 * 60_000;
+/** How long a task may take to stop, or an object to be deleted, after its grace period. */
+export const MAX_STOP_DELAY_MS = 5 * 60_000;
+/** A replica with a health check counts as a server once it has run for this long. */
+export const MIN_SERVER_UPTIME_MS = 5 * 60_000;

@@ -15,6 +15,7 @@ import {
   shouldTaskRun,
   TaskSpecMatcher,
 } from "../plan/index.ts";
+import { MIN_SERVER_UPTIME_MS } from "./limits.ts";
 import { getNodeName } from "./node.ts";
 
 /** A service and its tasks, grouped in the ways that the overview needs. */
@@ -105,8 +106,14 @@ function hasNeverStarted({ status }: TaskRow, container: string | undefined): bo
   return named.every((each) => each.state === "waiting" && each.lastExit === undefined);
 }
 
-/** Reports whether a service has a port or a route, and is therefore expected to keep running. */
-export function isServer({ spec, job }: ServiceRow): boolean {
+/**
+ * Reports whether a completed task was expected to keep running. Its uptime alone does not tell,
+ * because a migration or an import can take hours.
+ */
+export function isServer({ spec, job }: ServiceRow, { status }: TaskRow): boolean {
+  const [check = "NONE"] = spec.TaskTemplate.ContainerSpec?.Healthcheck?.Test ?? [];
+  const uptimeMs = status.at - (status.startedAt ?? status.at);
+  const wasMonitored = check !== "NONE" && uptimeMs >= MIN_SERVER_UPTIME_MS;
   const hasPorts = (spec.EndpointSpec?.Ports?.length ?? 0) > 0;
-  return job === undefined && (hasPorts || ROUTE_LABEL in spec.Labels);
+  return job === undefined && (hasPorts || wasMonitored || ROUTE_LABEL in spec.Labels);
 }

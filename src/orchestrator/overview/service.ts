@@ -11,10 +11,12 @@ import {
   CONTAINER_PAUSED_REASON,
   findRolloutFailure,
   getExpectedWait,
+  getTaskCondition,
   isOneOff,
   isTaskNodeUnreachable,
   isTaskPaused,
   isTaskReady,
+  listContainers,
   listPersistentVolumes,
   NODE_SHUTDOWN_REASON,
   type NodeRow,
@@ -40,9 +42,9 @@ import {
 import { listTaskFailureProblems } from "./failures.ts";
 import { findMissingGlobalTasks } from "./global.ts";
 import { attributeToCronJob, listJobFailures } from "./jobs.ts";
-import { findStalledUpdate } from "./kubernetes.ts";
-import { RECENT_ROLLBACK_WINDOW_MS } from "./limits.ts";
-import { findOutageId, getNodeCondition, isEngineOutageId } from "./node.ts";
+import { findMissingAccount, findStalledUpdate } from "./kubernetes.ts";
+import { MAX_STOP_DELAY_MS, RECENT_ROLLBACK_WINDOW_MS } from "./limits.ts";
+import { findOutageId, getNodeCondition, getNodeName, isEngineOutageId } from "./node.ts";
 import {
   buildServiceProblem,
   getServiceState,
@@ -94,8 +96,10 @@ function getNormalCondition(state: ServiceState, rollout: Rollout | undefined): 
 /** Returns a service's problems. A symptom is reported only if no specific cause is known. */
 function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   const jobFailures = state.service.job && listJobFailures(state);
-  if (state.service.spec.Suspended === true) return jobFailures ?? [];
-  if (state.service.spec.Mode.Replicated?.Replicas === 0) return [];
+  const stuck = findStuckStop(state);
+  const { Suspended, Mode } = state.service.spec;
+  if (Suspended === true || Mode.Replicated?.Replicas === 0)
+    return [...(jobFailures ?? []), stuck].filter((each) => each !== undefined);
   const failures = jobFailures ?? listTaskFailureProblems(state);
   const blocked = findDependencyProblem(state) ?? findUnschedulable(state);
   const attributed = failures.map((failure) => attributeToOutage(state, failure, blocked));
@@ -105,12 +109,14 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   const knownCause = known.find(({ Recovered }) => Recovered !== true);
   const symptom = knownCause
     ? undefined
-    : (findPaused(state) ??
+    : (stuck ??
+      findPaused(state) ??
       findUnready(state) ??
       findMissingReplicas(state) ??
       findMissingGlobalTasks(state) ??
       findStuckStart(state) ??
-      findInterruptedStart(state));
+      findInterruptedStart(state) ??
+      findMissingAccount(state));
   const cause = knownCause ?? symptom;
   const update = findFailedUpdate(state, cause) ?? findStalledUpdate(state.view, state.service);
   const isEffect =
@@ -226,6 +232,30 @@ function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
   });
 }
 
+/** Finds tasks that have not stopped long after their grace period, although their node is up. */
+function findStuckStop(state: ServiceState): ClusterProblem | undefined {
+  const { view, tasks, now } = state;
+  const stuck = tasks.filter((task) => {
+    if (shouldTaskRun(task) || isTaskTerminal(task)) return false;
+    const node = view.nodes.get(task.nodeId);
+    if (node === undefined || getNodeCondition(node) === "restarting") return false;
+    if (getTaskCondition(task, isTaskNodeUnreachable(task, node)) !== "stopping") return false;
+    const periodsMs = listContainers(task.spec).map((each) => (each.StopGracePeriod ?? 0) / 1e6);
+    const graceMs = task.stopGraceMs ?? Math.max(0, ...periodsMs);
+    return now - task.updatedAt >= graceMs + MAX_STOP_DELAY_MS;
+  });
+  const [task] = stuck;
+  if (task === undefined) return undefined;
+  const Reason = explain("stop-overdue", { node: getNodeName(view.nodes.get(task.nodeId)) });
+  return buildServiceProblem(state, "stop-stuck", {
+    task,
+    Count: stuck.length,
+    Message: Reason.Text,
+    Reason,
+    ...(state.desired === 0 && { Severity: "warning" }),
+  });
+}
+
 function findPaused(state: ServiceState): ClusterProblem | undefined {
   const paused = state.running.filter(isTaskPaused);
   const [task] = paused;
@@ -282,10 +312,10 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   const isStarting = starting.length > 0 || isStopping || now - service.updatedAt < BRIEF_WAIT_MS;
   if (overdue === undefined && isStarting) return undefined;
   const stopped = state.slots.find(hasSlotExhaustedRestarts)?.[0];
-  // A replica that has completed for good may be a one-time command. One with a port or route is a
-  // server, and servers commonly exit with status 0 on SIGTERM.
+  // A replica that has completed for good may be a one-time command. But servers also commonly
+  // exit with status 0 on SIGTERM.
   const hasCompleted = overdue === undefined && stopped?.status.state === "complete";
-  if (hasCompleted && !isServer(service)) return undefined;
+  if (hasCompleted && !isServer(service, stopped)) return undefined;
   const task = overdue ?? stopped;
   const node = task && view.nodes.get(task.nodeId);
   const CausedBy = node && findOutageId(node);

@@ -22,6 +22,7 @@ import { listDeletedJobFailures } from "./deleted-jobs.ts";
 import { isRepeatingFailedRun } from "./jobs.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
 import { MAX_PROBLEMS_WITH_REMEDIES } from "./limits.ts";
+import { listClosedServices } from "./load-balancers.ts";
 import {
   getNodeCondition,
   getNodeName,
@@ -32,6 +33,7 @@ import {
 import { ObjectProblems } from "./object-problems.ts";
 import { listRouteProblems } from "./routes.ts";
 import { assessService } from "./service.ts";
+import { listStuckObjects } from "./stuck-objects.ts";
 
 export interface DetailedSummary extends WorkloadSummary {
   readonly objectProblems: ObjectProblems;
@@ -79,8 +81,11 @@ export function* summarizeWorkloads(
     yield;
   }
   const { backups, problems: missed } = yield* summarizeBackups(view, now);
+  const refused = yield* listKubernetesProblems(view);
   const objectProblems = new ObjectProblems([
-    ...(yield* listKubernetesProblems(view)),
+    ...refused,
+    ...(yield* listStuckObjects(view, now, [...refused, ...problems])),
+    ...(yield* listClosedServices(view)),
     ...(yield* listDeletedJobFailures(view)),
     ...(yield* listRouteProblems(view)),
     ...(yield* listCertificateProblems(view, now)),

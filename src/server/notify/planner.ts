@@ -51,6 +51,7 @@ const REPLICA_CAUSES: readonly string[] = [
   "failing",
   "image-pull-failed",
   "replicas-missing",
+  "stop-stuck",
   "task-unready",
   "unschedulable",
 ];

@@ -120,6 +120,34 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   },
   "no-next-run": { ru: "в расписании больше нет запусков", zh: "其计划中没有后续运行" },
   "next-run": { ru: "следующий запуск: {time}", zh: "下次运行开始于 {time}" },
+  "awaits-finalizers": {
+    ru: "Удаление ожидает финализаторы: {text}",
+    zh: "删除正在等待这些终结器：{text}",
+  },
+  "schedule-blocked": {
+    ru: "Задание {name} не завершилось и блокирует запуск, назначенный на {time}. Задайте activeDeadlineSeconds или выполните: {command}",
+    zh: "作业 {name} 尚未结束，阻塞了应于 {time} 开始的运行。请设置 activeDeadlineSeconds，或运行：{command}",
+  },
+  "ports-stay-closed": {
+    ru: "Порты остаются закрытыми из-за {text}",
+    zh: "端口保持关闭，原因：{text}",
+  },
+  "port-used-by-proxy": {
+    ru: "Порт {port} занят ingress-прокси. Выберите другой порт или тип NodePort",
+    zh: "入口代理占用了端口 {port}。请改用其他端口或 NodePort 类型",
+  },
+  "port-used-by-service": {
+    ru: "Порт {port} занят другим сервисом. Выберите другой порт или тип NodePort",
+    zh: "其他服务占用了端口 {port}。请改用其他端口或 NodePort 类型",
+  },
+  "account-missing": {
+    ru: "У подов нет токена, потому что ServiceAccount {name} не существует. Создайте его",
+    zh: "ServiceAccount {name} 不存在，因此 Pod 没有令牌。请创建它",
+  },
+  "stop-overdue": {
+    ru: "Задача не остановилась за отведённое время. Проверьте её процессы и точки монтирования на {node}",
+    zh: "任务未在宽限期内停止。请在 {node} 上检查其进程和挂载",
+  },
   "port-closed": {
     ru: "порт {port} закрыт на {node}: {text}",
     zh: "端口 {port} 在 {node} 上未开放：{text}",

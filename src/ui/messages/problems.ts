@@ -62,6 +62,19 @@ export const PROBLEM_MESSAGES = {
     ru: "Сертификат не выпущен",
     zh: "证书未签发",
   },
+  "autoscaler-failing": {
+    en: "Autoscaler failing",
+    ru: "Сбой автомасштабирования",
+    zh: "自动扩缩容失败",
+  },
+  "claim-unbound": { en: "Claim has no volume", ru: "У заявки нет тома", zh: "存储声明没有卷" },
+  "deletion-stuck": { en: "Deletion stuck", ru: "Удаление зависло", zh: "删除停滞" },
+  "schedule-blocked": {
+    en: "Schedule blocked",
+    ru: "Расписание заблокировано",
+    zh: "定时计划受阻",
+  },
+  "stop-stuck": { en: "Task does not stop", ru: "Задача не останавливается", zh: "任务无法停止" },
   "workload-invalid": { en: "Invalid workload", ru: "Ошибка в описании", zh: "工作负载无效" },
 } as const satisfies Record<ProblemCode, LocalizedMessage>;
 
@@ -90,6 +103,11 @@ export const CONDITION_MESSAGES = {
     en: "You may not see the whole cluster, so problems may be hidden.",
     ru: "Вам виден не весь кластер, поэтому проблемы могут быть скрыты.",
     zh: "您无权查看整个集群，因此可能有问题未显示。",
+  },
+  nothingVisible: {
+    en: "There is nothing here that you may see.",
+    ru: "Здесь нет ничего, что вам разрешено видеть.",
+    zh: "这里没有您有权查看的内容。",
   },
   hiddenByAcls: { en: "Hidden by ACLs", ru: "Скрыто правами доступа", zh: "已被 ACL 隐藏" },
   nodeIsDown: {

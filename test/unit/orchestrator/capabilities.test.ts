@@ -115,6 +115,16 @@ describe("the encryption of all overlay networks", () => {
 });
 
 describe("scheduling by node capabilities", () => {
+  it("suggests only bringing back a dead node whose engine had failed", async () => {
+    await using swarm = await createSwarm(["n1"]);
+    await report(swarm, "n1", { MissingCapabilities: { containers: { reason: "Frozen" } } });
+    await createService(swarm, { ContainerSpec: { Image: "web:1" } });
+    swarm.setMemberStatus("n1", "failed");
+    await swarm.run(2_000);
+    const { tasks } = await why(swarm, "web");
+    assert.deepEqual(tasks[0]?.remedies, ["Bring n1 back: it is not ready"]);
+  });
+
   for (const [capability, template] of Object.entries(TEMPLATES)) {
     it(`keeps a task pending and reports the reason until a node has the "${capability}" capability`, async () => {
       await using swarm = await createSwarm(["n1", "n2"]);

@@ -348,3 +348,24 @@ describe("the condition of a service", () => {
     assert.deepEqual(await readConditions(swarm), { db: "waiting", other: "running" });
   });
 });
+
+describe("a replica without a port that exits with status 0 for good", () => {
+  for (const [check, minutes, condition] of [
+    ["CMD", 6, "failing"],
+    ["CMD", 1, "completed"],
+    ["NONE", 6, "completed"],
+  ] as const)
+    it(`is ${condition} after ${minutes} min with the health check ${check}`, async () => {
+      await using swarm = new ApiSwarm({ behaviour: { ...behaviour, ends: () => "complete" } });
+      swarm.addNode("n1");
+      const ContainerSpec = { Image: "app:1", Healthcheck: { Test: [check, "true"] } };
+      swarm.addService("db", {
+        TaskTemplate: template({ ContainerSpec, RestartPolicy: { Condition: "none" } }),
+      });
+      await swarm.run(1_000);
+      const task = swarm.tasks("db")[0] ?? assert.fail("no task");
+      const status = { ...task.status, startedAt: task.status.at - minutes * 60_000 };
+      swarm.write([{ table: "tasks", seen: undefined, put: { ...task, status } }]);
+      assert.equal(summarize(swarm, 120_000).conditions[0]?.Condition, condition);
+    });
+});

@@ -137,6 +137,8 @@ function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string
     { readonly title: string; readonly reason: string; readonly hosts: SchedulerNodeInfo[] }
   >();
   for (const host of hosts) {
+    // The report of a node that is down is stale, and bringing the node back may fix its engine.
+    if (host.node.status.state === "down") continue;
     const unmet = findMissingCapability(host.node, needs.capabilities);
     if (unmet === undefined) continue;
     const key = `${unmet.capability} ${unmet.reason}`;

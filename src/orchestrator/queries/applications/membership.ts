@@ -65,7 +65,8 @@ function findSubject(view: WorkloadStateView, problem: ClusterProblem): Member |
   const isRoute = Kind === "Ingress" || Kind === "Route";
   const route = isRoute ? view.routes.get(view.idOf("routes", path) ?? "") : undefined;
   if (route !== undefined) return route.spec;
-  const [, Namespace = problem.Namespace, Name = ""] = /^(.+?)\/(.+)$/.exec(path) ?? [];
+  const scope = Kind === "Namespace" ? path : problem.Namespace;
+  const [, Namespace = scope, Name = ""] = /^(.+?)\/(.+)$/.exec(path) ?? [];
   if (Namespace === undefined) return undefined;
   return { Owner: { FrontEnd: "kubernetes", Kind, Name }, Namespace, Labels: {} };
 }

@@ -14,7 +14,6 @@ import {
   summarizeWorkloads,
 } from "../../../../src/orchestrator/overview/summary.ts";
 import { listApplications } from "../../../../src/orchestrator/queries/applications/summaries.ts";
-import type { ApiSwarm } from "../control/support.ts";
 import type { FakeSwarm } from "./fake-swarm.ts";
 
 export function summarize(swarm: FakeSwarm, afterMs = 0): DetailedSummary {
@@ -41,8 +40,10 @@ function listUntranslated({ Code, Params = {}, Parts = [], Text }: Explanation):
 }
 
 /** Returns each service's condition, after checking that all views agree and are translatable. */
-export async function readConditions(swarm: ApiSwarm): Promise<Readonly<Record<string, string>>> {
-  const read = async <T>(path: string) => (await swarm.requestOk(`GET ${path}`)) as unknown as T;
+export async function readConditions(
+  swarm: FakeSwarm & { requestOk(line: string): Promise<unknown> },
+): Promise<Readonly<Record<string, string>>> {
+  const read = async <T>(path: string) => (await swarm.requestOk(`GET ${path}`)) as T;
   const { conditions } = summarize(swarm);
   const listed = await read<readonly EngineService[]>("/services?condition=1");
   for (const { Name, Condition } of conditions) {

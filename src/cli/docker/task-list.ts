@@ -1,4 +1,9 @@
-import type { EngineTask } from "../../model/workload/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import {
+  type AgentClusterInventory,
+  type EngineTask,
+  getDriverCapability,
+} from "../../model/workload/index.ts";
 import type { DockerCommandContext } from "./command.ts";
 import {
   capitalize,
@@ -53,15 +58,23 @@ export async function printTasks(
     (a, b) =>
       compareNaturally(getTaskName(a), getTaskName(b)) || (a.CreatedAt < b.CreatedAt ? 1 : -1),
   );
+  const lostEngines = resolve && tasks.some(isRunningContainer) ? await listLostEngines(call) : [];
+  // As in Docker, the state is the last one that the node reported, so the error marks a stale one.
+  const getError = (task: EngineTask): string => {
+    const { Status, NodeID = "" } = task;
+    if (Status.State === "running" && nodes.get(NodeID)?.Status?.State === "down")
+      return "unreachable: the node is down";
+    if (isRunningContainer(task) && lostEngines.includes(NodeID))
+      return "unreachable: Docker is down";
+    return Status.Err ?? "";
+  };
   let before = "";
   const rows = sorted.map((task): ListRow => {
     const name = getTaskName(task);
     const isHistory = isTable && name === before;
     before = name;
     const { ID: id, NodeID: node = "" } = task;
-    // As in Docker, the state is the last one that the node reported.
-    const isStale = task.Status.State === "running" && nodes.get(node)?.Status?.State === "down";
-    const taskError = isStale ? "unreachable: the node is down" : (task.Status.Err ?? "");
+    const taskError = getError(task);
     const image = task.Spec.ContainerSpec?.Image ?? "";
     return {
       ID: noTruncate ? id : truncateId(id),
@@ -76,6 +89,18 @@ export async function printTasks(
     };
   });
   printList(call, rows, LISTING);
+}
+
+function isRunningContainer({ Status, Spec }: EngineTask): boolean {
+  return Status.State === "running" && getDriverCapability({ spec: Spec }) === "containers";
+}
+
+/** Returns the IDs of the nodes whose engine is lost. Docker's API and older agents report none. */
+async function listLostEngines({ api }: DockerCommandContext): Promise<readonly string[]> {
+  const response = await api.client.call("GET", "/v1/workload/cluster", {}).catch(crashOnBug);
+  if (response?.status !== 200) return [];
+  const { nodes } = JSON.parse(response.body.toString("utf8")) as AgentClusterInventory;
+  return nodes.flatMap(({ id, isEngineLost }) => (isEngineLost ? id : []));
 }
 
 function formatPorts({ Status }: EngineTask): string {

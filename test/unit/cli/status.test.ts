@@ -137,21 +137,28 @@ describe("the lists of workloads", () => {
     assert.deepEqual(JSON.parse(out), [{ Name: "shop", Status: "created(2)" }]);
   });
 
-  it("mark a running task on a dead node as unreachable", async () => {
-    const Status = { State: "running", Timestamp: "2020-01-01T00:00:00Z" };
-    const responses = {
-      "services/web": { ID: "s" },
-      [`tasks?filters=${encodeURIComponent('{"service":["s"]}')}`]: [
-        { ID: "t", NodeID: "n", DesiredState: "running", Spec: {}, Status },
-      ],
-      services: [],
-      nodes: [{ ID: "n", Status: { State: "down" } }],
-    };
-    const script = Object.entries(responses).map(([path, body]) => ({
-      request: `GET /v1/engine/${path}`,
-      answer: JSON.stringify(body),
-    }));
-    const { out, err } = await run(["service", "ps", "web"], ...script);
-    assert.match(out, /"unreachable: the node is down"/, err);
-  });
+  for (const [State, error] of [
+    ["down", "the node is down"],
+    ["ready", "Docker is down"],
+  ])
+    it(`mark a running task as unreachable if ${error}`, async () => {
+      const Status = { State: "running", Timestamp: "2020-01-01T00:00:00Z" };
+      const responses = {
+        "services/web": { ID: "s" },
+        [`tasks?filters=${encodeURIComponent('{"service":["s"]}')}`]: [
+          { ID: "t", NodeID: "n", DesiredState: "running", Spec: {}, Status },
+        ],
+        services: [],
+        nodes: [{ ID: "n", Status: { State } }],
+      };
+      const script = Object.entries(responses).map(([path, body]) => ({
+        request: `GET /v1/engine/${path}`,
+        answer: JSON.stringify(body),
+      }));
+      const { out, err } = await run(["service", "ps", "web"], ...script, {
+        request: "GET /v1/workload/cluster",
+        answer: JSON.stringify({ nodes: [{ id: "n", isEngineLost: true }] }),
+      });
+      assert.ok(out.includes(`"unreachable: ${error}"`), out + err);
+    });
 });

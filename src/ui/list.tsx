@@ -1,5 +1,5 @@
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import {
   FilterInput,
   LoadingBoundary,
@@ -10,6 +10,7 @@ import {
 import { type LiveQueryState, useLiveQuery } from "./live.ts";
 import { useQueryParam } from "./router.ts";
 import type { HealthStatus } from "./rules.ts";
+import { SiteContext } from "./site.ts";
 import { formatNumber, type MessageKey, t } from "./text.ts";
 
 /** Row height in pixels. Must match `list.css`. */
@@ -93,6 +94,8 @@ export function ListPage<Row>(props: ListPageProps<Row>) {
   const [offset, setOffset] = useState(0);
   const range = { offset: String(offset), limit: String(STEP * 3) };
   const live = useList<Row>(list.name, { ...props.query, search, status, ...range });
+  const isPartial = useContext(SiteContext).value?.Partial === true;
+  const empty = isPartial ? t("nothingVisible") : props.empty;
   return (
     <>
       <PageTitle count={live.value?.Found} actions={props.actions}>
@@ -108,7 +111,7 @@ export function ListPage<Row>(props: ListPageProps<Row>) {
       <LoadingBoundary live={live}>
         {({ Total, Found, Rows: rows, offset: from }) =>
           Found === 0 ? (
-            <div class="empty panel">{Total === 0 ? props.empty : t("nothingFound")}</div>
+            <div class="empty panel">{Total === 0 ? empty : t("nothingFound")}</div>
           ) : (
             <Rows
               format={list}

@@ -86,6 +86,18 @@ describe("exec", { timeout: 400_000 }, () => {
     removeDirectory(directory);
   });
 
+  it("suggests service exec if no node answers and the first word names a service", async () => {
+    const { address } = agents[0] ?? assert.fail("no agent");
+    const exec = async (name: string): Promise<string> => {
+      const argv = ["exec", "-wait=200ms", "-node=absent", name, "ls"];
+      return (await run(PROGRAM, argv, { address, input: "" })).out;
+    };
+    await until("the hint appears", async () =>
+      /kvorum service exec consul ls/.test(await exec("consul")),
+    );
+    assert.doesNotMatch(await exec("sudo"), /service exec/);
+  });
+
   for (const [agent, program] of [
     ["ours", PROGRAM],
     ["ours", consul],

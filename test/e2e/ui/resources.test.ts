@@ -144,6 +144,18 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
       await assert.rejects(send(server, `GET /v1/engine/${type}s/blue`), /404/);
     });
 
+  it("show a login form and no all-clear on the overview without a token", async (t) => {
+    const page = await open(t, "overview", "");
+    if (page === undefined) return;
+    const skipLogin = page.getByRole("button", { name: "Continue anonymously" });
+    await skipLogin.click();
+    await page.getByText("problems may be hidden").waitFor();
+    assert.equal(await page.getByText(/No problems found|All up/).count(), 0);
+    await page.locator("a.tile", { hasText: "Services" }).click();
+    await page.getByText("nothing here that you may see").waitFor();
+    assert.equal(await page.getByText(/No services are registered/).count(), 0);
+  });
+
   it("deny a removal with a read-only token, and write an audit entry", async (t) => {
     await send(server, "POST /v1/engine/secrets/create", { Name: "kept", Data: btoa("x") });
     const reader = await createToken("reader", 'operator = "read"');

@@ -6,6 +6,8 @@ export const LABEL_TASK_ID = `${PREFIX}.task.id`;
 export const LABEL_NETWORK = "io.kvorum.network.id";
 /** Label that marks a sandbox container. */
 export const LABEL_SANDBOX = "io.kvorum.sandbox";
+/** Label that marks the container that protects idle volumes. */
+export const LABEL_VOLUME_KEEPER = "io.kvorum.volume-keeper";
 /** Label on a container of a supervised task, holding its name within the task. */
 export const LABEL_CONTAINER = "io.kvorum.container";
 /** Label on a sidecar's container, holding the ID of the task whose network it joins. */

@@ -175,3 +175,10 @@ export const TOKEN_RETRY_MIN_MS = 500;
 export const TOKEN_RETRY_MAX_MS = 30_000;
 /** How long a container may be paused before it is reported. The agent pauses some briefly. */
 export const PAUSE_GRACE_PERIOD_MS = 2_000;
+
+/** Delay before idle volumes are protected, so that a quick restart needs no extra container. */
+export const VOLUME_KEEPER_DELAY_MS = 1_000;
+/** Delay after the engine has refused to run the container that protects idle volumes. */
+export const VOLUME_KEEPER_RETRY_MS = 15_000;
+/** How long `docker volume rm` works after a Swarm service has been scaled down, as in Swarm. */
+export const VOLUME_RESET_WINDOW_MS = 60_000;

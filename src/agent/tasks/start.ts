@@ -31,6 +31,7 @@ import { getDockerContainerName } from "./docker/names.ts";
 import { OrphanedContainerCleaner } from "./docker/orphan-cleaner.ts";
 import { PulledImageStore } from "./docker/pulled-images.ts";
 import { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
+import { VolumeKeeper } from "./docker/volume-keeper.ts";
 import { TaskError } from "./errors.ts";
 import { FileVolumeWriter } from "./file-volumes.ts";
 import { createHostProbe, type HostProbe, HostShutdownTracker } from "./host-shutdown.ts";
@@ -134,6 +135,8 @@ export interface TaskRunner {
   setKubeletPort(port: number): void;
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
+  /** Runs `remove`, which deletes a volume, while the volume is not protected from deletion. */
+  whileVolumeReleased(name: string, remove: () => Promise<unknown>): Promise<unknown>;
   /** Absent on a node without a Docker Engine. */
   readonly engine: DockerClient | undefined;
   /** Stops and removes all tasks. Called when the node leaves its cluster. */
@@ -176,7 +179,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     options.engine === undefined || engineError !== undefined
       ? undefined
       : connectEngine(scope, options.engine, options);
-  const { engine, monitor, orphanCleaner, pulledImages, inventory } = docker ?? {};
+  const { engine, monitor, orphanCleaner, pulledImages, inventory, keeper } = docker ?? {};
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = createTaskFileStore(options, monitor);
   const clients = new ClientGate(clock);
@@ -272,6 +275,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
     ...exposeToKubelet(tasks, description, getDriver),
     refreshInventory: async () => inventory?.refresh(),
+    whileVolumeReleased: (name, remove) => keeper?.whileReleased(name, remove) ?? remove(),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
     serveStream(request, stream) {
       const find = (): TargetContainer => findContainer(tasks, request.taskId, request.container);
@@ -284,13 +288,11 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),
       });
     },
-    logs: (of, logOptions, signal) =>
-      selectTasks(tasks, of).map((task) => ({
-        taskId: task.id,
-        lines: readLogs(task, logOptions, signal),
-      })),
+    logs: (of, ...rest) =>
+      selectTasks(tasks, of).map((task) => ({ taskId: task.id, lines: readLogs(task, ...rest) })),
     removeAll: async () => {
       const hadContainers = tasks.all().some((task) => !isProcess(task));
+      await keeper?.releaseAll();
       const isComplete = await tasks.removeAll();
       if (isComplete) await containers?.removePooledSandboxes();
       await taskFiles.removeAll();
@@ -336,14 +338,17 @@ function connectEngine(
   { platform, logger, directory, port, nodeId, isVolumeHidden: isHidden }: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
+  readonly keeper: VolumeKeeper;
   readonly pulledImages: PulledImageStore;
 } {
-  const { clock, files } = platform;
+  const { clock, files, random } = platform;
   const engine = scope.use(new DockerClient(parseDockerHost(address), clock));
   const findUnused = async (images: readonly string[]): Promise<readonly string[] | undefined> =>
     (await port.report({ nodeId, statuses: [], images })).unusedImages;
   const owner = resolve(directory);
+  const keeper = new VolumeKeeper(scope, { engine, nodeId, clock, random, logger });
   return {
+    keeper,
     engine,
     monitor: new EngineMonitor(scope, { engine, clock, logger }),
     orphanCleaner: new OrphanedContainerCleaner({ engine, logger, nodeId, owner, platform }),
@@ -355,6 +360,7 @@ function connectEngine(
       clock,
       logger,
       isHidden,
+      keeper,
     }),
     pulledImages: new PulledImageStore({ engine, logger, files, directory, findUnused }),
   };

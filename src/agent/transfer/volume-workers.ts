@@ -37,6 +37,8 @@ export interface VolumeWorkerOptions {
   readonly random: RandomSource;
   /** The address is the one at which other nodes reach this node. */
   readonly node: { readonly name: string; readonly address: string };
+  /** Runs `remove` while the task runner does not protect the volume from deletion. */
+  readonly whileReleased: (volume: string, remove: () => Promise<unknown>) => Promise<unknown>;
 }
 
 /** Reads and writes local volumes. A volume is a name in the engine, or a directory's path. */
@@ -81,11 +83,11 @@ export class VolumeWorkerLauncher {
       status: ["created", "exited", "dead"],
     };
     for (const { Id } of await this.#listContainers(ended)) await this.#removeContainer(String(Id));
-    await this.#options.engine.request({
-      method: "DELETE",
-      path: `/volumes/${encodeURIComponent(volume)}`,
-      timeoutMs: VOLUME_REMOVAL_TIMEOUT_MS,
-    });
+    const { engine, whileReleased } = this.#options;
+    const path = `/volumes/${encodeURIComponent(volume)}`;
+    await whileReleased(volume, () =>
+      engine.request({ method: "DELETE", path, timeoutMs: VOLUME_REMOVAL_TIMEOUT_MS }),
+    );
   }
 
   /** Returns the name of a running container that can write to a volume, if there is one. */

@@ -6,7 +6,7 @@ import type { DockerCommandContext } from "../docker/command.ts";
 /** Keeps the warning readable on a node with many volumes. */
 const MAX_NAMED_VOLUMES = 5;
 
-/** Warns about the volumes on a drained node, which no running container protects from a prune. */
+/** Warns about the volumes that stay on a drained node, because their workloads wait for it. */
 export async function warnOfRemainingVolumes(
   { api, terminal }: DockerCommandContext,
   nodeId: string,
@@ -24,7 +24,6 @@ export async function warnOfRemainingVolumes(
   const shown = names.slice(0, MAX_NAMED_VOLUMES).join(", ");
   terminal.error(
     `Warning: these volumes stay on the drained node: ${shown}${omitted > 0 ? ` and ${omitted} more` : ""}. ` +
-      "Once their tasks stop, docker volume prune can delete them. " +
       "To move them, repeat this command with --move-volumes.",
   );
 }

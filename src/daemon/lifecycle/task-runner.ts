@@ -117,6 +117,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     ...{ nodeId, node, backend, directory, platform, logger },
     engine: engineAddress,
     refreshInventory: () => runner.refreshInventory(),
+    whileReleased: (volume, remove) => runner.whileVolumeReleased(volume, remove),
   });
   const deliveries = startDeliveries(scope, { ...options, directory, engine: engineAddress });
   let reconciled = false;

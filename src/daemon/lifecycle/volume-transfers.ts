@@ -23,6 +23,7 @@ export interface VolumeTransferOptions {
   readonly platform: Pick<Platform, "clock" | "random" | "files">;
   readonly logger: Logger;
   readonly refreshInventory: () => Promise<void>;
+  readonly whileReleased: (volume: string, remove: () => Promise<unknown>) => Promise<unknown>;
 }
 
 /** Starts this node's part of volume transfers. Returns `undefined` if it has no engine. */
@@ -32,13 +33,13 @@ export async function startVolumeTransfers(
 ): Promise<
   { readonly runner: VolumeTransferRunner; readonly launcher: VolumeWorkerLauncher } | undefined
 > {
-  const { nodeId, node, backend, directory, platform } = options;
+  const { nodeId, node, backend, directory, platform, whileReleased } = options;
   const { clock, random, files } = platform;
   if (options.engine === undefined || validateDockerHost(options.engine) !== undefined)
     return undefined;
   const engine = scope.use(new DockerClient(parseDockerHost(options.engine), clock));
   const request = { nodeId, options: { datacenter: "", token: "" } };
-  const launcher = new VolumeWorkerLauncher({ engine, random, node });
+  const launcher = new VolumeWorkerLauncher({ engine, random, node, whileReleased });
   const runner = new VolumeTransferRunner(scope, {
     ...options,
     nodeName: node.name,

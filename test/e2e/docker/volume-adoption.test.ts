@@ -259,4 +259,57 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
     await waitForOutput(2, "keeper", "ab");
     assert.equal(await listVolumes("default/data"), "h2 in-use");
   });
+
+  test("keeps idle volumes through a prune until their workloads are removed", async () => {
+    const node = host(2);
+    const claim = await node.engine("volume", "ls", "-qf=label=io.kvorum.volume.name=default/data");
+    const waitForKeeper = (name: string): Promise<unknown> => {
+      const filters = ["--filter=name=kvorum-volume-keeper", `--filter=volume=${name}`];
+      return until(
+        `${name} is protected`,
+        async () => (await node.engine("ps", "-q", ...filters)) !== "",
+        TIMEOUT_MS,
+        500,
+      );
+    };
+    const listExisting = async (): Promise<readonly string[]> =>
+      (await node.engine("volume", "ls", "-q"))
+        .split("\n")
+        .filter((name) => name === claim || name === "twin");
+    // Before API 1.42, a prune includes named volumes without being asked to.
+    const prune = () =>
+      node.command(
+        "env",
+        "DOCKER_API_VERSION=1.41",
+        `DOCKER_HOST=unix://${directory}/2/s`,
+        "docker",
+        "system",
+        "prune",
+        "-af",
+        "--volumes",
+      );
+    await kubectl("delete", "pod", "keeper");
+    await kvorum("node", "update", "--availability=drain", "h2");
+    for (const name of [claim, "twin"]) await waitForKeeper(name);
+    await prune();
+    assert.deepEqual(await listExisting(), [claim, "twin"]);
+
+    await kubectl("delete", "pvc", "data");
+    await until(
+      "the claim's data is gone",
+      async () => !(await listExisting()).includes(claim),
+      TIMEOUT_MS,
+      500,
+    );
+    await prune();
+    assert.deepEqual(await listExisting(), ["twin"]);
+
+    await host(1).docker("service", "rm", "twin");
+    await until(
+      "a prune deletes the volume",
+      async () => (await prune().then(listExisting)).length === 0,
+      TIMEOUT_MS,
+      500,
+    );
+  });
 });

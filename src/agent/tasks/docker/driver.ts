@@ -82,6 +82,7 @@ import { SidecarCoordinator } from "./shared-network.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
+import type { VolumeKeeper } from "./volume-keeper.ts";
 import type { VolumePermissionOptions } from "./volume-permissions.ts";
 import { DockerVolumeManager } from "./volumes.ts";
 import { ContainerWatcher } from "./watch.ts";
@@ -93,6 +94,7 @@ export interface DockerTaskDriverOptions
   readonly monitor: EngineMonitor;
   readonly clients: Pick<ClientGate, "wait">;
   readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
+  readonly keeper: Pick<VolumeKeeper, "whileReleased">;
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
   readonly deliveries?: TaskDeliveries | undefined;

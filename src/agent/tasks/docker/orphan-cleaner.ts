@@ -9,6 +9,7 @@ import { LABEL_NODE_ID } from "../labels.ts";
 import { getObjectField, isPooledSandbox } from "./container-state.ts";
 import { removeContainer } from "./operations.ts";
 import { findTaskId } from "./ownership.ts";
+import { isVolumeKeeper } from "./volume-keeper.ts";
 
 export interface OrphanedContainerCleanerOptions {
   readonly engine: DockerClient;
@@ -100,7 +101,8 @@ export class OrphanedContainerCleaner {
 
   async #remove(container: JsonObject): Promise<void> {
     const { engine } = this.#options;
-    if (!isPooledSandbox(container) && (await findTaskId(engine, container)) === undefined) return;
+    const isHelper = isPooledSandbox(container) || isVolumeKeeper(container);
+    if (!isHelper && (await findTaskId(engine, container)) === undefined) return;
     const id = String(container["Id"]);
     // If the stop fails, the forced removal below kills the container.
     await engine.call({ method: "POST", path: `/containers/${id}/stop` });

@@ -30,6 +30,7 @@ import {
 } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { wrapDockerErrors } from "./errors.ts";
+import type { VolumeKeeper } from "./volume-keeper.ts";
 import { AnonymousVolumeTracker, listForeignWriters, mountsDockerVolumes } from "./volume-users.ts";
 
 export interface VolumeInventoryOptions {
@@ -39,6 +40,8 @@ export interface VolumeInventoryOptions {
   readonly files: Pick<FileSystem, "size" | "list">;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Is told of the node's volumes and of the engine's events. */
+  readonly keeper?: Pick<VolumeKeeper, "follow" | "scheduleSync">;
   /** Omits a volume from the inventory, such as an unfinished copy. */
   readonly isHidden?: ((localName: string) => boolean) | undefined;
 }
@@ -84,10 +87,14 @@ export class VolumeInventoryReporter {
           event: ["create", "destroy", "mount", "unmount", "start", "die"],
         },
         onEvent: ({ attributes }) => {
+          options.keeper?.scheduleSync();
           if (attributes[LABEL_NODE_ID] !== options.nodeId)
             this.#refreshWithin(VOLUME_SCAN_DEBOUNCE_MS);
         },
-        onConnected: () => this.#refreshWithin(0),
+        onConnected: () => {
+          options.keeper?.scheduleSync();
+          this.#refreshWithin(0);
+        },
         onLost: () => undefined,
       }),
     );
@@ -100,6 +107,7 @@ export class VolumeInventoryReporter {
     volumes = [],
     searchedPaths = [],
   }: Pick<NodeAssignments, "tasks" | "volumes" | "searchedPaths">): void {
+    this.#options.keeper?.follow(volumes, tasks);
     const names = new Set(volumes.map(getVolumeLocalName));
     const isNewAnonymous = (name: string): boolean =>
       isDockerAnonymousName(name) && !this.#assignedNames.has(name);

@@ -19,6 +19,7 @@ import { wrapDockerErrors } from "./errors.ts";
 import { getScratchVolumeName } from "./names.ts";
 import { removeContainer } from "./operations.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
+import type { VolumeKeeper } from "./volume-keeper.ts";
 import { listContainerMounts } from "./volume-users.ts";
 import type { ContainerWatcher } from "./watch.ts";
 
@@ -78,6 +79,7 @@ interface DockerVolumeManagerOptions {
   readonly watch: ContainerWatcher;
   readonly guard: VolumeDataGuard;
   readonly inventory: Pick<VolumeInventoryReporter, "refresh" | "mustKeep">;
+  readonly keeper: Pick<VolumeKeeper, "whileReleased">;
   readonly nodeId: string;
 }
 
@@ -121,7 +123,7 @@ export class DockerVolumeManager {
    */
   async removePersistent(volume: VolumeRow): Promise<void> {
     const name = getVolumeLocalName(volume);
-    const { watch, inventory } = this.#options;
+    const { watch, inventory, keeper } = this.#options;
     for (const container of await watch.all(LABEL_TASK_ID)) {
       const { Id, State } = container;
       const names = listContainerMounts(container).map(({ Name }) => String(Name));
@@ -129,7 +131,7 @@ export class DockerVolumeManager {
       const keepsVolumes = names.some((one) => inventory.mustKeep(one));
       await removeContainer(this.#engine, String(Id), { keepsVolumes });
     }
-    await this.#remove(name);
+    await keeper.whileReleased(name, () => this.#remove(name));
     // Once the row is gone, a new volume of this name would adopt the one in the old inventory.
     await inventory.refresh();
   }

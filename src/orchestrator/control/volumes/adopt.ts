@@ -218,7 +218,7 @@ function withLocalName(view: WorkloadStateView, row: VolumeRow, LocalName: strin
   const previous = getVolumeLocalName(row);
   if (row.binding !== undefined && !hasLostData(view, row))
     throw createPreconditionError(
-      `volume ${row.spec.Name} already has a node, ${row.binding.hostname}, which may have its data; to give up that data for ${LocalName}, first remove the node if it is lost, or else stop the pod and run there: docker volume rm ${previous}`,
+      `volume ${row.spec.Name} already has a node, ${row.binding.hostname}, which may have its data; to give up that data for ${LocalName}, first remove the node if it is lost, or else stop the pod and run there: docker rm -f $(docker ps -aqf volume=${previous}); docker volume rm ${previous}`,
     );
   // Stale copies are found by the local name. Any that still exist become unmanaged volumes.
   const { staleCopies: _staleCopies, ...renamed } = row;

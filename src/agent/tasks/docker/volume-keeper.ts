@@ -1,0 +1,256 @@
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import type { Scope } from "../../../lib/util/scope.ts";
+import {
+  generateSwarmId,
+  getVolumeLocalName,
+  isComposeTask,
+  isEngineManagedVolume,
+  type TaskRow,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import { isTransient } from "../errors.ts";
+import { LABEL_NODE_ID, LABEL_TASK_ID, LABEL_VOLUME_KEEPER } from "../labels.ts";
+import {
+  VOLUME_KEEPER_DELAY_MS,
+  VOLUME_KEEPER_RETRY_MS,
+  VOLUME_RESET_WINDOW_MS,
+} from "../limits.ts";
+import { getObjectField } from "./container-state.ts";
+import { removeContainer } from "./operations.ts";
+import { buildBaseSandboxConfig, ensureSandboxImage } from "./sandboxes.ts";
+import { listContainerMounts } from "./volume-users.ts";
+
+interface VolumeKeeperOptions {
+  readonly engine: DockerClient;
+  readonly nodeId: string;
+  readonly clock: Clock;
+  readonly random: RandomSource;
+  readonly logger: Logger;
+}
+
+/**
+ * Protects the volumes of stopped workloads from `docker volume prune` by mounting them in one
+ * container. That container must run, because `docker system prune` removes stopped ones first.
+ */
+export class VolumeKeeper {
+  readonly #options: VolumeKeeperOptions;
+  readonly #signal: AbortSignal;
+  /** The sorted names of the volumes to protect, or `undefined` before the first assignments. */
+  #needed: readonly string[] | undefined;
+  /** The volumes that the agent is removing, with one entry for each removal. */
+  readonly #released: string[] = [];
+  /** The volumes of the Swarm replicas on this node, whether or not they are running. */
+  #replicaVolumes: ReadonlySet<string> = new Set();
+  /** The volumes that a user may still delete after scaling down, with the timers that end that. */
+  readonly #resettable = new Map<string, Disposable>();
+  #mayHaveContainer = true;
+  #hasLeft = false;
+  #running: Promise<void> = Promise.resolve();
+  #queued: Promise<void> | undefined;
+  #timer: Disposable | undefined;
+
+  constructor(scope: Scope, options: VolumeKeeperOptions) {
+    this.#options = options;
+    this.#signal = scope.signal;
+    scope.defer(() => {
+      for (const timer of [this.#timer, ...this.#resettable.values()]) timer?.[Symbol.dispose]();
+    });
+  }
+
+  /** Takes note of the node's volumes. Those that are no longer needed are released at once. */
+  follow(volumes: readonly VolumeRow[], tasks: readonly TaskRow[]): void {
+    const previous = this.#needed;
+    const needed = volumes.filter((row) => isNeededOnNode(row, this.#options.nodeId));
+    const names = new Set(needed.map(getVolumeLocalName));
+    this.#needed = [...names].sort();
+    if (previous?.some((name) => !names.has(name))) void this.#sync();
+    else if (names.size !== previous?.length) this.scheduleSync();
+    this.#followReplicas(listReplicaVolumes(needed, tasks));
+  }
+
+  /**
+   * Scripts for Swarm scale a service down and then run `docker volume rm`. The engine cannot allow
+   * that and still refuse a prune, so such a volume is protected only after a delay.
+   */
+  #followReplicas(current: ReadonlySet<string>): void {
+    const protect = (name: string): void => {
+      this.#resettable.get(name)?.[Symbol.dispose]();
+      if (this.#resettable.delete(name)) this.scheduleSync();
+    };
+    for (const name of current) protect(name);
+    for (const name of this.#replicaVolumes) {
+      if (current.has(name) || this.#signal.aborted) continue;
+      const timer = this.#options.clock.after(VOLUME_RESET_WINDOW_MS, () => protect(name));
+      this.#resettable.set(name, timer);
+      void this.#sync();
+    }
+    this.#replicaVolumes = current;
+  }
+
+  /** Schedules a comparison with the engine, unless one is already scheduled. */
+  scheduleSync(delayMs = VOLUME_KEEPER_DELAY_MS): void {
+    if (this.#signal.aborted) return;
+    this.#timer ??= this.#options.clock.after(delayMs, () => {
+      this.#timer = undefined;
+      void this.#sync();
+    });
+  }
+
+  /** Leaves a volume unprotected while `remove` runs. */
+  async whileReleased(name: string, remove: () => Promise<unknown>): Promise<void> {
+    this.#released.push(name);
+    try {
+      await this.#sync();
+      await remove();
+    } finally {
+      this.#released.splice(this.#released.indexOf(name), 1);
+      this.scheduleSync();
+    }
+  }
+
+  /** Releases all volumes for good, because the node leaves its cluster. */
+  releaseAll(): Promise<void> {
+    this.#hasLeft = true;
+    return this.#sync();
+  }
+
+  /** Reconciles after any run in progress. A failure is logged and retried. */
+  #sync(): Promise<void> {
+    this.#queued ??= this.#running.then(() => {
+      this.#queued = undefined;
+      this.#running = this.#reconcile().catch((error: unknown) => this.#handleFailure(error));
+      return this.#running;
+    });
+    return this.#queued;
+  }
+
+  #handleFailure(error: unknown): void {
+    crashOnBug(error);
+    // A node without volumes may have no engine. Its next event causes another attempt.
+    if (this.#signal.aborted || !this.#needed?.length) return;
+    const level = isTransient(error) ? "debug" : "warn";
+    this.#options.logger[level]("Cannot protect idle volumes from docker volume prune; retrying", {
+      error: getErrorMessage(error),
+    });
+    // The failed container's own events must not cause a tight loop.
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    this.scheduleSync(isTransient(error) ? VOLUME_KEEPER_DELAY_MS : VOLUME_KEEPER_RETRY_MS);
+  }
+
+  async #reconcile(): Promise<void> {
+    const names = this.#hasLeft ? [] : this.#needed;
+    if (names === undefined || this.#signal.aborted) return;
+    const needed = new Set(names);
+    for (const name of [...this.#released, ...this.#resettable.keys()]) needed.delete(name);
+    if (needed.size === 0 && !this.#mayHaveContainer) return;
+    const containers = await this.#listContainers();
+    const keepers = containers.filter(isVolumeKeeper);
+    const tasks = containers.filter((one) => isRunning(one) && !isVolumeKeeper(one));
+    const inUse = new Set(tasks.flatMap(listVolumeNames));
+    const idle = await this.#filterExisting([...needed].filter((name) => !inUse.has(name)));
+    const current = keepers.find((one) => isRunning(one) && deepEqual(listVolumeNames(one), idle));
+    this.#mayHaveContainer = keepers.length + idle.length > 0;
+    try {
+      if (current === undefined && idle.length > 0) await this.#start(idle);
+    } catch (error) {
+      // On a full disk no container starts, and removing a volume must still be possible.
+      const blocksRemoval = (one: JsonObject): boolean =>
+        listVolumeNames(one).some((name) => !needed.has(name));
+      await this.#remove(keepers.filter((one) => !isRunning(one) || blocksRemoval(one)));
+      throw error;
+    }
+    await this.#remove(keepers.filter((one) => one !== current));
+  }
+
+  async #listContainers(): Promise<readonly JsonObject[]> {
+    const { engine, nodeId } = this.#options;
+    const filters = encodeURIComponent(JSON.stringify({ label: [`${LABEL_NODE_ID}=${nodeId}`] }));
+    const path = `/containers/json?all=1&filters=${filters}`;
+    return (await engine.list({ method: "GET", path, signal: this.#signal })).filter(isJsonObject);
+  }
+
+  async #filterExisting(names: readonly string[]): Promise<readonly string[]> {
+    if (names.length === 0) return names;
+    const call = { method: "GET", path: "/volumes", signal: this.#signal };
+    const volumes = (await this.#options.engine.object(call))["Volumes"];
+    const listed = isJsonArray(volumes) ? volumes.filter(isJsonObject) : [];
+    // An external volume may refer to a device or a server, although its row does not say so.
+    const local = listed.filter(
+      (one) => one["Driver"] === "local" && !("device" in getObjectField(one, "Options")),
+    );
+    const existing = new Set(local.map(({ Name }) => Name));
+    return names.filter((name) => existing.has(name));
+  }
+
+  async #start(names: readonly string[]): Promise<void> {
+    const { engine, nodeId, random } = this.#options;
+    await ensureSandboxImage(engine);
+    const name = `kvorum-volume-keeper-${generateSwarmId(random)}`;
+    const body = buildKeeperConfig(nodeId, names);
+    await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
+    await engine.request({ method: "POST", path: `/containers/${name}/start` });
+  }
+
+  async #remove(keepers: readonly JsonObject[]): Promise<void> {
+    for (const { Id } of keepers)
+      await removeContainer(this.#options.engine, String(Id), { keepsVolumes: true });
+  }
+}
+
+export function isVolumeKeeper(container: JsonObject): boolean {
+  const labels = getObjectField(container, "Labels");
+  // A task's author can choose any other label.
+  return LABEL_VOLUME_KEEPER in labels && !(LABEL_TASK_ID in labels);
+}
+
+function isNeededOnNode(row: VolumeRow, nodeId: string): boolean {
+  const isReleased = row.removing === true || row.data === "removable";
+  return row.binding?.nodeId === nodeId && !isReleased && isEngineManagedVolume(row);
+}
+
+/** Returns the names of the volumes that belong to a replicated Swarm service with a task here. */
+function listReplicaVolumes(rows: readonly VolumeRow[], tasks: readonly TaskRow[]): Set<string> {
+  if (rows.length === 0) return new Set();
+  const replicas = tasks.filter((task) => task.slot > 0 && !isComposeTask(task));
+  const services = new Set(replicas.map(({ serviceName }) => serviceName));
+  return new Set(rows.filter(({ service = "" }) => services.has(service)).map(getVolumeLocalName));
+}
+
+function isRunning({ State }: JsonObject): boolean {
+  return State === "running" || State === "paused";
+}
+
+function listVolumeNames(container: JsonObject): readonly string[] {
+  return listContainerMounts(container)
+    .flatMap(({ Name }) => (typeof Name === "string" ? [Name] : []))
+    .sort();
+}
+
+function buildKeeperConfig(nodeId: string, names: readonly string[]): JsonObject {
+  const base = buildBaseSandboxConfig(nodeId);
+  // The engine would replace a volume that has just been deleted with an empty one, which would
+  // pass for the data. An unknown option makes that fail, and is ignored if the volume exists.
+  const DriverConfig = { Name: "local", Options: { "kvorum-must-exist": "" } };
+  return {
+    ...base,
+    Labels: { [LABEL_NODE_ID]: nodeId, [LABEL_VOLUME_KEEPER]: "" },
+    HostConfig: {
+      ...getObjectField(base, "HostConfig"),
+      NetworkMode: "none",
+      AutoRemove: true,
+      Mounts: names.map((Source, index) => ({
+        Type: "volume",
+        Source,
+        Target: `/volumes/${index}`,
+        ReadOnly: true,
+        VolumeOptions: { NoCopy: true, DriverConfig },
+      })),
+    },
+  };
+}

@@ -96,15 +96,11 @@ export function advanceTransfer(
 
 /** Stops the tasks once no other operation needs the volumes. The hold would fail a running job. */
 function holdWhenIdle(tx: Transaction, active: ActiveTransfer): void {
-  const { transfer, rows } = active;
+  const { rows } = active;
   const unrestored = rows.find(isHeldAfterFailedRestore);
   if (unrestored !== undefined) return failTransfer(tx, active, describeFailedRestore(unrestored));
-  const isBusy = (row: VolumeRow): boolean => {
-    const job = getActiveBackupJob(row, tx.now);
-    // The client of an import or export has an open request, so it does not wait for a backup.
-    const awaitsJob = job !== undefined && (transfer.kind === "move" || job.kind === "restore");
-    return awaitsJob || isVolumeHeld(row, tx.now);
-  };
+  const isBusy = (row: VolumeRow): boolean =>
+    getActiveBackupJob(row, tx.now) !== undefined || isVolumeHeld(row, tx.now);
   if (!rows.some(isBusy)) putPhase(tx, rows, { phase: "stopping" });
 }
 

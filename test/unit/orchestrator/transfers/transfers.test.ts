@@ -77,6 +77,18 @@ describe("a move", () => {
       assert.notEqual(await settle(world), "n1");
     });
 
+  for (const request of [IMPORT, EXPORT])
+    it(`shares its wait for a queued backup with an ${request.kind}`, async () => {
+      await using world = await startDatabase();
+      const expiresAt = world.swarm.clock.wall() + 60_000;
+      changeWal(world, { backup: { job: { id: "job", kind: "backup", nodeId: "n1", expiresAt } } });
+      await world.transfers.start({ ...request, volume: "wal" });
+      await world.run(3_000);
+      assert.equal(world.row("wal").hold, undefined);
+      changeWal(world, { backup: {} });
+      await world.runUntil("the volume is held", () => world.row("wal").hold !== undefined);
+    });
+
   it("ends if the restore that it waits for leaves mixed data", async () => {
     await using world = await startDatabase();
     await world.transfers.start(MOVE);

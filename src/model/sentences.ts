@@ -169,6 +169,8 @@ export const RECOGNIZED_SENTENCES = {
   "volume-absent": "volume {volume} does not exist",
   "volume-removing": "volume {volume} is being removed",
   "task-had-not-started": "the task had not started: {reason}",
+  "replica-was-unready": "the replica had been unready for {text}",
+  "volume-started-empty": "warning: volume {volume} was not found in Docker, so it started empty",
   "volume-held": "volume {volume} is held for {text}",
   "volume-data-missing": "the data of volume {volume} is missing on node {node}",
   "volume-ambiguous": "several nodes have data for {volume}: {text}",

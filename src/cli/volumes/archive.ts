@@ -8,6 +8,7 @@ import { hasTransferEnded, type TransferStatus } from "../../model/workload/inde
 import type { DockerCommand } from "../docker/command.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { writeOutputFile } from "../output-file.ts";
+import { confirmIdPrefix } from "./id-prefix.ts";
 import { ProgressBar } from "./progress-bar.ts";
 import { openVolumeRequest, pollTransfer, printWarnings, readJson } from "./transfer-api.ts";
 
@@ -101,6 +102,7 @@ room for both. An archive with devices, absolute paths or ".." is rejected.`,
     const [volume = "", path = "-"] = call.args;
     if (path === "-" && process.stdin.isTTY)
       throw new BadRequestError("cannot read an archive from a terminal; specify a FILE");
+    if (!(await confirmIdPrefix(call, volume))) return 1;
     const { source, totalBytes } =
       path === "-" ? { source: process.stdin, totalBytes: 0 } : await openFile(path);
     using bar = new ProgressBar();

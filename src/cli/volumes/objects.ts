@@ -7,6 +7,7 @@ import { compareNaturally, truncateId } from "../docker/display.ts";
 import { LIST_FLAGS, type ListRow, printList } from "../docker/format.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { FlagError } from "../flags.ts";
+import { confirmIdPrefix } from "./id-prefix.ts";
 
 const FILTERS: Readonly<Record<string, (volume: VolumeDetails, value: string) => boolean>> = {
   name: ({ name }, value) => name.includes(value),
@@ -123,19 +124,23 @@ running until the node reconnects.
 };
 
 export const volumeRemoveCommand: DockerCommand = {
-  usage: "volume rm VOLUME [VOLUME...]",
+  usage: "volume rm [OPTIONS] VOLUME [VOLUME...]",
   help: `Delete volumes with their data
 
 No service may refer to the volume. Its stale copies are deleted with it; NAME@NODE deletes only the
 stale copy on that node. A node that is down deletes the data when it returns. The directory of a
 bind mount is never deleted.`,
-  flags: [],
+  flags: [
+    { name: "force", kind: "bool", help: "Delete a stale copy even if it may be the only copy" },
+  ],
   minArgs: 1,
   async run(call) {
     let code = 0;
     for (const name of call.args) {
+      if (!(await confirmIdPrefix(call, name))) return 1;
+      const query = { force: call.flags.bool("force") };
       const failure = await withErrorReport(call, async () => {
-        await request<VolumeChange>(call, "DELETE", getVolumePath(name));
+        await request<VolumeChange>(call, "DELETE", getVolumePath(name), { query });
         call.terminal.print(name);
       });
       code ||= failure;

@@ -112,7 +112,10 @@ export const CONTROL_METHODS = {
     },
     yields<readonly VolumeChange[]>(),
   ),
-  "Volume.Remove": defineWriteMethod({ target: stringSchema }, yields<VolumeChange>()),
+  "Volume.Remove": defineWriteMethod(
+    { target: stringSchema, force: optional(booleanSchema) },
+    yields<VolumeChange>(),
+  ),
   "Node.Update": defineWriteMethod(
     { target: stringSchema, version: uint64NumberSchema, spec: nodeSpecSchema },
     yields<void>(),

@@ -586,7 +586,10 @@ export interface VolumeRow extends Row {
    * data. With `removable`, no service refers to the volume, so a user may delete it in the engine.
    */
   readonly data?: "required" | "removable";
-  /** How many times the volume has changed nodes. It orders the copies that nodes report. */
+  /**
+   * How many times the volume has changed nodes. It orders the copies that nodes report. An unbound
+   * volume has it, even if it is 0, only if it has had a node.
+   */
   readonly generation?: number;
   readonly hold?: VolumeHold;
   readonly staleCopies?: readonly StaleVolumeCopy[];

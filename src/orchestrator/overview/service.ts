@@ -35,6 +35,7 @@ import {
   isSlowToStart,
   isTaskScheduled,
   isTaskTerminal,
+  isUnreadyAcrossStops,
   needsScheduling,
   shouldTaskRun,
   TASK_STARTUP_GRACE_PERIOD_MS,
@@ -285,6 +286,10 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
     const since = reboot?.startedAt ?? readyChangedAt ?? startedAt;
     return state.now - since >= TASK_STARTUP_GRACE_PERIOD_MS;
   });
+  for (const slot of unready.length === 0 ? state.slots : []) {
+    const newest = slot.find((each) => shouldTaskRun(each) && !isTaskTerminal(each));
+    if (newest && isUnreadyAcrossStops(newest, slot, state.now)) unready.push(newest);
+  }
   const [task] = unready;
   if (task === undefined) return undefined;
   const { containers, readyChangedAt, startedAt, at } = task.status;

@@ -33,6 +33,7 @@ export {
   BRIEF_WAIT_MS,
   getSlowStartNote,
   isSlowToStart,
+  isUnreadyAcrossStops,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./slow-start.ts";
 export { haveSameWorkload } from "./spec-changes.ts";

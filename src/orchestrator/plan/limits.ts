@@ -124,3 +124,6 @@ export const DEVICE_SEARCH_TIMEOUT_MS = 10_000;
 
 /** How often a task checks whether the data of its sidecars has been found. */
 export const SIDECAR_DATA_RECHECK_MS = 1_000;
+
+/** Maximum number of deleted volumes whose names the leader remembers, in order to warn of them. */
+export const MAX_REMEMBERED_DELETIONS = 1_000;

@@ -26,6 +26,7 @@ import { findOwnerTask, getSharedRequirements, locateSidecarData } from "./share
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { getNodeRanking } from "./strategy.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
+import { listEmptyStartWarnings } from "./volume-deletions.ts";
 import { type DataLocation, listTaskVolumeNames, locateTaskData } from "./volume-placement.ts";
 import { attachVolumes } from "./volume-records.ts";
 import { hasPersistentVolumes, isStateful, resolveVolumeNode, usesVolumes } from "./volumes.ts";
@@ -363,7 +364,8 @@ function assign(
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
   const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
-  const message = [cause.message, warning].filter(Boolean).join("; ");
+  const deletions = listEmptyStartWarnings(draft, task, host.node);
+  const message = [cause.message, warning, ...deletions].filter(Boolean).join("; ");
   draft.put({
     ...task,
     ...attachVolumes(draft, task, host.node),

@@ -8,7 +8,7 @@ import {
   type VolumeRow,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
-import { MAX_VOLUME_BINDINGS_PER_PLAN } from "./limits.ts";
+import { MAX_REMEMBERED_DELETIONS, MAX_VOLUME_BINDINGS_PER_PLAN } from "./limits.ts";
 import type { NodeLoadTracker } from "./node-loads.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
@@ -95,6 +95,8 @@ export class VolumeRegistry {
   readonly #planned = new Set<string>();
   /** The changes that `takeChanges` has not returned yet, by volume ID. */
   readonly #changes = new Map<string, WorkloadChange>();
+  /** The local names of the volumes that were deleted through Docker, oldest first. */
+  readonly #deleted = new Set<string>();
 
   readonly find = (name: string): VolumeRow | undefined =>
     this.#rows.get(this.#names.get(name.toLowerCase()) ?? "");
@@ -124,8 +126,19 @@ export class VolumeRegistry {
     return [...(this.#places.get(localName)?.values() ?? [])];
   }
 
+  /** Remembers that a volume's data was deleted, until a volume of that name is used again. */
+  noteDeleted(row: VolumeRow): void {
+    const [oldest = ""] = this.#deleted.add(getVolumeLocalName(row));
+    if (this.#deleted.size > MAX_REMEMBERED_DELETIONS) this.#deleted.delete(oldest);
+  }
+
+  wasDeleted(localName: string): boolean {
+    return this.#deleted.has(localName);
+  }
+
   /** Records the stored version of a volume. */
   put(id: string, row: VolumeRow | undefined): void {
+    if (row?.binding && row.data !== "removable") this.#deleted.delete(getVolumeLocalName(row));
     this.#planned.delete(id);
     this.#index(id, row);
   }

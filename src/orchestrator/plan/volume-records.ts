@@ -28,7 +28,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { MAX_IMAGE_VOLUMES } from "./limits.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import { isTaskScheduled } from "./node-loads.ts";
-import { noteSlowStart } from "./slow-start.ts";
+import { noteSlowStart, noteUnreadyTime } from "./slow-start.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { isAbsentFromNode } from "./volume-inventories.ts";
 import { resolveVolumeClaims } from "./volume-objects.ts";
@@ -158,7 +158,7 @@ export function* recordVolumes(draft: ServiceDraft): Generator<void, boolean> {
         draft.scheduleReplan(draft.context.now);
         return true;
       }
-      if (recordTaskVolumes(draft, task, node)) hasChanges = true;
+      if (recordTaskVolumes(draft, task, slot, node)) hasChanges = true;
       else volumes.checkedTasks.add(task);
       yield;
     }
@@ -167,7 +167,12 @@ export function* recordVolumes(draft: ServiceDraft): Generator<void, boolean> {
 }
 
 /** Returns whether the task or one of its volumes needed a change. */
-function recordTaskVolumes(draft: ServiceDraft, task: TaskRow, node: NodeRow): boolean {
+function recordTaskVolumes(
+  draft: ServiceDraft,
+  task: TaskRow,
+  slot: readonly TaskRow[],
+  node: NodeRow,
+): boolean {
   const { service, context } = draft;
   const { volumes } = draft.planState;
   if (!shouldTaskRun(task) || !usesVolumes(service, task)) return false;
@@ -186,7 +191,8 @@ function recordTaskVolumes(draft: ServiceDraft, task: TaskRow, node: NodeRow): b
   );
   if (obstacle !== undefined) {
     if (isTaskTerminal(task)) return false;
-    draft.stop(task, { by: "user", message: noteSlowStart(obstacle, task, context.now) });
+    const reason = noteUnreadyTime(obstacle, task, slot, context.now);
+    draft.stop(task, { by: "user", message: noteSlowStart(reason, task, context.now) });
     return true;
   }
   if (!hasTaskEverStarted(task)) return false;

@@ -36,11 +36,12 @@ export function* planVolumeUpkeep(
       !isVolumeHeld(row, clock.now) &&
       isAbsentFromNode(row, node)
     ) {
+      volumes.noteDeleted(row);
       const emptied = protectStaleCopies(endBackupSeries(row));
       const { binding: _binding, data: _data, ...unbound } = emptied;
       if (staleCopies.length > 0 || isKeptForBackups(state, row)) {
         if (emptied !== row) volumes.write(emptied);
-      } else if (row.service === undefined) volumes.write(unbound);
+      } else if (row.service === undefined) volumes.write({ generation: 0, ...unbound });
       else volumes.delete(row);
     }
     yield;

@@ -25,6 +25,7 @@ import {
   guessClaimNode,
 } from "../control/volumes/companions.ts";
 import {
+  checkNotMistakenForId,
   checkVolumeIsIdle,
   findVolume,
   findVolumeCopy,
@@ -57,6 +58,7 @@ export function startTransfers(
       else startStaleCopyExport(tx, row, copy);
       break;
     case "import":
+      checkNotMistakenForId(tx.view, row, request.volume);
       startImport(tx, row, request);
       break;
     default:

@@ -275,6 +275,14 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "задача не запустилась: {reason}",
     zh: "任务此前未能启动：{reason}",
   },
+  "replica-was-unready": {
+    ru: "реплика не была готова в течение {text}",
+    zh: "副本此前已有 {text} 未就绪",
+  },
+  "volume-started-empty": {
+    ru: "предупреждение: том {volume} не найден в Docker и создан пустым",
+    zh: "警告：Docker 中找不到卷 {volume}，因此以空卷启动",
+  },
   "volume-held": { ru: "том {volume} занят: {text}", zh: "卷 {volume} 被占用：{text}" },
   "volume-data-missing": {
     ru: "на узле {node} нет данных тома {volume}",

@@ -247,7 +247,53 @@ describe("a backed-up volume whose machine is replaced", () => {
   }
 });
 
+describe("the name of an unmanaged volume", () => {
+  it("is not taken as an ID prefix by rm or import", async () => {
+    await using swarm = await createSwarm();
+    await swarm.deploy("db", { ...STOPPED, mounts: [volume("a")] });
+    const target = findVolume(swarm.view, "a").id.slice(0, 2);
+    swarm.seed("h1", target);
+    await swarm.run(300);
+    await assert.rejects(swarm.control("Volume.Remove", { target }), /name of a Docker volume/);
+    await assert.rejects(startImport(swarm, target), /name of a Docker volume/);
+  });
+});
+
 describe("a service that is stopped for a backup", () => {
+  it("gets no new grace period if it is unready", async () => {
+    await using swarm = await createSwarm();
+    const cluster = omitStoreMetadata(swarm.view.cluster ?? assert.fail());
+    const spec = { ...cluster.spec, Orchestration: { TaskHistoryRetentionLimit: 2 } };
+    swarm.write([{ table: "clusters", seen: undefined, put: { ...cluster, spec } }]);
+    swarm.apply("StatefulSet", "set", buildStatefulSet(1));
+    await swarm.run(500);
+    const { id } = findVolume(swarm.view, "default/data-set-0");
+    const isReported = (): boolean => {
+      const [service = assert.fail()] = listRows(swarm.view.services);
+      return JSON.stringify(assessService(swarm.view, service, swarm.clock.wall())).includes(
+        "task-unready",
+      );
+    };
+    // Each task is unready for two of the grace period's five minutes.
+    for (const isOverdue of [false, false, true]) {
+      const task =
+        listRows(swarm.view.tasks).find(({ status }) => status.state === "running") ??
+        assert.fail();
+      const { readyChangedAt: _, ...started } = task.status;
+      const status = { ...started, ready: false, startedAt: swarm.clock.wall() - 120_000 };
+      swarm.write([
+        { table: "tasks", seen: undefined, put: { ...omitStoreMetadata(task), status } },
+      ]);
+      assert.equal(isReported(), isOverdue);
+      swarm.setHold(id, { id: "job", reason: "a backup" });
+      await swarm.run(500);
+      assert.equal(isReported(), isOverdue);
+      swarm.setHold(id, undefined);
+      await swarm.run(500);
+    }
+    assert.equal(isReported(), false);
+  });
+
   for (const [frontEnd, options] of Object.entries(FRONT_ENDS))
     it(`is failing while the node of its ${frontEnd} volume is down`, async () => {
       await using swarm = await createSwarm();
@@ -328,6 +374,25 @@ describe("the copy that a move has left", () => {
     await swarm.control("Volume.Remove", { target: id });
   });
 
+  it("gives way to a restore with rm --force after the live copy's node was removed", async () => {
+    await using swarm = await createSwarm();
+    await swarm.deploy("db", { project: "shop", mounts: [volume("a")] });
+    await swarm.run(500);
+    const from = swarm.hosts("db");
+    const to = from === "h1" ? "h2" : "h1";
+    assert(await swarm.move(findVolume(swarm.view, "a").id, to));
+    await swarm.run(500);
+    const nodeId = swarm.findNodeId(to) ?? "";
+    swarm.setPower(to, false);
+    swarm.write([{ table: "nodes", seen: undefined, delete: nodeId }]);
+    await swarm.run(500);
+    await assert.rejects(restore(swarm, "a", from), /kvorum volume rm --force a@h/);
+    await assert.rejects(swarm.control("Volume.Remove", { target: `a@${from}` }), /only copy/);
+    await swarm.control("Volume.Remove", { target: `a@${from}`, force: true });
+    await swarm.run(500);
+    assert.equal(await restore(swarm, "a", from), from);
+  });
+
   const prune = (swarm: VolumeSwarm) => swarm.run(100);
   const recoveries = { restore, import: startImport, "adopt --empty": adoptEmpty, prune };
   for (const [command, recover] of Object.entries(recoveries))
@@ -374,6 +439,24 @@ describe("a volume that is pruned while its workload is removed", () => {
       await deploy(host);
       assert.match(JSON.stringify(swarm.applied), /starts empty.* restore --force a/);
       assert.deepEqual(swarm.ls(), [`a ${host} in-use`]);
+    });
+
+  for (const [frontEnd, options] of Object.entries(FRONT_ENDS))
+    it(`causes a warning for a ${frontEnd} service without backups`, async () => {
+      await using swarm = await createSwarm();
+      for (const isPruned of [false, false, true, false]) {
+        if (isPruned) swarm.disks.clear();
+        swarm.counts.clear();
+        await swarm.run(300);
+        await swarm.deploy("db", options);
+        await swarm.run(500);
+        const text = explain(swarm, swarm.view.idOf("services", "db") ?? "");
+        assert.equal(text.includes("started empty"), isPruned, text);
+        if (frontEnd === "Compose")
+          assert.equal(JSON.stringify(swarm.applied).includes("starts empty"), isPruned);
+        await swarm.control("Service.Remove", { target: "db" });
+        await swarm.run(500);
+      }
     });
 
   it("keeps the next pod of its claim waiting", async () => {

@@ -1,5 +1,5 @@
 // The commands that stop, start and remove services without deploying the files again.
-import { createInterface } from "node:readline";
+
 import {
   getProjectOwner,
   getServiceProgress,
@@ -21,6 +21,7 @@ import {
   type ServiceSpec,
   type TaskRow,
 } from "../../../model/workload/index.ts";
+import { confirm } from "../../confirm.ts";
 import type { DockerCommand, DockerCommandContext } from "../command.ts";
 import type { EngineApiClient } from "../engine-api.ts";
 import type { DockerFlag } from "../flags.ts";
@@ -446,13 +447,4 @@ function report(
   const verb = flags.bool("dry-run") ? `Would ${action}` : PROGRESS_VERBS[action];
   if (flags.string("progress") !== "quiet")
     for (const { spec } of services) terminal.error(`${verb} service ${spec.Name}`);
-}
-
-/** Asks a question on the terminal. The end of the input counts as no. */
-async function confirm(question: string): Promise<boolean> {
-  process.stdout.write(`? ${question} (y/N) `);
-  const lines = createInterface({ input: process.stdin, terminal: false });
-  const { value = "" } = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  return /^y(es)?$/i.test(value.trim());
 }

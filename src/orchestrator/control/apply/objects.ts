@@ -30,6 +30,7 @@ import { assertSpecCondition } from "../services/container-checks.ts";
 import { checkKeyValueReference } from "../services/dependencies.ts";
 import { isHostName } from "../services/model-checks.ts";
 import type { Transaction } from "../transaction.ts";
+import { isDataDeleted } from "../volumes/remove.ts";
 
 export type ObjectApplyOutcome = Pick<AppliedObject, "id" | "action"> &
   Partial<Pick<AppliedObject, "warnings" | "changes" | "adoptsData">>;
@@ -100,16 +101,16 @@ export function applyVolume(
     spec.LocalName === stored.spec.LocalName && deepEqual(spec.Driver, stored.spec.Driver),
     `the driver and local name of volume ${spec.Name} cannot change: remove the volume first`,
   );
-  return { ...updateSpec(tx, "volumes", stored, spec), warnings: warnAboutDeletedData(stored) };
+  return { ...updateSpec(tx, "volumes", stored, spec), warnings: warnAboutDeletedData(tx, stored) };
 }
 
-/** Warns if the planner has ended a volume's backup series because its data was deleted. */
-function warnAboutDeletedData({ spec, data, backup }: VolumeRow): readonly string[] {
-  if (data === "required" || backup?.savedAt === undefined || backup.series !== undefined)
-    return [];
-  return [
-    `its data was deleted through Docker, so it starts empty. To use its backup, run: kvorum volume restore --force ${spec.Name}`,
-  ];
+/** Warns if a volume's data was deleted. The planner has then also ended its backup series. */
+function warnAboutDeletedData(tx: Transaction, row: VolumeRow): readonly string[] {
+  const { spec, data, backup } = row;
+  const warning = "its data was deleted through Docker, so it starts empty";
+  if (backup?.savedAt === undefined) return isDataDeleted(tx.view, row) ? [warning] : [];
+  if (data === "required" || backup.series !== undefined) return [];
+  return [`${warning}. To use its backup, run: kvorum volume restore --force ${spec.Name}`];
 }
 
 export function applyRoute(

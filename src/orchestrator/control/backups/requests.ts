@@ -166,10 +166,8 @@ function describeTakenName(row: VolumeRow, target: NodeRow, current: NodeRow | u
     return `node ${hostname} already has a volume named ${localName}; adopt or remove it`;
   const subject = `node ${hostname} has a stale copy of the volume`;
   if (stale.removing === true) return `${subject}, which is being removed; try again afterwards`;
-  // `volume rm` refuses to delete a copy that may be the last one.
-  const command =
-    current === undefined || isAbsentFromNode(row, current)
-      ? `docker volume rm ${localName} on that node`
-      : `kvorum volume rm ${getVolumeDisplayName(row)}@${stale.hostname}`;
+  const mayBeLastCopy = current === undefined || isAbsentFromNode(row, current);
+  const reference = `${getVolumeDisplayName(row)}@${stale.hostname}`;
+  const command = `kvorum volume rm ${mayBeLastCopy ? "--force " : ""}${reference}`;
   return `${subject}, which may be newer or older than the backup; choose another node, use the copy with kvorum volume adopt, or export and then delete the copy with ${command} and try again`;
 }

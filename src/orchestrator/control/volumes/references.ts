@@ -32,6 +32,18 @@ export function findVolume(view: WorkloadStateView, text: string): VolumeRow {
   throw createBadRequestError(`volume ${text} is ambiguous: use one of ${names.join(", ")}`);
 }
 
+/** Throws if the reference that matched the start of a volume's ID is another volume's name. */
+export function checkNotMistakenForId(view: WorkloadStateView, row: VolumeRow, text: string): void {
+  const ownNames = [row.id, row.spec.Name, getVolumeLocalName(row)];
+  if (!row.id.startsWith(text) || ownNames.includes(text)) return;
+  const hasName = ({ inventory }: NodeRow): boolean =>
+    inventory?.volumes.some(({ localName }) => localName === text) === true;
+  if (listRows(view.nodes).some(hasName))
+    throw createBadRequestError(
+      `volume ${text} is ambiguous: it is the name of a Docker volume, and the start of the ID of ${formatVolumeReference(row)}`,
+    );
+}
+
 /** Like `findVolume`, but `NAME@NODE` can also refer to a stale copy, which is then in `copy`. */
 export function findVolumeCopy(
   view: WorkloadStateView,

@@ -21,6 +21,7 @@ import { MAX_VOLUMES_RELEASED_WITH_SERVICE } from "../limits.ts";
 import { getNodeHostname, listRows } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import {
+  checkNotMistakenForId,
   checkVolumeIsIdle,
   findVolume,
   iterateServiceVolumes,
@@ -30,15 +31,16 @@ import {
 /** Deletes a volume with all its data, or the one stale copy that `NAME@NODE` refers to. */
 export function removeVolume(
   tx: Transaction,
-  { target }: ControlRequest<"Volume.Remove">,
+  { target, force = false }: ControlRequest<"Volume.Remove">,
 ): VolumeChange {
   const { view } = tx;
   if (findVolumes(view, target).length === 0) {
-    const removed = removeStaleCopy(tx, target);
+    const removed = removeStaleCopy(tx, target, force);
     if (removed !== undefined) return removed;
     rejectUnmanaged(view, target);
   }
   const row = findVolume(view, target);
+  checkNotMistakenForId(view, row, target);
   const { Owner, Namespace } = row.spec;
   if (Owner?.FrontEnd === "kubernetes" && row.removing !== true) {
     const id = buildResourceId("PersistentVolume", "", Owner.Name);
@@ -68,7 +70,11 @@ function checkNoLastCopyElsewhere(view: WorkloadStateView, row: VolumeRow): void
   );
 }
 
-function removeStaleCopy(tx: Transaction, target: string): VolumeChange | undefined {
+function removeStaleCopy(
+  tx: Transaction,
+  target: string,
+  force: boolean,
+): VolumeChange | undefined {
   for (const { row, copy: stale } of findStaleCopies(tx.view, target)) {
     const holder = tx.view.nodes.get(stale.nodeId);
     if (holder === undefined) continue;
@@ -79,12 +85,13 @@ function removeStaleCopy(tx: Transaction, target: string): VolumeChange | undefi
       checkVolumeIsIdle(row, tx.now);
     const node = tx.view.nodes.get(row.binding?.nodeId ?? "");
     if (
+      !force &&
       !isDeleted &&
       row.binding !== undefined &&
       (node === undefined || isAbsentFromNode(row, node))
     )
       throw createPreconditionError(
-        `${target} may be the only copy, because ${row.binding.hostname} does not have the data; use it with kvorum volume adopt, or remove the whole volume`,
+        `${target} may be the only copy, because ${row.binding.hostname} does not have the data; use it with kvorum volume adopt, or delete it anyway with --force`,
       );
     const staleCopies =
       row.staleCopies?.map((copy) => (copy === stale ? { ...copy, removing: true } : copy)) ?? [];
@@ -160,21 +167,32 @@ export function releaseServiceVolumes(tx: Transaction, service: ServiceRow): voi
   }
 }
 
-/** Warns of a new service's volumes that have backups, and were deleted through Docker. */
+/** Warns of a new service's volumes that were deleted through Docker. */
 export function warnAboutDeletedVolumes(view: WorkloadStateView, spec: ServiceSpec): string[] {
   const { Mounts = [] } = spec.TaskTemplate.ContainerSpec ?? {};
   const rows = Mounts.flatMap(({ Source = "" }) =>
     Source.includes("{{") ? view.volumesOfService(spec.Name) : view.volumesOfLocalName(Source),
   );
-  const deleted = rows.filter((row) => {
-    const node = view.nodes.get(row.binding?.nodeId ?? "");
-    const isReleased = row.service !== undefined && row.data === "removable" && !row.removing;
-    return isReleased && row.backup?.savedAt !== undefined && node && isAbsentFromNode(row, node);
+  const deleted = rows.filter((row) => row.service !== undefined && isDataDeleted(view, row));
+  const warnings = deleted.map((row) => {
+    const name = getVolumeDisplayName(row);
+    const warning = `volume ${name} was deleted through Docker, so it starts empty`;
+    if (row.backup?.savedAt === undefined) return warning;
+    return `${warning}. To use its backup, run: kvorum volume restore --force ${name}`;
   });
-  return [...new Set(deleted.map(getVolumeDisplayName))].map(
-    (name) =>
-      `volume ${name} was deleted through Docker, so it starts empty. To use its backup, run: kvorum volume restore --force ${name}`,
-  );
+  return [...new Set(warnings)];
+}
+
+/** Reports whether a volume's data was deleted through Docker while no workload referred to it. */
+export function isDataDeleted(view: WorkloadStateView, row: VolumeRow): boolean {
+  if (row.removing === true) return false;
+  if (row.binding !== undefined) {
+    const node = view.nodes.get(row.binding.nodeId);
+    return row.data === "removable" && node !== undefined && isAbsentFromNode(row, node);
+  }
+  if (row.generation === undefined || row.staleCopies !== undefined) return false;
+  // A user may have created the volume again, and filled it.
+  return listRows(view.nodes).every((node) => !node.inventory || isAbsentFromNode(row, node));
 }
 
 function isMissing(view: WorkloadStateView, row: VolumeRow): boolean {

@@ -82,7 +82,11 @@ export const volumeObjectRoutes: readonly Route[] = [
     method: "DELETE",
     path: "/v1/volume/info/*name",
     description: "Delete a volume with its data, or the stale copy `NAME@NODE`",
-    parameters: [VOLUME, ...WRITE_PARAMETERS],
+    parameters: [
+      VOLUME,
+      queryParam("force", "presence", "Delete a stale copy even if it may be the only copy"),
+      ...WRITE_PARAMETERS,
+    ],
     body: NO_BODY,
     responses: {
       200: "The `name` and `node`. The node deletes the data afterwards",
@@ -90,7 +94,8 @@ export const volumeObjectRoutes: readonly Route[] = [
     },
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
-      const result = await context.backend.call("Volume.Remove", { target: call.name, options });
+      const request = { target: call.name, force: call.query.has("force"), options };
+      const result = await context.backend.call("Volume.Remove", request);
       return jsonResponse(JSON.stringify(unwrapControlResult(result)));
     },
   },

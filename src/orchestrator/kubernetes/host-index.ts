@@ -60,15 +60,15 @@ export class HostIndex {
     return this.held.countHolders(host) > 1 && this.assigned.countHolders(host) === 0;
   }
 
-  /** Reports whether a namespace's rule would take requests from a route label that names its host. */
-  isCoveredByLabel(namespace: string, { Host, Path }: RouteRule): boolean {
+  /** Reports whether a namespace's rule would take all requests from a route label. */
+  shadowsLabel(namespace: string, { Host, Path, Match }: RouteRule): boolean {
     const host = Host.toLowerCase();
     const prefixes = this.#labelPaths.get(host);
-    if (host === "" || prefixes === undefined) return false;
+    if (host === "" || Match === "exact" || prefixes === undefined) return false;
     const patterns = [host, findCoveringWildcard(host) ?? host];
     if (patterns.some((pattern) => this.assigned.holds(namespace, pattern))) return false;
     const path = normalizePrefix(Path);
-    return [...prefixes.values()].flat().some((prefix) => path.startsWith(prefix));
+    return [...prefixes.values()].flat().includes(path);
   }
 
   /** Applies a change to a Kubernetes object. */

@@ -47,7 +47,7 @@ export function claimHosts(pass: ReconcileContext, ingress: Ingress, wanted: Rou
 }
 
 /**
- * Removes the rules that route labels cover, and returns their hosts. Age does not count, because
+ * Removes the rules that equal a route label, and returns their hosts. Age does not count, because
  * a namespace can claim a host while the operator's service is being recreated.
  */
 function yieldToLabels(
@@ -56,7 +56,7 @@ function yieldToLabels(
   spec: RouteSpec,
 ): { readonly spec: RouteSpec; readonly lost: readonly string[] } {
   const covered = new Set(
-    spec.Rules.filter((rule) => pass.index.hosts.isCoveredByLabel(pass.namespace, rule)),
+    spec.Rules.filter((rule) => pass.index.hosts.shadowsLabel(pass.namespace, rule)),
   );
   const lost = listRouteHosts({ ...spec, Rules: [...covered] });
   for (const host of lost) {

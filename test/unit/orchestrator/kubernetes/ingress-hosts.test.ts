@@ -159,7 +159,7 @@ describe("a restricted Ingress of an unknown class", () => {
 });
 
 describe("owners of route hosts", () => {
-  it("gives a label its paths back from an older Ingress, unless the host is assigned", async () => {
+  it("gives a label its own path back from an older Ingress, unless the host is assigned", async () => {
     await using swarm = await startTenants();
     const rules = ["/app", "/%61pp/login", "/apple"].map((path) => rule("a.test", path));
     await applyIngress(swarm, "shop", { rules });
@@ -168,21 +168,19 @@ describe("owners of route hosts", () => {
       await swarm.run(300);
       return ["/app", "/app/login", "/apple"].map((path) => findReceiver(swarm, "a.test", path));
     };
-    assert.deepEqual(await listReceivers(), ["blog", "blog", "shop"]);
+    assert.deepEqual(await listReceivers(), ["blog", "shop", "shop"]);
     assert(listEvents(swarm).includes("shop HostInUse"));
     swarm.apply("Namespace", "shop", {}, { annotations: { "kvorum.io/hosts": "a.test" } });
     assert.deepEqual(await listReceivers(), ["shop", "shop", "shop"]);
     swarm.apply("Namespace", "shop", {}, { annotations: { "kvorum.io/hosts": "b.test" } });
     swarm.addService("site", { Labels: { "kvorum.route": "a.test:80" } });
-    assert.deepEqual(await listReceivers(), ["blog", "blog", "site"]);
-    swarm.namespace = "shop";
-    assert.equal(hasAddress(swarm, "web"), false);
+    assert.deepEqual(await listReceivers(), ["blog", "shop", "shop"]);
   });
 
   it("reports a label on the host of an Ingress, and withholds its certificate until it is assigned", async () => {
     await using swarm = await startTenants();
     await applyIngress(swarm, "shop", { rules: [rule("a.test", "/api")], tls: tls("a.test") });
-    swarm.addService("blog", { Labels: { "kvorum.route": "a.test/blog:80" } });
+    swarm.addService("blog", { Labels: { "kvorum.route": "a.test:80" } });
     await swarm.run(300);
     assert.deepEqual(listConflicts(swarm), ["blog"]);
     const resolver = new IngressResolver();

@@ -36,6 +36,11 @@ export async function ensureSandboxImage(engine: DockerClient): Promise<void> {
   });
 }
 
+/** Removes the image of sandboxes, unless a container uses it. */
+export async function removeSandboxImage(engine: DockerClient): Promise<void> {
+  await engine.call({ method: "DELETE", path: `/images/${IMAGE.repo}:${IMAGE.tag}` });
+}
+
 /**
  * Removes the sandboxes that version 0.1 created in advance (`spare_sandboxes`), except those whose
  * network a task still uses. Returns whether any remain.

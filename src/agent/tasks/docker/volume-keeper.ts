@@ -22,7 +22,7 @@ import {
 } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { removeContainer } from "./operations.ts";
-import { buildBaseSandboxConfig, ensureSandboxImage } from "./sandboxes.ts";
+import { buildBaseSandboxConfig, ensureSandboxImage, removeSandboxImage } from "./sandboxes.ts";
 import { listContainerMounts } from "./volume-users.ts";
 
 interface VolumeKeeperOptions {
@@ -49,6 +49,7 @@ export class VolumeKeeper {
   /** The volumes that a user may still delete after scaling down, with the timers that end that. */
   readonly #resettable = new Map<string, Disposable>();
   #mayHaveContainer = true;
+  #hasUsedImage = false;
   #hasLeft = false;
   #running: Promise<void> = Promise.resolve();
   #queued: Promise<void> | undefined;
@@ -114,9 +115,10 @@ export class VolumeKeeper {
   }
 
   /** Releases all volumes for good, because the node leaves its cluster. */
-  releaseAll(): Promise<void> {
+  async releaseAll(): Promise<void> {
     this.#hasLeft = true;
-    return this.#sync();
+    await this.#sync();
+    if (this.#hasUsedImage) await removeSandboxImage(this.#options.engine).catch(crashOnBug);
   }
 
   /** Reconciles after any run in progress. A failure is logged and retried. */
@@ -151,8 +153,7 @@ export class VolumeKeeper {
     if (needed.size === 0 && !this.#mayHaveContainer) return;
     const containers = await this.#listContainers();
     const keepers = containers.filter(isVolumeKeeper);
-    const tasks = containers.filter((one) => isRunning(one) && !isVolumeKeeper(one));
-    const inUse = new Set(tasks.flatMap(listVolumeNames));
+    const inUse = listVolumesInUse(containers);
     const idle = await this.#filterExisting([...needed].filter((name) => !inUse.has(name)));
     const current = keepers.find((one) => isRunning(one) && deepEqual(listVolumeNames(one), idle));
     this.#mayHaveContainer = keepers.length + idle.length > 0;
@@ -191,6 +192,7 @@ export class VolumeKeeper {
   async #start(names: readonly string[]): Promise<void> {
     const { engine, nodeId, random } = this.#options;
     await ensureSandboxImage(engine);
+    this.#hasUsedImage = true;
     const name = `kvorum-volume-keeper-${generateSwarmId(random)}`;
     const body = buildKeeperConfig(nodeId, names);
     await engine.request({ method: "POST", path: `/containers/create?name=${name}`, body });
@@ -220,6 +222,18 @@ function listReplicaVolumes(rows: readonly VolumeRow[], tasks: readonly TaskRow[
   const replicas = tasks.filter((task) => task.slot > 0 && !isComposeTask(task));
   const services = new Set(replicas.map(({ serviceName }) => serviceName));
   return new Set(rows.filter(({ service = "" }) => services.has(service)).map(getVolumeLocalName));
+}
+
+/** Returns the volumes of running tasks, and of tasks that are about to be their first users. */
+function listVolumesInUse(containers: readonly JsonObject[]): ReadonlySet<string> {
+  const isNew = (one: JsonObject): boolean => one["State"] === "created" && !isVolumeKeeper(one);
+  const usedBefore = new Set(containers.filter((one) => !isNew(one)).flatMap(listVolumeNames));
+  const starting = containers.filter(isNew).flatMap(listVolumeNames);
+  const running = containers.filter((one) => isRunning(one) && !isVolumeKeeper(one));
+  return new Set([
+    ...running.flatMap(listVolumeNames),
+    ...starting.filter((name) => !usedBefore.has(name)),
+  ]);
 }
 
 function isRunning({ State }: JsonObject): boolean {

@@ -180,5 +180,3 @@ export const PAUSE_GRACE_PERIOD_MS = 2_000;
 export const VOLUME_KEEPER_DELAY_MS = 1_000;
 /** Delay after the engine has refused to run the container that protects idle volumes. */
 export const VOLUME_KEEPER_RETRY_MS = 15_000;
-/** How long `docker volume rm` works after a Swarm service has been scaled down, as in Swarm. */
-export const VOLUME_RESET_WINDOW_MS = 60_000;

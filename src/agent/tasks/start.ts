@@ -88,6 +88,8 @@ export interface TaskRunnerOptions {
    * The Docker Engine address in `DOCKER_HOST` format, or `undefined` if this node has no engine.
    */
   readonly engine: string | undefined;
+  /** Whether a container mounts idle volumes, so that the engine does not prune them. */
+  readonly protectsIdleVolumes?: boolean;
   /** If omitted, containers on an overlay network can reach only those on the same node. */
   readonly sharedNetworks?: OverlayNetworkProvider | undefined;
   /**
@@ -335,7 +337,15 @@ function createTaskFileStore(
 function connectEngine(
   scope: Scope,
   address: string,
-  { platform, logger, directory, port, nodeId, isVolumeHidden: isHidden }: TaskRunnerOptions,
+  {
+    platform,
+    logger,
+    directory,
+    port,
+    nodeId,
+    isVolumeHidden: isHidden,
+    protectsIdleVolumes,
+  }: TaskRunnerOptions,
 ): Pick<DockerTaskDriverOptions, "engine" | "monitor" | "orphanCleaner"> & {
   readonly inventory: VolumeInventoryReporter;
   readonly keeper: VolumeKeeper;
@@ -346,7 +356,8 @@ function connectEngine(
   const findUnused = async (images: readonly string[]): Promise<readonly string[] | undefined> =>
     (await port.report({ nodeId, statuses: [], images })).unusedImages;
   const owner = resolve(directory);
-  const keeper = new VolumeKeeper(scope, { engine, nodeId, clock, random, logger });
+  const isEnabled = protectsIdleVolumes === true;
+  const keeper = new VolumeKeeper(scope, { isEnabled, engine, nodeId, clock, random, logger });
   return {
     keeper,
     engine,

@@ -26,6 +26,7 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
     api: readAddress(reader, "engine_api"),
     processes,
     podLogFiles: reader.bool("enable_pod_log_files"),
+    protectsIdleVolumes: reader.bool("protect_idle_volumes"),
     ingressPorts: readIngressPorts(reader),
     publishPath: path === "kernel" || path === "agent" ? path : "auto",
   };

@@ -117,6 +117,8 @@ export interface EngineSettings {
   readonly processes: boolean;
   /** Whether pods have log files even if no task on this node collects them. */
   readonly podLogFiles: boolean;
+  /** Whether a container mounts idle volumes, so that the engine does not prune them. */
+  readonly protectsIdleVolumes: boolean;
   /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
   /** The ports on which this node serves HTTP routes. A port that is not positive is disabled. */

@@ -193,6 +193,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
     directory,
+    protectsIdleVolumes: config.engine.protectsIdleVolumes,
     processes: config.engine.processes ? environment : undefined,
   });
   scope.use(options.usage.track(runner.measured));

@@ -135,8 +135,8 @@ export class Host implements AsyncDisposable {
     );
   }
 
-  async startAgent(): Promise<void> {
-    this.spawnAgent();
+  async startAgent(...extraFlags: readonly string[]): Promise<void> {
+    this.spawnAgent(...extraFlags);
     await until(
       `the agent on ${this.name} responds`,
       async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "",
@@ -144,7 +144,7 @@ export class Host implements AsyncDisposable {
   }
 
   /** Starts the agent without waiting for it. */
-  spawnAgent(): void {
+  spawnAgent(...extraFlags: readonly string[]): void {
     const {
       directory,
       name,
@@ -158,6 +158,7 @@ export class Host implements AsyncDisposable {
       `-bind=${address}`,
       `-client=${address}`,
       "-dns-port=-1",
+      ...extraFlags,
       ...agentFlags,
     ];
     this.#agent = this.spawn("agent", [

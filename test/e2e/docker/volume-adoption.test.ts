@@ -260,7 +260,7 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
     assert.equal(await listVolumes("default/data"), "h2 in-use");
   });
 
-  test("keeps idle volumes through a prune until their workloads are removed", async () => {
+  test("keeps idle volumes through a prune if protect_idle_volumes is set", async () => {
     const node = host(2);
     const claim = await node.engine("volume", "ls", "-qf=label=io.kvorum.volume.name=default/data");
     const waitForKeeper = (name: string): Promise<unknown> => {
@@ -288,6 +288,8 @@ describe("volumes on three hosts", { timeout: 600_000 }, () => {
         "-af",
         "--volumes",
       );
+    await node.stopAgent();
+    await node.startAgent("-hcl=protect_idle_volumes = true");
     await kubectl("delete", "pod", "keeper");
     await kvorum("node", "update", "--availability=drain", "h2");
     for (const name of [claim, "twin"]) await waitForKeeper(name);

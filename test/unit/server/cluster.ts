@@ -66,6 +66,7 @@ export function createServerConfig(
       api: "",
       processes: false,
       podLogFiles: false,
+      protectsIdleVolumes: false,
       ingressPorts: { http: 80, https: 443 },
       publishPath: "agent",
       taskPortAllowedCidrs: [],

@@ -107,7 +107,7 @@ export class VolumeInventoryReporter {
     volumes = [],
     searchedPaths = [],
   }: Pick<NodeAssignments, "tasks" | "volumes" | "searchedPaths">): void {
-    this.#options.keeper?.follow(volumes, tasks);
+    this.#options.keeper?.follow(volumes);
     const names = new Set(volumes.map(getVolumeLocalName));
     const isNewAnonymous = (name: string): boolean =>
       isDockerAnonymousName(name) && !this.#assignedNames.has(name);

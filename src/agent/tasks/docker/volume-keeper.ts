@@ -8,24 +8,20 @@ import type { Scope } from "../../../lib/util/scope.ts";
 import {
   generateSwarmId,
   getVolumeLocalName,
-  isComposeTask,
   isEngineManagedVolume,
-  type TaskRow,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
 import { LABEL_NODE_ID, LABEL_TASK_ID, LABEL_VOLUME_KEEPER } from "../labels.ts";
-import {
-  VOLUME_KEEPER_DELAY_MS,
-  VOLUME_KEEPER_RETRY_MS,
-  VOLUME_RESET_WINDOW_MS,
-} from "../limits.ts";
+import { VOLUME_KEEPER_DELAY_MS, VOLUME_KEEPER_RETRY_MS } from "../limits.ts";
 import { getObjectField } from "./container-state.ts";
 import { removeContainer } from "./operations.ts";
 import { buildBaseSandboxConfig, ensureSandboxImage, removeSandboxImage } from "./sandboxes.ts";
 import { listContainerMounts } from "./volume-users.ts";
 
 interface VolumeKeeperOptions {
+  /** If false, the keeper only removes the container of an earlier run. */
+  readonly isEnabled: boolean;
   readonly engine: DockerClient;
   readonly nodeId: string;
   readonly clock: Clock;
@@ -44,10 +40,6 @@ export class VolumeKeeper {
   #needed: readonly string[] | undefined;
   /** The volumes that the agent is removing, with one entry for each removal. */
   readonly #released: string[] = [];
-  /** The volumes of the Swarm replicas on this node, whether or not they are running. */
-  #replicaVolumes: ReadonlySet<string> = new Set();
-  /** The volumes that a user may still delete after scaling down, with the timers that end that. */
-  readonly #resettable = new Map<string, Disposable>();
   #mayHaveContainer = true;
   #hasUsedImage = false;
   #hasLeft = false;
@@ -58,39 +50,18 @@ export class VolumeKeeper {
   constructor(scope: Scope, options: VolumeKeeperOptions) {
     this.#options = options;
     this.#signal = scope.signal;
-    scope.defer(() => {
-      for (const timer of [this.#timer, ...this.#resettable.values()]) timer?.[Symbol.dispose]();
-    });
+    scope.defer(() => this.#timer?.[Symbol.dispose]());
   }
 
-  /** Takes note of the node's volumes. Those that are no longer needed are released at once. */
-  follow(volumes: readonly VolumeRow[], tasks: readonly TaskRow[]): void {
+  /** Records the node's volumes. Those that are no longer needed are released at once. */
+  follow(volumes: readonly VolumeRow[]): void {
     const previous = this.#needed;
-    const needed = volumes.filter((row) => isNeededOnNode(row, this.#options.nodeId));
+    const { nodeId, isEnabled } = this.#options;
+    const needed = isEnabled ? volumes.filter((row) => isNeededOnNode(row, nodeId)) : [];
     const names = new Set(needed.map(getVolumeLocalName));
     this.#needed = [...names].sort();
     if (previous?.some((name) => !names.has(name))) void this.#sync();
     else if (names.size !== previous?.length) this.scheduleSync();
-    this.#followReplicas(listReplicaVolumes(needed, tasks));
-  }
-
-  /**
-   * Scripts for Swarm scale a service down and then run `docker volume rm`. The engine cannot allow
-   * that and still refuse a prune, so such a volume is protected only after a delay.
-   */
-  #followReplicas(current: ReadonlySet<string>): void {
-    const protect = (name: string): void => {
-      this.#resettable.get(name)?.[Symbol.dispose]();
-      if (this.#resettable.delete(name)) this.scheduleSync();
-    };
-    for (const name of current) protect(name);
-    for (const name of this.#replicaVolumes) {
-      if (current.has(name) || this.#signal.aborted) continue;
-      const timer = this.#options.clock.after(VOLUME_RESET_WINDOW_MS, () => protect(name));
-      this.#resettable.set(name, timer);
-      void this.#sync();
-    }
-    this.#replicaVolumes = current;
   }
 
   /** Schedules a comparison with the engine, unless one is already scheduled. */
@@ -149,7 +120,7 @@ export class VolumeKeeper {
     const names = this.#hasLeft ? [] : this.#needed;
     if (names === undefined || this.#signal.aborted) return;
     const needed = new Set(names);
-    for (const name of [...this.#released, ...this.#resettable.keys()]) needed.delete(name);
+    for (const name of this.#released) needed.delete(name);
     if (needed.size === 0 && !this.#mayHaveContainer) return;
     const containers = await this.#listContainers();
     const keepers = containers.filter(isVolumeKeeper);
@@ -214,14 +185,6 @@ export function isVolumeKeeper(container: JsonObject): boolean {
 function isNeededOnNode(row: VolumeRow, nodeId: string): boolean {
   const isReleased = row.removing === true || row.data === "removable";
   return row.binding?.nodeId === nodeId && !isReleased && isEngineManagedVolume(row);
-}
-
-/** Returns the names of the volumes that belong to a replicated Swarm service with a task here. */
-function listReplicaVolumes(rows: readonly VolumeRow[], tasks: readonly TaskRow[]): Set<string> {
-  if (rows.length === 0) return new Set();
-  const replicas = tasks.filter((task) => task.slot > 0 && !isComposeTask(task));
-  const services = new Set(replicas.map(({ serviceName }) => serviceName));
-  return new Set(rows.filter(({ service = "" }) => services.has(service)).map(getVolumeLocalName));
 }
 
 /** Returns the volumes of running tasks, and of tasks that are about to be their first users. */

@@ -235,6 +235,11 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
     { own: true },
   ),
   boolSetting(
+    "protect_idle_volumes",
+    "Keeps `docker volume prune` and `docker volume rm` from deleting the volumes of drained, stopped and scaled-down workloads, by mounting them in one idle container.",
+    { own: true },
+  ),
+  boolSetting(
     "enable_process_tasks",
     "Allows tasks with the image `process` to run as plain processes on this node. Enabled by -dev.",
     {

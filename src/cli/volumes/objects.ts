@@ -30,7 +30,9 @@ Filter by name, node, service or state. Sizes are up to a few minutes old. The s
     missing       its node was removed, or does not have the data
     stale         a copy that a move or an adoption left behind; no task mounts it
     unmanaged     only the node's Docker Engine knows it; a workload that mounts it adopts it
-    removing      its node is deleting the data`,
+    removing      its node is deleting the data
+
+  Sizes are measured about once a minute, and less often on a node with many files.`,
   flags: LIST_FLAGS,
   minArgs: 0,
   maxArgs: 0,

@@ -86,7 +86,9 @@ export class VolumeInventoryReporter {
           type: ["volume", "container"],
           event: ["create", "destroy", "mount", "unmount", "start", "die"],
         },
-        onEvent: ({ attributes }) => {
+        onEvent: ({ action, attributes }) => {
+          // An operator may decide by its size whether a volume that fell idle can be deleted.
+          if (action === "unmount") this.#requestSizes();
           options.keeper?.scheduleSync();
           if (attributes[LABEL_NODE_ID] !== options.nodeId)
             this.#refreshWithin(VOLUME_SCAN_DEBOUNCE_MS);
@@ -151,7 +153,7 @@ export class VolumeInventoryReporter {
   }
 
   async #report(): Promise<void> {
-    const { port, nodeId, clock } = this.#options;
+    const { port, nodeId } = this.#options;
     // Without the tasks, the leader would conclude that they have no anonymous volumes.
     if (this.#signal.aborted || this.#tasks === undefined) return;
     const searchedPaths = this.#searchedPaths;
@@ -164,8 +166,7 @@ export class VolumeInventoryReporter {
       if (scanned === undefined) return;
       const inventory = { ...scanned, ...(await this.#searchPaths(searchedPaths)) };
       if (deepEqual(inventory, this.#stored)) return;
-      if (!deepEqual(inventory.volumes, this.#stored?.volumes))
-        this.#measureAt = Math.min(this.#measureAt, clock.now() + VOLUME_SIZE_DELAY_MS);
+      if (!deepEqual(inventory.volumes, this.#stored?.volumes)) this.#requestSizes();
       this.#stored = undefined;
       const { hasInventory } = await port.report({ nodeId, statuses: [], inventory });
       if (hasInventory === true) this.#stored = inventory;
@@ -266,6 +267,10 @@ export class VolumeInventoryReporter {
       crashOnBug(error);
       return "data";
     }
+  }
+
+  #requestSizes(): void {
+    this.#measureAt = Math.min(this.#measureAt, this.#options.clock.now() + VOLUME_SIZE_DELAY_MS);
   }
 
   /** Measures the volumes if that is due, and otherwise makes sure of a refresh when it is. */

@@ -19,6 +19,7 @@ const EXIT_TIME = "2026-01-02T00:00:00Z";
 export class MockEngine implements AsyncDisposable {
   readonly containers = new Map<string, Container>();
   plugins: readonly JsonObject[] = [];
+  volumes: readonly JsonObject[] = [];
   networks: readonly JsonObject[] = [];
   /** Inspect responses of standalone containers. */
   others: readonly JsonObject[] = [];
@@ -174,6 +175,8 @@ export class MockEngine implements AsyncDisposable {
         200,
         target === "" ? this.networks : this.networks.find(({ Name }) => Name === target),
       ];
+    if (pathname === "/volumes" || pathname === "/system/df")
+      return [200, { Volumes: this.volumes }];
     if (kind === "plugins") return [200, this.plugins];
     if (pathname === "/images/json") return [200, [{ RepoTags: [...this.images.keys()] }]];
     if (kind === "images" && method === "DELETE") return [this.#removeImage(target), {}];

@@ -33,6 +33,9 @@ const BLOCKING_REASONS: Readonly<Partial<Record<ContainerWaitReason, TaskFailure
 /** Ends the error of a task, or is the exit message of a container, that stopped with its host. */
 export const NODE_SHUTDOWN_REASON = "the node shut down";
 
+/** The same for a task or container that stopped with its engine. */
+export const ENGINE_STOPPED_REASON = "the Docker Engine stopped";
+
 /**
  * Returns the failures that a task's status shows. A requested stop is not a failure, and neither
  * is a shutdown of the node.

@@ -2,6 +2,7 @@ import { isWithinWindow } from "../../lib/util/wall-time.ts";
 import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
 import {
   type ContainerStatus,
+  ENGINE_STOPPED_REASON,
   findLatestFailure,
   getContainerName,
   isTaskReady,
@@ -126,7 +127,7 @@ function hasRecovered({ tasks, failures }: FailingSlot, now: number): boolean {
   if (state === "complete") return true;
   const latest = findLatestFailure(failures);
   const failedAt = latest?.at ?? now;
-  const requiredMs = getRecoveryTimeMs(failures);
+  const requiredMs = getRecoveryTimeMs(failures.filter(isOwnFailure));
   // A recovery stays valid while the replica is replaced for a drain, a reboot or a lost node.
   const hadRecovered =
     latest !== undefined &&
@@ -198,6 +199,11 @@ function isBlockedOnNode(task: TaskRow, now: number): boolean {
   return shouldTaskRun(task) && state === "preparing" && error !== "" && isSlowToStart(task, now);
 }
 
+/** Reports whether a failure counts toward a crash loop, which an engine restart does not. */
+function isOwnFailure({ message }: TaskFailure): boolean {
+  return !message.endsWith(ENGINE_STOPPED_REASON);
+}
+
 function isCreationFailure(cause: TaskFailure["cause"]): boolean {
   return cause === "image-pull-failed" || cause === "rejected";
 }
@@ -216,14 +222,15 @@ function isCrashLoop(
   const latest = findLatestFailure(failures);
   if (latest !== undefined && isCreationFailure(latest.cause)) return false;
   const current = hasRecovered({ tasks: slot, failures }, now) ? [] : failures;
-  const failedTasks = new Set(current.map((failure) => failure.task)).size;
+  const failedTasks = new Set(current.filter(isOwnFailure).map((failure) => failure.task)).size;
   return Math.max(failedTasks, task.restarts?.inRow ?? 0) >= CRASH_LOOP_FAILURE_THRESHOLD;
 }
 
 function isContainerLooping(container: ContainerStatus, now: number): boolean {
   const { state, reason, restarts, lastExit, startedAt = now } = container;
   if (state === "exited" || lastExit === undefined) return false;
-  if (lastExit.message === NODE_SHUTDOWN_REASON) return false;
+  if (lastExit.message === NODE_SHUTDOWN_REASON || lastExit.message === ENGINE_STOPPED_REASON)
+    return false;
   if (reason === "backoff") return true;
   const exits = state === "waiting" ? restarts + 1 : restarts;
   const wasShort = lastExit.finishedAt - lastExit.startedAt < CRASH_LOOP_RESET_AFTER_MS;

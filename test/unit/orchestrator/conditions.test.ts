@@ -3,6 +3,7 @@ import { describe, it } from "node:test";
 import { describeProblem, getProblemId } from "../../../src/model/index.ts";
 import {
   CONTAINER_PAUSED_REASON,
+  ENGINE_STOPPED_REASON,
   NODE_SHUTDOWN_REASON,
   type ServiceDetails,
   type TaskStatus,
@@ -146,6 +147,25 @@ describe("the condition of a service", () => {
     assert.deepEqual(await readConditions(swarm), { web: "failing", next: "waiting" });
     const [problem = assert.fail("no problem")] = summarize(swarm).problems;
     assert.equal(describeProblem(problem).path, `services/web/logs?task=${problem.TaskID}`);
+  });
+
+  it("is no crash loop after repeated engine restarts", async () => {
+    await using swarm = createCluster();
+    swarm.addService("web", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    for (let round = 0; round < 3; round++) {
+      const startedAt = swarm.clock.wall() - 30_000;
+      await endTask(swarm, "web", {
+        startedAt,
+        exitCode: 0,
+        error: `task: ${ENGINE_STOPPED_REASON}`,
+      });
+    }
+    assert.deepEqual(
+      summarize(swarm).problems.map(({ Code }) => Code),
+      ["task-failed"],
+    );
+    assert.equal(summarize(swarm, 60_000).problems[0]?.Recovered, true);
   });
 
   it("has one problem if tasks keep running out of memory, and recovers from a single failure", async () => {

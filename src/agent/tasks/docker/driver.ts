@@ -7,6 +7,7 @@ import type { Scope } from "../../../lib/util/scope.ts";
 import {
   awaitsClient,
   type ContainerSpec,
+  ENGINE_STOPPED_REASON,
   getStopGraceMs,
   getTaskView,
   isComposeTask,
@@ -47,11 +48,7 @@ import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
 import { type ContainerState, getObjectField, parseContainerState } from "./container-state.ts";
 import { VolumeDataGuard } from "./data-guard.ts";
-import {
-  ENGINE_STOPPED_REASON,
-  endsForGoodOnSuccess,
-  hasEngineRestartedSince,
-} from "./engine-restart.ts";
+import { wasStoppedByEngine } from "./engine-restart.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
 import { buildHostsFile, HOSTS_PATH, needsHostsFile } from "./hosts-file.ts";
@@ -236,7 +233,10 @@ export class DockerTaskDriver implements TaskDriver {
       );
       if (!state.running) {
         if (this.#sidecars.isGatewayClosed(work.task)) error = NETWORK_OWNER_ENDED;
-        if (error === "" && (await this.#wasStoppedByEngine(work.task, state, signal)))
+        if (
+          error === "" &&
+          (await wasStoppedByEngine(work.task, state, { ...this.#options, signal }))
+        )
           error = ENGINE_STOPPED_REASON;
         await this.#release(work);
         return {
@@ -491,15 +491,6 @@ export class DockerTaskDriver implements TaskDriver {
   async #release(work: TaskAssignment): Promise<void> {
     if (work.run !== undefined) return this.#commands.forget(getDockerContainerName(work));
     await this.#options.files.remove(work.task.id);
-  }
-
-  async #wasStoppedByEngine(
-    task: TaskRow,
-    { info, finishedAt }: ExitState,
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    if (info.exitCode !== 0 || !endsForGoodOnSuccess(task)) return false;
-    return hasEngineRestartedSince(finishedAt, { ...this.#options, signal });
   }
 
   /** Stops the container that `work` selects, after the sidecars that depend on its routes. */

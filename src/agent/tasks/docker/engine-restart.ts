@@ -1,16 +1,43 @@
 // An engine that shuts down sends each container its stop signal, and many servers then exit with
-// status 0. This file tells such an exit from a completion.
+// status 0. This file tells such an exit from a completion or a crash.
 import { DockerClient } from "../../../lib/docker-client/index.ts";
 import { type Clock, parseJsonTime } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getTaskView, type TaskRow } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
+import type { TaskExit } from "../interfaces.ts";
 import type { EngineMonitor } from "./monitor.ts";
 
-export const ENGINE_STOPPED_REASON = "the Docker Engine stopped";
+interface EngineProbeOptions {
+  readonly engine: Pick<DockerClient, "address">;
+  readonly monitor: Pick<EngineMonitor, "info">;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Reports whether a container stopped with its engine, if that affects its restart. Rejects with a
+ * transient error if the task's replacement depends on an answer that the engine cannot give yet.
+ */
+export async function wasStoppedByEngine(
+  task: TaskRow,
+  { info, finishedAt }: { readonly info: TaskExit["info"]; readonly finishedAt: number },
+  options: EngineProbeOptions,
+): Promise<boolean> {
+  if (info.exitCode === 0 && endsForGoodOnSuccess(task))
+    return hasEngineRestartedSince(finishedAt, options);
+  const { restart } = getTaskView(task.spec);
+  if (restart.kind !== "in-place" || restart.condition !== "always" || info.outOfMemory)
+    return false;
+  // The container restarts in any case. Waiting for the engine would keep it in the routes.
+  return hasEngineRestartedSince(finishedAt, options).catch((error: unknown) => {
+    if (options.signal.aborted || !isTransient(error)) throw error;
+    return true;
+  });
+}
 
 /** Reports whether a task is a replica that would not be replaced after an exit with status 0. */
-export function endsForGoodOnSuccess({ spec, jobIteration }: TaskRow): boolean {
+function endsForGoodOnSuccess({ spec, jobIteration }: TaskRow): boolean {
   const { kind, replacement } = getTaskView(spec).restart;
   return (
     kind === "new-task" && replacement.condition === "on-failure" && jobIteration === undefined
@@ -21,14 +48,9 @@ export function endsForGoodOnSuccess({ spec, jobIteration }: TaskRow): boolean {
  * Reports whether the engine has started since a container exited at `finishedAt`, in Unix
  * milliseconds. Rejects with a transient error while the engine is shutting down.
  */
-export async function hasEngineRestartedSince(
+async function hasEngineRestartedSince(
   finishedAt: number,
-  options: {
-    readonly engine: Pick<DockerClient, "address">;
-    readonly monitor: Pick<EngineMonitor, "info">;
-    readonly clock: Clock;
-    readonly signal: AbortSignal;
-  },
+  options: EngineProbeOptions,
 ): Promise<boolean> {
   const { engine, monitor, clock, signal } = options;
   // With live restore, the engine leaves containers running, so they exit by themselves.

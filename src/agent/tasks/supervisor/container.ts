@@ -9,11 +9,13 @@ import {
   type ContainerRole,
   type ContainerSpec,
   type ContainerStatus,
+  ENGINE_STOPPED_REASON,
   getContainerName,
   getContainerView,
   getStopGraceMs,
   getTaskView,
   isComposeTask,
+  NODE_SHUTDOWN_REASON,
   START_FAILED_EXIT_CODE,
   type TaskRestart,
   withStopGrace,
@@ -139,7 +141,7 @@ export class ContainerSupervisor {
     if (state === "waiting") this.#setRunning(info);
     // Only the driver can tell whether a container that lost its sandbox ended with its engine.
     const exit =
-      info === undefined || restart?.kind === "new-task"
+      info === undefined || restart !== undefined
         ? await this.#host.driver.ended(this.work, NEVER_ABORTED)
         : { info, error: "" };
     const mayBeShutdown = this.#isInherited || restart?.kind === "in-place";
@@ -304,7 +306,8 @@ export class ContainerSupervisor {
       ...(output && { output }),
     };
     const wasStable = finishedAt - lastExit.startedAt >= RESTART_BACKOFF_RESET_MS;
-    this.#shortRuns = wasStable ? 1 : this.#shortRuns + 1;
+    const wasInterrupted = error === ENGINE_STOPPED_REASON || error === NODE_SHUTDOWN_REASON;
+    this.#shortRuns = wasStable || wasInterrupted ? 1 : this.#shortRuns + 1;
     const willRestart = shouldRestart(this.role, restart, lastExit);
     const waitReason = this.#shortRuns > 1 ? "backoff" : "creating";
     this.#update({

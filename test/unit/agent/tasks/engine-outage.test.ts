@@ -5,6 +5,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { ENGINE_OUTAGE_THRESHOLD_MS } from "../../../../src/agent/tasks/limits.ts";
 import {
   buildTaskName,
+  ENGINE_STOPPED_REASON,
   type NodeDescription,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
@@ -13,6 +14,7 @@ import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
 import { FakeServers, task } from "./servers.ts";
+import { supervisedTask, untilContainer } from "./supervised.ts";
 
 describe("a node with an unusable engine", { timeout: 120_000 }, () => {
   let directory = "";
@@ -165,6 +167,28 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
       "the started task has stopped",
       () => getStatus(started)?.state === "shutdown",
     );
+  });
+
+  it("delays the restart of a container that crashed, but not of one that the engine stopped", async () => {
+    await using engine = await MockEngine.start(directory);
+    engine.networks = [{ Name: "bridge", Created: "2026-01-03T00:00:00Z" }];
+    await using _node = new TestNode(servers, { engine: engine.url, directory, clock });
+    const pod = supervisedTask({ ContainerSpec: { Image: "a" } });
+    servers.assign(pod);
+    const lastRun = 3;
+    for (let run = 0; run <= lastRun; run++) {
+      const status = await untilContainer(
+        servers,
+        pod,
+        ({ state, restarts, reason }) =>
+          reason === "backoff" || (state === "running" && restarts === run),
+      );
+      assert.equal(status?.state, "running");
+      if (run > 0) assert.equal(status.lastExit?.message, ENGINE_STOPPED_REASON);
+      if (run === lastRun) engine.networks = [{ Name: "bridge", Created: "2026-01-01T00:00:00Z" }];
+      for (const name of engine.containers.keys()) engine.exit(name, 143);
+    }
+    await untilContainer(servers, pod, ({ reason }) => reason === "backoff");
   });
 
   it("fails a running supervised task after a restart without an engine", async () => {

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ENGINE_STOPPED_REASON } from "../../../../src/agent/tasks/docker/engine-restart.ts";
 import { HostShutdownTracker } from "../../../../src/agent/tasks/host-shutdown.ts";
 import type { TaskExit } from "../../../../src/agent/tasks/interfaces.ts";
 import { type FileSystem, realClock } from "../../../../src/lib/platform/index.ts";
-import { NODE_SHUTDOWN_REASON } from "../../../../src/model/workload/index.ts";
+import {
+  ENGINE_STOPPED_REASON,
+  NODE_SHUTDOWN_REASON,
+} from "../../../../src/model/workload/index.ts";
 
 /** Returns the error that an agent reports, if its previous run had the boot ID `first`. */
 async function explainCleanExit(bootId: string, error: string): Promise<string> {

@@ -30,6 +30,8 @@ const READ = {
 } as const;
 /** Each request is a gossip event, so more new tasks than this share one request. */
 const MAX_TASK_REQUESTS = 16;
+/** A returning node can miss a gossip event, but never responds for a task that it has deleted. */
+const MAX_RESUME_REQUESTS = 5;
 /** Task states in which there is no output yet. */
 const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
   "new",
@@ -44,7 +46,8 @@ const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = [
 /**
  * Streams task logs from all nodes as they arrive. The lines of each task stay in order.
  * Unresponsive nodes are reported and skipped. The stream ends when all responsive nodes have
- * finished or, with `follow`, when the signal aborts.
+ * finished or, with `follow`, when the signal aborts. With `follow`, the log of a task continues
+ * after its last line when its node returns.
  */
 export async function* streamClusterTaskLogs(
   source: LogSource,
@@ -66,13 +69,17 @@ export async function* streamClusterTaskLogs(
     const tasks = first || logOptions.follow ? await listTasksWithOutput(backend, source) : [];
     const started = logOptions.follow ? tasks.filter((task) => !isAboutToStart(task)) : tasks;
     const initial = { session, of: source, logOptions };
-    for (const request of planRequests(initial, pending.add(started), first))
+    const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
+    const requests = [
+      ...planRequests(initial, pending.add(started), first),
+      ...(logOptions.follow ? pending.planResumption(initial, nodes, clock.now()) : []),
+    ];
+    for (const request of requests)
       await backend.call("Event.Fire", {
         name: TASK_LOG_REQUEST_EVENT,
         payload: encodeLogRequest(request),
         options: WRITE,
       });
-    const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
     // Old tasks may refer to nodes that were removed or dropped by a snapshot restore. Their logs
     // can never be read, so those nodes are not reported as missing.
     const lost = pending
@@ -91,7 +98,8 @@ export async function* streamClusterTaskLogs(
     // Time spent by the consumer does not count toward the timeout.
     pending.recordWait(clock.now() - began);
     for (const { taskId, lines, isLast, fault } of chunks) {
-      pending.recordOutput(taskId, isLast);
+      const recovered = pending.recordOutput(taskId, isLast, lines.at(-1)?.at);
+      if (recovered !== undefined) yield { kind: "missing", nodes: [], recovered };
       if (lines.length > 0) yield { kind: "lines", taskId, lines };
       if (fault !== "") yield { kind: "fault", taskId, fault };
     }
@@ -119,6 +127,10 @@ function isAboutToStart(task: TaskRow): boolean {
   return state === "starting" && containers === undefined && !isTaskAwaitingHealth(task);
 }
 
+function isAgentRunning({ status }: NodeRow): boolean {
+  return status.state === "ready";
+}
+
 interface LostNode {
   readonly id: string;
   readonly name: string;
@@ -130,6 +142,10 @@ interface PendingTask {
   readonly nodeId: string;
   silentMs: number;
   hasResponded: boolean;
+  /** The time of the last line received, in Unix milliseconds. */
+  lastLineAt?: number;
+  /** Set in follow mode while the node may have stopped sending this log. */
+  resumption?: { requests: number; dueAt: number } | undefined;
 }
 
 /** Tracks the tasks whose output is still expected. */
@@ -138,7 +154,7 @@ class PendingTasks {
   readonly #known = new Set<string>();
   readonly #open = new Map<string, PendingTask>();
   /** Nodes that have already been reported as missing. */
-  readonly #lost = new Set<string>();
+  readonly #lost = new Map<string, LostNode>();
 
   constructor(follow: boolean) {
     this.#follow = follow;
@@ -158,34 +174,82 @@ class PendingTasks {
     return fresh;
   }
 
-  recordOutput(taskId: string, isLast: boolean): void {
+  /** Records a chunk. Returns the task's node if it was reported as missing and is back. */
+  recordOutput(
+    taskId: string,
+    isLast: boolean,
+    lastLineAt: number | undefined,
+  ): LostNode | undefined {
     const task = this.#open.get(taskId);
-    if (task === undefined) return;
+    if (task === undefined) return undefined;
     task.silentMs = 0;
     task.hasResponded = true;
+    if (lastLineAt !== undefined) task.lastLineAt = lastLineAt;
     if (isLast) this.#open.delete(taskId);
+    // Until the log is requested again, a chunk may date from before the interruption.
+    if (!this.#follow || task.resumption?.requests === 0) return undefined;
+    task.resumption = undefined;
+    const recovered = this.#lost.get(task.nodeId);
+    this.#lost.delete(task.nodeId);
+    return recovered;
+  }
+
+  /** Returns the requests that are due for interrupted logs, with exponential backoff. */
+  planResumption(
+    initial: LogRequestEvent,
+    nodes: readonly NodeRow[],
+    now: number,
+  ): readonly LogRequestEvent[] {
+    const readyIds = new Set(nodes.filter(isAgentRunning).map(({ id }) => id));
+    const requests: LogRequestEvent[] = [];
+    for (const [taskId, task] of this.#open) {
+      const { nodeId, resumption, lastLineAt } = task;
+      if (!readyIds.has(nodeId)) {
+        task.resumption = { requests: 0, dueAt: now };
+        continue;
+      }
+      if (resumption === undefined || resumption.dueAt > now) continue;
+      if (resumption.requests >= MAX_RESUME_REQUESTS) this.#open.delete(taskId);
+      else if (requests.length < MAX_TASK_REQUESTS) {
+        resumption.dueAt = now + LOG_IDLE_TIMEOUT_MS * 2 ** resumption.requests++;
+        const range =
+          lastLineAt === undefined ? {} : { tail: -1, sinceMs: Math.floor(lastLineAt) + 1 };
+        requests.push({
+          ...initial,
+          of: { taskId },
+          logOptions: { ...initial.logOptions, ...range },
+        });
+      }
+    }
+    return requests;
   }
 
   recordWait(ms: number): void {
     // In follow mode, a task cannot time out after its node has responded once.
     for (const task of this.#open.values())
-      if (!this.#follow || !task.hasResponded) task.silentMs += ms;
+      if (!this.#follow || !(task.hasResponded || task.resumption?.requests)) task.silentMs += ms;
   }
 
   /**
    * Stops waiting for the logs of tasks whose node is down, removed or unresponsive. Returns the
-   * affected nodes that have not been reported before.
+   * affected nodes that have not been reported before. In follow mode, the tasks of a node that
+   * still exists remain, so that their logs can resume.
    */
   giveUp(nodes: readonly NodeRow[]): readonly LostNode[] {
     const lost: LostNode[] = [];
-    for (const [taskId, { nodeId, silentMs }] of this.#open) {
+    for (const [taskId, task] of this.#open) {
+      const { nodeId, silentMs } = task;
       const node = nodes.find(({ id }) => id === nodeId);
       if (node !== undefined && node.status.state !== "down" && silentMs < LOG_IDLE_TIMEOUT_MS)
         continue;
-      this.#open.delete(taskId);
+      if (!this.#follow || node === undefined) this.#open.delete(taskId);
+      task.silentMs = 0;
+      task.resumption ??= { requests: 0, dueAt: 0 };
       if (this.#lost.has(nodeId)) continue;
-      this.#lost.add(nodeId);
-      lost.push({ taskId, id: nodeId, name: node?.description?.Hostname ?? node?.agentName ?? "" });
+      const name = node?.description?.Hostname ?? node?.agentName ?? "";
+      const lostNode = { taskId, id: nodeId, name };
+      this.#lost.set(nodeId, lostNode);
+      lost.push(lostNode);
     }
     return lost;
   }

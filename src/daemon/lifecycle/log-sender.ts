@@ -43,7 +43,7 @@ export class LogSender {
       .logs(logRequest.of, logRequest.logOptions, end.signal)
       .map(async (output) => {
         const key = `${logRequest.session} ${output.taskId}`;
-        if (this.#activeStreams.has(key)) return;
+        if (this.#activeStreams.has(key)) return this.#confirmStream(logRequest.session, output);
         this.#activeStreams.add(key);
         try {
           await this.#sendOutput(logRequest.session, output);
@@ -81,6 +81,15 @@ export class LogSender {
     }
   }
 
+  /** Tells a reader that repeated its request that the stream of an idle task is still open. */
+  async #confirmStream(session: string, { taskId }: TaskOutput): Promise<void> {
+    const { backend, nodeId } = this.#options;
+    const pieces = [{ taskId, lines: [], isLast: false, fault: "" }];
+    const request = { nodeId, session, pieces, options: WRITE };
+    // The reader retries if this fails.
+    await asPromise(() => backend.call("Swarm.TellLogs", request)).catch(() => undefined);
+  }
+
   async #sendOutput(session: string, { taskId, lines }: TaskOutput): Promise<void> {
     const { backend, nodeId } = this.#options;
     const send = async (
@@ -101,6 +110,8 @@ export class LogSender {
     } catch (error) {
       failure = getErrorMessage(error);
     }
+    // The task outlives a stopping agent, so its log has not ended.
+    if (this.#options.signal.aborted) return;
     await send({ lines: [], isLast: true, fault: failure });
   }
 }

@@ -48,6 +48,8 @@ export type TaskLogEvent =
   | {
       readonly kind: "missing";
       readonly nodes: readonly { readonly id: string; readonly name: string }[];
+      /** A missing node that responds again, and the task whose fault reported its absence. */
+      readonly recovered?: { readonly id: string; readonly name: string; readonly taskId: string };
     };
 
 /** One line in the response of `GET /v1/workload/logs`. */

@@ -45,6 +45,9 @@ export function appendRecords(
         break;
       case "missing":
         for (const { id, name } of record.nodes) missingNodes.add(name || id);
+        if (record.recovered === undefined) break;
+        missingNodes.delete(record.recovered.name || record.recovered.id);
+        delete faults[record.recovered.taskId];
     }
   }
   lines.sort((a, b) => a.at - b.at);

@@ -31,6 +31,16 @@ describe("the log view", () => {
     assert.deepEqual(appendRecords(EMPTY_LOG, [missing, missing], 1).missingNodes, ["n2"]);
   });
 
+  it("withdraws the notices about a node that responds again", () => {
+    const node = { id: "x", name: "n2" };
+    const records: ServiceLogRecord[] = [
+      { kind: "missing", nodes: [node] },
+      { kind: "fault", taskId: "a", fault: "node n2 is not available" },
+      { kind: "missing", nodes: [], recovered: { ...node, taskId: "a" } },
+    ];
+    assert.deepEqual(appendRecords(EMPTY_LOG, records, 1), EMPTY_LOG);
+  });
+
   it("maps basic, indexed and true colors to the colors of the theme", () => {
     assert.deepEqual(split("\x1b[1;31mERROR\x1b[0m x"), ["ERROR|ansi-bold ansi-red", " x|"]);
     assert.deepEqual(split("\x1b[35ma\x1b[38;5;46mb\x1b[38;2;20;40;250mc\x1b[37md"), [

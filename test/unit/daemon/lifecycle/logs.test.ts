@@ -210,6 +210,40 @@ describe("service logs", { timeout: 60_000 }, () => {
     }
   });
 
+  for (const hasRestarted of [true, false])
+    it(`resumes a followed log when its node returns from a ${hasRestarted ? "crash" : "partition"}`, async () => {
+      const cluster = new Cluster();
+      cluster.node("a", undefined);
+      cluster.task("one", "a");
+      const setState = (state: string) =>
+        Object.assign(cluster.nodes[0] ?? {}, { status: { state } });
+      async function* read({ sinceMs, tail }: TaskLogOptions, signal: AbortSignal) {
+        yield [line(`since ${sinceMs}, tail ${tail}`)];
+        yield* silence(signal, () => undefined);
+      }
+      const runner: Pick<TaskRunner, "logs"> = {
+        logs: (_of, options, signal) => [{ taskId: "one", lines: read(options, signal) }],
+      };
+      cluster.add("a", runner);
+      const expected = [
+        "since 0, tail 5",
+        "agent-a",
+        ...(hasRestarted ? ["since 2, tail -1"] : []),
+      ];
+      const texts: string[] = [];
+      for await (const part of cluster.gather({ follow: true, tail: 5 })) {
+        if (part.kind === "lines") {
+          texts.push(...part.lines.map(({ text }) => Buffer.from(text).toString()));
+          setState("down");
+        } else if (part.kind === "fault") {
+          if (hasRestarted) cluster.add("a", runner);
+          setState("ready");
+        } else if (part.recovered) texts.push(part.recovered.name);
+        if (texts.length === expected.length) cluster.end.abort();
+      }
+      assert.deepEqual(texts, expected);
+    });
+
   it("returns nothing for a service without tasks", async () => {
     assert.deepEqual(await collectTexts(new Cluster().gather()), []);
   });

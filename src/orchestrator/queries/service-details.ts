@@ -175,6 +175,12 @@ function resolveMount(
   { Type: type = "bind", Source: source = "" }: Mount,
 ): { readonly type: string; readonly source: string; readonly nodes?: readonly string[] } {
   if (type === "volume") {
+    // A Compose project's named volume has its own binding, and binds no slot.
+    const isObject = spec.TaskTemplate.Volumes?.some(
+      ({ Persistent }) => Persistent?.Name === source,
+    );
+    const row = isObject ? view.volumes.get(view.idOf("volumes", source) ?? "") : undefined;
+    if (row?.binding?.nodeId) return { type, source, nodes: [row.binding.hostname] };
     const bound = Object.values(volumeBindings).filter(({ nodeId }) => nodeId !== "");
     return { type, source, nodes: bound.map(({ hostname }) => hostname) };
   }

@@ -128,6 +128,20 @@ describe("Workload.Apply", () => {
       await assert.rejects(apply(swarm, { services: [spec] }), { message });
     });
 
+  it("shows the node of a project's volume in the details of its service", async () => {
+    await using swarm = await createSwarm();
+    swarm.addNode("n1");
+    const Mounts = [{ Type: "volume", Source: "data", Target: "/data" }];
+    const Volumes = [{ Name: "volume-0", Persistent: { Name: "data" } }];
+    await apply(swarm, {
+      volumes: [{ Name: "data" }],
+      services: [service("a", { Mounts }, { Volumes }, { Mode: { Replicated: { Replicas: 1 } } })],
+    });
+    await swarm.run(1_000);
+    const details = await swarm.requestOk("GET /services/a/details");
+    assert.deepEqual(details["Volumes"], [{ ...Mounts[0], ReadOnly: false, Nodes: ["n1"] }]);
+  });
+
   it("replaces a service whose mode changes", async () => {
     await using swarm = await createSwarm();
     await apply(swarm, { services: [service("a")] });

@@ -104,7 +104,8 @@ function LogsLink({ problem }: { readonly problem: ClusterProblem }) {
 }
 
 function Subject({ problem }: { readonly problem: ClusterProblem }) {
-  const { Code, Service, Node, Resource, Volume } = problem;
+  const { Code, Service, Node, Resource, Volume, Receiver } = problem;
+  if (Receiver !== undefined) return <a href={buildHref("notifications")}>{Receiver}</a>;
   if (Volume !== undefined) return <a href={buildHref("volumes", Volume)}>{Volume}</a>;
   if (/^(certificate|route)-/.test(Code))
     return <a href={buildHref("routes")}>{Resource ?? Service}</a>;

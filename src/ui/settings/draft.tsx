@@ -47,7 +47,8 @@ export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEd
   const [plan, setPlan] = useState<Plan>();
   const [isBusy, setBusy] = useState(false);
   const [run, error] = useMutation();
-  const format = (specs: readonly ServiceSpec[]): string => formatSpecs(mask.hide(specs));
+  const format = (specs: readonly ServiceSpec[]): string =>
+    formatSpecs(mask.hide(specs), { sortKeys: true });
   const [before, now] = [format(originals), format(current.map(({ spec }) => spec))];
 
   /** Runs an action on the edited specs, or reports why they cannot be read. */
@@ -74,7 +75,7 @@ export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEd
     setPlan({ draft, specs, objects: await apply(base, specs, true) });
   };
   const switchMode = async (specs: readonly ServiceSpec[], mode: string): Promise<void> => {
-    if (mode === "yaml") return setDraft({ yaml: format(mask.reveal(specs)) });
+    if (mode === "yaml") return setDraft({ yaml: formatSpecs(mask.hide(mask.reveal(specs))) });
     // The form relies on the types of the fields, so the agent validates them first.
     await apply(base, mask.reveal(specs), true);
     setDraft({ specs });

@@ -1,15 +1,16 @@
-import { parse, stringify } from "yaml";
+import { parse } from "yaml";
 import type { ServiceSpec } from "../../model/workload/index.ts";
+import { formatYaml } from "../editor/format-yaml.ts";
 import { t } from "../text.ts";
 
 /** Formats specs as one document, with each service under its name. */
-export function formatSpecs(specs: readonly ServiceSpec[]): string {
+export function formatSpecs(specs: readonly ServiceSpec[], { sortKeys = false } = {}): string {
   // The name and the owner identify a service, so they cannot be edited.
   const entries = specs.map(({ Name, Namespace: _namespace, Owner: _owner, ...settings }) => [
     Name,
     settings,
   ]);
-  return stringify(Object.fromEntries(entries), { lineWidth: 0, aliasDuplicateObjects: false });
+  return formatYaml(Object.fromEntries(entries), { sortMapEntries: sortKeys });
 }
 
 /**

@@ -1,8 +1,9 @@
-import { parse, stringify } from "yaml";
+import { parse } from "yaml";
+import { formatYaml } from "../../editor/format-yaml.ts";
 
 export function formatManifest(object: object): string {
   // Kubernetes reads YAML 1.1, in which strings such as `yes` need quotes.
-  return stringify(object, { version: "1.1", lineWidth: 0, aliasDuplicateObjects: false });
+  return formatYaml(object, { version: "1.1" });
 }
 
 /** Parses one object. Throws if the text is not valid YAML. */
@@ -27,7 +28,7 @@ export function decodeSecret({
 }): object {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   const fields: { data?: object; stringData?: object } = {};
-  for (const [key, base64] of Object.entries(data)) {
+  for (const [key, base64] of Object.entries(data).sort(([a], [b]) => (a < b ? -1 : 1))) {
     try {
       const text = decoder.decode(Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
       fields.stringData = { ...fields.stringData, [key]: text };

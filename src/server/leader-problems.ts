@@ -10,6 +10,7 @@ import {
 import type { ServerContext } from "./context.ts";
 import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "./limits.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
+import { listQuotaProblems } from "./quota/problems.ts";
 import type { WorkloadStateView } from "./state/index.ts";
 
 /** Returns the problems that this server knows of because it is the leader. */
@@ -19,6 +20,7 @@ export async function listLeaderProblems(
 ): Promise<readonly ClusterProblem[]> {
   const refusing = (await orchestrator?.listRefusingUpstreams()) ?? [];
   return [
+    ...listQuotaProblems(context.quota),
     ...listBackupProblems(context),
     ...(await listPortProblems(context, orchestrator)),
     ...(refusing.length === 0 ? [] : listRefusalProblems(context.state.workloads.view(), refusing)),

@@ -29,7 +29,7 @@ import {
   MAX_PROBLEM_EFFECTS,
 } from "./limits.ts";
 import type { OrchestratorService, WorkloadSummary } from "./orchestrator-service.ts";
-import { describeQuotaUsage } from "./quota/messages.ts";
+import { isQuotaProblem, listQuotaProblems } from "./quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "./state/index.ts";
 import { selectTenantWorkloads } from "./tenant-overview.ts";
 
@@ -89,10 +89,11 @@ export async function readClusterOverview(
       : NO_WORKLOADS;
   const scheduled = summary ?? tenant;
   const { rollouts, services, runningTasks } = scheduled;
-  const leaderProblems =
-    workloads && (canReadOperator || isTenant)
+  const fetched =
+    canReadOperator || (workloads && isTenant)
       ? await fetchLeaderProblems(context, orchestrator, options)
       : [];
+  const leaderProblems = workloads ? fetched : fetched.filter(isQuotaProblem);
   const otherProblems = [
     ...tenant.problems,
     ...(authorizer ? filterLeaderProblems(authorizer, leaderProblems) : leaderProblems),
@@ -190,18 +191,20 @@ async function inspectCluster(
   const checkProblems = await slices.drive(
     groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
   );
+  const quotaProblems = otherProblems.filter(isQuotaProblem);
   const found = [
     ...listQuorumProblems(context, quorum, nodes),
     ...(canReadOperator
       ? [
           ...listDiskProblems(context, canRead),
-          ...listQuotaProblems(context),
+          // Fall back on this server's own quota, because the leader may be unreachable or older.
+          ...(quotaProblems.length > 0 ? quotaProblems : listQuotaProblems(context.quota)),
           ...listReceiverProblems(context),
         ]
       : []),
     ...agents.filter(isDown).map(buildAgentDownProblem),
     ...scheduled.problems,
-    ...otherProblems,
+    ...otherProblems.filter((problem) => !isQuotaProblem(problem)),
     ...checkProblems,
   ];
   const grouped = await slices.drive(groupByCause(context, found));
@@ -309,15 +312,6 @@ function listDiskProblems({ raft }: ServerContext, canRead: CanRead): readonly C
       ...buildNodeProblem("disk-low", canRead("node", name) ? name : ""),
       Message,
     }));
-}
-
-function listQuotaProblems({ quota }: ServerContext): readonly ClusterProblem[] {
-  const status = quota.getStatus();
-  if (status.level === "ok") return [];
-  const Message = `The ${describeQuotaUsage(status)}`;
-  return status.level === "full"
-    ? [{ ...buildNodeProblem("store-full", ""), Message }]
-    : [{ ...buildNodeProblem("store-nearly-full", ""), Severity: "warning", Message }];
 }
 
 function listReceiverProblems({ state }: ServerContext): readonly ClusterProblem[] {

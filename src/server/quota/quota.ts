@@ -20,6 +20,7 @@ import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
 import { ElectionShare } from "./election-share.ts";
 import {
+  ALARM_HYSTERESIS_RATIO,
   EARLY_REAP_RATIO,
   NEARLY_FULL_RATIO,
   RESERVE_RECORD_RATIO,
@@ -84,6 +85,8 @@ export class StoreQuota implements Disposable {
   #pendingBytes = 0;
   /** Size of the states that are being restored. */
   #restoringBytes = 0;
+  /** The last namespace whose write exceeded the tenants' share in this term. */
+  #refusedTenant: string | undefined;
   #isLeading = false;
   #isReaping = false;
   #isRecording = false;
@@ -130,6 +133,15 @@ export class StoreQuota implements Disposable {
     return { ...usage, level: this.#alarm.level };
   }
 
+  /** Returns the namespace that the tenants' share last refused, while it has almost no room. */
+  findFullTenant(): string | undefined {
+    const tenant = this.#refusedTenant;
+    const { namespaceBytes } = this.#options.state.tables.objects;
+    if (tenant === undefined || namespaceBytes.get(tenant) === undefined) return undefined;
+    const margin: Growth = { bytes: this.#quota.bytes * ALARM_HYSTERESIS_RATIO, priority: "data" };
+    return this.#exceedsTenantShare(margin, 0, tenant) ? tenant : undefined;
+  }
+
   /** Sets this server's quota. With 0, it is derived from the memory. */
   configure(quotaBytes: number): void {
     const { memory } = this.#options.platform;
@@ -159,6 +171,10 @@ export class StoreQuota implements Disposable {
     this.#check();
     term.defer(() => {
       this.#isLeading = false;
+      // A follower receives no reports, so it would keep a quota that has since been raised.
+      this.#reported.clear();
+      this.#refusedTenant = undefined;
+      this.#updateLimits();
     });
   }
 
@@ -311,6 +327,7 @@ export class StoreQuota implements Disposable {
       const tenant = this.#findRefusedTenant(change, growth, earlierBytes);
       if (tenant !== undefined) {
         this.#refusals.add(1);
+        this.#refusedTenant = tenant;
         throw createTenantShareError(tenant);
       }
       earlierBytes += growth.bytes;

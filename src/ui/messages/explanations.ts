@@ -393,6 +393,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "На диске сервера нет места для снимка, поэтому запись новых данных может быть отклонена. Удалите данные, освободите или увеличьте диск",
     zh: "服务器磁盘没有空间保存快照，新增数据的写入可能被拒绝。请删除数据、释放空间或扩容磁盘",
   },
+  "store-tenant-share": {
+    ru: "Пространство имён {name} не может расти: рабочие нагрузки исчерпали свою долю хранилища. Удалите объекты или увеличьте limits.store_quota_bytes",
+    zh: "命名空间 {name} 无法增长，因为工作负载已用完其存储份额。请删除对象或调高 limits.store_quota_bytes",
+  },
   "store-quota": {
     ru: "В хранилище {size} МиБ при квоте сервера {node} в {quota} МиБ. Удалите данные, добавьте серверам памяти или увеличьте limits.store_quota_bytes",
     zh: "存储已占用 {size} MiB，服务器 {node} 的配额为 {quota} MiB。请删除数据，或为服务器增加内存或调高 limits.store_quota_bytes",

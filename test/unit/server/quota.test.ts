@@ -9,6 +9,7 @@ import { TASK_ID_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
 import type { WorkloadChange } from "../../../src/model/workload/index.ts";
 import { ACL_DISABLED_SETTINGS } from "../../../src/server/access/tokens.ts";
 import { getDefaultQuotaBytes } from "../../../src/server/quota/capacity.ts";
+import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
 import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/quota.ts";
 import {
   type CommandBodies,
@@ -395,6 +396,38 @@ describe("the store quota", () => {
     assert.ok(bench.admits("kv.write", set("new", "x".repeat(QUOTA_BYTES / 10))));
   });
 
+  it("warns from the refusal of a tenant's write until it has room again", async () => {
+    await using bench = new Bench();
+    const rules = 'kubernetes_namespace "team" { policy = "write" }';
+    const put = { id: "p", name: "p", description: "", rules, datacenters: [] };
+    bench.harness.run("acl.write", batch({ table: "aclPolicies" as const, seen: undefined, put }));
+    const data = { text: "x".repeat(20_000) };
+    const add = (name: string) =>
+      resource("ConfigMap", name, { metadata: { name, namespace: "team" }, data });
+    for (let at = 0; bench.submit("swarm.write", batch(add(`a${at}`))); at++)
+      assert.deepEqual(listQuotaProblems(bench.quota), []);
+    assert.match(listQuotaProblems(bench.quota)[0]?.Message ?? "", /Namespace team cannot grow/);
+    bench.quota.configure(2 * QUOTA_BYTES);
+    assert.deepEqual(listQuotaProblems(bench.quota), []);
+  });
+
+  it("admits suspending a workload without any room, unless the edit adds more", async () => {
+    await using bench = new Bench();
+    bench.fill(2 * QUOTA_BYTES);
+    const specs = {
+      CronJob: { suspend: true },
+      Deployment: { paused: true },
+    };
+    for (const [kind, spec] of Object.entries(specs)) {
+      const edit = (more: object) => batch(resource(kind, "a", more));
+      bench.harness.run("swarm.write", edit({ spec: {} }));
+      assert.equal(bench.admits("swarm.write", edit({ spec })), true, kind);
+      assert.equal(bench.admits("swarm.write", edit({ spec: { ...spec, replicas: 9 } })), false);
+      const metadata = { name: "a", labels: { a: "b" } };
+      assert.equal(bench.admits("swarm.write", edit({ spec, metadata })), false);
+    }
+  });
+
   it("keeps a part of the election reserve from a token that floods it", async () => {
     await using bench = new Bench();
     populate(bench);
@@ -513,6 +546,19 @@ describe("the store quota", () => {
     assert.equal(bench.admits("kv.write", write), true);
   });
 
+  it("forgets the quotas of other servers when its term ends", async () => {
+    await using bench = new Bench();
+    bench.fill(2 * MIB);
+    {
+      await using term = new Scope();
+      bench.quota.start(term);
+      const capacity = { quotaBytes: MIB, restoreBytes: 2 * MIB };
+      bench.quota.recordCapacity({ id: "small", name: "s2", capacity } as ServerStats);
+      assert.equal(bench.quota.getStatus().level, "full");
+    }
+    assert.equal(bench.quota.getStatus().level, "ok");
+  });
+
   it("has room to restore a backup of a full store with the default quota", async () => {
     const memory = { heapBytes: 128 * MIB, totalBytes: 512 * MIB };
     await using bench = new Bench(memory);
@@ -550,12 +596,17 @@ describe("the store quota", () => {
     assert.equal(errors.length, 10);
     assert.ok(errors.every(isQuotaError));
     await assert.rejects(put(20), /holds 1\.0 MiB.*"s2" is 1\.0 MiB.*limits\.store_quota_bytes/);
-    const listProblems = async () => {
-      const request = { service: "", workloads: false, options: READ };
-      const { Problems } = await leader.backend.call("Internal.Overview", request);
+    const listProblems = async (server = leader, workloads = false) => {
+      const request = { service: "", workloads, options: READ };
+      const { Problems } = await server.backend.call("Internal.Overview", request);
       return Problems.map(({ Code }) => Code).filter((code) => code.startsWith("store"));
     };
     assert.deepEqual(await listProblems(), ["store-full"]);
+    for (const workloads of [false, true])
+      await until(
+        "the follower reports the leader's alarm",
+        async () => (await listProblems(follower, workloads)).join() === "store-full",
+      );
 
     const write = { verb: "delete-tree", prefix: key("big/") } as const;
     await follower.backend.call("KV.Apply", { write, options: WRITE });

@@ -44,6 +44,14 @@ const UPKEEP_KINDS: ReadonlySet<string> = new Set([
   "ReplicaSet",
   "ControllerRevision",
 ]);
+/**
+ * The spec field that keeps a controller from creating more objects. Jobs are omitted, because
+ * stopping their pods takes further writes that may be refused.
+ */
+const SUSPEND_FIELDS: ReadonlyMap<string, string> = new Map([
+  ["CronJob", "suspend"],
+  ["Deployment", "paused"],
+]);
 
 const DATA: TableRule<unknown> = {
   create: (_, { origin }) => (origin === "client" ? "data" : "generated"),
@@ -216,10 +224,21 @@ function classifyResourceEdit(
     return undefined;
   if (origin === "leader" && kind === "Pod") return classifyControllerPodWrite(tables, row.object);
   if (origin === "leader" && isStatusUpdate(row.object, old.object)) return undefined;
+  if (isSuspension(row.object, old.object)) return undefined;
   const addedBytes = measureContent(row.object) - measureContent(old.object);
   if (origin === "client" && DATA_KINDS.has(kind) && addedBytes > 0) return "data";
   const addedReplicas = countReplicas(row) - countReplicas(old);
   return classifyWorkloadEdit(origin, { addedBytes, addedReplicas });
+}
+
+/** Reports whether an edit suspends or pauses a workload, and adds nothing else. */
+function isSuspension(object: AnyKubeObject, old: AnyKubeObject): boolean {
+  const field = SUSPEND_FIELDS.get(object.kind);
+  if (field === undefined || !("spec" in object && "spec" in old)) return false;
+  const suspended = { ...old, spec: { ...old.spec, [field]: true } };
+  return (
+    deepEqual(object.spec, suspended.spec) && measureContent(object) <= measureContent(suspended)
+  );
 }
 
 /** Reports whether an edit adds to nothing but the status. */
@@ -232,7 +251,7 @@ function isStatusUpdate(object: AnyKubeObject, old: AnyKubeObject): boolean {
 }
 
 /** Returns the size of an object without the ordinary field ownership that any write may extend. */
-function measureContent(object: AnyKubeObject): number {
+function measureContent(object: Pick<AnyKubeObject, "metadata">): number {
   const metadata = { ...object.metadata, managedFields: undefined, generation: undefined };
   const excessBytes = measureValue(object.metadata.managedFields) - FREE_MANAGED_FIELDS_BYTES;
   return measureValue({ ...object, metadata }) + Math.max(0, excessBytes);

@@ -1,0 +1,29 @@
+import { type ClusterProblem, explain } from "../../model/index.ts";
+import { describeQuotaUsage } from "./messages.ts";
+import type { StoreQuota } from "./quota.ts";
+
+/**
+ * Returns the quota's problem as this server sees it, if there is one. Only the leader knows the
+ * lowest quota among the servers, and whether it refuses writes.
+ */
+export function listQuotaProblems(quota: StoreQuota): readonly ClusterProblem[] {
+  const status = quota.getStatus();
+  const warning: ClusterProblem = {
+    Code: "store-nearly-full",
+    Severity: "warning",
+    Service: "",
+    Node: "",
+    Message: `The ${describeQuotaUsage(status)}`,
+    Count: 1,
+  };
+  if (status.level === "full") return [{ ...warning, Code: "store-full", Severity: "critical" }];
+  if (status.level === "nearly-full") return [warning];
+  const name = quota.findFullTenant();
+  if (name === undefined) return [];
+  const Reason = explain("store-tenant-share", { name });
+  return [{ ...warning, Message: Reason.Text, Reason }];
+}
+
+export function isQuotaProblem({ Code }: ClusterProblem): boolean {
+  return Code === "store-full" || Code === "store-nearly-full";
+}

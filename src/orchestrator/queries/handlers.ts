@@ -73,7 +73,10 @@ function needsObjectProblems(
   const view = context.view();
   const target = "target" in request ? String(request.target) : "";
   const service = view.services.get(view.idOf("services", target) ?? target);
-  return service === undefined || canHaveObjectProblems(service);
+  if (service !== undefined) return canHaveObjectProblems(service);
+  for (const [id, node] of view.nodes.entries())
+    if (target === id || target === node.description?.Hostname) return false;
+  return true;
 }
 
 function* listInventory({ view, spareCopies }: QueryContext): Generator<void, ClusterInventory> {

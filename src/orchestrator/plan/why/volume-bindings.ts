@@ -40,7 +40,12 @@ export class VolumeBindingExplainer {
       const service = services.get(task.serviceId);
       return service !== undefined && needsScheduling(task) && usesVolumes(service, task);
     };
-    if (!tasks.some(mayWait)) return;
+    let isNeeded = false;
+    for (const task of tasks) {
+      isNeeded ||= mayWait(task);
+      yield;
+    }
+    if (!isNeeded) return;
     this.#registry.isTracking = true;
     for (const [id, row] of volumes.entries()) yield this.#registry.put(id, row);
     for (const [id, node] of nodes.entries()) yield this.#registry.inventories.put(id, node);

@@ -94,6 +94,7 @@ export async function readClusterOverview(
       ? await fetchLeaderProblems(context, orchestrator, options)
       : [];
   const leaderProblems = workloads ? fetched : fetched.filter(isQuotaProblem);
+  isPartial ||= leaderProblems.length < fetched.length;
   const otherProblems = [
     ...tenant.problems,
     ...(authorizer ? filterLeaderProblems(authorizer, leaderProblems) : leaderProblems),

@@ -99,6 +99,21 @@ function createLeaderContext(state: object): ServerContext {
 }
 
 describe("the leader's problems", () => {
+  it("make the overview partial for a caller that may not see them", async () => {
+    const context = {
+      ...createLeaderContext(new StateStore({ pause: async () => undefined })),
+      access: { settings: { enabled: false } },
+      settings: {},
+      computedReads: { run: (_method: string, _onCancel: unknown, read: () => unknown) => read() },
+    } as unknown as ServerContext;
+    const request = { service: "", workloads: false, options: WRITE };
+    const isPartial = async () => (await readClusterOverview(context, request, undefined)).Partial;
+    assert.equal(await isPartial(), false);
+    const backupFailures = new Map([["snapshot", { Code: "text", Text: "disk full" }]]);
+    Object.assign(context, { backupFailures });
+    assert.equal(await isPartial(), true);
+  });
+
   it("are visible to a tenant only for the Services of its namespace", () => {
     const own = { Resource: "Service shop/web" };
     const problems = [own, { Resource: "Service other/web" }, { Service: "shop" }, { Node: "n1" }];

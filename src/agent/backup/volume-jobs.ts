@@ -189,7 +189,11 @@ export function restoreVolume(
       const warning = `This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: ${describeBackups(alternatives)}`;
       return { backupId: backup.id, warnings: [warning, ...warnings] };
     }
-    if (job.backupId !== undefined) return { backupId: backup.id, warnings };
+    if (job.backupId !== undefined) {
+      if (backup.volumeId !== volume.id && backup.name !== getVolumeDisplayName(volume))
+        warnings.unshift(`This backup is of another volume, ${backup.name} (${origin}).`);
+      return { backupId: backup.id, warnings };
+    }
     if (backup.volumeId === volume.id) {
       const earlier = findPredecessorBackup(stored, volume, notBefore);
       const age = `The volume lacks any writes made after this backup (${origin}).`;

@@ -41,6 +41,10 @@ export function requestBackupJob(
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
   const isNew = kind === "restore" && stored.binding === undefined;
   const node = target ?? (isNew ? chooseNode(tx, stored) : requireVolumeNode(tx.view, stored));
+  if (kind === "restore" && target === undefined && node.status.state === "down")
+    throw createPreconditionError(
+      `node ${getNodeHostname(node)} is not ready; if it is lost, choose another with --node`,
+    );
   checkNode(node);
   const previousNodeId = stored.binding?.nodeId;
   const isMove = node.id !== previousNodeId;

@@ -642,6 +642,16 @@ describe("a volume on a new machine", () => {
 });
 
 describe("a restore", () => {
+  it("warns if the chosen backup is of a volume with another name", async () => {
+    await using fixture = await Fixture.create(STOP);
+    await fixture.request("backup");
+    const [own = assert.fail()] = fixture.backups;
+    fixture.backups.push({ ...own, id: "0001", volumeId: "other", name: "cache" });
+    await fixture.replaceMachine();
+    await fixture.request("restore", { backupId: "0001" });
+    assert.match(String(fixture.row.backup?.outcome?.warnings), /of another volume, cache/);
+  });
+
   it("gives a lost volume its own cluster's backup, although a drill has a newer one", async () => {
     await using fixture = await Fixture.create(STOP);
     await fixture.request("backup");

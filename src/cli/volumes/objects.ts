@@ -1,7 +1,10 @@
 // The commands that list, adopt and delete volumes.
+
 import { type CallOptions, StatusError } from "../../api/client/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import type { VolumeChange, VolumeDetails, VolumeList } from "../../model/workload/index.ts";
 import { failCommand, reportCommandError } from "../command-helpers.ts";
+import { confirm } from "../confirm.ts";
 import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
 import { compareNaturally, truncateId } from "../docker/display.ts";
 import { LIST_FLAGS, type ListRow, printList } from "../docker/format.ts";
@@ -22,8 +25,8 @@ export const volumeListCommand: DockerCommand = {
 
 Filter by name, node, service or state. Sizes are up to a few minutes old. The states are:
 
-    in-use        a service refers to the volume
-    unused        no service does; the data is kept
+    in-use        a service refers to the volume, or another container can write to it
+    unused        neither applies; the data is kept
     unbound       the volume has no node yet
     held          its tasks are stopped for a move, an import or a backup
     unreachable   its node is down
@@ -140,9 +143,11 @@ bind mount is never deleted.`,
     let code = 0;
     for (const name of call.args) {
       if (!(await confirmIdPrefix(call, name))) return 1;
+      if (!(await confirmForeignUse(call, name))) return 1;
       const query = { force: call.flags.bool("force") };
       const failure = await withErrorReport(call, async () => {
-        await request<VolumeChange>(call, "DELETE", getVolumePath(name), { query });
+        const change = await request<VolumeChange>(call, "DELETE", getVolumePath(name), { query });
+        for (const warning of change.warnings ?? []) call.terminal.error(`Warning: ${warning}`);
         call.terminal.print(name);
       });
       code ||= failure;
@@ -150,6 +155,17 @@ bind mount is never deleted.`,
     return code;
   },
 };
+
+/** Asks on a terminal before deleting a volume that only a container outside the cluster uses. */
+async function confirmForeignUse(call: DockerCommandContext, name: string): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stdout.isTTY) return true;
+  const copies = await request<VolumeDetails[]>(call, "GET", getVolumePath(name)).catch(crashOnBug);
+  const used = (copies || []).find(
+    ({ state, services, spec }) => state === "in-use" && services.length === 0 && !spec?.HostPath,
+  );
+  if (used === undefined) return true;
+  return confirm(`A container on ${used.node} is using ${used.name}. Delete its data anyway?`);
+}
 
 function parseFilter(text: string) {
   const [key = "", value] = text.split(/=(.*)/s);

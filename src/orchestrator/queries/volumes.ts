@@ -142,5 +142,7 @@ function getState(
   if (node === undefined || (row.data !== undefined && isAbsentFromNode(row, node)))
     return "missing";
   if (node.status.state === "down") return "unreachable";
-  return isUsed ? "in-use" : "unused";
+  const localName = getVolumeLocalName(row);
+  const hasWriter = node.inventory?.writers?.some((writer) => writer.localName === localName);
+  return isUsed || hasWriter ? "in-use" : "unused";
 }

@@ -154,6 +154,33 @@ describe("a project's volume that binds a directory", () => {
     });
 });
 
+describe("a volume that has returned to docker compose", () => {
+  async function handBack(swarm: VolumeSwarm): Promise<void> {
+    swarm.seed("h2", "data");
+    await deploy(swarm, { project: "shop", mounts: [volume("data")] });
+    await swarm.composeDown("shop", false);
+    swarm.writers.set("h2", [{ localName: "data", container: "legacy", service: "db" }]);
+    await swarm.run(500);
+  }
+
+  it("is in use and survives down -v while the container runs", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await handBack(swarm);
+    await swarm.composeDown("shop", true);
+    assert.deepEqual(swarm.ls(), ["data h2 in-use"]);
+    swarm.writers.delete("h2");
+    await swarm.run(500);
+    assert.deepEqual(swarm.ls(), ["data h2 unused"]);
+  });
+
+  it("causes a warning when it is removed by name", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await handBack(swarm);
+    const { warnings } = await swarm.control("Volume.Remove", { target: "data" });
+    assert.match(String(warnings), /legacy on h2 .* will be deleted when/);
+  });
+});
+
 describe("a renamed Compose service", () => {
   for (const [kind, storage] of Object.entries({
     "a named volume": { mounts: [volume("data")] },

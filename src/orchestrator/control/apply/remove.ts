@@ -14,7 +14,7 @@ import { findByName } from "../references.ts";
 import { describeSecretOrConfigUsage } from "../secrets-configs.ts";
 import { deleteService } from "../services/write.ts";
 import type { Transaction } from "../transaction.ts";
-import { deleteVolume, describeVolumeUse } from "../volumes/remove.ts";
+import { deleteVolume, describeForeignUse, describeVolumeUse } from "../volumes/remove.ts";
 
 interface Remover<Row> {
   /**
@@ -52,7 +52,9 @@ export function removeObject<Kind extends ObjectKind>(
   // The stored name of a slot's volume ends in its ID, which users do not know.
   const volume = kind === "volume" ? tx.view.volumes.get(row.id) : undefined;
   const removed = { kind, name: volume ? formatVolumeReference(volume) : name, id: row.id };
-  const use = remover.describeUse?.(tx.view, row);
+  // The node would delete such a volume as soon as the container is removed, however much later.
+  const foreignUse = ifUnused && volume ? describeForeignUse(tx.view, volume) : undefined;
+  const use = remover.describeUse?.(tx.view, row) ?? foreignUse;
   if (use === undefined) {
     remover.remove(tx, row);
     return { ...removed, action: "remove", warnings: [] };

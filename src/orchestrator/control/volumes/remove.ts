@@ -5,6 +5,7 @@ import {
   findVolumes,
   formatVolumeReference,
   getVolumeDisplayName,
+  getVolumeLocalName,
   isTransferActive,
   isVolumeHeld,
   type ServiceRow,
@@ -54,7 +55,11 @@ export function removeVolume(
   if (use !== undefined) throw createPreconditionError(use);
   if (target.includes("@")) checkNoLastCopyElsewhere(view, row);
   deleteVolume(tx, row);
-  return { name: getVolumeDisplayName(row), node: row.binding?.hostname ?? "" };
+  return {
+    name: getVolumeDisplayName(row),
+    node: row.binding?.hostname ?? "",
+    ...warnAboutDeferredRemoval(describeForeignUse(view, row)),
+  };
 }
 
 /** Throws if the live data is lost and the removal would delete a stale copy on another node. */
@@ -96,7 +101,12 @@ function removeStaleCopy(
     const staleCopies =
       row.staleCopies?.map((copy) => (copy === stale ? { ...copy, removing: true } : copy)) ?? [];
     tx.put("volumes", { ...omitStoreMetadata(row), staleCopies });
-    return { name: getVolumeDisplayName(row), node: stale.hostname };
+    const use = describeForeignUse(tx.view, row, [stale]);
+    return {
+      name: getVolumeDisplayName(row),
+      node: stale.hostname,
+      ...warnAboutDeferredRemoval(use),
+    };
   }
   return undefined;
 }
@@ -120,6 +130,28 @@ function rejectUnmanaged(view: WorkloadStateView, target: string): void {
 export function describeVolumeUse(view: WorkloadStateView, row: VolumeRow): string | undefined {
   const [user] = listVolumeServices(view, row);
   return user && `volume ${formatVolumeReference(row)} is in use by service ${user.spec.Name}`;
+}
+
+/** Names a running container outside the cluster that can write to one of a volume's copies. */
+export function describeForeignUse(
+  view: WorkloadStateView,
+  row: VolumeRow,
+  copies = [row.binding, ...(row.staleCopies ?? [])],
+): string | undefined {
+  if (row.spec.HostPath !== undefined) return undefined;
+  const localName = getVolumeLocalName(row);
+  for (const node of copies.flatMap((copy) => view.nodes.get(copy?.nodeId ?? "") ?? [])) {
+    const writer = node.inventory?.writers?.find((one) => one.localName === localName);
+    if (writer !== undefined)
+      return `container ${writer.container} on ${getNodeHostname(node)} is still using volume ${localName}`;
+  }
+  return undefined;
+}
+
+function warnAboutDeferredRemoval(use: string | undefined): Pick<VolumeChange, "warnings"> {
+  if (use === undefined) return {};
+  const warning = `${use}; the data will be deleted when that container is removed, so first save what you need with docker cp`;
+  return { warnings: [warning] };
 }
 
 /**

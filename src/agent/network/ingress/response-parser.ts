@@ -2,7 +2,7 @@ import { MAX_HEADER_BYTES } from "./limits.ts";
 
 const LINE_FEED = 0x0a;
 const STATUS_LINE = /^HTTP\/1\.([01]) ([1-9]\d\d)(?: |$)/;
-const HEADER_LINE = /^([\w!#$%&'*+.^`|~-]+):[ \t]*(?![ \t])([\t\x20-\x7e\x80-\xff]*)$/;
+const HEADER_LINE = /^([\w!#$%&'*+.^`|~-]+)[ \t]*:[ \t]*(?![ \t])([\t\x20-\x7e\x80-\xff]*)$/;
 const FOLDED_LINE = /^[ \t]+(?![ \t])([\t\x20-\x7e\x80-\xff]*)$/;
 const FRAMING_HEADER = /^(connection|content-length|transfer-encoding)$/i;
 const CHUNK_SIZE_LINE = /^([\da-f]{1,13})[ \t]*(?:;|$)/i;
@@ -142,6 +142,8 @@ export class ResponseParser {
     const match = HEADER_LINE.exec(line);
     if (match === null) return this.#unfold(line);
     const [, name = "", value = ""] = match;
+    // A proxy removes whitespace before the colon (RFC 9112 §5.1), but framing must be unambiguous.
+    if (line[name.length] !== ":" && FRAMING_HEADER.test(name)) return "invalid";
     const head = this.#head;
     head.rawHeaders.push(name, value);
     switch (name.toLowerCase()) {

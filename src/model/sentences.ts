@@ -291,6 +291,8 @@ export const RECOGNIZED_SENTENCES = {
     "The rule for {rule} gets status 503, because the route {name} is closed there. Fix that route",
   "rule-behind-restricted":
     "The rule for {rule} has no effect, because the route {name} has the same rule with restrictions. Remove one of them",
+  "rule-of-canary":
+    "The rule for {rule} has no effect, because Kvorum does not split traffic between a canary and the route {name}. Remove one of them",
   "rule-behind-older":
     "The rule for {rule} has no effect, nor have its restrictions, because the route {name} is older and has the same rule. Remove one of them",
   "policy-unenforced": "The node runs pods whose network policies it cannot enforce: {text}",

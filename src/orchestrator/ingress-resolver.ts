@@ -28,6 +28,7 @@ import {
   protectPassword,
   readKeyPair,
 } from "./route-certificates.ts";
+import { compareRoutes } from "./route-order.ts";
 import { TlsHostIndex } from "./tls-redirects.ts";
 import { affectsUnservedPaths, closeUnservedPaths } from "./unserved-restrictions.ts";
 
@@ -144,9 +145,9 @@ export class IngressResolver {
       tlsHosts.add(row.spec);
       yield;
     }
-    // Sort by age, because the first of several identical rules wins.
+    // The first of several identical rules wins.
     const specs = [...sources, ...this.#labeled.values()]
-      .sort((a, b) => a.createIndex - b.createIndex)
+      .sort(compareRoutes)
       .map(({ spec }) => spec);
     const routes: IngressRoute[] = [];
     const certificates: IngressCertificate[] = [];

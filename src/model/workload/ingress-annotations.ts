@@ -21,6 +21,7 @@ export interface IngressSettings
   readonly authRealm?: string;
   readonly rewriteTarget?: string;
   readonly usesRegex?: boolean;
+  readonly isCanary?: boolean;
 }
 
 interface IngressAnnotations {
@@ -74,6 +75,7 @@ const PARSERS = new Map<string, Parser>([
   ["auth-realm", (authRealm) => ({ value: { authRealm } })],
   ["rewrite-target", (rewriteTarget) => ({ value: { rewriteTarget } })],
   ["use-regex", defineParser(parseBooleanLabel, (usesRegex) => ({ usesRegex }))],
+  ["canary", (text) => ({ value: { isCanary: /^(1|t|true)$/i.test(text) } })],
   ["backend-protocol", parseProtocol],
   ["kubernetes.io/ingress.allow-http", (on) => parseHttpsOnly(String(on === "false"))],
   ["traefik.ingress.kubernetes.io/router.tls", parseHttpsOnly],

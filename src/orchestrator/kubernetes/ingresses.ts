@@ -11,6 +11,7 @@ import {
 } from "../../model/workload/index.ts";
 import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
 import { buildLoosePathLabels } from "../loose-paths.ts";
+import { buildCanaryLabels } from "../route-order.ts";
 import { buildRedirectLabels } from "../tls-redirects.ts";
 import { recordWarning } from "./events.ts";
 import { admitIngressClass } from "./ingress-classes.ts";
@@ -131,6 +132,7 @@ function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labe
     Name: qualifyName(namespace, ingress.metadata.name),
     Labels: {
       ...labels,
+      ...buildCanaryLabels(settings.isCanary, ingress.metadata.annotations),
       ...buildRedirectLabels(settings),
       ...buildLoosePathLabels(ingress, settings, restrictsAccess(shared)),
     },

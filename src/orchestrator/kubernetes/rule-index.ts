@@ -4,6 +4,7 @@ import {
   type RouteRule,
   type RouteSpec,
 } from "../../model/workload/index.ts";
+import { compareRoutes, isCanaryRoute } from "../route-order.ts";
 
 /** A stored route, or the route of a service's labels with the ID and age of that service. */
 export interface IndexedRoute {
@@ -63,6 +64,8 @@ export class RuleIndex {
       rule.Match === "default" ? "The default backend" : `The rule for ${rule.Host}${rule.Path}`;
     if (winner.isClosed)
       return `${subject} gets status 503, because ${other} is closed there. Fix that route`;
+    if (isCanaryRoute(spec))
+      return `${subject} has no effect, because Kvorum does not split traffic between a canary and ${other}. Remove one of them`;
     return winner.priority > getRulePriority(rule.Options)
       ? `${subject} has no effect, because ${other} has the same rule with restrictions. Remove one of them`
       : `${subject} has no effect, nor have its restrictions, because ${other} is older and has the same rule. Remove one of them`;
@@ -82,6 +85,6 @@ export function getRuleKey({
 /** Orders equal rules as the resolver and the proxy do. */
 function precedes(a: Contender, b: Contender): boolean {
   if (a.priority !== b.priority) return a.priority > b.priority;
-  const age = a.route.createIndex - b.route.createIndex;
-  return age === 0 ? a.route.id < b.route.id : age < 0;
+  const order = compareRoutes(a.route, b.route);
+  return order === 0 ? a.route.id < b.route.id : order < 0;
 }

@@ -77,6 +77,29 @@ describe("an Ingress that is not served as written", () => {
     assert.equal(hasAddress(swarm, "copy"), true);
   });
 
+  for (const [canary, weight, loser] of [
+    ["true", "0", "next"],
+    ["true", "100", "web"],
+    ["maybe", "0", "web"],
+  ] as const)
+    it(`shadows ${loser} if the older Ingress has canary=${canary} and weight ${weight}`, async () => {
+      await using swarm = await startTenants();
+      swarm.namespace = "shop";
+      const annotations = {
+        "nginx.ingress.kubernetes.io/canary": canary,
+        "nginx.ingress.kubernetes.io/canary-weight": weight,
+        "nginx.ingress.kubernetes.io/backend-protocol": "HTTPS",
+      };
+      const spec = { rules: [rule("shop.test")] };
+      swarm.apply("Ingress", "next", { spec }, { annotations });
+      await swarm.run(300);
+      await applyIngress(swarm, "shop", spec);
+      assert.deepEqual(listConflicts(swarm), [`Ingress shop/${loser}`]);
+      const served = new RouteMatcher(resolve(swarm).routes).find("shop.test", "/");
+      assert.ok(served?.backend);
+      assert.deepEqual(served.options, loser === "web" ? { Protocol: "https" } : undefined);
+    });
+
   it("yields to a newer rule with restrictions, also as a default backend", async () => {
     await using swarm = await startTenants();
     const spec = { rules: [rule("shop.test", "/app")], defaultBackend: backend };

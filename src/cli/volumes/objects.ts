@@ -1,16 +1,19 @@
 // The commands that list, adopt and delete volumes.
 
 import { type CallOptions, StatusError } from "../../api/client/index.ts";
+import { realClock } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import type { VolumeChange, VolumeDetails, VolumeList } from "../../model/workload/index.ts";
 import { failCommand, reportCommandError } from "../command-helpers.ts";
-import { confirm } from "../confirm.ts";
 import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
 import { compareNaturally, truncateId } from "../docker/display.ts";
 import { LIST_FLAGS, type ListRow, printList } from "../docker/format.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { FlagError } from "../flags.ts";
 import { confirmIdPrefix } from "./id-prefix.ts";
+
+const FOREIGN_USE_WAIT_MS = 10_000;
+const POLL_INTERVAL_MS = 500;
 
 const FILTERS: Readonly<Record<string, (volume: VolumeDetails, value: string) => boolean>> = {
   name: ({ name }, value) => name.includes(value),
@@ -136,14 +139,18 @@ No service may refer to the volume. Its stale copies are deleted with it; NAME@N
 stale copy on that node. A node that is down deletes the data when it returns. The directory of a
 bind mount is never deleted.`,
   flags: [
-    { name: "force", kind: "bool", help: "Delete a stale copy even if it may be the only copy" },
+    {
+      name: "force",
+      kind: "bool",
+      help: "Also delete a last stale copy, or a volume that an outside container uses",
+    },
   ],
   minArgs: 1,
   async run(call) {
     let code = 0;
     for (const name of call.args) {
       if (!(await confirmIdPrefix(call, name))) return 1;
-      if (!(await confirmForeignUse(call, name))) return 1;
+      if (!call.flags.bool("force")) await waitForForeignUse(call, name);
       const query = { force: call.flags.bool("force") };
       const failure = await withErrorReport(call, async () => {
         const change = await request<VolumeChange>(call, "DELETE", getVolumePath(name), { query });
@@ -156,15 +163,18 @@ bind mount is never deleted.`,
   },
 };
 
-/** Asks on a terminal before deleting a volume that only a container outside the cluster uses. */
-async function confirmForeignUse(call: DockerCommandContext, name: string): Promise<boolean> {
-  if (!process.stdin.isTTY || !process.stdout.isTTY) return true;
-  const copies = await request<VolumeDetails[]>(call, "GET", getVolumePath(name)).catch(crashOnBug);
-  const used = (copies || []).find(
-    ({ state, services, spec }) => state === "in-use" && services.length === 0 && !spec?.HostPath,
-  );
-  if (used === undefined) return true;
-  return confirm(`A container on ${used.node} is using ${used.name}. Delete its data anyway?`);
+/** Gives a node time to report that a container outside the cluster has just released a volume. */
+async function waitForForeignUse(call: DockerCommandContext, name: string): Promise<void> {
+  for (let waitedMs = 0; waitedMs < FOREIGN_USE_WAIT_MS; waitedMs += POLL_INTERVAL_MS) {
+    const copies = await request<VolumeDetails[]>(call, "GET", getVolumePath(name)).catch(
+      crashOnBug,
+    );
+    const isUsed = (copies || []).some(
+      ({ state, services, spec }) => state === "in-use" && services.length === 0 && !spec?.HostPath,
+    );
+    if (!isUsed) return;
+    await new Promise<void>((resolve) => realClock.after(POLL_INTERVAL_MS, resolve));
+  }
 }
 
 function parseFilter(text: string) {

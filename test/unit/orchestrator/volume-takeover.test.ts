@@ -173,10 +173,12 @@ describe("a volume that has returned to docker compose", () => {
     assert.deepEqual(swarm.ls(), ["data h2 unused"]);
   });
 
-  it("causes a warning when it is removed by name", async () => {
+  it("is removed by name only with force", async () => {
     await using swarm = await VolumeSwarm.create();
     await handBack(swarm);
-    const { warnings } = await swarm.control("Volume.Remove", { target: "data" });
+    await assert.rejects(swarm.control("Volume.Remove", { target: "data" }), /legacy .* --force/);
+    assert.deepEqual(swarm.ls(), ["data h2 in-use"]);
+    const { warnings } = await swarm.control("Volume.Remove", { target: "data", force: true });
     assert.match(String(warnings), /legacy on h2 .* will be deleted when/);
   });
 });

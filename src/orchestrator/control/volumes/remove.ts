@@ -54,11 +54,12 @@ export function removeVolume(
   const use = describeVolumeUse(view, row);
   if (use !== undefined) throw createPreconditionError(use);
   if (target.includes("@")) checkNoLastCopyElsewhere(view, row);
+  const warnings = checkForeignUse(describeForeignUse(view, row), force);
   deleteVolume(tx, row);
   return {
     name: getVolumeDisplayName(row),
     node: row.binding?.hostname ?? "",
-    ...warnAboutDeferredRemoval(describeForeignUse(view, row)),
+    ...warnings,
   };
 }
 
@@ -100,12 +101,12 @@ function removeStaleCopy(
       );
     const staleCopies =
       row.staleCopies?.map((copy) => (copy === stale ? { ...copy, removing: true } : copy)) ?? [];
+    const warnings = checkForeignUse(describeForeignUse(tx.view, row, [stale]), force);
     tx.put("volumes", { ...omitStoreMetadata(row), staleCopies });
-    const use = describeForeignUse(tx.view, row, [stale]);
     return {
       name: getVolumeDisplayName(row),
       node: stale.hostname,
-      ...warnAboutDeferredRemoval(use),
+      ...warnings,
     };
   }
   return undefined;
@@ -148,8 +149,10 @@ export function describeForeignUse(
   return undefined;
 }
 
-function warnAboutDeferredRemoval(use: string | undefined): Pick<VolumeChange, "warnings"> {
+/** Refuses to delete a volume that an outside container uses, or with `force` returns a warning. */
+function checkForeignUse(use: string | undefined, force: boolean): Pick<VolumeChange, "warnings"> {
   if (use === undefined) return {};
+  if (!force) throw createPreconditionError(`${use}; stop that container first, or use --force`);
   const warning = `${use}; the data will be deleted when that container is removed, so first save what you need with docker cp`;
   return { warnings: [warning] };
 }

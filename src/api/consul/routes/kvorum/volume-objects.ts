@@ -84,7 +84,11 @@ export const volumeObjectRoutes: readonly Route[] = [
     description: "Delete a volume with its data, or the stale copy `NAME@NODE`",
     parameters: [
       VOLUME,
-      queryParam("force", "presence", "Delete a stale copy even if it may be the only copy"),
+      queryParam(
+        "force",
+        "presence",
+        "Also delete a last stale copy, or a volume that an outside container uses",
+      ),
       ...WRITE_PARAMETERS,
     ],
     body: NO_BODY,

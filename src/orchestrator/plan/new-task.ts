@@ -17,6 +17,8 @@ interface NewTask {
   readonly desiredState: TaskState;
   readonly notBefore?: number | undefined;
   readonly restarts?: TaskRestartHistory | undefined;
+  /** An outdated task whose version the new task keeps. */
+  readonly versionOf?: TaskRow;
   /** The reason for creating the task. The `why` command shows it. */
   readonly by: TaskDecisionSource;
   readonly message: string;
@@ -25,11 +27,11 @@ interface NewTask {
 /** Adds a task to a slot, with the service's current spec unless the slot must keep its version. */
 export function addTask(
   draft: ServiceDraft,
-  { slot, nodeId = "", desiredState, notBefore, restarts, by, message }: NewTask,
+  { slot, nodeId = "", desiredState, notBefore, restarts, versionOf, by, message }: NewTask,
 ): TaskRow {
   const { context, service } = draft;
   const { now, index } = context;
-  const retained = findRetainedVersion(draft, { slot, nodeId });
+  const retained = versionOf ?? findRetainedVersion(draft, { slot, nodeId });
   const task: TaskRow = {
     id: context.newId(),
     createIndex: 0,

@@ -6,6 +6,7 @@ import { reapTasks } from "./history.ts";
 import { stopTasksInSlots } from "./identity.ts";
 import { enforceFailureLimit, mayStartJobTasks } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
+import { recreateOutdatedReplicas } from "./outdated-replicas.ts";
 import { placeTasks } from "./place.ts";
 import { planRebalancing } from "./rebalance.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
@@ -59,6 +60,7 @@ function planServiceTasks(draft: ServiceDraft): void {
   const { mode } = draft.view;
   dropSupersededTasks(draft);
   replaceOrphanedSidecars(draft);
+  recreateOutdatedReplicas(draft);
   planRestarts(draft);
   if (mode.kind === "replicated") planReplicas(draft, mode.replicas);
   else planGlobalService(draft);

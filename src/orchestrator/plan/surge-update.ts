@@ -4,6 +4,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { isNodeSchedulable } from "./filters.ts";
 import { isBlockedByLowerOrdinal, isSlotOccupied } from "./identity.ts";
 import { getPresumedRunningDeadline } from "./liveness.ts";
+import { wasRecreated } from "./outdated-replicas.ts";
 import { addUpdatedTask, stopOutdatedTask } from "./replace-task.ts";
 import { getSlotKey, type SlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
@@ -86,7 +87,9 @@ function startReplacement(
   slot: SlotProgress,
   budget: RemainingBudget,
 ): boolean {
-  const serving = slot.outdated.find(hasBeenReady);
+  const serving = slot.outdated.find((task) => hasBeenReady(task) || wasRecreated(draft, task));
+  // Tasks that are stored in one write have no order, so the new task waits for the next plan.
+  if (serving?.modifyIndex === 0) return false;
   const surges = serving !== undefined && budget.surge > 0;
   if (serving === undefined) budget.unavailable -= 1;
   else if (!surges && !spend(budget, slot)) return false;

@@ -132,11 +132,15 @@ function formatCluster(overview: ClusterOverview): readonly string[] {
     counts.set(Condition, (counts.get(Condition) ?? 0) + 1);
   if (Totals.Nodes > Nodes.length) counts.set("more", Totals.Nodes - Nodes.length);
   const nodes = [...counts].map(([condition, count]) => `${count} ${condition}`).join(", ");
+  // Only a leader marks nodes as down.
+  const asOf = Quorum.Leader === "" ? " when there last was a leader" : "";
   return [
     `Servers:  ${countOf(Quorum.Voters, "voter")}, ${leadership}`,
-    ...(Nodes.length > 0 ? [`Nodes:    ${nodes}`] : []),
+    ...(Nodes.length > 0 ? [`Nodes:    ${nodes}${asOf}`] : []),
     ...(Orchestrated
-      ? [`Services: ${Totals.Services}, with ${countOf(Totals.RunningTasks, "running task")}`]
+      ? [
+          `Services: ${Totals.Services}, with ${countOf(Totals.RunningTasks, "running task")}${asOf}`,
+        ]
       : []),
   ];
 }

@@ -54,6 +54,12 @@ describe("status", () => {
     assert.equal((await run(["status", "-unknown"])).code, 3);
   });
 
+  it("does not present node states as current without a leader", async () => {
+    const answer = buildOverview([PROBLEM]).replace('"Leader":"n1"', '"Leader":""');
+    const { out } = await run(["status"], { request: OVERVIEW, answer });
+    assert.match(out, /1 ready when there last was a leader/);
+  });
+
   it("prints each problem with its reason, and escapes the text of workloads", async () => {
     const answer = buildOverview([{ ...PROBLEM, ExitCode: 3, Message: "\u001b[2J\nOK" }]);
     const { out } = await run(["status"], { request: OVERVIEW, answer });

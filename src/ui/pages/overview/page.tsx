@@ -72,12 +72,13 @@ function Summary({
     "v1/internal/ui/list/services?limit=0",
   ).value;
   const down = nodes.filter(({ Status }) => Status === "down").length;
+  const noneDown = Quorum.Leader === "" ? "stateUnknown" : "allNodesUp";
   return (
     <div class="tiles">
       <QuorumTile quorum={Quorum} />
       <Tile label={t("nodes")} href={buildHref("nodes")} value={formatNumber(Totals.Nodes)}>
         {down === 0 ? (
-          t(Partial ? "hiddenByAcls" : "allNodesUp")
+          t(Partial ? "hiddenByAcls" : noneDown)
         ) : (
           <StatusBadge status="critical" word={t("nodesDown", { n: down })} />
         )}

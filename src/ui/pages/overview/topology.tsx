@@ -106,7 +106,7 @@ function NodePages({
     <>
       <div class="topology">
         {shown.map((node) => (
-          <NodeCard key={node.Name} node={node} isLeader={node.Name === leader} colorOf={colorOf} />
+          <NodeCard key={node.Name} node={node} leader={leader} colorOf={colorOf} />
         ))}
       </div>
       {lastPage === 0 ? null : (
@@ -126,21 +126,25 @@ function NodePages({
 
 function NodeCard({
   node,
-  isLeader,
+  leader,
   colorOf,
 }: {
   readonly node: NodeWithUsage;
-  readonly isLeader: boolean;
+  readonly leader: string;
   readonly colorOf: ColorOf;
 }) {
-  const [status, statusName] = NODE_STATES[node.Status];
+  // Only a leader marks nodes as down.
+  const isUnknown = leader === "" && node.Status === "ready";
+  const [status, statusName] = isUnknown
+    ? (["none", "stateUnknown"] as const)
+    : NODE_STATES[node.Status];
   const groups = node.Tasks.slice(0, MAX_GROUPS);
   const otherTasks = node.TaskCount - groups.reduce((sum, { Count }) => sum + Count, 0);
   return (
     <article class="node" aria-label={node.Name}>
       <h3>
         <a href={buildHref("nodes", node.Name, "health-checks")}>{node.Name}</a>
-        {node.Server ? <small>{t(isLeader ? "leader" : "server")}</small> : null}
+        {node.Server ? <small>{t(node.Name === leader ? "leader" : "server")}</small> : null}
         <StatusBadge status={status} word={t(statusName)} />
       </h3>
       {USAGE_METRIC_NAMES.map((metric) => (

@@ -13,7 +13,7 @@ import { PlannedChangeList } from "../pages/compose-plan.tsx";
 import { t } from "../text.ts";
 import { SpecForm } from "./form.tsx";
 import type { SecretMask } from "./secret-mask.ts";
-import { syncImageLabel } from "./specs.ts";
+import { syncImageLabel, syncPullPolicy } from "./specs.ts";
 import { formatSpecs, parseSpecs } from "./yaml.ts";
 
 /** The number of unchanged lines that a diff shows around a change. */
@@ -71,6 +71,7 @@ export function DraftEditor({ base, current, mask, onRestart, onClose }: DraftEd
   const showPlan = async (edited: readonly ServiceSpec[]): Promise<void> => {
     const specs = mask
       .reveal(edited)
+      .map((spec, at) => syncPullPolicy(originals[at] ?? spec, spec))
       .map((spec, at) => syncImageLabel(originals[at] ?? spec, spec));
     setPlan({ draft, specs, objects: await apply(base, specs, true) });
   };

@@ -3,6 +3,8 @@ import type { ContainerSpec, ServiceSpec } from "../../model/workload/index.ts";
 
 /** Holds the image as a Compose or stack file names it, without a digest. */
 const STACK_IMAGE_LABEL = "com.docker.stack.image";
+/** Matches an image that nodes copy from each other. */
+const DELIVERED_IMAGE = /^kvorum\.invalid\//;
 
 export function changeContainer(spec: ServiceSpec, fields: ContainerSpec): ServiceSpec {
   const ContainerSpec = { ...spec.TaskTemplate.ContainerSpec, ...fields };
@@ -21,8 +23,21 @@ export function syncImageLabel(before: ServiceSpec, after: ServiceSpec): Service
   return { ...after, Labels: { ...after.Labels, [STACK_IMAGE_LABEL]: image } };
 }
 
+/** Lets nodes pull an image that replaces a delivered one, whose pull policy is always `never`. */
+export function syncPullPolicy(before: ServiceSpec, after: ServiceSpec): ServiceSpec {
+  const isDelivered = (spec: ServiceSpec): boolean =>
+    DELIVERED_IMAGE.test(spec.TaskTemplate?.ContainerSpec?.Image ?? "");
+  const forbidsPull = after.TaskTemplate?.ContainerSpec?.PullPolicy === "never";
+  if (!forbidsPull || !isDelivered(before) || isDelivered(after)) return after;
+  return changeContainer(after, { PullPolicy: "missing" });
+}
+
 /** Splits `NAME=value`. A variable may also have only a name. */
 export function splitVariable(variable: string): readonly [name: string, value: string] {
   const [name = "", ...rest] = variable.split("=");
   return [name, rest.join("=")];
+}
+
+export function quoteArgument(argument: string): string {
+  return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`;
 }

@@ -4,6 +4,7 @@ import { PropertyList } from "../components.tsx";
 import { shortenImage } from "../rules.ts";
 import { type MessageKey, t } from "../text.ts";
 import { formatResources } from "../usage/format.ts";
+import { quoteArgument } from "./specs.ts";
 
 /** Shows the common settings of a service. Settings without a value are left out. */
 export function SpecView({ spec }: { readonly spec: ServiceSpec }) {
@@ -39,10 +40,6 @@ export function SpecView({ spec }: { readonly spec: ServiceSpec }) {
 
 function renderValues(values: readonly (string | undefined)[]): ComponentChildren {
   return values.map((value, at) => <code key={at}>{value}</code>);
-}
-
-function quoteArgument(argument: string): string {
-  return /^[\w@%+=:,./-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`;
 }
 
 function listVariables({ Env = [], EnvSources = [] }: ContainerSpec): readonly string[] {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ServiceSpec } from "../../../src/model/workload/index.ts";
 import { SecretMask } from "../../../src/ui/settings/secret-mask.ts";
-import { changeContainer, syncImageLabel } from "../../../src/ui/settings/specs.ts";
+import { changeContainer, syncImageLabel, syncPullPolicy } from "../../../src/ui/settings/specs.ts";
 import { createLineInput } from "../../../src/ui/terminal/line-input.ts";
 
 describe("the secret mask", () => {
@@ -28,6 +28,24 @@ describe("the secret mask", () => {
     const edited = mask.reveal(["B_TOKEN=‹hidden 1›", "A_TOKEN=new"]);
     assert.deepEqual(edited, ["B_TOKEN=old", "A_TOKEN=new"]);
     assert.deepEqual(mask.hide(edited), ["B_TOKEN=‹hidden 1›", "A_TOKEN=‹hidden 2›"]);
+  });
+});
+
+describe("the pull policy of an edited service", () => {
+  const buildSpec = (Image: string): ServiceSpec => ({
+    Name: "web",
+    Labels: {},
+    Mode: {},
+    TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image, PullPolicy: "never" } },
+  });
+
+  it("allows a pull only when a delivered image is replaced", () => {
+    const delivered = "kvorum.invalid/web:shop.0";
+    const edit = (from: string, to: string) =>
+      syncPullPolicy(buildSpec(from), buildSpec(to)).TaskTemplate.ContainerSpec?.PullPolicy;
+    assert.equal(edit(delivered, "web:2"), "missing");
+    assert.equal(edit(delivered, delivered), "never");
+    assert.equal(edit("web:1", "web:2"), "never");
   });
 });
 

@@ -5,6 +5,7 @@ import { ActionButton } from "../../dialog.tsx";
 import { IfWritable } from "../../permissions.tsx";
 import { ReplicaCount } from "../../replica-count.tsx";
 import { shortenImage } from "../../rules.ts";
+import { quoteArgument } from "../../settings/specs.ts";
 import { formatTime, type MessageKey, t } from "../../text.ts";
 import { formatResources } from "../../usage/format.ts";
 import { describeOwner, isServiceReadOnly, rollBackService } from "./actions.tsx";
@@ -39,7 +40,11 @@ export function ServiceSummary({ details }: { readonly details: ServiceDetails }
   const optional = [
     [
       t("command"),
-      Command.length > 0 && <code title={Command.join(" ")}>{Command.join(" ")}</code>,
+      Command.length > 0 && (
+        <code title={Command.map(quoteArgument).join(" ")}>
+          {Command.map(quoteArgument).join(" ")}
+        </code>
+      ),
     ],
     [t("reservedPerTask"), formatResources(Reservations)],
     [t("limitPerTask"), formatResources(Limits)],

@@ -1,6 +1,10 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
-import type { ContainerSpec, ServiceSpec } from "../../../../model/workload/index.ts";
+import {
+  type ContainerSpec,
+  parseDeliveredImage,
+  type ServiceSpec,
+} from "../../../../model/workload/index.ts";
 import { isOlderApiVersion } from "../api-version.ts";
 import { omitTaskVolumeMounts, serializeServiceSpec } from "../json/service.ts";
 import { decodeGoJson, selectKnownFields } from "../schemas/go-schema.ts";
@@ -24,7 +28,12 @@ export function mergeServiceSpecUpdate(
     (since) => isOlderApiVersion(version, since),
   );
   const visible = normalizeServiceSpec(decodeGoJson(serviceSpecGoSchema, known as JsonValue).value);
-  const main = stored.TaskTemplate.ContainerSpec ?? {};
+  // A delivered image is never pulled, but the image that replaces it may have to be.
+  const needsPull = hasDeliveredImage(stored) && !hasDeliveredImage(edited);
+  const main: ContainerSpec = {
+    ...stored.TaskTemplate.ContainerSpec,
+    ...(needsPull && { PullPolicy: "missing" }),
+  };
   const merged = merge(
     withMain(stored, omitTaskVolumeMounts(main)),
     visible,
@@ -34,6 +43,10 @@ export function mergeServiceSpecUpdate(
   if (hidden.length === 0) return merged;
   const container = merged.TaskTemplate.ContainerSpec ?? {};
   return withMain(merged, { ...container, Mounts: [...(container.Mounts ?? []), ...hidden] });
+}
+
+function hasDeliveredImage({ TaskTemplate }: ServiceSpec): boolean {
+  return parseDeliveredImage(TaskTemplate.ContainerSpec?.Image ?? "") !== undefined;
 }
 
 function withMain(spec: ServiceSpec, ContainerSpec: ContainerSpec): ServiceSpec {

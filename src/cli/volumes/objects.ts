@@ -1,7 +1,7 @@
 // The commands that list, adopt and delete volumes.
 
 import { type CallOptions, StatusError } from "../../api/client/index.ts";
-import { realClock } from "../../lib/platform/index.ts";
+import { realClock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import type { VolumeChange, VolumeDetails, VolumeList } from "../../model/workload/index.ts";
 import { failCommand, reportCommandError } from "../command-helpers.ts";
@@ -173,7 +173,7 @@ async function waitForForeignUse(call: DockerCommandContext, name: string): Prom
       ({ state, services, spec }) => state === "in-use" && services.length === 0 && !spec?.HostPath,
     );
     if (!isUsed) return;
-    await new Promise<void>((resolve) => realClock.after(POLL_INTERVAL_MS, resolve));
+    await sleepUnlessAborted(realClock, POLL_INTERVAL_MS);
   }
 }
 

@@ -24,7 +24,9 @@ export function readBackupSettings(reader: ConfigReader): BackupSettings {
     reader.errors.push("backup.interval must be at least 1s");
   if (directory !== "") {
     checkOutsideDataDir(reader, "backup.directory", directory);
-    if (!reader.bool("server")) reader.warn("backup.directory has no effect on a client agent");
+    // An agent without `server` can still become a manager by joining a swarm.
+    if (!reader.bool("server"))
+      reader.warn("backup.directory applies only while this agent is a server or swarm manager");
   }
   if (repository === "") {
     if (passwordFile !== "" || environmentFile !== "")

@@ -31,6 +31,8 @@ export interface RpcMethodDefinition<
   readonly by: By;
   /** True if the method is read-only, so it can be retried when its outcome is unknown. */
   readonly isReadOnly: boolean;
+  /** Marks a write that is retried like a read, because a late or repeated call is harmless. */
+  readonly isIdempotent?: boolean;
   /** Response timeout, excluding the wait time of a blocking query. */
   readonly timeoutMs: number;
 }
@@ -123,6 +125,14 @@ export function defineLeaderReadMethod<R>(
     isReadOnly: true,
     timeoutMs: RPC_TIMEOUT_MS,
   };
+}
+
+/** Defines a write method that may be retried when its outcome is unknown. */
+export function defineIdempotentWriteMethod<M extends SchemaMap, R>(
+  members: M,
+  response: ResponseTypeMarker<R>,
+): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
+  return { ...defineWriteMethod(members, response), isIdempotent: true };
 }
 
 /**

@@ -46,6 +46,7 @@ import { KUBELET_METHODS } from "./kubelet-methods.ts";
 import type { KeyRange, KvEntry } from "./kv.ts";
 import {
   declareResponseType,
+  defineIdempotentWriteMethod,
   defineLeaderQueryMethod,
   defineLeaderReadMethod,
   defineLocalMethod,
@@ -217,7 +218,7 @@ export const RPC_METHODS = {
   ),
   "Session.Destroy": defineWriteMethod({ id: stringSchema }, declareResponseType<void>()),
   /** Resets the session's TTL. Returns `undefined` if the session does not exist. */
-  "Session.Renew": defineWriteMethod(
+  "Session.Renew": defineIdempotentWriteMethod(
     { id: stringSchema },
     declareResponseType<Session | undefined>(),
   ),

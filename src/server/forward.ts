@@ -29,7 +29,7 @@ export interface ForwardedCall<T> {
     leader: { readonly id: NodeId; readonly address: string },
     onCancel: (run: () => void) => void,
   ) => Promise<T>;
-  /** True if the call is read-only. */
+  /** True if the call is read-only, or as safe to repeat as a read. */
   readonly reads: boolean;
   /** If true, remote errors are passed through without a prefix, as Consul does for snapshots. */
   readonly plain?: boolean;

@@ -429,7 +429,7 @@ class Dispatcher {
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
-    const { isReadOnly } = RPC_METHODS[method];
+    const { isReadOnly, isIdempotent = isReadOnly } = RPC_METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request, onCancel);
     if (isReadOnly && method !== "Operator.AutopilotHealth" && this.#allowsStaleRead(request))
       return context.access.call(method, request, () =>
@@ -450,7 +450,7 @@ class Dispatcher {
       runLocally: () => this.#runAsLeader(method, request, cancel.onCancel),
       runOnLeader: (leader, onCancelRemote) =>
         context.rpc.call(leader, method, request, { onCancel: onCancelRemote }),
-      reads: isReadOnly,
+      reads: isIdempotent,
       cancel,
     });
   }

@@ -2,7 +2,7 @@ import { type Clock, getListBudget, type Logger } from "../../lib/platform/index
 import { markActivity } from "../../lib/util/activity.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/background.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, SERVER_STARTING_DETAIL } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
@@ -225,7 +225,10 @@ export class IncomingCalls {
     const restriction = this.#options.restriction();
     if (restriction !== undefined) this.#fail(id, new KvorumError("unavailable", restriction));
     else if (handler === undefined)
-      this.#fail(id, new KvorumError("no-leader", "Server is starting"));
+      this.#fail(
+        id,
+        new KvorumError("no-leader", "Server is starting", { detail: SERVER_STARTING_DETAIL }),
+      );
     else if (this.#cancels.size >= limits.MAX_CALLS_IN_FLIGHT)
       this.#fail(id, new KvorumError("unavailable", "Too many calls in flight"));
     else return handler;

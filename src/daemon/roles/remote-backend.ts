@@ -1,6 +1,6 @@
 import { ConnectionLostError, type RpcTransport } from "../../cluster/rpc/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
-import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
+import { CancelledError, KvorumError, SERVER_STARTING_DETAIL } from "../../lib/util/errors.ts";
 import {
   type MethodName,
   type MethodRequest,
@@ -48,7 +48,7 @@ interface RetryPolicy {
 
 /**
  * A backend that calls remote servers and fails over to the next if one is unreachable. A call with
- * an unknown outcome is retried only if it is read-only. As in Consul, server errors are prefixed
+ * an unknown outcome is retried only if it is idempotent. As in Consul, server errors are prefixed
  * with `rpc error making call: `.
  */
 export class RemoteBackend implements RpcBackend {
@@ -69,8 +69,8 @@ export class RemoteBackend implements RpcBackend {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
     const { gone, registerCancel, cancelAttempt } = trackCancellation(onCancel);
-    const { isReadOnly, timeoutMs } = RPC_METHODS[method];
-    return this.#callWithRetries({ isIdempotent: isReadOnly, gone }, (server, isFirst) => {
+    const { isReadOnly, isIdempotent = isReadOnly, timeoutMs } = RPC_METHODS[method];
+    return this.#callWithRetries({ isIdempotent, gone }, (server, isFirst) => {
       const { address } = server;
       const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
       const response = rpc.call({ address, datacenter }, method, adjusted.request, {
@@ -82,7 +82,7 @@ export class RemoteBackend implements RpcBackend {
       this.#stalls.watch(server, response);
       // A read moves only once, so that a costly one cannot keep stalling one server after
       // another. Long polls stay, because moving thousands would overload the next server.
-      if (isReadOnly && isFirst && timeoutMs === RPC_TIMEOUT_MS)
+      if (isIdempotent && isFirst && timeoutMs === RPC_TIMEOUT_MS)
         this.#stalls.trackRead(server, response, cancelAttempt);
       return response;
     });
@@ -137,7 +137,7 @@ export class RemoteBackend implements RpcBackend {
         const isInterrupted = error instanceof CancelledError && !call.gone();
         if (isInterrupted && call.isIdempotent && tried === 1) continue;
         if (!(error instanceof KvorumError)) throw error;
-        const unsent = error.code === "unavailable";
+        const unsent = error.code === "unavailable" || error.detail === SERVER_STARTING_DETAIL;
         const broken = error instanceof ConnectionLostError;
         if (call.gone()) throw error;
         if (unsent || broken || error.code === "no-leader") servers.markFailed(server);

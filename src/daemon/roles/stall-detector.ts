@@ -17,7 +17,7 @@ interface StallDetectorOptions {
 /**
  * Sends new calls elsewhere when a server stops responding without closing its connection, as after
  * a power failure. Gossip and the connection's idle timeout take several seconds to detect that.
- * Pending writes are not interrupted, so suspecting a healthy server fails no request.
+ * Only idempotent calls are interrupted, so suspecting a healthy server fails no request.
  */
 export class StallDetector {
   readonly #options: StallDetectorOptions;

@@ -71,6 +71,9 @@ export class KvorumError extends Error {
 /** The `detail` of an `unavailable` error from a leader whose proposal queue is full. */
 export const LEADER_OVERLOADED_DETAIL = "leader-overloaded";
 
+/** The detail of a `no-leader` error from a server that does not handle any calls yet. */
+export const SERVER_STARTING_DETAIL = "server-starting";
+
 /** No leader is known. The message matches Consul's. */
 export class NoLeaderError extends KvorumError {
   override readonly name = "NoLeaderError";

@@ -137,6 +137,41 @@ describe("RemoteBackend", () => {
     assert.deepEqual(new Set(await Promise.all(reads)), new Set(["responsive"]));
   });
 
+  for (const fault of ["is silent", "closes the connection"])
+    it(`repeats a session renewal on the next server when its server ${fault}`, async () => {
+      const fail = (): Promise<never> =>
+        new Promise(() => {
+          if (fault !== "is silent") void servers[1]?.[Symbol.asyncDispose]();
+        });
+      let renewed = 0;
+      servers[1]?.serve(createFakeBackend({ "Status.Leader": fail, "Session.Renew": fail }));
+      servers[0]?.serve(
+        createFakeBackend({
+          "Status.Leader": async () => "responsive",
+          "Session.Renew": async () => void renewed++,
+        }),
+      );
+      addServers();
+      remote = new RemoteBackend({ ...options, holdMs: 30_000 });
+      const renewals: Promise<unknown>[] = [];
+      await until("the client has moved", () => {
+        if (list.first?.name === "s1") return true;
+        renewals.push(remote.call("Session.Renew", { id: "x", options: WRITE }));
+        return false;
+      });
+      await Promise.all(renewals);
+      assert.equal(renewed, renewals.length);
+    });
+
+  it("sends a write to the next server when its server is still starting", async () => {
+    let destroyed = 0;
+    servers[0]?.serve(createFakeBackend({ "Session.Destroy": async () => void destroyed++ }));
+    addServers();
+    remote = new RemoteBackend({ ...options, holdMs: 30_000 });
+    await destroy();
+    assert.equal(destroyed, 1);
+  });
+
   it("retries reads but not writes after a lost connection", async () => {
     const break_ = (): Promise<never> =>
       new Promise(() => void servers[1]?.[Symbol.asyncDispose]());

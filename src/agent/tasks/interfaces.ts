@@ -269,6 +269,8 @@ export interface TaskDriver extends TaskLifecycle {
   readonly sandboxes: SandboxDriver;
   /** Rejects with `TaskError` if this node cannot apply an option of any container of the task. */
   validate(task: TaskRow): Promise<void>;
+  /** Pulls the main container's image if the node lacks it. Rejects if that fails. */
+  ensureImage?(work: TaskAssignment, signal: AbortSignal): Promise<void>;
   /** Runs a command in a container. Returns why it failed, or `undefined` if it exited with 0. */
   exec(
     work: ContainerAssignment,

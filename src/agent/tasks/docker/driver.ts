@@ -152,6 +152,19 @@ export class DockerTaskDriver implements TaskDriver {
     checkSecurityOptionsSupported(spec, await this.#getEngineInfo());
   }
 
+  async ensureImage(work: TaskAssignment, signal: AbortSignal): Promise<void> {
+    const spec = getContainerSpec(work);
+    const image = spec.Image ?? "";
+    const PullPolicy = spec.PullPolicy === "never" ? "never" : "missing";
+    const pull = { ...spec, PullPolicy, image, auths: listRegistryAuths(work, spec) } as const;
+    const error = await this.#images.pullFor(work.task, pull, signal);
+    if (error === undefined) return;
+    throw new TaskError(`No such image: ${image}; it cannot be pulled: ${error.message}`, {
+      cause: error,
+      reason: "image-pull-failed",
+    });
+  }
+
   async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
     const { task } = work;
     const node = await this.#options.node();

@@ -103,8 +103,12 @@ export class TaskSupervisor implements TaskLifecycle {
     if (this.#sandbox !== NO_SANDBOX) this.#refreshFiles();
   }
 
-  async prepare({ task }: TaskAssignment): Promise<void> {
+  async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
+    const { task } = work;
     await this.#options.driver.validate(task);
+    // A stop-first update stops the old task as soon as this one is prepared.
+    if (task.desiredState === "ready" && getTaskView(task.spec).restart.kind === "new-task")
+      await this.#options.driver.ensureImage?.(work, signal);
   }
 
   /** Resolves once the main container and all sidecars have started, even if they are not ready. */

@@ -121,14 +121,15 @@ async function selectForBulkRestore(
   for (const { id, name, node, backedUpAt } of volumes.filter(({ state }) => state === "missing")) {
     const reason = backedUpAt ? "was deleted after its backup" : "has no recorded backup";
     const copy = copies.get(name);
+    const hint = target ? "" : ` (with --node if ${node} was removed)`;
     if (!selected.has(id))
       terminal.error(
-        `Warning: skipping ${name} on ${node}, which ${reason}. If kvorum backup ls lists one, run: ${command} ${id}`,
+        `Warning: skipping ${name} on ${node}, which ${reason}. If kvorum backup ls lists one, run${hint}: ${command} ${id}`,
       );
     else if (copy !== undefined) {
       selected.delete(id);
       terminal.error(
-        `Error: skipping ${name}, because ${copy.node} has a copy that may be newer than the backup. Use that copy with kvorum volume adopt, or run: ${command} ${id}`,
+        `Error: skipping ${name}, because ${copy.node} has a copy that may be newer than the backup. Use that copy with kvorum volume adopt, or run${hint}: ${command} ${id}`,
       );
     }
   }

@@ -42,6 +42,7 @@ describe("volume restore --missing", () => {
     ]);
     const { code, err } = await kvorum(["volume", "restore", "--missing"], { env: agent.env });
     assert.match(err, /^Error: skipping data, because h2 has a copy .* restore v1\n$/);
+    assert.match(err, /with --node if h1 was removed/);
     assert.equal(code, 1);
   });
 });

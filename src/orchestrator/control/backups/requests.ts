@@ -91,7 +91,7 @@ export function checkCanStartJob(row: VolumeRow, now: number): void {
   const job = getActiveBackupJob(row, now);
   if (job !== undefined)
     throw createPreconditionError(
-      `a ${job.kind} of volume ${formatVolumeReference(row)} is in progress`,
+      `a ${job.kind} of volume ${formatVolumeReference(row)} is in progress; try again when it has ended`,
     );
   checkVolumeIsIdle(row, now);
 }

@@ -64,6 +64,8 @@ export async function printTasks(
     const { Status, NodeID = "" } = task;
     if (Status.State === "running" && nodes.get(NodeID)?.Status?.State === "down")
       return "unreachable: the node is down";
+    if (Status.State === "running" && nodes.size > 0 && !nodes.has(NodeID))
+      return "unreachable: node was removed";
     if (isRunningContainer(task) && lostEngines.includes(NodeID))
       return "unreachable: Docker is down";
     return Status.Err ?? "";

@@ -30,7 +30,8 @@ export function resolveStreamTarget(
   const needsHostAccess = !isReadOnlyAction(action) && hasTaskHostAccess(view, task);
   if (needsHostAccess) checkHost();
   const node = view.nodes.get(task.nodeId);
-  if (node === undefined) throw new BadRequestError(`Task ${taskId} is not assigned to a node`);
+  if (task.nodeId === "") throw new BadRequestError(`Task ${taskId} is not assigned to a node`);
+  if (node === undefined) throw new BadRequestError(`Task ${taskId} is on a node that was removed`);
   if (node.status.state === "down")
     throw new KvorumError("conflict", `Task ${taskId} is on node ${node.agentName}, which is down`);
   const level = node.description?.FeatureLevel ?? 0;

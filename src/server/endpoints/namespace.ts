@@ -6,6 +6,8 @@ import {
   type SecretRow,
   type ServiceRow,
   type ServiceSpec,
+  TASK_STATES,
+  type TaskRow,
 } from "../../model/workload/index.ts";
 import {
   type IndexedResult,
@@ -29,6 +31,8 @@ export function readNamespace(
   scan?: PageScan,
 ): IndexedResult<NamespaceContents> {
   const index = Math.max(
+    // Removing a node can orphan tasks without changing their rows.
+    workloads.list("nodes", watch, true).index,
     ...NAMESPACE_TABLES.map((table) => workloads.list(table, watch, true).index),
   );
   const view = workloads.view();
@@ -75,8 +79,23 @@ function* visitTasks(
     else
       for (const task of view.tasksOfService(id))
         if (id !== firstService || task.id >= firstTask)
-          yield [`${id}/${task.id}`, { ...task, spec: omitCredentials(task.spec) }];
+          yield [
+            `${id}/${task.id}`,
+            { ...task, spec: omitCredentials(task.spec), status: getTaskStatus(view, task) },
+          ];
   }
+}
+
+/**
+ * Returns a task's status, or `orphaned` if it was told to stop and its node was removed. Such a task
+ * never reports its end, and clients would otherwise list it, signal it and wait for it.
+ */
+function getTaskStatus(view: WorkloadStateView, task: TaskRow): TaskRow["status"] {
+  const { nodeId, desiredState, status } = task;
+  const hasEnded = TASK_STATES.indexOf(status.state) > TASK_STATES.indexOf("running");
+  const isStopping = !hasEnded && (desiredState === "shutdown" || desiredState === "remove");
+  if (!isStopping || nodeId === "" || view.nodes.get(nodeId) !== undefined) return status;
+  return { ...status, state: "orphaned", error: "the node was removed" };
 }
 
 function redactSecret(row: SecretRow): SecretRow {

@@ -241,6 +241,33 @@ it("compose down warns about a task on a node that is down, even if it cannot re
   assert.deepEqual([code, err], [0, "Warning: a task of shop_app is on a node that is down\n"]);
 });
 
+describe("a task on a removed node", () => {
+  const status = { state: "running", error: "", at: 0 };
+  const spec = { RestartPolicy: { Condition: "none" } };
+  const project = {
+    services: [{ ...createService("app"), endpoint: { ports: [] } }],
+    tasks: [createTask("app", { nodeId: "removed", createdAt: 0, spec, status })],
+    routes: [],
+  };
+
+  it("is unreachable in ps", async () => {
+    const { out } = await compose("ps --format {{.State}},{{.Status}}", project);
+    assert.equal(out, "unknown,Unreachable: the node was removed\n");
+  });
+
+  it("is replaced by start if it has no restart policy", async () => {
+    assert.match(
+      (await compose("start --dry-run app", project)).err,
+      /Would start service shop_app/,
+    );
+  });
+
+  it("does not delay down", async () => {
+    const { code, err } = await compose("down", project, /tasks/);
+    assert.deepEqual([code, err], [0, ""]);
+  });
+});
+
 it("compose down keeps a restricted route until it removes the service's dependencies", async () => {
   const Labels = { "kvorum.route": "a.test/admin:80", "kvorum.route.allow": "::1" };
   const app = createService("app", { Labels, DependsOn: [{ Service: "shop_db" }] });

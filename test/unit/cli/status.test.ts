@@ -143,9 +143,10 @@ describe("the lists of workloads", () => {
     assert.deepEqual(JSON.parse(out), [{ Name: "shop", Status: "created(2)" }]);
   });
 
-  for (const [State, error] of [
-    ["down", "the node is down"],
-    ["ready", "Docker is down"],
+  for (const [ID, State, error] of [
+    ["n", "down", "the node is down"],
+    ["n", "ready", "Docker is down"],
+    ["other", "ready", "node was removed"],
   ])
     it(`mark a running task as unreachable if ${error}`, async () => {
       const Status = { State: "running", Timestamp: "2020-01-01T00:00:00Z" };
@@ -155,7 +156,7 @@ describe("the lists of workloads", () => {
           { ID: "t", NodeID: "n", DesiredState: "running", Spec: {}, Status },
         ],
         services: [],
-        nodes: [{ ID: "n", Status: { State } }],
+        nodes: [{ ID, Status: { State } }],
       };
       const script = Object.entries(responses).map(([path, body]) => ({
         request: `GET /v1/engine/${path}`,

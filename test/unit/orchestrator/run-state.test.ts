@@ -13,6 +13,7 @@ import {
 import { handleControlRequest, listRows } from "../../../src/orchestrator/control/index.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { resolveStreamTarget } from "../../../src/orchestrator/streams/target.ts";
+import { readNamespace } from "../../../src/server/endpoints/namespace.ts";
 import { bind, VolumeSwarm } from "./support/volume-swarm.ts";
 
 const WEB = { project: "shop", replicas: 2, order: "start-first" } as const;
@@ -46,6 +47,25 @@ it("a delivered image waits with a reason beside an agent that cannot receive it
   await swarm.deploy("shop_app", { project: "shop", image });
   await swarm.run(500);
   assert.match(swarm.pending(), /the agent is too old .* upgrade it/);
+});
+
+it("a project lists the replaced task of a removed node as orphaned", async () => {
+  await using swarm = await startSwarm();
+  const cluster = omitStoreMetadata(swarm.view.cluster ?? assert.fail());
+  const spec = { ...cluster.spec, Orchestration: { TaskHistoryRetentionLimit: 5 } };
+  swarm.write([{ table: "clusters", seen: undefined, put: { ...cluster, spec } }]);
+  const { id: taskId, nodeId } = listRunning(swarm)[0] ?? assert.fail();
+  const readState = () =>
+    readNamespace(swarm.store, "shop").value.tasks.find(({ id }) => id === taskId)?.status.state;
+  assert.equal(readState(), "running");
+  swarm.setPower(swarm.view.nodes.get(nodeId)?.agentName ?? assert.fail(), false);
+  swarm.write([{ table: "nodes", seen: undefined, delete: nodeId }]);
+  await swarm.run(10_000);
+  assert.equal(readState(), "orphaned");
+  assert.throws(
+    () => resolveStreamTarget(swarm.view, { taskId, action: { kind: "top" } }, assert.fail),
+    /node that was removed/,
+  );
 });
 
 describe("Service.SetRunState", () => {

@@ -3,7 +3,6 @@ import { formatGoTime, realClock } from "../../../lib/platform/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import {
   getContainerView,
-  getDriverCapability,
   getTaskCondition,
   getTaskView,
   isOneOff,
@@ -19,6 +18,7 @@ import type { DockerCommand } from "../command.ts";
 import { capitalize, compareNaturally, formatHumanDuration, truncateId } from "../display.ts";
 import { printList } from "../format.ts";
 import { getComposeServiceName, PROJECT_FLAGS, readDeployedProject } from "./project.ts";
+import { describeOutage } from "./stranded.ts";
 import { readClusterInventory } from "./workload-api.ts";
 
 const LAYOUT = {
@@ -74,12 +74,9 @@ export const composePsCommand: DockerCommand = {
     const toRow = (service: ServiceRow, task: TaskRow) => {
       const { Image: image = "", Command = [], Args = [] } = getTaskView(task.spec).main;
       const node = nodes.get(task.nodeId);
-      const isEngineLost =
-        node?.isEngineLost === true && getDriverCapability(task) === "containers";
-      const condition = getTaskCondition(task, node?.isDown === true || isEngineLost);
+      const outage = describeOutage(task, node);
+      const condition = getTaskCondition(task, outage !== undefined);
       const isUnreachable = condition === "unreachable";
-      const outage =
-        node?.isDown === true ? "the node is down" : "its Docker Engine is unavailable";
       const ports = isTaskLive(task) ? service.endpoint.ports : [];
       const lastExit = findLastExit(task, contents.tasks);
       const row = {

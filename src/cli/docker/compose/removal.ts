@@ -42,6 +42,10 @@ export async function waitForRemoval(
     for (const { serviceName } of stopping.filter(({ nodeId }) => downIds.has(nodeId)))
       terminal.error(`Warning: a task of ${serviceName} is on a node that is down`);
     stopping = stopping.filter(({ nodeId }) => !downIds.has(nodeId));
+    // A removed node never reports that a task has ended.
+    const nodeIds = new Set(nodes.map(({ id }) => id));
+    if (nodeIds.size > 0)
+      stopping = stopping.filter(({ nodeId }) => nodeId === "" || nodeIds.has(nodeId));
     const busyNodeIds = [
       ...stopping.map(({ nodeId }) => nodeId),
       ...volumes

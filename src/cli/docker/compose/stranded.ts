@@ -1,5 +1,10 @@
 import { listNewestTasks } from "../../../api/compose/index.ts";
-import { getDriverCapability, getTaskView, type TaskRow } from "../../../model/workload/index.ts";
+import {
+  type ClusterInventory,
+  getDriverCapability,
+  getTaskView,
+  type TaskRow,
+} from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { readClusterInventory } from "./workload-api.ts";
 
@@ -11,11 +16,21 @@ export async function findStrandedServices(
   const candidates = listNewestTasks(tasks).filter(hasLimitedRestarts);
   if (candidates.length === 0) return new Set();
   const nodes = new Map((await readClusterInventory(api)).nodes.map((node) => [node.id, node]));
-  const stranded = candidates.filter((task) => {
-    const node = nodes.get(task.nodeId);
-    return node?.isDown || (node?.isEngineLost && getDriverCapability(task) === "containers");
-  });
+  const stranded = candidates.filter(
+    (task) => describeOutage(task, nodes.get(task.nodeId)) !== undefined,
+  );
   return new Set(stranded.map(({ serviceId }) => serviceId));
+}
+
+/** Returns why a task's node cannot report its state, or `undefined` if it can. */
+export function describeOutage(
+  task: TaskRow,
+  node: ClusterInventory["nodes"][number] | undefined,
+): string | undefined {
+  if (node === undefined) return task.nodeId === "" ? undefined : "the node was removed";
+  if (node.isDown) return "the node is down";
+  const isEngineLost = node.isEngineLost && getDriverCapability(task) === "containers";
+  return isEngineLost ? "its Docker Engine is unavailable" : undefined;
 }
 
 function hasLimitedRestarts({ slot, jobIteration, desiredState, status, spec }: TaskRow): boolean {

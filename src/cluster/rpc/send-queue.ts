@@ -5,6 +5,11 @@ import { MAX_FRAME_BYTES, MAX_PAGE_BACKLOG_BYTES } from "./limits.ts";
 const PART_BYTES = MAX_FRAME_BYTES - 16;
 /** Small frames queued in the same tick are coalesced up to this size, to save system calls. */
 const COALESCE_BYTES = 64 * 1024;
+/**
+ * Raft frames are written in batches of about this size, with a turn for calls after each. A server
+ * that is catching up keeps its connection full, and still needs replies to the calls it forwards.
+ */
+const URGENT_BATCH_BYTES = 1024 * 1024;
 
 interface BulkMessage {
   readonly id: number;
@@ -26,7 +31,7 @@ interface BulkMessage {
  * are sent round-robin, one part at a time, so that they do not delay Raft or small responses.
  */
 export class RpcSendQueue {
-  readonly #connection: Connection;
+  readonly #connection: Pick<Connection, "write">;
   #urgent: Buffer[] = [];
   #bulk: BulkMessage[] = [];
   #urgentBytes = 0;
@@ -37,7 +42,7 @@ export class RpcSendQueue {
   #closed = false;
   #progressWaiters: (() => void)[] = [];
 
-  constructor(connection: Connection) {
+  constructor(connection: Pick<Connection, "write">) {
     this.#connection = connection;
   }
 
@@ -151,16 +156,28 @@ export class RpcSendQueue {
 
   #flush(): void {
     while (!this.#full && !this.#closed && (this.#urgent.length > 0 || this.#bulk.length > 0)) {
-      const frames = this.#urgent;
-      let bytes = this.#urgentBytes;
-      this.#urgent = [];
-      this.#urgentBytes = 0;
-      bytes += this.#takeBulk(frames, COALESCE_BYTES - bytes);
+      const frames: Buffer[] = [];
+      const bytes = this.#dequeueUrgent(frames) + this.#takeBulk(frames, COALESCE_BYTES);
       this.#full = !this.#connection.write(
         frames.length === 1 && frames[0] !== undefined ? frames[0] : Buffer.concat(frames, bytes),
       );
     }
     this.#reportProgress();
+  }
+
+  /** Dequeues one batch of Raft and control frames, and returns its size in bytes. */
+  #dequeueUrgent(into: Buffer[]): number {
+    let bytes = 0;
+    let count = 0;
+    for (const frame of this.#urgent) {
+      if (bytes >= URGENT_BATCH_BYTES) break;
+      into.push(frame);
+      bytes += frame.byteLength;
+      count++;
+    }
+    this.#urgent = this.#urgent.slice(count);
+    this.#urgentBytes -= bytes;
+    return bytes;
   }
 
   /**

@@ -34,6 +34,7 @@ import { VolumeInventoryReporter } from "./docker/volume-inventory.ts";
 import { VolumeKeeper } from "./docker/volume-keeper.ts";
 import { TaskError } from "./errors.ts";
 import { FileVolumeWriter } from "./file-volumes.ts";
+import { streamTaskLogs } from "./follow-logs.ts";
 import { createHostProbe, type HostProbe, HostShutdownTracker } from "./host-shutdown.ts";
 import type {
   OverlayNetworkProvider,
@@ -290,8 +291,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
         logs: (logOptions, signal) => readLogs(find().task, logOptions, signal),
       });
     },
-    logs: (of, ...rest) =>
-      selectTasks(tasks, of).map((task) => ({ taskId: task.id, lines: readLogs(task, ...rest) })),
+    logs: createLogReader(tasks, { clock, getDriver }),
     removeAll: async () => {
       const hadContainers = tasks.all().some((task) => !isProcess(task));
       await keeper?.releaseAll();
@@ -303,6 +303,18 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       await orphanCleaner?.recordOwner();
     },
   };
+}
+
+function createLogReader(
+  tasks: TaskManager,
+  { clock, getDriver }: Pick<TaskManagerOptions, "clock" | "getDriver">,
+): TaskRunner["logs"] {
+  return (of, ...rest) =>
+    selectTasks(tasks, of).map((task) => {
+      const getStatus = () => tasks.find(task.id)?.status;
+      const source = { task, driver: getDriver(task), clock, getStatus };
+      return { taskId: task.id, lines: streamTaskLogs(source, ...rest) };
+    });
 }
 
 function exposeToKubelet(

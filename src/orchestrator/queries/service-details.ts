@@ -154,7 +154,7 @@ function* listEndpointRoutes(
 }
 
 function listVolumes(view: WorkloadStateView, service: ServiceRow): readonly ServiceVolume[] {
-  return listContainers(service.spec.TaskTemplate)
+  const volumes = listContainers(service.spec.TaskTemplate)
     .flatMap(({ Mounts = [] }) => Mounts)
     .map((mount) => {
       const { type, source, nodes = [] } = resolveMount(view, service, mount);
@@ -166,6 +166,8 @@ function listVolumes(view: WorkloadStateView, service: ServiceRow): readonly Ser
         Nodes: [...new Set(nodes)].sort().slice(0, MAX_VOLUME_NODES),
       };
     });
+  // The containers of a task often have the same mount.
+  return [...new Map(volumes.map((volume) => [JSON.stringify(volume), volume])).values()];
 }
 
 /** Returns what a mount refers to and, for a local volume, the nodes that hold its data. */

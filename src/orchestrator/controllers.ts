@@ -47,6 +47,8 @@ export class ControllerManager {
   #growthResumesAt = Number.NEGATIVE_INFINITY;
   /** The services whose new tasks the quota refused in the latest plan. */
   readonly #refusedServices = new Set<string>();
+  /** The services that wait for `#growthResumesAt`. Others may fit, as in another namespace. */
+  readonly #pausedServices = new Set<string>();
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -147,12 +149,25 @@ export class ControllerManager {
   async #backOff(error: unknown, signal: AbortSignal): Promise<void> {
     const { platform, logger } = this.#context;
     const sinceResumeMs = platform.clock.now() - this.#growthResumesAt;
-    // Even a plan without new replicas was refused.
-    if (sinceResumeMs < 0)
-      return sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
-    if (sinceResumeMs > QUOTA_RETRY_DELAY_MS)
+    if (sinceResumeMs > QUOTA_RETRY_DELAY_MS) {
       logger.warn("Cannot add tasks; retrying", { error: getErrorMessage(error) });
-    this.#growthResumesAt = platform.clock.now() + QUOTA_RETRY_DELAY_MS;
+      this.#pausedServices.clear();
+    }
+    const hasPausedMore = this.#pauseRefusedServices();
+    if (sinceResumeMs >= 0) this.#growthResumesAt = platform.clock.now() + QUOTA_RETRY_DELAY_MS;
+    // Even a plan without new replicas was refused.
+    else if (!hasPausedMore)
+      await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
+  }
+
+  /** Pauses the refused services and forgets deleted ones. Returns true if it paused a new one. */
+  #pauseRefusedServices(): boolean {
+    const { services } = this.#context.view();
+    const paused = this.#pausedServices;
+    for (const id of paused) if (services.get(id) === undefined) paused.delete(id);
+    const previousSize = paused.size;
+    for (const id of this.#refusedServices) paused.add(id);
+    return paused.size > previousSize;
   }
 
   /** Returns the next changes to write. Yields after each unit of work. */
@@ -183,6 +198,7 @@ export class ControllerManager {
       const planned = yield* planner.next({
         now,
         growthPausedUntil,
+        pausedServices: this.#pausedServices,
         refusedServices: this.#refusedServices,
       });
       if (planned === undefined) break;

@@ -31,6 +31,8 @@ export interface PlanContext {
   readonly view: Pick<WorkloadStateView, "services" | "tasks" | "idOf" | "tasksOfService">;
   /** The Unix time in milliseconds before which empty slots stay empty. See `mayFillSlot`. */
   readonly growthPausedUntil: number;
+  /** The IDs of the services whose slots wait for `growthPausedUntil`. Defaults to all. */
+  readonly pausedServices?: ReadonlySet<string> | undefined;
   /** The IDs of the services for which the quota has just refused a task. */
   readonly refusedServices?: ReadonlySet<string> | undefined;
   /** Number of tasks retained per slot. A negative value retains all. */
@@ -156,10 +158,11 @@ export class ServiceDraft {
 
   /**
    * Reports whether a slot may get a task now, and otherwise schedules another plan. While the
-   * store is above its quota, only existing tasks are replaced.
+   * quota refuses this service, only its existing tasks are replaced.
    */
   mayFillSlot(key: SlotKey): boolean {
-    const { now, growthPausedUntil } = this.context;
+    const { now, growthPausedUntil, pausedServices } = this.context;
+    if (pausedServices?.has(this.service.id) === false) return true;
     if (now >= growthPausedUntil || this.#slots.has(key)) return true;
     this.scheduleReplan(growthPausedUntil);
     return false;

@@ -327,11 +327,12 @@ export class Planner {
   *next({
     now,
     growthPausedUntil,
+    pausedServices,
     refusedServices,
-  }: Pick<PlanContext, "now" | "growthPausedUntil" | "refusedServices">): Generator<
-    void,
-    readonly WorkloadChange[] | undefined
-  > {
+  }: Pick<
+    PlanContext,
+    "now" | "growthPausedUntil" | "pausedServices" | "refusedServices"
+  >): Generator<void, readonly WorkloadChange[] | undefined> {
     const pauseMs = this.#planState.isBusyRecovering
       ? MAX_LOST_TASK_SHUTDOWN_DELAY_MS
       : LOST_TASK_SHUTDOWN_DELAY_MS;
@@ -360,6 +361,7 @@ export class Planner {
       {
         now,
         growthPausedUntil,
+        pausedServices,
         refusedServices,
         index: view.index,
         view,

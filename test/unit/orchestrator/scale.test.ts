@@ -218,4 +218,22 @@ describe("the planner above the store quota", () => {
       await swarm.run(5_000);
       assert.equal(swarm.running("web").length, 5);
     });
+
+  it("starts a service that fits at once, while the quota refuses several large ones", async () => {
+    await using swarm = new FakeSwarm({
+      tamper: (changes) => {
+        const isRefused = (change: WorkloadChange): boolean =>
+          change.table === "tasks" && "put" in change && change.put.slot > 1;
+        if (changes.some(isRefused)) throw new KvorumError("quota", "Store quota exceeded");
+        return changes;
+      },
+    });
+    swarm.addNode("n1");
+    for (const name of ["a", "b", "c", "d"])
+      swarm.addService(name, { Mode: { Replicated: { Replicas: 600 } } });
+    await swarm.run(1_000);
+    swarm.addService("web", { Mode: { Replicated: { Replicas: 1 } } });
+    await swarm.run(1_000);
+    assert.deepEqual(swarm.running("web"), ["1@n1"]);
+  });
 });

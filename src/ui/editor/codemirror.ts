@@ -34,7 +34,8 @@ const EXTERNAL_CHANGE = Annotation.define<true>();
 
 /**
  * Replaces selected text in place of the browser. Chromium would keep the color of that text in a
- * `style` attribute, which the content security policy forbids.
+ * `style` attribute, which the content security policy forbids. Also inserts text of several lines,
+ * because leaving that to the browser can join two other lines of a long document.
  */
 const TYPE_OVER_SELECTION = EditorView.domEventHandlers({
   beforeinput(event, view) {
@@ -43,9 +44,10 @@ const TYPE_OVER_SELECTION = EditorView.domEventHandlers({
     // Only Chromium has this method on a shadow root.
     const selection = (view.root as Partial<Document>).getSelection?.();
     const range = selection?.rangeCount ? selection.getRangeAt(0) : undefined;
-    if (range === undefined || range.collapsed) return false;
+    const hasSelection = range !== undefined && !range.collapsed;
+    if (!hasSelection && !event.data.includes("\n")) return false;
     // The editor's selection covers lines that are not rendered, but can lag behind the browser's.
-    if (view.state.selection.main.empty) {
+    if (hasSelection && view.state.selection.main.empty) {
       const anchor = view.posAtDOM(range.startContainer, range.startOffset);
       view.dispatch({
         selection: { anchor, head: view.posAtDOM(range.endContainer, range.endOffset) },

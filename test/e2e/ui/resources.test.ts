@@ -306,6 +306,19 @@ describe("the pages of routes, secrets, networks and Kubernetes", { timeout: 600
     const { data } = (await readSecret()) as { data: object };
     assert.deepEqual(data, { password: btoa("hunter2"), expires: btoa("2030-01-02") });
 
+    // The editor renders only a part of a long text.
+    const lines = Array.from({ length: 400 }, (_, line) => `${line}\n`).join("");
+    await api.create("/api/v1/namespaces/shop/configmaps", {
+      metadata: { name: "long" },
+      data: { lines },
+    });
+    await goTo(page, "kubernetes/ConfigMap/shop/long");
+    await page.getByText("kind: ConfigMap").waitFor();
+    await click(page, "Edit");
+    await appendText("\nimmutable: true");
+    await page.locator(".diff .added", { hasText: "immutable" }).waitFor();
+    assert.deepEqual(await page.locator(".diff .removed").allInnerTexts(), []);
+
     await goTo(page, "kubernetes/Deployment/shop/shop");
     await page.getByText("kind: Deployment").waitFor();
     await click(page, "Edit");

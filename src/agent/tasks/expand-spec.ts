@@ -11,8 +11,9 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
+import { ExpansionBudget } from "./expansion-budget.ts";
 import type { ContainerAssignment, TaskAssignment } from "./interfaces.ts";
-import { MAX_ENV_EXPANSION_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";
+import { ENVIRONMENT_LIMITS, MAX_ENV_EXPANSION_LENGTH, MAX_HOSTNAME_LENGTH } from "./limits.ts";
 import { resolveField, resolveValueSource, type TaskFields } from "./task-data.ts";
 
 /**
@@ -75,7 +76,8 @@ function getDefaultHostname(task: TaskRow): string | undefined {
 
 /**
  * Expands a container's spec completely, and merges `EnvSources` into `Env`. `$(NAME)` can also
- * refer to the variables in `builtIn`. Throws `TaskError` if required data is missing.
+ * refer to the variables in `builtIn`. Throws `TaskError` if required data is missing, or the
+ * result is too large.
  */
 export function expandTaskSpec(
   work: TaskAssignment,
@@ -86,11 +88,17 @@ export function expandTaskSpec(
   const { Env = [], EnvSources = [], Command, Args, Expansion } = spec;
   if (EnvSources.length === 0 && Expansion !== "variables") return { spec, context };
   const variables = new Map([...Object.entries(builtIn), ...parseEnv(Env)]);
+  const budget = createBudget();
   const expand = (text: string): string =>
-    Expansion === "variables" ? expandVariables(text, variables) : text;
-  const resolved = new Map<string, string>();
-  for (const source of EnvSources) {
+    Expansion === "variables" ? expandVariables(text, variables, budget) : text;
+  // Count before decoding, so that each retry of an oversized container is cheap.
+  const sources = EnvSources.map((source) => {
     const values = work.run === undefined ? [] : resolveValueSource(work, source, work.run.fields);
+    budget.spendEntries(source.Name, values);
+    return { source, values };
+  });
+  const resolved = new Map<string, string>();
+  for (const { source, values } of sources) {
     for (const [key, base64] of values) {
       const text = Buffer.from(base64, "base64").toString("utf8");
       const value =
@@ -118,7 +126,9 @@ export function expandProbe(action: ActionView, { run }: ContainerAssignment): A
   if (action.kind !== "exec" || run.spec.Expansion !== "variables") return action;
   if (!action.command.some((word) => word.includes("$"))) return action;
   const variables = resolveStaticVariables(run.spec, run.fields);
-  return { kind: "exec", command: action.command.map((word) => expandVariables(word, variables)) };
+  const budget = createBudget();
+  const command = action.command.map((word) => expandVariables(word, variables, budget));
+  return { kind: "exec", command };
 }
 
 /**
@@ -127,6 +137,7 @@ export function expandProbe(action: ActionView, { run }: ContainerAssignment): A
  */
 function expandMounts({ run }: TaskAssignment, spec: ContainerSpec): ContainerSpec {
   if (run === undefined || spec.Expansion !== "variables" || spec.Mounts === undefined) return spec;
+  const budget = createBudget();
   let cached: ReadonlyMap<string, string> | undefined;
   const expand = (path: string): string => {
     if (!path.includes("$")) return path;
@@ -138,7 +149,7 @@ function expandMounts({ run }: TaskAssignment, spec: ContainerSpec): ContainerSp
         `cannot expand the path ${path}: ${missing} must be a non-empty variable ` +
           "that does not come from a secret or config",
       );
-    const expanded = expandVariables(path, variables);
+    const expanded = expandVariables(path, variables, budget);
     if (expanded.split("/").includes(".."))
       throw new TaskError(`the path ${path} must not contain ".." after expansion`);
     return expanded;
@@ -161,6 +172,7 @@ function resolveStaticVariables(
   fields: TaskFields,
 ): ReadonlyMap<string, string> {
   const variables = new Map(parseEnv(Env));
+  const budget = createBudget();
   for (const source of EnvSources) {
     const { Name, Value = "", Data, NodeResource } = source;
     const isStatic =
@@ -168,7 +180,11 @@ function resolveStaticVariables(
       NodeResource === undefined &&
       listVariableNames(Value).every((name) => variables.has(name));
     if (!isStatic) variables.delete(Name);
-    else variables.set(Name, resolveField(source, fields) ?? expandVariables(Value, variables));
+    else
+      variables.set(
+        Name,
+        resolveField(source, fields) ?? expandVariables(Value, variables, budget),
+      );
   }
   return variables;
 }
@@ -192,14 +208,23 @@ function listVariableNames(text: string): readonly string[] {
   return [...text.matchAll(VARIABLE_REFERENCE)].flatMap(([, name]) => name ?? []);
 }
 
+function createBudget(): ExpansionBudget {
+  return new ExpansionBudget("environment variables and arguments", ENVIRONMENT_LIMITS);
+}
+
 /** Replaces `$(NAME)` with the variable's value and `$$` with `$`. Leaves unknown names. */
-function expandVariables(text: string, variables: ReadonlyMap<string, string>): string {
+function expandVariables(
+  text: string,
+  variables: ReadonlyMap<string, string>,
+  budget: ExpansionBudget,
+): string {
   let length = text.length;
   return text.replace(VARIABLE_REFERENCE, (match, name: string | undefined) => {
     const value = name === undefined ? match.replaceAll("$$", "$") : (variables.get(name) ?? match);
     length += value.length - match.length;
     if (length > Math.max(MAX_ENV_EXPANSION_LENGTH, text.length))
       throw new TaskError(`expanding ${match} exceeds ${MAX_ENV_EXPANSION_LENGTH} characters`);
+    budget.spend(0, value.length - match.length);
     return value;
   });
 }

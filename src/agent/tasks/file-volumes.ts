@@ -11,11 +11,19 @@ import {
 } from "../../model/workload/index.ts";
 import { AccountTokenCache, type AccountTokenOptions } from "./account-tokens.ts";
 import { TaskError } from "./errors.ts";
+import { ExpansionBudget } from "./expansion-budget.ts";
 import type { TaskAssignment } from "./interfaces.ts";
+import { FILE_VOLUME_LIMITS } from "./limits.ts";
 import { resolveValueSource, type TaskFields } from "./task-data.ts";
 import type { IdOffset, TaskFileStore } from "./task-files.ts";
 
 type FileVolume = Extract<VolumeStorage, { kind: "files" }>;
+
+interface ContentOptions {
+  readonly fields: TaskFields;
+  readonly offset: IdOffset;
+  readonly budget: ExpansionBudget;
+}
 
 const GROUP_READABLE = 0o440;
 const WORLD_READABLE = 0o444;
@@ -40,8 +48,9 @@ export class FileVolumeWriter implements Disposable {
   }
 
   /**
-   * Updates all mounted volumes of a task. If required data is missing for a volume, leaves that
-   * volume unchanged, writes the remaining volumes, and then rejects with `TaskError`.
+   * Updates all mounted volumes of a task. If required data is missing for a volume, or it exceeds
+   * the task's limits, leaves that volume unchanged, writes the remaining volumes, and then rejects
+   * with `TaskError`.
    */
   write(work: TaskAssignment, fields: TaskFields): Promise<void> {
     const { id } = work.task;
@@ -95,13 +104,17 @@ export class FileVolumeWriter implements Disposable {
     await this.#taskFiles.createDirectory(id, { uid: -1, gid: -1 });
     const directory = await this.#taskFiles.getDirectory(id);
     const offset = await this.#taskFiles.getIdOffset(work.task);
+    // Volumes with tokens have their own budget, so that a grown config cannot stop their refresh.
+    const [dataBudget, tokenBudget] = [createBudget(), createBudget()];
     const results = await Promise.allSettled(
-      volumes.map(async (volume) =>
-        this.#files.replaceDirectory(
+      volumes.map(async (volume) => {
+        const complete = await withTokens(spec, volume, tokens);
+        const budget = complete === volume ? dataBudget : tokenBudget;
+        await this.#files.replaceDirectory(
           getFileVolumePath(directory, volume.name),
-          this.#buildContent(work, await withTokens(spec, volume, tokens), fields, offset),
-        ),
-      ),
+          this.#buildContent(work, complete, { fields, offset, budget }),
+        );
+      }),
     );
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
@@ -109,8 +122,7 @@ export class FileVolumeWriter implements Disposable {
   #buildContent(
     work: TaskAssignment,
     volume: FileVolume,
-    fields: TaskFields,
-    offset: IdOffset,
+    { fields, offset, budget }: ContentOptions,
   ): DirectoryContent {
     const { spec } = work.task;
     const canSetGroup = this.#files.fixedOwner === undefined;
@@ -119,22 +131,33 @@ export class FileVolumeWriter implements Disposable {
     const groupMode = canSetGroup ? GROUP_READABLE : WORLD_READABLE;
     const hasGroup = spec.VolumeGroup !== undefined || offset.gid > 0;
     const addedMode = spec.VolumeGroup === undefined ? 0 : groupMode;
-    const files = volume.files.flatMap((source) =>
-      resolveValueSource(work, source, fields).map(([key, base64]) => ({
+    budget.check();
+    const sources = volume.files.map((source) => {
+      const values = resolveValueSource(work, source, fields);
+      budget.spendEntries(source.Path, values);
+      return { source, values };
+    });
+    const files = sources.flatMap(({ source, values }) =>
+      values.map(([key, base64]) => ({
         path: normalizeFilePath(posix.join(source.Path, key)),
         base64,
         mode: (source.Mode & 0o777) | addedMode,
       })),
     );
+    const topNames = new Set(files.map(({ path }) => path.split("/")[0]));
     return {
       files: [...new Map(files.map((file) => [file.path, file])).values()],
       mountPoints: listMountPoints(spec, volume.name).filter(
-        (path) => !files.some((file) => file.path.split("/")[0] === path.split("/")[0]),
+        (path) => !topNames.has(path.split("/")[0]),
       ),
       gid: canSetGroup && hasGroup ? (spec.VolumeGroup ?? 0) + offset.gid : -1,
       ...(canSetGroup && offset.uid > 0 && { uid: offset.uid }),
     };
   }
+}
+
+function createBudget(): ExpansionBudget {
+  return new ExpansionBudget("files in secret, config and metadata volumes", FILE_VOLUME_LIMITS);
 }
 
 /** Adds a volume's tokens to its files. A token that the leader withholds gets no file. */
@@ -193,13 +216,24 @@ function listMountPoints(spec: TaskSpec, name: string): readonly string[] {
     const whole = Mounts.filter(({ VolumeOptions }) => !VolumeOptions?.Subpath);
     return whole
       .filter((mount) => isMountOf(mount, name))
-      .flatMap(({ Target: parent = "/" }) =>
-        Mounts.map(({ Target = "/" }) =>
-          posix.relative(posix.join("/", parent), posix.join("/", Target)),
-        ),
-      )
+      .flatMap(({ Target = "/" }) => {
+        const prefix = posix.join("/", Target, "/");
+        return listTargets(Mounts)
+          .filter((target) => target.startsWith(prefix))
+          .map((target) => target.slice(prefix.length));
+      })
       .filter((path) => path !== "" && !path.startsWith(".."));
   });
+}
+
+const targetCache = new WeakMap<readonly Mount[], readonly string[]>();
+
+/** Returns the normalized targets. They are cached, because each is compared with all others. */
+function listTargets(mounts: readonly Mount[]): readonly string[] {
+  const targets =
+    targetCache.get(mounts) ?? mounts.map(({ Target = "/" }) => posix.resolve("/", Target));
+  targetCache.set(mounts, targets);
+  return targets;
 }
 
 function isMountOf({ Type, Source }: Mount, name: string): boolean {

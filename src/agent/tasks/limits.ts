@@ -117,6 +117,10 @@ export const MAX_HOSTNAME_LENGTH = 63;
  * Maximum length of a value after `$(NAME)` expansion. This is Linux's limit for a single argument.
  */
 export const MAX_ENV_EXPANSION_LENGTH = 128 * 1024;
+/** Limits on a container's expanded variables and arguments. Linux never accepts more bytes. */
+export const ENVIRONMENT_LIMITS = { items: 50_000, mebibytes: 6 };
+/** Limits on the files in a task's `Files` volumes, which use the node's memory. */
+export const FILE_VOLUME_LIMITS = { items: 20_000, mebibytes: 64 };
 /**
  * How many ended tasks a node remembers. The file has about 50 bytes for each, and is rewritten
  * when tasks end. A forgotten task starts again if a restore assigns it.

@@ -11,6 +11,7 @@ import {
   writeFile,
 } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import type { DirectoryContent } from "./host-interfaces.ts";
 
 /**
@@ -19,6 +20,8 @@ import type { DirectoryContent } from "./host-interfaces.ts";
  */
 export const CURRENT_VERSION_LINK = "..data";
 const DIRECTORY_MODE = 0o755;
+/** Characters to hash between turns of the event loop, which take about a millisecond. */
+const HASH_STEP_LENGTH = 256 * 1024;
 
 /**
  * Atomically replaces all files in a directory. Each version of the files is stored in a hidden
@@ -29,7 +32,7 @@ export async function replaceDirectoryAtomically(
   path: string,
   content: DirectoryContent,
 ): Promise<void> {
-  const digest = createHash("sha256").update(JSON.stringify(content)).digest("hex");
+  const digest = await hashContent(content);
   const version = `..${digest.slice(0, 16)}`;
   const link = join(path, CURRENT_VERSION_LINK);
   await createDirectories(path, ".", content.gid);
@@ -44,12 +47,28 @@ export async function replaceDirectoryAtomically(
   const getTopName = (relative: string): string => relative.split("/")[0] ?? "";
   const visible = new Set(content.files.map((file) => getTopName(file.path)));
   const retained = [CURRENT_VERSION_LINK, version, ...content.mountPoints.map(getTopName)];
-  const existing = await readdir(path);
+  const existing = new Set(await readdir(path));
   for (const name of visible)
-    if (!existing.includes(name)) await symlink(join(CURRENT_VERSION_LINK, name), join(path, name));
+    if (!existing.has(name)) await symlink(join(CURRENT_VERSION_LINK, name), join(path, name));
   for (const name of existing)
     if (!visible.has(name) && !retained.includes(name))
       await rm(join(path, name), { recursive: true, force: true });
+}
+
+/** Returns the SHA-256 of the content's JSON, without building that text or blocking for long. */
+async function hashContent({ files, ...attributes }: DirectoryContent): Promise<string> {
+  const hash = createHash("sha256").update('{"files":[');
+  let length = 0;
+  for (const [index, file] of files.entries()) {
+    length += file.path.length + file.base64.length;
+    if (length > HASH_STEP_LENGTH) {
+      await setImmediate();
+      length = 0;
+    }
+    if (index > 0) hash.update(",");
+    hash.update(JSON.stringify(file));
+  }
+  return hash.update(`],${JSON.stringify(attributes).slice(1)}`).digest("hex");
 }
 
 async function writeVersion(

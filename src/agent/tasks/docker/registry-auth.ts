@@ -24,11 +24,15 @@ export function listRegistryAuths(work: TaskAssignment, spec: ContainerSpec): re
   const { Image: image = "", PullSecrets = [] } = spec;
   const host = getRegistryHost(image);
   const location = normalizeLocation(image.startsWith(`${host}/`) ? image : `${host}/${image}`);
-  const matching = PullSecrets.flatMap((secret) =>
-    Object.values(findSecretOrConfigEntries(work, secret) ?? {}).flatMap((file) =>
-      parseAuths(file, secret.Name),
-    ),
-  )
+  const distinct = new Map(
+    PullSecrets.map((secret) => [`${secret.Kind}/${secret.Name.toLowerCase()}`, secret]),
+  );
+  const matching = [...distinct.values()]
+    .flatMap((secret) =>
+      Object.values(findSecretOrConfigEntries(work, secret) ?? {}).flatMap((file) =>
+        parseAuths(file, secret.Name),
+      ),
+    )
     .filter(([prefix]) => isWithin(location, prefix))
     .sort(([one], [other]) => other.length - one.length);
   if (matching.length === 0)

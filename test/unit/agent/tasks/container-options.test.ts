@@ -233,6 +233,31 @@ describe("variable expansion", () => {
     assert.deepEqual(Env, ["A={{.Task.ID}}", "B=$(A)", "C={{.Task.ID}} $(D)", "D=192.0.2.1"]);
   });
 
+  it("rejects a config that is imported too many times", () => {
+    const importConfig = (length: number, entries: Record<string, string>) => {
+      const Data = { Kind: "config", Name: "c" } as const;
+      const EnvSources = Array.from({ length }, (_, index) => ({ Name: `P${index}_`, Data }));
+      const assigned = { ...NOTHING, configs: [dataRow("c", entries)] };
+      return expandTaskSpec({ ...assign({ EnvSources }), assigned }, node).spec.Env;
+    };
+    const many = Object.fromEntries(Array.from({ length: 1000 }, (_, index) => [index, ""]));
+    assert.equal(importConfig(5, many)?.length, 5000);
+    assert.throws(() => importConfig(51, many), /more than 50000 environment variables/);
+    assert.throws(() => importConfig(70, { key: "x".repeat(100_000) }), /exceed 6 MiB/);
+  });
+
+  it("limits the total that references expand to", () => {
+    const base = { Expansion: "variables", Env: [`A=${"x".repeat(100_000)}`] } as const;
+    const command = Array.from({ length: 70 }, () => "$(A)");
+    const specs: ContainerSpec[] = [
+      { Args: command },
+      { EnvSources: command.map((Value, index) => ({ Name: `B${index}`, Value })) },
+      { Mounts: command.map((Source) => ({ Type: "bind", Source })) },
+    ];
+    for (const spec of specs) assert.throws(() => expand({ ...base, ...spec }), /exceed 6 MiB/);
+    assert.throws(() => expandProbe({ kind: "exec", command }, assign(base)), /exceed 6 MiB/);
+  });
+
   it("rejects values that grow exponentially", () => {
     const EnvSources = Array.from({ length: 40 }, () => ({ Name: "A", Value: "$(A)$(A)" }));
     assert.throws(() => expand({ Expansion: "variables", EnvSources }), /exceeds \d+ characters/);

@@ -182,6 +182,15 @@ describe("a restricted Ingress of an unknown class", () => {
 });
 
 describe("owners of route hosts", () => {
+  it("keeps a host for route labels if it is reserved on kube-system", async () => {
+    await using swarm = await startTenants();
+    swarm.apply("Namespace", "kube-system", {}, { annotations: { "kvorum.io/hosts": "a.test" } });
+    await applyIngress(swarm, "shop", { rules: [rule("a.test", "/login")] });
+    swarm.addService("blog", { Labels: { "kvorum.route": "a.test:80" } });
+    await swarm.run(300);
+    assert.equal(findReceiver(swarm, "a.test", "/login"), "blog");
+  });
+
   it("gives a label its own path back from an older Ingress, unless the host is assigned", async () => {
     await using swarm = await startTenants();
     const rules = ["/app", "/%61pp/login", "/apple"].map((path) => rule("a.test", path));

@@ -47,7 +47,7 @@ export class ControllerManager {
   #growthResumesAt = Number.NEGATIVE_INFINITY;
   /** The services whose new tasks the quota refused in the latest plan. */
   readonly #refusedServices = new Set<string>();
-  /** The services that wait for `#growthResumesAt`. Others may fit, as in another namespace. */
+  /** The services that exceeded the quota, and get no new replicas until `#growthResumesAt`. */
   readonly #pausedServices = new Set<string>();
 
   constructor(context: OrchestratorContext) {

@@ -32,7 +32,7 @@ export const MAX_READ_STREAMS = 256;
 export const MAX_READ_STREAMS_PER_METHOD = 128;
 /** Number of large reads of one method that produce a page at once. */
 export const MAX_PAGE_PRODUCERS = 4;
-/** Number of pages that a read produces without a turn, so that its response starts at once. */
+/** Number of initial pages that bypass the page queue, so that a response starts immediately. */
 export const UNQUEUED_PAGES = 2;
 /** Number of pages after which a read moves behind the others, so that huge ones take turns. */
 export const PAGES_PER_RANK = 64;

@@ -182,5 +182,5 @@ export const PAUSE_GRACE_PERIOD_MS = 2_000;
 
 /** Delay before idle volumes are protected, so that a quick restart needs no extra container. */
 export const VOLUME_KEEPER_DELAY_MS = 1_000;
-/** Delay after the engine has refused to run the container that protects idle volumes. */
+/** Retry delay after the container that protects idle volumes fails to start. */
 export const VOLUME_KEEPER_RETRY_MS = 15_000;

@@ -48,7 +48,7 @@ export class StallDetector {
     response.then(onSettled, onSettled);
   }
 
-  /** Calls `interrupt` if the agent moves past the server before `response` settles. */
+  /** Calls `interrupt` if the agent fails over to another server before `response` settles. */
   trackRead(server: KnownServer, response: Promise<unknown>, interrupt: () => void): void {
     this.#reads.set(interrupt, server.name);
     const forget = (): void => void this.#reads.delete(interrupt);

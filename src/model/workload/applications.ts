@@ -13,7 +13,7 @@ export interface ApplicationSummary {
   /** Follows from the worst problem, or else from the services. `null` if it has neither. */
   readonly Condition: ServiceCondition | null;
   readonly ServiceCount: number;
-  /** The first few of the services that most need attention. */
+  /** A truncated list of the application's services, least healthy first. */
   readonly Examples: readonly string[];
   /** The numbers of ready and desired tasks, without those of jobs. */
   readonly Running: number;

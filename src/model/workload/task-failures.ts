@@ -33,7 +33,7 @@ const BLOCKING_REASONS: Readonly<Partial<Record<ContainerWaitReason, TaskFailure
 /** Ends the error of a task, or is the exit message of a container, that stopped with its host. */
 export const NODE_SHUTDOWN_REASON = "the node shut down";
 
-/** The same for a task or container that stopped with its engine. */
+/** The exit reason of a task or container that stopped because its engine shut down. */
 export const ENGINE_STOPPED_REASON = "the Docker Engine stopped";
 
 /**

@@ -111,7 +111,7 @@ export class HostIndex {
   }
 }
 
-/** Returns one form, with a final slash, for all spellings of a path that a rule can match. */
+/** Normalizes a path's escapes, slashes and case, and appends a trailing slash. */
 function normalizePrefix(path: string): string {
   return `/${decodeEscapes(path)}/`.replace(/\/{2,}/g, "/").toLowerCase();
 }

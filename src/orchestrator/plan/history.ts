@@ -32,7 +32,7 @@ export function reapTasks(draft: ServiceDraft): void {
       ? slot.find(({ desiredState }) => desiredState !== "remove")
       : undefined;
     const resumed = findResumedTask(draft, slot);
-    // A full store admits a successor only beside a single task, so the older ones make room.
+    // A full store admits a replacement only if the slot has one task, so delete its history.
     const needsRoom = isRefused && slot.some(({ modifyIndex }) => modifyIndex === 0);
     const predecessor = slot.find(({ modifyIndex }) => modifyIndex !== 0);
     // A slot's active tasks count toward the history limit. This does not apply to jobs, which have

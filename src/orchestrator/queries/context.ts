@@ -29,6 +29,6 @@ export interface QueryContext extends LeaderQuerySources {
   readonly view: WorkloadStateView;
   /** The Unix time in milliseconds at the start of the query. */
   readonly now: number;
-  /** Empty unless the query reports a condition that depends on them. */
+  /** The overview's object problems. Empty for queries that report no condition. */
   readonly objectProblems: ObjectProblems;
 }

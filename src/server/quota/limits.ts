@@ -35,7 +35,7 @@ export const RESERVE_SHARES: Readonly<Record<Exclude<GrowthPriority, "data">, nu
   /** Replacement tasks and maintenance checks. */
   upkeep: 1,
 };
-/** How much larger than its predecessor a task may be to be admitted beyond the reserve. */
+/** Maximum spec growth of a replacement task that is admitted when the quota's reserve is full. */
 export const MAX_FREE_SPEC_GROWTH_BYTES = 1024;
 /** With ACLs, the fractions of the reserve that elections divide among tokens, and give to each. */
 export const ELECTION_TOKEN_SHARES = { divided: 0.05, perToken: 0.0125 } as const;

@@ -374,7 +374,7 @@ describe("the copy that a move has left", () => {
     await swarm.control("Volume.Remove", { target: id });
   });
 
-  it("gives way to a restore with rm --force after the live copy's node was removed", async () => {
+  it("can be deleted with rm --force to allow a restore after the live copy's node was removed", async () => {
     await using swarm = await createSwarm();
     await swarm.deploy("db", { project: "shop", mounts: [volume("a")] });
     await swarm.run(500);

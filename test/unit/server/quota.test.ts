@@ -396,7 +396,7 @@ describe("the store quota", () => {
     assert.ok(bench.admits("kv.write", set("new", "x".repeat(QUOTA_BYTES / 10))));
   });
 
-  it("warns from the refusal of a tenant's write until it has room again", async () => {
+  it("warns after refusing a tenant's write, until that tenant has room again", async () => {
     await using bench = new Bench();
     const rules = 'kubernetes_namespace "team" { policy = "write" }';
     const put = { id: "p", name: "p", description: "", rules, datacenters: [] };

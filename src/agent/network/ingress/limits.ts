@@ -56,7 +56,7 @@ export const REFUSAL_PROBE_INTERVAL_MS = 5_000;
 /** How long a task may refuse connections. Without a health check, it is routed while it starts. */
 export const REFUSAL_GRACE_MS = 60_000;
 
-/** How long after a change of routes the requests that it has opened wait for further changes. */
+/** How long to delay requests that a route change newly allows, in case a restriction follows. */
 export const ROUTE_SETTLE_MS = 2_000;
 /** Maximum number of requests that wait for routes to settle. Further ones get status 503. */
 export const MAX_DELAYED_REQUESTS = 10_000;

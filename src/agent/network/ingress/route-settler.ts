@@ -21,7 +21,7 @@ export class RouteSettler implements Disposable {
     this.#settleMs = settleMs;
   }
 
-  /** Records the routes that a change replaces. Beyond the limit, it joins the previous change. */
+  /** Records the replaced routes. If the history is full, extends its last entry's deadline. */
   recordChange(matcher: RouteMatcher): void {
     const settlesAt = this.#expire() + this.#settleMs;
     const last = this.#previous[MAX_PREVIOUS_ROUTE_SETS - 1];

@@ -54,7 +54,7 @@ export interface IngressOptions {
   readonly trustedProxies: readonly string[];
   /** How long after its start the proxy waits for tasks that it cannot reach. Defaults to 0. */
   readonly startupWaitMs?: number;
-  /** How long the requests that a change of routes has opened wait. Defaults to 2 s. */
+  /** How long to delay requests that a route change newly allows. Defaults to 2 s. */
   readonly routeSettleMs?: number;
   /** Returns the current routing table entry of a service or endpoint. */
   findService(id: string): ServiceRoutingInfo | undefined;

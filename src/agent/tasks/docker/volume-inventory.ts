@@ -40,7 +40,7 @@ export interface VolumeInventoryOptions {
   readonly files: Pick<FileSystem, "size" | "list">;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Is told of the node's volumes and of the engine's events. */
+  /** Receives the node's volume assignments and the engine's events. */
   readonly keeper?: Pick<VolumeKeeper, "follow" | "scheduleSync">;
   /** Omits a volume from the inventory, such as an unfinished copy. */
   readonly isHidden?: ((localName: string) => boolean) | undefined;

@@ -52,7 +52,7 @@ async function writeVolumes(Volumes: readonly TaskVolume[], entries: Record<stri
 }
 
 describe("a task's file volumes", () => {
-  it("share a size limit, which does not hold back tokens", async () => {
+  it("share a size limit, but token volumes are still written when it is exceeded", async () => {
     const Tokens = [{ Path: "token", Mode: 0o644, Account: "app", LifetimeSeconds: 600 }];
     const { written, error } = await writeVolumes(
       [createVolume("a", 40), createVolume("b", 40), { Name: "api", Files: [], Tokens }],

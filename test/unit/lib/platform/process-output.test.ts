@@ -10,7 +10,7 @@ function stall(ms: number): void {
 }
 
 describe("the output of a program", () => {
-  it("has nothing from ~/.bashrc when no shell started the agent", async () => {
+  it("is unaffected by ~/.bashrc when no shell started the agent", async () => {
     const processes = new OsProcessRunner();
     await using script = await processes.scriptFile(Buffer.from("echo bashrc"));
     const home = dirname(script.path);

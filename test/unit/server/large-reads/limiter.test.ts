@@ -46,7 +46,7 @@ function setUp(stepMs = 0) {
 }
 
 describe("ReadStreamLimiter", () => {
-  it("finishes the first reads of a burst early, although older clients have stalled", async () => {
+  it("prioritizes the oldest reads of a burst, without waiting for stalled clients", async () => {
     const { limiter, counts, open } = setUp();
     const readPages = async (count: number): Promise<number> => {
       const stream = open();

@@ -12,6 +12,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.3.1": 6,
   "0.3.2": 6,
   "0.3.3": 6,
+  "0.3.4": 6,
 };
 
 describe("the version", () => {

@@ -1,5 +1,4 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
-import { setFlagsFromString } from "node:v8";
 import {
   AGENT_FLAGS,
   ConfigError,
@@ -23,6 +22,7 @@ import {
   createRealPlatform,
   dumpMetricsOnSignal,
   getCurrentProcessInfo,
+  tuneGarbageCollector,
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -156,10 +156,7 @@ async function serve({ config, read, terminal, deadline }: ServeOptions): Promis
   log.release();
   terminal.print("==> Kvorum agent running!");
   manager.ready();
-  // Disable parallel garbage collection, which stalls on a busy machine while waiting for helper
-  // threads. Do this only after startup, because V8 rejects the prebuilt code cache once this flag
-  // is set.
-  setFlagsFromString("--no-parallel-scavenge");
+  tuneGarbageCollector();
   const [httpAddress] = running.agent.httpAddresses;
   if (config.devMode && config.ui.enabled && httpAddress?.startsWith("unix:") === false)
     terminal.print(`==> The web UI is at http://${httpAddress}${config.ui.contentPath}`);

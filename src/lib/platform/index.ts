@@ -28,6 +28,7 @@ export { DiskSpaceGuard, getDiskReserveBytes } from "./disk-space.ts";
 export { requireInPath } from "./executable.ts";
 export { measureDiskSpace } from "./files.ts";
 export { createFrameSocket } from "./frame-socket.ts";
+export { tuneGarbageCollector } from "./garbage-collector.ts";
 export { parseGoAddress } from "./go-address.ts";
 export {
   formatFixedWidthNanoTime,

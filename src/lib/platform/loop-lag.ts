@@ -1,4 +1,5 @@
 import { realClock } from "./clock.ts";
+import { isAllocationSlowWhileMarking } from "./garbage-collector.ts";
 import type { EventLoopLagMonitor, EventLoopStall, Histogram, Metrics } from "./interfaces.ts";
 import {
   EVENT_LOOP_PROBE_INTERVAL_MS,
@@ -39,13 +40,10 @@ function subscribeToStalls(listener: (stall: EventLoopStall) => void): Disposabl
   };
 }
 
-/**
- * Pauses long work while V8 marks the heap. Each 64 KiB and each buffer that the main thread then
- * allocates costs it up to 5 ms of marking, so one page of a list would stall it for 100 ms.
- */
+/** Pauses long work while V8 marks the heap, if one page of a list could then stall for 100 ms. */
 function pauseWhileMarking(isMarking: boolean): void {
   const longWork = getSharedBudget(realClock);
-  if (isMarking) longWork.pause(MAX_MARKING_PAUSE_MS);
+  if (isMarking && isAllocationSlowWhileMarking()) longWork.pause(MAX_MARKING_PAUSE_MS);
   else longWork.unpause();
 }
 

@@ -164,9 +164,15 @@ export async function sendJsonStream(
   using chunks = json;
   const release = (): void => chunks[Symbol.dispose]();
   response.once("close", release);
+  // A loop variable would keep each chunk alive while the next one is built. It would then reach the
+  // old generation, where every 64 MiB of buffers cause a full garbage collection.
+  const sendNextChunk = async (): Promise<boolean> => {
+    const chunk = await chunks.next();
+    if (chunk !== undefined) await writeChunk(clock, response, chunk);
+    return chunk !== undefined;
+  };
   try {
-    for (let chunk = await chunks.next(); chunk !== undefined; chunk = await chunks.next())
-      await writeChunk(clock, response, chunk);
+    while (await sendNextChunk());
     response.end();
   } catch (error) {
     const hasClientLeft = response.destroyed && error instanceof KvorumError;

@@ -1,4 +1,4 @@
-import { Packr, Unpackr } from "msgpackr";
+import { Packr, RESET_BUFFER_MODE, Unpackr } from "msgpackr";
 import { getErrorMessage, KvorumError } from "./errors.ts";
 import { checkMsgpack } from "./msgpack-check.ts";
 
@@ -31,15 +31,23 @@ const mapUnpackr = new Unpackr({ useRecords: false, mapsAsObjects: false, int64A
  */
 export function encodeMsgpack(value: unknown): Buffer {
   try {
-    return packr.pack(value);
+    return packAndCopy(packr, value);
   } catch {
     return encodeWide(value);
   }
 }
 
+/**
+ * Lets the encoder reuse its buffer. By default it fills one large buffer after another, and those
+ * live long enough to need a full garbage collection.
+ */
+function packAndCopy(encoder: Packr, value: unknown): Buffer {
+  return Buffer.from(encoder.pack(value, RESET_BUFFER_MODE));
+}
+
 function encodeWide(value: unknown): Buffer {
   try {
-    return widePackr.pack(value);
+    return packAndCopy(widePackr, value);
   } catch (cause) {
     throw new KvorumError("too-large", `Cannot encode message: ${getErrorMessage(cause)}`, {
       cause,

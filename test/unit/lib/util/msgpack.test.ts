@@ -3,6 +3,12 @@ import { describe, it } from "node:test";
 import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
 
 describe("MessagePack", () => {
+  it("returns a large result in memory of its own, which later calls do not overwrite", () => {
+    const [first] = ["a", "b"].map((letter) => encodeMsgpack(letter.repeat(100_000)));
+    assert.equal(first.buffer.byteLength, first.length);
+    assert.equal(decodeMsgpack(first), "a".repeat(100_000));
+  });
+
   for (const value of [
     0,
     -1,

@@ -1,4 +1,5 @@
 import { BugError } from "../../lib/util/assert.ts";
+import { BufferArena } from "../../lib/util/buffer-arena.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { Schema } from "../../lib/util/schema.ts";
@@ -46,6 +47,8 @@ const FEATURES: Partial<Record<CommandType, string>> = {
  * not decode it again.
  */
 const DECODED_CACHE = new WeakMap<Uint8Array, Command | undefined>();
+/** Holds new log entries, which stay in memory until the log is compacted. */
+const ENTRY_ARENA = new BufferArena();
 /** Maps command numbers to command types. */
 export const COMMAND_TYPES_BY_NUMBER: ReadonlyMap<number, CommandType> = new Map(
   (Object.entries(ENCODINGS) as [CommandType, CommandEncoding][]).map(([type, { number }]) => [
@@ -97,7 +100,7 @@ export function encodeCommand<T extends CommandType>(
   const body = encodeMsgpack(
     pack !== undefined && packedSince <= version ? pack(fields as never) : fields,
   );
-  const entry = Buffer.allocUnsafe(body.length + 1);
+  const entry = ENTRY_ARENA.allocate(body.length + 1);
   entry[0] = number;
   entry.set(body, 1);
   if (!unchecked) DECODED_CACHE.set(entry, verifyDecodable(entry));

@@ -1,4 +1,5 @@
 import { assert } from "../../../lib/util/assert.ts";
+import { BufferArena } from "../../../lib/util/buffer-arena.ts";
 import { asLogIndex, asTerm, type LogIndex, type NodeId } from "../../../lib/util/ids.ts";
 import type {
   AppendEntriesRequest,
@@ -10,6 +11,8 @@ import { acceptLeader } from "./roles.ts";
 import { handleSnapshotChunk } from "./snapshot-receiver.ts";
 import type { RaftCoreState } from "./state.ts";
 import type { RaftLogEntry } from "./types.ts";
+
+const ENTRY_ARENA = new BufferArena();
 
 /**
  * Handles AppendEntries (Raft paper, figure 2). The response is sent after the entries are
@@ -58,10 +61,15 @@ function store(state: RaftCoreState, entries: readonly RaftLogEntry[]): void {
     state.configs.truncateFrom(first.index);
     state.out.truncateFrom(first.index);
   }
-  const added = fresh === 0 ? entries : entries.slice(fresh);
+  const added = entries.slice(fresh).map(detachFromMessage);
   log.append(added);
   state.configs.append(added);
   state.out.writeEntries(added);
+}
+
+/** Copies a command out of the received chunk, which the log would otherwise keep in memory. */
+function detachFromMessage(entry: RaftLogEntry): RaftLogEntry {
+  return entry.kind === "command" ? { ...entry, data: ENTRY_ARENA.retain(entry.data) } : entry;
 }
 
 /**

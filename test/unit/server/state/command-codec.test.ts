@@ -181,3 +181,15 @@ function plain(command: unknown): string {
     typeof each === "bigint" ? String(each) : each instanceof Uint8Array ? [...each] : each,
   );
 }
+
+describe("the memory of log entries", () => {
+  it("excludes the buffers that other requests allocate between two writes", () => {
+    const entries = Array.from({ length: 1000 }, () => {
+      encodeMsgpack("x".repeat(3000));
+      Buffer.allocUnsafe(3000);
+      return encodeCommand({ type: "kv.write", body: { verb: "set", ...value } });
+    });
+    const retained = [...new Set(entries.map(({ buffer }) => buffer))];
+    assert.ok(retained.reduce((sum, { byteLength }) => sum + byteLength, 0) <= 128 * 1024);
+  });
+});

@@ -37,6 +37,17 @@ describe("RaftCore, log replication (Raft paper §5.3)", () => {
     assert.deepEqual(a.content, ["x"]);
   });
 
+  it("does not retain the network chunk in which a follower received an entry", () => {
+    const b = new Server("b", buildDisk([1], ["a", "b", "c"], 1), {});
+    const chunk = Buffer.alloc(65_536, "x");
+    const entries = [{ kind: "command", term: 1, index: 2, data: chunk.subarray(0, 3) }];
+    receive(b, "a", { ...append(1, [1, 1], [], 1), entries });
+    b.sync();
+    const { data } = b.disk.entries.at(-1);
+    assert.equal(String(data), "xxx");
+    assert.ok(data.buffer !== chunk.buffer);
+  });
+
   it("commits an entry that a quorum of followers has persisted, even if the leader's disk is stalled (thesis §10.2.1)", () => {
     const cluster = Cluster.of(3).elect("a");
     cluster.stuck.add("a");

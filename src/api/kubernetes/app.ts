@@ -132,7 +132,7 @@ async function handle(
   checkWritable(route, method);
   warnings.push(...listDeprecationWarnings(route.resource));
   client.onWarning = (message) => warnings.push(message);
-  convertCustomObjects(client, route);
+  convertCustomObjects(client, route, options.clock);
   if (POD_STREAM_SUBRESOURCES.some((name) => name === route.subresource)) {
     const stream = await authorizePodStream(client, route, { message: http.req, query });
     http.respond = false;

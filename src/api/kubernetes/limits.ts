@@ -52,6 +52,8 @@ export const MIN_BOOKMARK_INTERVAL_MS = 5_000;
 /** Timeout for the whole response of a node's kubelet port. */
 export const NODE_PROXY_TIMEOUT_MS = 30_000;
 export const WATCH_RETRY_MS = 250;
+/** Maximum time that an informer's list delays the next one, for example while there is no leader. */
+export const MAX_INFORMER_TURN_MS = 50;
 /**
  * A server serves watches from its local state only if its last contact with the leader was within
  * this time.

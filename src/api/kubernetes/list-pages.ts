@@ -1,9 +1,11 @@
 // Lists in pages. A continue token holds an index and a position, and no server keeps any state.
+
 import { mapPages, type PageStream } from "../../lib/util/page-stream.ts";
 import { splitBySize } from "../../lib/util/split-by-size.ts";
 import { getResourceId, type ResourceChange } from "../../model/index.ts";
 import { createBadRequestError, StatusError } from "../../model/kubernetes/schema/index.ts";
 import { type ObjectList, type VersionedObject, withResourceVersion } from "./client.ts";
+import { listForInformer } from "./informer-lists.ts";
 import { type ApiRequest, parseUintQueryParam } from "./request.ts";
 import type { ObjectSelector } from "./selection.ts";
 
@@ -35,15 +37,17 @@ export async function readListPart(
 ): Promise<ListPart> {
   const { query, client, clock } = request;
   const cursor = parseCursor(query);
-  const list = await client.list({ ...selection, after: cursor?.after }, clock);
+  // Informers send a limit with version 0, for which Kubernetes also returns the whole list.
+  const isWhole = cursor === undefined && query.get("resourceVersion") === "0";
+  const list = isWhole
+    ? await listForInformer(request, selection)
+    : await client.list({ ...selection, after: cursor?.after }, clock);
   const index = cursor?.index ?? list.index;
   let { pages } = list;
   try {
     if (index > list.index) throw createResourceExpiredError(index);
     if (cursor !== undefined && index < list.index)
       pages = undoChanges(pages, await listUndos(request, selection, cursor));
-    // Informers send a limit with version 0, for which Kubernetes also returns the whole list.
-    const isWhole = cursor === undefined && query.get("resourceVersion") === "0";
     const limit = (!isWhole && parseUintQueryParam(query, "limit")) || Number.POSITIVE_INFINITY;
     const isFiltered = Boolean(query.get("labelSelector") || query.get("fieldSelector"));
     const counts = !isFiltered && cursor === undefined;

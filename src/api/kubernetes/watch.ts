@@ -4,6 +4,7 @@ import { splitBySize } from "../../lib/util/split-by-size.ts";
 import type { ResourceChange } from "../../model/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import { type ObjectList, type VersionedObject, withResourceVersion } from "./client.ts";
+import { listForInformer } from "./informer-lists.ts";
 import {
   MAX_WATCH_DURATION_MS,
   MAX_WATCHES,
@@ -100,19 +101,19 @@ export class WatchServer {
 }
 
 async function findStart(
-  { client, query, clock }: ApiRequest,
+  request: ApiRequest,
   selection: ObjectSelector,
   signal: AbortSignal,
 ): Promise<WatchStart> {
+  const { client, query, clock } = request;
   const version = parseUintQueryParam(query, "resourceVersion") ?? 0;
   const wantsObjects = query.has("sendInitialEvents")
     ? parseBoolQueryParam(query, "sendInitialEvents")
     : version === 0;
   // Always list first. This rejects an unauthorized watch before the response status has been sent.
-  const { pages, index } = await client.list(
-    wantsObjects ? selection : { ...selection, after: AFTER_ALL_ROWS },
-    clock,
-  );
+  const { pages, index } = wantsObjects
+    ? await listForInformer(request, selection)
+    : await client.list({ ...selection, after: AFTER_ALL_ROWS }, clock);
   if (wantsObjects) return { objects: pages, index, repeated: [] };
   pages[Symbol.dispose]();
   // A resource version above the current index was issued by a previous cluster at this address, so

@@ -1,14 +1,18 @@
-import { inputQueue } from "../../../lib/platform/index.ts";
+import { type Clock, inputQueue, TimeSlicer } from "../../../lib/platform/index.ts";
 import type { AnyKubeObject } from "../../../model/kubernetes/index.ts";
 import { convertWithoutWebhook } from "../../../model/kubernetes/schema/index.ts";
 import type { ResourceClient } from "../client.ts";
 import type { CustomVersion } from "../resources.ts";
 import type { ResourceRoute } from "../route.ts";
 
+/** A change has the old and the new state of an object. */
+const OBJECTS_PER_CHANGE = 2;
+
 /** Makes a client return a custom resource's objects in the version of the request. */
 export function convertCustomObjects(
   client: ResourceClient,
   { target, resource }: ResourceRoute,
+  clock: Clock,
 ): void {
   const {
     custom,
@@ -19,7 +23,12 @@ export function convertCustomObjects(
     const hasWebhook = custom.definition.spec.conversion.strategy === "Webhook";
     if (hasWebhook && objects.some((object) => object.apiVersion !== apiVersion))
       return client.convertOnLeader(target, apiVersion, objects);
-    return objects.length === 0 ? objects : inputQueue.run(applySchema(objects, custom));
+    if (objects.length === 0) return objects;
+    const steps = applySchema(objects, custom);
+    // A page is long work, which pauses for the store's writes and must not delay request bodies.
+    return objects.length > OBJECTS_PER_CHANGE
+      ? new TimeSlicer(clock).drive(steps, "custom objects")
+      : inputQueue.run(steps);
   };
 }
 
@@ -29,8 +38,8 @@ function* applySchema(
 ): Generator<void, readonly AnyKubeObject[]> {
   const converted: AnyKubeObject[] = [];
   for (const object of objects) {
-    converted.push(convertWithoutWebhook(object, definition, version));
     yield;
+    converted.push(convertWithoutWebhook(object, definition, version));
   }
   return converted;
 }

@@ -4,8 +4,10 @@ import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { UI_LISTS } from "../../../../src/api/consul/lists/index.ts";
 import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import { READ_ROUTES } from "../../../../src/api/docker/swarm/routes.ts";
+import { ResourceClient } from "../../../../src/api/kubernetes/client.ts";
 import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { buildResourceId, getMorePages } from "../../../../src/model/index.ts";
@@ -15,6 +17,7 @@ import { ObjectProblems } from "../../../../src/orchestrator/overview/object-pro
 import { ServiceTaskCounter } from "../../../../src/orchestrator/queries/task-counts.ts";
 import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
 import { CORE, TestApi } from "../../../support/kubernetes-api.ts";
+import { until } from "../../../support/until.ts";
 import { testOptions } from "../../api/consul/scripted-backend.ts";
 import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 import { READ, TestCluster, WRITE } from "../cluster.ts";
@@ -104,6 +107,21 @@ describe("a large list of workloads, read through a follower", () => {
         api.send("GET", `${CORE}/configmaps`, undefined, headers),
       );
       assert.equal(toArrayOrEmpty(at(field)).length, ROWS + 1);
+    });
+
+  for (const query of ["resourceVersion=0", "watch=true"])
+    it(`is requested by one informer at a time with ${query}, even if a reply is late`, async (t) => {
+      const informers = 5;
+      const starts = new RowCounter();
+      t.after(() => starts[Symbol.dispose]());
+      t.mock.method(ResourceClient.prototype, "list", async () => {
+        void starts.observe({ query }, "query").query;
+        await until("all lists have started", () => starts.total === informers);
+        throw new KvorumError("no-leader", "No cluster leader");
+      });
+      const send = () => api.send("GET", `${CORE}/configmaps?${query}`);
+      await Promise.all(Array.from({ length: informers }, send));
+      assert.deepEqual([starts.total, starts.maxPerTurn], [informers, 1]);
     });
 
   it("is complete at the start of a watch", async () => {

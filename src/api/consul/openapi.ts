@@ -1,4 +1,4 @@
-import { type JsonObject, writeJson } from "../../lib/util/json.ts";
+import { type JsonObject, writeLargeJson } from "../../lib/util/json.ts";
 import { NO_BODY, type Route, type RouteParameter, type RouteParameterKind } from "./route.ts";
 import { jsonResponse } from "./route-response.ts";
 
@@ -11,7 +11,7 @@ export const openapiRoute: Route = {
   body: NO_BODY,
   responses: { 200: "An OpenAPI document" },
   handle: (_call, context) =>
-    jsonResponse(writeJson(buildOpenApiDocument(context.routes, context.config.version))),
+    jsonResponse(writeLargeJson(buildOpenApiDocument(context.routes, context.config.version))),
 };
 
 /**

@@ -34,7 +34,7 @@ export function* summarizeBackups(
     const node = view.nodes.get(row.binding?.nodeId ?? "");
     if (row.data === "removable" && node !== undefined && isAbsentFromNode(row, node)) continue;
     const volume = formatVolumeReference(row);
-    const outage = explainStalledBackup(view, row, now);
+    const outage = yield* explainStalledBackup(view, row, now);
     omissions ??= yield* collectOmissions(view);
     const reason =
       outage ?? explainMissedBackup(view, row, now) ?? omissions.get(getVolumeLocalName(row));
@@ -65,11 +65,11 @@ function* collectOmissions(view: WorkloadStateView): Generator<void, ReadonlyMap
 }
 
 /** Returns why a backup keeps a volume's tasks stopped without making progress, if it does. */
-function explainStalledBackup(
+function* explainStalledBackup(
   view: WorkloadStateView,
   row: VolumeRow,
   now: number,
-): string | undefined {
+): Generator<void, string | undefined> {
   const job = getActiveBackupJob(row, now);
   if (job?.kind !== "backup" || job.holds !== true || !job.waitsFor) return undefined;
   // Volumes that share a stop wait for each other.
@@ -77,6 +77,7 @@ function explainStalledBackup(
     const current = getActiveBackupJob(other, now);
     const isReading = current?.kind === "backup" && current.holds === true && !current.waitsFor;
     if (isReading && current.nodeId === job.nodeId) return undefined;
+    yield;
   }
   const command = `kvorum volume cancel ${formatVolumeReference(row)}`;
   return `its tasks are stopped for a backup that waits for ${job.waitsFor}. To start them, run: ${command}`;

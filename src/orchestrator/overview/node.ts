@@ -1,5 +1,6 @@
 import { type ClusterProblem, explain, getProblemId } from "../../model/index.ts";
 import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { formatNodeRemoval, getNodeStatusCode } from "../plan/index.ts";
 
 /** Returns the node's name in the catalog. */
@@ -64,4 +65,15 @@ export function findOutageId(node: NodeRow): string | undefined {
 
 export function isEngineOutageId(id: string | undefined): boolean {
   return id?.endsWith("/engine-down") === true;
+}
+
+const restartingByTable = new WeakMap<object, boolean>();
+
+/** Reports whether any node is restarting. Reads the nodes once for each version of the table. */
+export function hasRestartingNode({ nodes }: WorkloadStateView): boolean {
+  const isRestarting =
+    restartingByTable.get(nodes.root) ??
+    [...nodes.entries()].some(([, node]) => getNodeCondition(node) === "restarting");
+  restartingByTable.set(nodes.root, isRestarting);
+  return isRestarting;
 }

@@ -44,8 +44,14 @@ import { listTaskFailureProblems } from "./failures.ts";
 import { findMissingGlobalTasks } from "./global.ts";
 import { attributeToCronJob, listJobFailures } from "./jobs.ts";
 import { findMissingAccount, findStalledUpdate } from "./kubernetes.ts";
-import { MAX_STOP_DELAY_MS, RECENT_ROLLBACK_WINDOW_MS } from "./limits.ts";
-import { findOutageId, getNodeCondition, getNodeName, isEngineOutageId } from "./node.ts";
+import { MAX_CLAIM_LOOKUPS, MAX_STOP_DELAY_MS, RECENT_ROLLBACK_WINDOW_MS } from "./limits.ts";
+import {
+  findOutageId,
+  getNodeCondition,
+  getNodeName,
+  hasRestartingNode,
+  isEngineOutageId,
+} from "./node.ts";
 import {
   buildServiceProblem,
   getServiceState,
@@ -160,16 +166,17 @@ function findDependencyProblem(state: ServiceState): ClusterProblem | undefined 
 }
 
 function findUnschedulable(state: ServiceState): ClusterProblem | undefined {
-  const pending = state.slots.flatMap((slot) => {
-    const task = slot.find((each) => needsScheduling(each) && isOverdue(each, state.now));
-    if (task === undefined || isTaskNodeUnreachable(task, state.view.nodes.get(task.nodeId)))
-      return [];
-    const node = findAwaitedNode(state, task, slot);
-    return node !== undefined && getNodeCondition(node) === "restarting" ? [] : { task, node };
+  const { view, slots, now } = state;
+  const pending = slots.flatMap((slot) => {
+    const task = slot.find((each) => needsScheduling(each) && isOverdue(each, now));
+    if (task === undefined || isTaskNodeUnreachable(task, view.nodes.get(task.nodeId))) return [];
+    const node = hasRestartingNode(view) ? findAwaitedNode(state, task, slot) : undefined;
+    return node !== undefined && getNodeCondition(node) === "restarting" ? [] : { task, slot };
   });
   const [first] = pending;
   if (first === undefined) return undefined;
-  const { task, node } = first;
+  const { task, slot } = first;
+  const node = findAwaitedNode(state, task, slot);
   const CausedBy = node && findOutageId(node);
   return buildServiceProblem(state, "unschedulable", {
     // The scheduler's message would repeat the engine's error for each service.
@@ -193,13 +200,16 @@ function isOverdue(task: TaskRow, now: number): boolean {
  * unavailable nodes hold it back.
  */
 function findAwaitedNode(
-  { view, service }: ServiceState,
+  { view, service, slots }: ServiceState,
   task: TaskRow,
   slot: readonly TaskRow[],
 ): NodeRow | undefined {
   const { ready = 0, capabilities = 0 } = task.reason?.excluded ?? {};
   if (ready + capabilities === 0) return undefined;
-  const claimed = listPersistentVolumes(task)
+  // A task's local volumes are all on one node, so a very large service checks only the first ones.
+  const claims = task.spec.Volumes?.filter(({ Persistent }) => Persistent !== undefined) ?? [];
+  const Volumes = claims.slice(0, Math.ceil(MAX_CLAIM_LOOKUPS / slots.length));
+  const claimed = listPersistentVolumes({ slot: task.slot, spec: { ...task.spec, Volumes } })
     .map(({ volumeName }) => view.volumes.get(view.idOf("volumes", volumeName) ?? "")?.binding)
     .find((binding) => binding?.nodeId);
   const previous = slot.find(isTaskScheduled) ?? service.volumeBindings?.[task.slot] ?? claimed;

@@ -1,3 +1,4 @@
+import { filterInSteps, mapInSteps } from "../../lib/util/steps.ts";
 import type {
   ClusterProblem,
   NamedCondition,
@@ -98,7 +99,7 @@ export function* summarizeWorkloads(
     nodes,
     backups,
     services: view.services.size,
-    conditions: conditions.map(({ Name, Condition }) => ({
+    conditions: yield* mapInSteps(conditions, ({ Name, Condition }) => ({
       Name,
       Condition: objectProblems.adjustCondition(Name, Condition),
     })),
@@ -164,12 +165,11 @@ function* addRemedies(
   // The remedy for a stopped engine is to start it, not to move or give up a service's data.
   const isWaiting = ({ Code, CausedBy }: ClusterProblem): boolean =>
     (Code === "unschedulable" || Code === "replicas-missing") && !isEngineOutageId(CausedBy);
-  const tasks = problems
-    .filter(isWaiting)
+  const tasks = (yield* filterInSteps(problems, isWaiting))
     .slice(0, MAX_PROBLEMS_WITH_REMEDIES)
     .flatMap(({ TaskID = "" }) => view.tasks.get(TaskID) ?? []);
   const remedies = yield* suggestRemedies(view, tasks, now);
-  return problems.map((problem) => {
+  return yield* mapInSteps(problems, (problem) => {
     const Remedies = remedies.get(problem.TaskID ?? "") ?? [];
     return Remedies.length > 0 && isWaiting(problem) ? { ...problem, Remedies } : problem;
   });

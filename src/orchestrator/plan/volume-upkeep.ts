@@ -24,6 +24,7 @@ export function* planVolumeUpkeep(
   let successors: SuccessorFinder | undefined;
   for (const row of volumes.listBoundRows()) {
     if (volumes.isFull) return false;
+    yield;
     const { binding, staleCopies = [] } = row;
     if (!binding?.nodeId || row.removing === true) continue;
     const node = nodeLoads.host(binding.nodeId)?.node;
@@ -44,7 +45,6 @@ export function* planVolumeUpkeep(
       } else if (row.service === undefined) volumes.write({ generation: 0, ...unbound });
       else volumes.delete(row);
     }
-    yield;
   }
   return true;
 }

@@ -8,6 +8,7 @@ import {
   type WorkloadQuery,
 } from "../../model/workload/index.ts";
 import { canShareStop, listBackupCompanions } from "../control/backups/shared-stop.ts";
+import { indexMounts } from "../control/volumes/companions.ts";
 import { findVolume } from "../control/volumes/references.ts";
 import { isAbsentFromNode } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
@@ -18,6 +19,7 @@ export function* listBackupStatuses(
 ): Generator<void, readonly VolumeBackupStatus[]> {
   const statuses: VolumeBackupStatus[] = [];
   const only = target === "" ? undefined : findVolume(view, target);
+  if (only !== undefined) yield* indexMounts(view);
   for (const [, row] of only === undefined ? view.volumes.entries() : [[only.id, only] as const]) {
     yield;
     const { savedAt, outcome } = row.backup ?? {};

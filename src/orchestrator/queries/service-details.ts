@@ -1,4 +1,5 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { SetMap } from "../../lib/util/set-map.ts";
 import {
   ENDPOINT_DOMAIN,
   listContainers,
@@ -68,7 +69,7 @@ export function* describeService(
     Limits: main?.Limits ?? resources?.Limits ?? {},
     Update: updateStatus ? { State: updateStatus.state, Message: updateStatus.message } : null,
     Routes: yield* listRoutes(view, service),
-    Volumes: listVolumes(view, service),
+    Volumes: listVolumes(view, service, yield* findVolumeHosts(view, service)),
     Versions: listVersions(service),
     ...(spec.Suspended === true && { Suspended: true }),
     ...(includesSpec === true && { Stored: toVersionedSpec(service) }),
@@ -106,9 +107,12 @@ export function* listRoutes(
     }),
   );
   const routes = [...labeled, ...published];
+  let rules: SetMap<string, RouteRule> | undefined;
   for (const [, row] of view.endpoints.entries()) {
-    if (selectsService(row.spec, spec)) routes.push(...(yield* listEndpointRoutes(view, row.spec)));
     yield;
+    if (!selectsService(row.spec, spec)) continue;
+    rules ??= yield* groupRulesByEndpoint(view);
+    routes.push(...listEndpointRoutes(row.spec, [...rules.get(row.spec.Name)]));
   }
   return routes;
 }
@@ -128,17 +132,23 @@ function selectsService(
   );
 }
 
-/** Lists an endpoint's DNS name, its published ports and the ingress rules that lead to it. */
-function* listEndpointRoutes(
+function* groupRulesByEndpoint(
   view: WorkloadStateView,
-  spec: ServiceEndpointSpec,
-): Generator<void, readonly ServiceRoute[]> {
-  const rules: RouteRule[] = [];
+): Generator<void, SetMap<string, RouteRule>> {
+  const rules = new SetMap<string, RouteRule>();
   for (const [, route] of view.routes.entries()) {
     for (const rule of route.spec.Rules)
-      if (rule.Backend.Kind === "endpoint" && rule.Backend.Name === spec.Name) rules.push(rule);
+      if (rule.Backend.Kind === "endpoint") rules.add(rule.Backend.Name, rule);
     yield;
   }
+  return rules;
+}
+
+/** Lists an endpoint's DNS name, its published ports and the ingress rules that lead to it. */
+function listEndpointRoutes(
+  spec: ServiceEndpointSpec,
+  rules: readonly RouteRule[],
+): readonly ServiceRoute[] {
   return spec.Ports.flatMap(({ Name, Port, TargetPort, Protocol, Published = [], Restricted }) => {
     const Target = String(TargetPort);
     return [
@@ -153,11 +163,30 @@ function* listEndpointRoutes(
   });
 }
 
-function listVolumes(view: WorkloadStateView, service: ServiceRow): readonly ServiceVolume[] {
+/** Returns the hostnames that hold the replicas' volumes, by the volume's name within a task. */
+function* findVolumeHosts(
+  view: WorkloadStateView,
+  { id }: ServiceRow,
+): Generator<void, SetMap<string, string>> {
+  const hosts = new SetMap<string, string>();
+  for (const { volumes = [] } of view.tasksOfService(id))
+    for (const { name, volumeId } of volumes) {
+      const hostname = view.volumes.get(volumeId)?.binding?.hostname;
+      if (hostname !== undefined) hosts.add(name, hostname);
+      yield;
+    }
+  return hosts;
+}
+
+function listVolumes(
+  view: WorkloadStateView,
+  service: ServiceRow,
+  hosts: SetMap<string, string>,
+): readonly ServiceVolume[] {
   const volumes = listContainers(service.spec.TaskTemplate)
     .flatMap(({ Mounts = [] }) => Mounts)
     .map((mount) => {
-      const { type, source, nodes = [] } = resolveMount(view, service, mount);
+      const { type, source, nodes = [] } = resolveMount(view, service, mount, hosts);
       return {
         Type: type,
         Source: source,
@@ -173,8 +202,9 @@ function listVolumes(view: WorkloadStateView, service: ServiceRow): readonly Ser
 /** Returns what a mount refers to and, for a local volume, the nodes that hold its data. */
 function resolveMount(
   view: WorkloadStateView,
-  { id, spec, volumeBindings = {} }: ServiceRow,
+  { spec, volumeBindings = {} }: ServiceRow,
   { Type: type = "bind", Source: source = "" }: Mount,
+  hosts: SetMap<string, string>,
 ): { readonly type: string; readonly source: string; readonly nodes?: readonly string[] } {
   if (type === "volume") {
     // A Compose project's named volume has its own binding, and binds no slot.
@@ -191,10 +221,7 @@ function resolveMount(
   if (volume?.Nfs) return { type: "volume", source: `${volume.Nfs.Server}:${volume.Nfs.Path}` };
   if (volume?.Persistent === undefined)
     return { type: volume?.Files ? "files" : "scratch", source };
-  const nodes = view
-    .tasksOfService(id)
-    .flatMap(({ volumes = [] }) => volumes.filter(({ name }) => name === source))
-    .flatMap(({ volumeId }) => view.volumes.get(volumeId)?.binding?.hostname ?? []);
+  const nodes = [...hosts.get(source)];
   const { Name, PerSlot } = volume.Persistent;
   return { type: "volume", source: PerSlot === true ? `${Name}-*` : Name, nodes };
 }

@@ -1,3 +1,4 @@
+import { SetMap } from "../../lib/util/set-map.ts";
 import {
   describeVolumeOwner,
   getVolumeDisplayName,
@@ -45,8 +46,11 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
   const { view, now, volumeSizes } = call;
   const users = yield* indexVolumeUsers(view);
   const volumes: VolumeDetails[] = [];
+  const managedByNode = new SetMap<string, string>();
   for (const [, row] of view.volumes.entries()) {
     const localName = getVolumeLocalName(row);
+    for (const place of [row.binding, ...(row.staleCopies ?? [])])
+      if (place !== undefined) managedByNode.add(place.nodeId, localName);
     const services = [...(users.get(row.id) ?? [])];
     const common = {
       id: row.id,
@@ -80,14 +84,9 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
   }
   const nodes = listRows(view.nodes);
   for (const node of nodes) {
-    const managed = new Set(
-      view
-        .volumesOfNode(node.id)
-        .filter((row) => isOnNode(row, node))
-        .map(getVolumeLocalName),
-    );
     for (const { localName, name, owner = "", generation = 0 } of node.inventory?.volumes ?? []) {
-      if (managed.has(localName)) continue;
+      yield;
+      if (managedByNode.get(node.id).has(localName)) continue;
       const sizeBytes = volumeSizes?.get(node.id, localName);
       volumes.push({
         id: "",
@@ -124,10 +123,6 @@ function* indexVolumeUsers(
     yield;
   }
   return users;
-}
-
-function isOnNode({ binding, staleCopies = [] }: VolumeRow, { id }: NodeRow): boolean {
-  return binding?.nodeId === id || staleCopies.some(({ nodeId }) => nodeId === id);
 }
 
 function getState(

@@ -1,4 +1,5 @@
 // Keeps the volumes that a task mounts together on one node when a request gives one of them a node.
+import { runAllSteps } from "../../../lib/util/steps.ts";
 import {
   formatVolumeReference,
   getActiveBackupJob,
@@ -125,8 +126,7 @@ const ANY_DIRECTORY = "/";
 
 /** Lists the services that mount a volume, and possibly others. */
 function listPossibleUsers(view: WorkloadStateView, row: VolumeRow): readonly ServiceRow[] {
-  const index = mountIndexes.get(view.services) ?? indexMounts(view);
-  mountIndexes.set(view.services, index);
+  const index = runAllSteps(indexMounts(view));
   const { Name, HostPath } = row.spec;
   const localName = HostPath === undefined ? getVolumeLocalName(row) : ANY_DIRECTORY;
   const keys = [localName, Name, Name.replace(/-\d+$/, ""), ANY_NAME];
@@ -137,7 +137,12 @@ function listPossibleUsers(view: WorkloadStateView, row: VolumeRow): readonly Se
   return [...owners, ...keys.flatMap((key) => index.get(key.toLowerCase()) ?? [])];
 }
 
-function indexMounts(view: WorkloadStateView): ReadonlyMap<string, readonly ServiceRow[]> {
+/** Builds and caches the index that `findCompanions` needs. Yields after each service. */
+export function* indexMounts(
+  view: WorkloadStateView,
+): Generator<void, ReadonlyMap<string, readonly ServiceRow[]>> {
+  const cached = mountIndexes.get(view.services);
+  if (cached !== undefined) return cached;
   const index = new Map<string, ServiceRow[]>();
   const add = (name: string, service: ServiceRow): void => {
     const key = name.includes("{{") ? ANY_NAME : name.toLowerCase();
@@ -145,12 +150,15 @@ function indexMounts(view: WorkloadStateView): ReadonlyMap<string, readonly Serv
     users.push(service);
     index.set(key, users);
   };
-  for (const [, service] of view.services.entries())
+  for (const [, service] of view.services.entries()) {
     for (const storage of getServiceView(service.spec).task.storage) {
       if (storage.kind === "persistent") add(storage.volumeName, service);
       else if (storage.kind === "local") add(storage.name, service);
       else if (storage.kind === "writable-bind") add(ANY_DIRECTORY, service);
     }
+    yield;
+  }
+  mountIndexes.set(view.services, index);
   return index;
 }
 

@@ -1,4 +1,5 @@
 // Decides which applications an object belongs to.
+import { filterInSteps } from "../../../lib/util/steps.ts";
 import { type ClusterProblem, getResource } from "../../../model/index.ts";
 import { isResourceKind, type KubeObject } from "../../../model/kubernetes/index.ts";
 import {
@@ -35,7 +36,8 @@ export function* groupProblems(
   problems: readonly ClusterProblem[],
 ): Generator<void, ReadonlyMap<string, readonly ClusterProblem[]>> {
   const volumes = new Map<string, Member>();
-  for (const [, row] of problems.some(({ Volume }) => Volume) ? view.volumes.entries() : []) {
+  const ofVolumes = yield* filterInSteps(problems, ({ Volume }) => Boolean(Volume));
+  for (const [, row] of ofVolumes.length > 0 ? view.volumes.entries() : []) {
     volumes.set(formatVolumeReference(row), findServiceSpec(view, row.service ?? "") ?? row.spec);
     yield;
   }

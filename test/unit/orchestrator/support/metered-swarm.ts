@@ -128,7 +128,10 @@ export class MeteredSwarm implements AsyncDisposable {
 }
 
 /** Wraps every table and index of a view. */
-function meterView(view: WorkloadStateView, count: (rows: number) => void): WorkloadStateView {
+export function meterView(
+  view: WorkloadStateView,
+  count: (rows: number) => void,
+): WorkloadStateView {
   const members = Object.entries(view).map(([name, member]: [string, unknown]) => {
     if (WORKLOAD_TABLES.some((table) => table === name))
       return [name, meterTree(member as FrozenTree<unknown>, count)];

@@ -1,4 +1,5 @@
-import type { GaugeReading } from "../lib/platform/index.ts";
+import { type GaugeReading, TimeSlicer } from "../lib/platform/index.ts";
+import { filterInSteps } from "../lib/util/steps.ts";
 import type { ServerContext } from "./context.ts";
 import type { OrchestratorService } from "./orchestrator-service.ts";
 
@@ -42,14 +43,15 @@ async function listProblemGauges(
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly GaugeReading[]> {
   const { problems = [], backups = [] } = (await orchestrator?.summarize()) ?? {};
-  const services = problems
-    .filter(({ Service }) => Service !== "")
-    .map(({ Service, Code }) => ({
-      name: "service.problem",
-      help: "1 while a service has the problem with this code",
-      labels: { service: Service, code: Code },
-      value: 1,
-    }));
+  const ofServices = await new TimeSlicer(platform.clock).drive(
+    filterInSteps(problems, ({ Service }) => Service !== ""),
+  );
+  const services = ofServices.map(({ Service, Code }) => ({
+    name: "service.problem",
+    help: "1 while a service has the problem with this code",
+    labels: { service: Service, code: Code },
+    value: 1,
+  }));
   const volumes = backups.flatMap(({ volume, savedAt, isMissed }) => [
     {
       name: "volume.backup.missed",

@@ -1,5 +1,6 @@
 import { TimeSlicer } from "../lib/platform/index.ts";
 import { compareStrings, sortInSteps } from "../lib/util/sort-steps.ts";
+import { filterInSteps, mapInSteps } from "../lib/util/steps.ts";
 import type { Authorizer } from "../model/acl/index.ts";
 import {
   applyProblems,
@@ -103,7 +104,9 @@ export async function readClusterOverview(
     inspectCluster(context, summary, otherProblems, { canRead, canReadOperator }),
   );
   const problems =
-    service === "" ? found.problems : found.problems.flatMap((each) => narrow(each, service));
+    service === ""
+      ? found.problems
+      : await new TimeSlicer(platform.clock).drive(narrow(found.problems, service));
   const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));
   return {
     Now: Math.round(platform.clock.wall()),
@@ -162,7 +165,7 @@ export async function listClusterProblems(
   const summary = await orchestrator?.summarize();
   const leaderProblems = await listLeaderProblems(context, orchestrator);
   const { problems } = await inspectCluster(context, summary, leaderProblems, FULL_VISIBILITY);
-  return problems.map(shortenMessage);
+  return new TimeSlicer(context.platform.clock).drive(mapInSteps(problems, shortenMessage));
 }
 
 /** Adds the state of the servers and the catalog to the orchestrator's summary, if there is one. */
@@ -218,7 +221,7 @@ function* groupByCause(
   problems: readonly ClusterProblem[],
 ): Generator<void, ReportedProblem[]> {
   const now = platform.clock.wall();
-  problemStarts.expire(now);
+  yield* problemStarts.expire(now);
   const effects = new Map<string, ClusterProblem[]>();
   for (const problem of problems) {
     // An effect has no effects of its own, so a problem that names it as its cause stands alone.
@@ -239,7 +242,7 @@ function* groupByCause(
         causes.set(reported.ID, reported);
     } else group.push(problem);
   }
-  return [...causes.values()].map((cause) => {
+  return yield* mapInSteps(causes.values(), (cause) => {
     const Effects = effects.get(cause.ID) ?? [];
     return Effects.length === 0 ? cause : { ...cause, Effects };
   });
@@ -249,11 +252,19 @@ function isAbout({ Service }: { readonly Service: string }, service: string): bo
   return Service.toLowerCase() === service.toLowerCase();
 }
 
-/** Returns the part of a problem that concerns a service, if any. */
-function narrow(problem: ReportedProblem, service: string): readonly ReportedProblem[] {
-  if (isAbout(problem, service)) return [problem];
-  const Effects = problem.Effects?.filter((effect) => isAbout(effect, service)) ?? [];
-  return Effects.length === 0 ? [] : [{ ...problem, Effects }];
+/** Returns the parts of the problems that concern a service. */
+function* narrow(
+  problems: readonly ReportedProblem[],
+  service: string,
+): Generator<void, ReportedProblem[]> {
+  const parts: ReportedProblem[] = [];
+  for (const problem of problems) {
+    const Effects = yield* filterInSteps(problem.Effects ?? [], (each) => isAbout(each, service));
+    if (isAbout(problem, service)) parts.push(problem);
+    else if (Effects.length > 0) parts.push({ ...problem, Effects });
+    yield;
+  }
+  return parts;
 }
 
 function getQuorum({ raft, members }: ServerContext, canRead: CanRead): OverviewQuorum {

@@ -1,3 +1,4 @@
+import { forEachInSteps } from "../lib/util/steps.ts";
 import { type ClusterProblem, getProblemId, type ReportedProblem } from "../model/index.ts";
 import { PROBLEM_MEMORY_MS } from "./limits.ts";
 
@@ -18,8 +19,9 @@ export class ProblemStartTracker {
   }
 
   /** Forgets the problems that were not seen recently, because they may have ended meanwhile. */
-  expire(now: number): void {
-    for (const [id, { seenAt }] of this.#starts)
+  expire(now: number): Generator<void> {
+    return forEachInSteps(this.#starts, ([id, { seenAt }]) => {
       if (now - seenAt > PROBLEM_MEMORY_MS) this.#starts.delete(id);
+    });
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from "../../lib/platform/index.ts";
+import { type Clock, type Logger, TimeSlicer } from "../../lib/platform/index.ts";
 import { getBackoffMs } from "../../lib/util/backoff.ts";
 import type { DeliveryResult, ReceiverRow } from "../../model/index.ts";
 import {
@@ -29,6 +29,7 @@ export class Courier {
   readonly #deps: CourierDeps;
   readonly #planner = new NoticePlanner();
   #isBusy = false;
+  #runningComputations = 0;
   #failures = 0;
   #nextAttemptAt = 0;
   /** The notices of an accepted message whose delivery has not been stored yet. */
@@ -41,21 +42,34 @@ export class Courier {
 
   /** Records a scan, and stores and sends what is due unless an earlier call still does so. */
   async advance(receiver: ReceiverRow, scan: Scan): Promise<void> {
-    this.#planner.observe(scan, receiver.spec);
+    // With very many problems, the planner can still be working on the previous scan.
+    if (this.#runningComputations > 0) return;
+    await this.#compute(this.#planner.observe(scan, receiver.spec));
     if (this.#isBusy) return;
     this.#isBusy = true;
     try {
       const { id, spec } = receiver;
       await this.#storeDelivery(id);
-      const changes = this.#planner.plan(scan, spec, this.#deps.listNotices(id));
+      const changes = await this.#compute(
+        this.#planner.plan(scan, spec, this.#deps.listNotices(id)),
+      );
       if (changes.length > 0) await this.#deps.writeNotices(id, changes);
-      this.#planner.confirm(scan, changes);
+      await this.#compute(this.#planner.confirm(scan, changes));
       for (const { phase, problem } of changes)
         if (phase === "deleted")
           this.#deps.logger.warn("Gave up a notification", { receiver: id, id: problem.id });
       await this.#sendIfDue(receiver, scan);
     } finally {
       this.#isBusy = false;
+    }
+  }
+
+  async #compute<T>(steps: Generator<void, T>): Promise<T> {
+    this.#runningComputations += 1;
+    try {
+      return await new TimeSlicer(this.#deps.clock).drive(steps);
+    } finally {
+      this.#runningComputations -= 1;
     }
   }
 

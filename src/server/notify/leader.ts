@@ -48,9 +48,11 @@ export async function notifyAsLeader(
       updating,
       nodes = [],
     } = (needsProblems && (await deps.orchestrator?.summarize())) || {};
-    const sightings = await new TimeSlicer(clock).drive(listSightings(problems));
+    const slices = new TimeSlicer(clock);
+    const sightings = await slices.drive(listSightings(problems));
     if (signal.aborted) return;
-    logged = needsProblems ? logChanges(logger, logged, sightings) : new Map();
+    logged = needsProblems ? await slices.drive(logChanges(logger, logged, sightings)) : new Map();
+    if (signal.aborted) return;
     const receivers = state.notifications.listReceivers();
     const silences = listActiveSilences(context);
     couriers.advance(receivers, {
@@ -87,18 +89,21 @@ function getScanIntervalMs(receivers: readonly ReceiverRow[]): number {
 }
 
 /** Logs the problems that have started or ended, and returns the current headlines by ID. */
-function logChanges(
+function* logChanges(
   logger: Logger,
   before: ReadonlyMap<string, string>,
   sightings: readonly Sighting[],
-): ReadonlyMap<string, string> {
+): Generator<void, ReadonlyMap<string, string>> {
   const current = new Map<string, string>();
   for (const { problem, isActive } of sightings) {
     const { id, headline } = problem;
     if (isActive && !before.has(id)) logger.warn("Problem started", { id, problem: headline });
     if (isActive || before.has(id)) current.set(id, headline);
+    yield;
   }
-  for (const [id, problem] of before)
+  for (const [id, problem] of before) {
     if (!current.has(id)) logger.info("Problem ended", { id, problem });
+    yield;
+  }
   return current;
 }

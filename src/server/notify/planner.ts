@@ -1,3 +1,4 @@
+import { forEachInSteps } from "../../lib/util/steps.ts";
 import type { NoticeRow, NotifiedProblem, ReceiverSpec } from "../../model/index.ts";
 import {
   MAX_NOTICES_PER_RECEIVER,
@@ -84,8 +85,8 @@ export class NoticePlanner {
   #lastScanAt: number | undefined;
 
   /** Records a scan. Call it for every scan, before `plan`. */
-  observe({ now, wall, sightings }: Scan, { delayMs }: Policy): void {
-    for (const sighting of sightings) {
+  *observe({ now, wall, sightings }: Scan, { delayMs }: Policy): Generator<void> {
+    yield* forEachInSteps(sightings, (sighting) => {
       const { problem, isActive, isTimed = isActive } = sighting;
       const history: History = this.#histories.get(problem.id) ?? {
         sighting,
@@ -106,29 +107,34 @@ export class NoticePlanner {
       if (isTimed) history.activeMs += elapsedMs;
       if (isTimed && problem.severity === "critical") history.criticalMs += elapsedMs;
       this.#histories.set(problem.id, Object.assign(history, { sighting, seenAt: now }));
-    }
-    for (const [id, { seenAt }] of this.#histories)
+    });
+    yield* forEachInSteps(this.#histories, ([id, { seenAt }]) => {
       if (now - seenAt >= delayMs) this.#histories.delete(id);
+    });
     this.#firstScanAt ??= now;
     this.#lastScanAt = now;
   }
 
   /** Returns the changes that bring the stored notices up to date. */
-  plan(scan: Scan, policy: Policy, notices: readonly Notice[]): NoticeChange[] {
+  *plan(scan: Scan, policy: Policy, notices: readonly Notice[]): Generator<void, NoticeChange[]> {
     this.#inherited ??= new Set(
       notices.map(({ problem }) => problem.id).filter((id) => !this.#histories.has(id)),
     );
-    return [...this.#planEnds(scan, policy, notices), ...this.#planStarts(scan, policy, notices)];
+    return [
+      ...this.#planEnds(scan, policy, notices),
+      ...(yield* this.#planStarts(scan, policy, notices)),
+    ];
   }
 
   /** Records that the changes planned for a scan have been stored. */
-  confirm({ sightings }: Scan, changes: readonly NoticeChange[]): void {
+  *confirm({ sightings }: Scan, changes: readonly NoticeChange[]): Generator<void> {
+    if (changes.length === 0) return;
     const ids = new Set(changes.map(({ problem }) => problem.id));
-    for (const { problem, affected = [] } of sightings) {
+    yield* forEachInSteps(sightings, ({ problem, affected = [] }) => {
       const history = this.#histories.get(problem.id);
       if (history !== undefined && ids.has(problem.id))
         history.reported = new Set([...history.reported, ...affected]);
-    }
+    });
   }
 
   /**
@@ -196,37 +202,37 @@ export class NoticePlanner {
     });
   }
 
-  #planStarts(
+  *#planStarts(
     { now, silences }: Scan,
     { delayMs, severity }: Policy,
     notices: readonly Notice[],
-  ): NoticeChange[] {
+  ): Generator<void, NoticeChange[]> {
     const known = new Map(notices.map((notice) => [notice.problem.id, notice]));
     const changes: NoticeChange[] = [];
     let count = notices.length;
     let isAnyDue = false;
-    for (const history of this.#histories.values()) {
+    yield* forEachInSteps(this.#histories.values(), (history) => {
       const { sighting, seenAt, activeMs, criticalMs } = history;
-      if (seenAt !== now || !sighting.isActive) continue;
+      if (seenAt !== now || !sighting.isActive) return;
       const notice = known.get(sighting.problem.id);
       // The receiver hears of a known problem again only if it has become critical or spread.
       const isKnown = notice !== undefined && notice.phase !== "ending";
       const hasSpread = hasNewEffect(history, now - delayMs);
-      if (isKnown && notice.problem.severity === "critical" && !hasSpread) continue;
+      if (isKnown && notice.problem.severity === "critical" && !hasSpread) return;
       const mustBeCritical = (isKnown && !hasSpread) || severity === "critical";
       const isCritical = sighting.problem.severity === "critical";
-      if (mustBeCritical && !isCritical) continue;
+      if (mustBeCritical && !isCritical) return;
       const lastedMs = mustBeCritical ? criticalMs : activeMs;
       // A problem that is nearly due joins the message, since it may have the same cause.
-      if (lastedMs < delayMs / 2) continue;
-      if (silences.some((match) => matchesProblem(match, sighting))) continue;
+      if (lastedMs < delayMs / 2) return;
+      if (silences.some((match) => matchesProblem(match, sighting))) return;
       if (notice === undefined) {
-        if (count >= MAX_NOTICES_PER_RECEIVER / (isCritical ? 1 : 2)) continue;
+        if (count >= MAX_NOTICES_PER_RECEIVER / (isCritical ? 1 : 2)) return;
         count += 1;
       }
       isAnyDue ||= lastedMs >= delayMs;
       changes.push({ phase: "starting", problem: sighting.problem });
-    }
+    });
     return isAnyDue ? changes : [];
   }
 }

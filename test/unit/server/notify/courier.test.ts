@@ -6,7 +6,7 @@ import { runAllSteps } from "../../../../src/lib/util/steps.ts";
 import type { ReceiverRow, ReceiverSpec, ReportedProblem } from "../../../../src/model/index.ts";
 import { Courier } from "../../../../src/server/notify/courier.ts";
 import { MAX_NOTICES_PER_RECEIVER } from "../../../../src/server/notify/limits.ts";
-import type { Notice } from "../../../../src/server/notify/planner.ts";
+import { type Notice, NoticePlanner } from "../../../../src/server/notify/planner.ts";
 import { listSightings, type Sighting } from "../../../../src/server/notify/sightings.ts";
 import { isSilenceActive, matchesProblem } from "../../../../src/server/notify/silences.ts";
 
@@ -63,7 +63,7 @@ class Bench {
 
   #createCourier(): Courier {
     return new Courier({
-      clock: { now: () => this.#now } as Clock,
+      clock: { now: () => this.#now, soon: (run) => queueMicrotask(run) } as Clock,
       logger: { info: ignore, warn: ignore } as unknown as Logger,
       listNotices: () => [...this.notices.values()],
       writeNotices: async (_, changes) => {
@@ -445,5 +445,39 @@ describe("a silence", () => {
     const offsets = [-DAY_S * 1_000, 0, 59_999, 60_000];
     const states = offsets.map((offset) => isSilenceActive(silence, START + offset));
     assert.deepEqual(states, [false, true, true, false]);
+  });
+});
+
+describe("the notice planner", () => {
+  it("yields while it processes a scan with many problems", () => {
+    const problem = {
+      code: "claim-unbound",
+      severity: "warning",
+      since: 0,
+      subject: "",
+      headline: "",
+      details: [],
+      path: "",
+    } as const;
+    const read = new Set<number>();
+    const sightings = Array.from({ length: 1_000 }, (_, at) => ({
+      isActive: true,
+      get problem() {
+        read.add(at);
+        return { ...problem, id: `claim${at}` };
+      },
+    }));
+    const scan = { now: 0, wall: START, sightings, silences: [] };
+    const policy = { delayMs: 60_000, severity: "warning" } as const;
+    const planner = new NoticePlanner();
+    for (const steps of [
+      planner.observe(scan, policy),
+      planner.plan(scan, policy, []),
+      planner.confirm(scan, [{ phase: "starting", problem: { ...problem, id: "claim0" } }]),
+    ])
+      for (let isDone = false; !isDone; read.clear()) {
+        isDone = steps.next().done === true;
+        assert.ok(read.size < sightings.length / 2);
+      }
   });
 });

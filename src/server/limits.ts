@@ -30,12 +30,6 @@ export const WATCH_NOTIFY_MIN_COUNTED_ROWS = 16;
  */
 export const MAX_READ_STREAMS = 256;
 export const MAX_READ_STREAMS_PER_METHOD = 128;
-/** Number of large reads of one method that produce a page at once. */
-export const MAX_PAGE_PRODUCERS = 4;
-/** Number of initial pages that bypass the page queue, so that a response starts immediately. */
-export const UNQUEUED_PAGES = 2;
-/** Number of pages after which a read moves behind the others, so that huge ones take turns. */
-export const PAGES_PER_RANK = 64;
 /** How long a read waits before it gets a page out of turn, which prevents idle timeouts. */
 export const MAX_PAGE_WAIT_MS = 4_000;
 /** How long a large read waits for its turn. It must be shorter than the RPC timeout. */

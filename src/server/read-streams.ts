@@ -1,3 +1,4 @@
+import { PageTurns } from "../cluster/rpc/index.ts";
 import type { Clock, Gauge, Logger } from "../lib/platform/index.ts";
 import { streamPages } from "../lib/platform/index.ts";
 import { CancelledError, KvorumError } from "../lib/util/errors.ts";
@@ -5,18 +6,16 @@ import type { PageStream } from "../lib/util/page-stream.ts";
 import {
   MAX_BLOCKING_QUERIES,
   MAX_LARGE_TXNS,
+  MAX_PAGE_WAIT_MS,
   MAX_READ_STREAM_AGE_MS,
   MAX_READ_STREAMS,
   MAX_READ_STREAMS_PER_METHOD,
-  PAGES_PER_RANK,
   READ_STREAM_CONTENDED_IDLE_MS,
   READ_STREAM_GRACE_MS,
   READ_STREAM_IDLE_MS,
   READ_STREAM_QUEUE_MS,
   READ_STREAM_SWEEP_INTERVAL_MS,
-  UNQUEUED_PAGES,
 } from "./limits.ts";
-import { type PageRequest, PageTurns } from "./page-turns.ts";
 
 /** One large read, from its arrival to its last page. */
 interface Entry {
@@ -43,7 +42,6 @@ export class ReadStreamLimiter {
   /** The waiting reads of each method that has any, in arrival order. */
   readonly #queues = new Map<string, Set<Entry>>();
   readonly #turns = new Map<string, PageTurns>();
-  #nextRank = 0;
   #timer: Disposable | undefined;
 
   constructor(options: {
@@ -118,26 +116,14 @@ export class ReadStreamLimiter {
 
   /** Makes a stream wait for its turn among those of its method before it produces a page. */
   #takeTurns<Page>(method: string, pages: PageStream<Page>): PageStream<Page> {
-    const turns = this.#turns.get(method) ?? new PageTurns();
+    const turns = this.#turns.get(method) ?? new PageTurns(this.#options.clock, MAX_PAGE_WAIT_MS);
     this.#turns.set(method, turns);
-    let count = 0;
-    let rank = this.#nextRank++;
-    let request: PageRequest | undefined;
+    const ticket = turns.createTicket();
     return {
-      next: async () => {
-        if (++count <= UNQUEUED_PAGES) return pages.next();
-        if (count % PAGES_PER_RANK === 0) rank = this.#nextRank++;
-        request = { rank, since: this.#options.clock.now() };
-        try {
-          await turns.acquire(request);
-          return await pages.next();
-        } finally {
-          turns.release(request);
-        }
-      },
+      next: () => ticket.run(() => pages.next()),
       [Symbol.dispose]() {
         pages[Symbol.dispose]();
-        if (request !== undefined) turns.release(request);
+        ticket[Symbol.dispose]();
       },
     };
   }
@@ -187,7 +173,7 @@ export class ReadStreamLimiter {
     const { clock, logger } = this.#options;
     const now = clock.now();
     this.#timer = clock.after(READ_STREAM_SWEEP_INTERVAL_MS, this.#sweep);
-    for (const turns of this.#turns.values()) turns.expire(now);
+    for (const turns of this.#turns.values()) turns.expire();
     let ended = 0;
     let reason = "";
     for (const entry of [...this.#running]) {

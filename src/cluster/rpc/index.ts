@@ -1,5 +1,5 @@
 export { type Deadline, DeadlineScheduler } from "./deadlines.ts";
-
+export { PageTurns } from "./page-turns.ts";
 export { ConnectionLostError } from "./remote-error.ts";
 export { RpcTransport } from "./rpc.ts";
 export type { PeerAuthorizer, RpcPeer, RpcTlsConfig } from "./security.ts";

@@ -53,6 +53,11 @@ export const MAX_RAFT_MESSAGES_WHILE_DIALING = 64;
 export const STREAM_WINDOW_BYTES = 1024 * 1024;
 /** Pages of a large response that may be in flight before the sender must wait for the reader. */
 export const PAGE_WINDOW = 3;
+/**
+ * How long a received page waits behind those of older lists. A busy leader ends a list that is not
+ * read for 5 s, and the waits of a follower and a client agent can add up.
+ */
+export const MAX_PAGE_DECODE_WAIT_MS = 1_500;
 /** Size of a connection's send queue above which pages wait instead of joining the queue. */
 export const MAX_PAGE_BACKLOG_BYTES = 256 * 1024;
 /**

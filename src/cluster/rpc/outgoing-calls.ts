@@ -5,6 +5,7 @@ import { isPagedMethod, type MethodName, type StreamingRpcMethods } from "../../
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
+import { PageTurns } from "./page-turns.ts";
 import { IncomingPages } from "./pages.ts";
 import { decodeError } from "./remote-error.ts";
 import type { ReplyHeader } from "./replies.ts";
@@ -13,12 +14,13 @@ import type { SIGN_CERTIFICATE_METHOD } from "./signing.ts";
 import { IncomingStream, OutgoingStream } from "./stream.ts";
 
 interface PendingCall {
+  readonly method: string;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
   deadline: Deadline | undefined;
 }
 
-interface Download extends PendingCall {
+interface Download extends Omit<PendingCall, "method"> {
   readonly body: IncomingStream;
 }
 
@@ -35,6 +37,7 @@ export class OutgoingCalls {
   readonly #deadlines: DeadlineScheduler;
   readonly #clock: Clock;
   readonly #pages = new Map<number, IncomingPages>();
+  readonly #turnsByMethod = new Map<string, PageTurns>();
   readonly #calls = new Map<number, PendingCall>();
   readonly #downloads = new Map<number, Download>();
   readonly #uploads = new Map<number, OutgoingStream>();
@@ -68,7 +71,7 @@ export class OutgoingCalls {
       const deadline = this.#deadlines.add(options.timeoutMs, () =>
         this.#abort(id, new KvorumError("timeout", "rpc call timed out")),
       );
-      this.#calls.set(id, { resolve, reject, deadline });
+      this.#calls.set(id, { method, resolve, reject, deadline });
       options.onCancel?.(() => this.#abort(id, new CancelledError()));
       if (this.#calls.has(id)) this.#outbox.bulk(FRAME_KIND.call, body);
     });
@@ -116,7 +119,7 @@ export class OutgoingCalls {
     const out = new OutgoingStream();
     this.#uploads.set(id, out);
     return new Promise((resolve, reject) => {
-      this.#calls.set(id, { resolve, reject, deadline: undefined });
+      this.#calls.set(id, { method: "Snapshot.Restore", resolve, reject, deadline: undefined });
       this.#outbox.bulk(FRAME_KIND.open, encodeMsgpack([id, "Snapshot.Restore", request]));
       out
         .pump(chunks, (chunk) =>
@@ -138,7 +141,8 @@ export class OutgoingCalls {
     const call = this.#take(id);
     if (call === undefined && hasMore) this.#cancel(id);
     else if (call === undefined) this.#downloads.get(id)?.resolve(value);
-    else call.resolve(hasMore ? { ...(value as object), more: this.#expectPages(id) } : value);
+    else
+      call.resolve(hasMore ? { ...(value as object), more: this.#expectPages(id, call) } : value);
   }
 
   /** Handles a reply by decoding it in a later tick. Returns false if no call waits for it. */
@@ -146,7 +150,7 @@ export class OutgoingCalls {
     const call = this.#take(id);
     if (call === undefined) return false;
     // The following pages can arrive before the reply is decoded.
-    const more = hasMore ? this.#expectPages(id) : undefined;
+    const more = hasMore ? this.#expectPages(id, call) : undefined;
     deferListStep(this.#clock, decode).then(
       (value) => call.resolve(more === undefined ? value : { ...(value as object), more }),
       (error: Error) => {
@@ -202,8 +206,11 @@ export class OutgoingCalls {
     this.#uploads.clear();
   }
 
-  #expectPages(id: number): IncomingPages {
-    const pages = new IncomingPages(this.#clock, {
+  #expectPages(id: number, { method }: PendingCall): IncomingPages {
+    const turns =
+      this.#turnsByMethod.get(method) ?? new PageTurns(this.#clock, limits.MAX_PAGE_DECODE_WAIT_MS);
+    this.#turnsByMethod.set(method, turns);
+    const pages = new IncomingPages(this.#clock, turns.createTicket(), {
       grant: () => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, 1])),
       abandon: () => this.#cancel(id),
     });

@@ -10,19 +10,26 @@ import {
 } from "../../model/index.ts";
 import { encodeMessage, FRAME_KIND } from "./frames.ts";
 import { MAX_RPC_MESSAGE_BYTES, PAGE_WINDOW } from "./limits.ts";
+import type { PageTicket } from "./page-turns.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
 
 /** The pages that follow a reply. A page is decoded, and replaced, only when the caller asks. */
 export class IncomingPages implements PageStream<unknown> {
   readonly #clock: Clock;
+  readonly #ticket: PageTicket;
   readonly #peer: { readonly grant: () => void; readonly abandon: () => void };
   readonly #encoded: Uint8Array[] = [];
   #ended = false;
   #error: Error | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(clock: Clock, peer: { readonly grant: () => void; readonly abandon: () => void }) {
+  constructor(
+    clock: Clock,
+    ticket: PageTicket,
+    peer: { readonly grant: () => void; readonly abandon: () => void },
+  ) {
     this.#clock = clock;
+    this.#ticket = ticket;
     this.#peer = peer;
   }
 
@@ -49,11 +56,13 @@ export class IncomingPages implements PageStream<unknown> {
     const page = this.#encoded.shift();
     if (page === undefined) return undefined;
     if (!this.#ended) this.#peer.grant();
-    return runPageStep(this.#clock, () => decodeMsgpack(page));
+    // If this agent is slower than the server, the server's order has no effect.
+    return this.#ticket.run(() => runPageStep(this.#clock, () => decodeMsgpack(page)));
   }
 
   [Symbol.dispose](): void {
     if (!this.#ended) this.#peer.abandon();
+    this.#ticket[Symbol.dispose]();
     this.end(new CancelledError());
   }
 }

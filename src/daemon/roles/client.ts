@@ -69,6 +69,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       defaultWaitMs: config.defaultQueryTimeMs,
       noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });
+    scope.use(pools.lan.onSuspicion(({ name }) => remote.suspect(name)));
     const client = createRunningClient(options, {
       id,
       pools,

@@ -78,14 +78,18 @@ export class RemoteBackend implements RpcBackend {
         ...this.#getTimeoutOverride(method, adjusted.waitMs),
         onCancel: registerCancel,
       });
-      if (adjusted.waitMs > 0) return response;
-      this.#stalls.watch(server, response);
-      // A read moves only once, so that a costly one cannot keep stalling one server after
-      // another. Long polls stay, because moving thousands would overload the next server.
+      const isBlocking = adjusted.waitMs > 0;
+      if (!isBlocking) this.#stalls.watch(server, response);
+      // A read moves only once, so that a costly one cannot keep stalling one server after another.
       if (isIdempotent && isFirst && timeoutMs === RPC_TIMEOUT_MS)
-        this.#stalls.trackRead(server, response, cancelAttempt);
+        this.#stalls.trackRead({ server, isBlocking, interrupt: cancelAttempt }, response);
       return response;
     });
+  }
+
+  /** Moves the pending reads away from the named member if it is a server that does not respond. */
+  suspect(name: string): void {
+    this.#stalls.suspect(name);
   }
 
   saveSnapshot(

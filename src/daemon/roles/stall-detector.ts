@@ -7,6 +7,17 @@ import type { KnownServer, ServerList } from "./server-list.ts";
 const PROBE_AFTER_MS = 250;
 /** Together with `PROBE_AFTER_MS`, short enough that a DNS client's first retry succeeds. */
 const PROBE_TIMEOUT_MS = 500;
+/**
+ * Timeout of the second probe, after which blocking queries move too. There can be thousands, so a
+ * short pause of their server must not send them all to the next one.
+ */
+const CONFIRMATION_TIMEOUT_MS = 1_000;
+
+interface PendingRead {
+  readonly server: KnownServer;
+  readonly isBlocking: boolean;
+  readonly interrupt: () => void;
+}
 
 interface StallDetectorOptions {
   readonly rpc: RpcTransport;
@@ -21,10 +32,11 @@ interface StallDetectorOptions {
  */
 export class StallDetector {
   readonly #options: StallDetectorOptions;
-  /** True while a call is being timed or a probe is running. One sample at a time is enough. */
+  /** True while a call is being timed. One sample at a time is enough. */
   #isWatching = false;
-  /** The functions that interrupt pending reads, with the name of each read's server. */
-  readonly #reads = new Map<() => void, string>();
+  readonly #reads = new Set<PendingRead>();
+  /** The names of the servers that are being probed. */
+  readonly #probed = new Set<string>();
 
   constructor(options: StallDetectorOptions) {
     this.#options = options;
@@ -38,6 +50,7 @@ export class StallDetector {
     let isLate = false;
     const deadline = rpc.deadlines.add(PROBE_AFTER_MS, () => {
       isLate = true;
+      this.#isWatching = false;
       runInBackground(this.#failOverIfStalled(server), crashOnBug);
     });
     const onSettled = (): void => {
@@ -48,34 +61,48 @@ export class StallDetector {
     response.then(onSettled, onSettled);
   }
 
-  /** Calls `interrupt` if the agent fails over to another server before `response` settles. */
-  trackRead(server: KnownServer, response: Promise<unknown>, interrupt: () => void): void {
-    this.#reads.set(interrupt, server.name);
-    const forget = (): void => void this.#reads.delete(interrupt);
+  /** Probes a server if reads are pending on it. Blocking queries alone never reveal a stall. */
+  suspect(name: string): void {
+    const server = this.#options.servers.all.find((known) => known.name === name);
+    if (server !== undefined && this.#findReads(server).length > 0)
+      runInBackground(this.#failOverIfStalled(server), crashOnBug);
+  }
+
+  /** Interrupts the read if the agent fails over to another server before `response` settles. */
+  trackRead(read: PendingRead, response: Promise<unknown>): void {
+    this.#reads.add(read);
+    const forget = (): void => void this.#reads.delete(read);
     response.then(forget, forget);
+  }
+
+  #findReads({ name }: KnownServer): readonly PendingRead[] {
+    return [...this.#reads].filter(({ server }) => server.name === name);
   }
 
   /** Moves only to a server that responds in time, so that a slow network causes no rotation. */
   async #failOverIfStalled(server: KnownServer): Promise<void> {
     const { servers } = this.#options;
+    if (this.#probed.has(server.name)) return;
+    this.#probed.add(server.name);
     try {
       if (await this.#probe(server)) return;
       const next = servers.all.find(({ name }) => name !== server.name);
       if (next === undefined) return;
       if (!(await this.#probe(next))) return servers.markFailed(next);
       servers.markFailed(server);
-      for (const [interrupt, name] of this.#reads) if (name === server.name) interrupt();
+      for (const read of this.#findReads(server)) if (!read.isBlocking) read.interrupt();
+      if (await this.#probe(server, CONFIRMATION_TIMEOUT_MS)) return;
+      for (const read of this.#findReads(server)) read.interrupt();
     } finally {
-      this.#isWatching = false;
+      this.#probed.delete(server.name);
     }
   }
 
   /** Returns whether the server answers a call that needs neither a leader nor a token. */
-  async #probe({ address }: KnownServer): Promise<boolean> {
+  async #probe({ address }: KnownServer, timeoutMs = PROBE_TIMEOUT_MS): Promise<boolean> {
     const { rpc, datacenter } = this.#options;
     try {
-      const options = { timeoutMs: PROBE_TIMEOUT_MS };
-      await rpc.call({ address, datacenter }, "Status.Leader", { datacenter: "" }, options);
+      await rpc.call({ address, datacenter }, "Status.Leader", { datacenter: "" }, { timeoutMs });
       return true;
     } catch (error) {
       crashOnBug(error);

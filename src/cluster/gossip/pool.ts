@@ -202,6 +202,10 @@ export class GossipPool implements GossipService {
     this.#engine.serfStep({ kind: "force-leave", node: name, prune: options.prune ?? false });
   }
 
+  declareDead(name: string): void {
+    this.#engine.step({ kind: "declare-dead", name });
+  }
+
   setTags(tags: ReadonlyMap<string, string>): void {
     const meta = encodeNodeMeta(tags);
     this.#tags = tags;

@@ -274,6 +274,8 @@ export interface GossipService extends AsyncDisposable {
    * unknown member.
    */
   forceLeave(name: string, options?: { readonly prune?: boolean }): Promise<void>;
+  /** Marks a member as failed without waiting for probes. A member that is running refutes it. */
+  declareDead(name: string): void;
   /**
    * Replaces this node's tags. Throws an error with code `bad-request` if they exceed 512 bytes.
    */

@@ -1,6 +1,7 @@
 import {
   formatWanNodeName,
   type GossipService,
+  type PoolMember,
   parseServerTags,
 } from "../../cluster/gossip/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
@@ -8,7 +9,7 @@ import { type Clock, formatAddress } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { FLOOD_JOIN_INTERVAL_MS } from "./limits.ts";
+import { FLOOD_JOIN_INTERVAL_MS, WAN_NAME_RECLAIM_DELAY_MS } from "./limits.ts";
 import type { GossipPools } from "./options.ts";
 import { type GossipJoinOptions, joinStartupPeers, runRetryJoinLoop } from "./retry-join.ts";
 
@@ -102,17 +103,33 @@ function floodJoin({ lan, wan, datacenter, clock }: FloodJoinOptions): Disposabl
       .catch(() => undefined); // This handler never runs, because `join` never rejects.
   };
   const watch = lan.onMember(({ change, member }) => {
-    if ((change === "join" || change === "update") && parseServerTags(member) !== undefined)
-      joinMissing();
+    if ((change !== "join" && change !== "update") || parseServerTags(member) === undefined) return;
+    const previous = wan.member(formatWanNodeName(member.name, datacenter));
+    // The WAN pool needs much longer than the LAN pool to detect that the previous server is gone.
+    if (previous !== undefined && holdsNameOf(previous, member)) wan.declareDead(previous.name);
+    else joinMissing();
+  });
+  const wanWatch = wan.onMember(({ change, member }) => {
+    if ((change !== "failed" && change !== "leave") || member.tags.get("dc") !== datacenter) return;
+    if (member.name === wan.name) return;
+    timer?.[Symbol.dispose]();
+    timer = clock.after(WAN_NAME_RECLAIM_DELAY_MS, joinMissing);
   });
   joinMissing();
   return {
     [Symbol.dispose]: () => {
       stopped = true;
       watch[Symbol.dispose]();
+      wanWatch[Symbol.dispose]();
       timer?.[Symbol.dispose]();
     },
   };
+}
+
+/** Returns whether a WAN member is another machine that still holds a LAN server's name. */
+function holdsNameOf({ status, ip, tags }: PoolMember, server: PoolMember): boolean {
+  const isListed = status === "alive" || status === "leaving";
+  return isListed && ip !== server.ip && tags.get("id") !== server.tags.get("id");
 }
 
 function findMissingServers(

@@ -18,6 +18,8 @@ export const SERVER_REBALANCE_JITTER_MS = 60_000;
  * Consul's flood interval.
  */
 export const FLOOD_JOIN_INTERVAL_MS = 60_000;
+/** Time for a WAN member's failure to spread before another server claims its name. */
+export const WAN_NAME_RECLAIM_DELAY_MS = 2_000;
 /** Timeout for closing each of the Engine API, the published ports and the overlay networks. */
 export const SHUTDOWN_STEP_TIMEOUT_MS = 10_000;
 /** Timeout for each step of a graceful leave: the leadership transfer and the removal from Raft. */

@@ -186,6 +186,8 @@ export class GossipCore {
         return this.#dissemination.accelerate();
       case "leave":
         return this.#rules.leave();
+      case "declare-dead":
+        return this.#rules.declareDead(event.name);
       case "forget":
         return this.#forget(event.name);
       default:

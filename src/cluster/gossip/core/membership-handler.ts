@@ -153,9 +153,16 @@ export class MembershipMessageHandler {
     this.#shared.effects.push({ kind: "member", change: "leave", member: toMember(row) });
   }
 
+  declareDead(name: string): void {
+    const { members, self } = this.#shared;
+    const row = members.get(name);
+    if (row !== undefined)
+      this.dead({ kind: "dead", incarnation: row.incarnation, node: name, from: self.name });
+  }
+
   /** Marks a suspect member as dead if its suspicion timeout has expired without a refutation. */
   expireSuspicions(): void {
-    const { members, self, nowMs } = this.#shared;
+    const { members, nowMs } = this.#shared;
     const due = [...members.suspects].filter(
       ({ suspicion }) => suspicion !== undefined && suspicion.deadlineMs <= nowMs,
     );
@@ -176,7 +183,7 @@ export class MembershipMessageHandler {
         continue;
       }
       this.#declaredMs.push(nowMs);
-      this.dead({ kind: "dead", incarnation: row.incarnation, node: row.name, from: self.name });
+      this.declareDead(row.name);
     }
   }
 

@@ -92,6 +92,8 @@ export type GossipEvent =
   | { readonly kind: "hurry" }
   /** Broadcast that this node is leaving. A `left` effect follows. */
   | { readonly kind: "leave" }
+  /** Declare a member dead without waiting for probes. */
+  | { readonly kind: "declare-dead"; readonly name: string }
   /** Remove a dead or departed member. */
   | { readonly kind: "forget"; readonly name: string };
 

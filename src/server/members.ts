@@ -23,6 +23,7 @@ export class ClusterMemberList {
   readonly #raft: RaftNode;
   readonly #raftMembers: RaftMemberList;
   readonly #pool: MemberSource | undefined;
+  readonly #syncListeners = new Set<(name: string) => void>();
   /** Caches the converted member list. The pool returns the same array until a member changes. */
   #cached: PoolMembers | undefined;
 
@@ -100,6 +101,16 @@ export class ClusterMemberList {
 
   requestSync(names: readonly string[]): void {
     this.#pool?.requestSync?.(names);
+  }
+
+  /** Notifies the listeners that a member's agent has brought its catalog entries up to date. */
+  reportSync(name: string): void {
+    for (const listener of this.#syncListeners) listener(name);
+  }
+
+  onSync(listener: (name: string) => void): Disposable {
+    this.#syncListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#syncListeners.delete(listener) };
   }
 
   async forceLeave(name: string): Promise<void> {

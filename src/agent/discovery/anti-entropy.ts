@@ -4,7 +4,12 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
-import { isSameCatalogNode, type LocalNodeInfo, markCatalogDifferences } from "./catalog-diff.ts";
+import {
+  isMarkedFailed,
+  isSameCatalogNode,
+  type LocalNodeInfo,
+  markCatalogDifferences,
+} from "./catalog-diff.ts";
 import {
   CATALOG_SYNC_CONCURRENCY,
   FULL_SYNC_RETRY_DELAY_MS,
@@ -185,11 +190,26 @@ export class AntiEntropy implements Disposable {
   }
 
   async #fullSync(): Promise<void> {
-    await this.#compare();
+    const { isFailed } = await this.#compare();
     await this.#write();
+    if (isFailed) await this.#reportSync();
     this.#state = "partial";
     this.#changedDuringSync ||= this.#hasWork();
     this.#scheduleFullSync(this.#intervalMs());
+  }
+
+  /**
+   * Registers the node alone, which tells the leader that it can mark the node as alive again. If
+   * that fails, the leader does so after a timeout.
+   */
+  async #reportSync(): Promise<void> {
+    if (this.#stopped) return;
+    try {
+      await this.#register({ service: undefined, checks: [], token: "" });
+    } catch (error) {
+      crashOnBug(error);
+      this.#options.logger.debug("Failed to report the sync", { error: getErrorMessage(error) });
+    }
   }
 
   async #partialSync(): Promise<void> {
@@ -258,7 +278,7 @@ export class AntiEntropy implements Disposable {
     return services.length + checks.length + goneServices.length + goneChecks.length > 0;
   }
 
-  async #compare(): Promise<void> {
+  async #compare(): Promise<{ readonly isFailed: boolean }> {
     const { backend, local } = this.#options;
     const node = this.#node;
     const options = this.#readOptions(this.#readFromLeader ? "default" : "stale");
@@ -272,6 +292,7 @@ export class AntiEntropy implements Disposable {
       services: found.value?.services ?? [],
       checks: checks as readonly LocalCheck[],
     });
+    return { isFailed: isMarkedFailed(checks) };
   }
 
   /**

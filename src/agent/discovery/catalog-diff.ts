@@ -38,6 +38,11 @@ export function isSameCatalogNode(theirs: CatalogNode, own: LocalNodeInfo): bool
   );
 }
 
+/** Reports whether a node's checks in the catalog show that the leader considers it failed. */
+export function isMarkedFailed(checks: readonly Pick<LocalCheck, "checkId" | "status">[]): boolean {
+  return checks.some(({ checkId, status }) => checkId === SERF_CHECK_ID && status === "critical");
+}
+
 function compareService(local: LocalState, theirs: LocalService): void {
   const own = local.service(theirs.id);
   if (own === undefined) {

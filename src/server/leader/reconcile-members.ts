@@ -25,6 +25,7 @@ import {
 } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
+import { ReturningMemberTracker } from "./returning-members.ts";
 import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
 
 /** An agent that returns after more departures than this finds out at its next full sync. */
@@ -52,6 +53,7 @@ export class MemberReconciler {
   readonly #deregistered = new Set<string>();
   /** Members that are alive again after being deregistered, and must register their services. */
   #returned: string[] = [];
+  readonly #returning: ReturningMemberTracker;
   readonly #limiter = new MemberFailureLimiter();
   /** Failed members that are not yet marked critical because of the rate limit. */
   #deferred: ReadonlySet<string> = new Set();
@@ -59,6 +61,7 @@ export class MemberReconciler {
   constructor(context: ServerContext) {
     this.#context = context;
     this.#unlisted = new UnlistedNodeTracker(context, false);
+    this.#returning = new ReturningMemberTracker(context);
   }
 
   /** Runs until `term` closes. `isRestored` is true if a snapshot has just replaced the catalog. */
@@ -71,7 +74,8 @@ export class MemberReconciler {
       const removedBefore = removed;
       removed = this.#removedAgents();
       const isFullRun = clock.now() >= nextFullRun || removed !== removedBefore;
-      if (this.#returned.length > 0) this.#context.members.requestSync(this.#returned.splice(0));
+      const unsynced = [...this.#returned.splice(0), ...this.#returning.poll()];
+      if (unsynced.length > 0) this.#context.members.requestSync(unsynced);
       if (isFullRun) {
         this.#resetCache();
         this.#unlisted.scanCatalog();
@@ -94,7 +98,13 @@ export class MemberReconciler {
       )
       .next(0);
     term.use(this.#context.members.onChange(() => this.trigger(term)));
+    term.use(
+      this.#context.members.onSync((name) => {
+        if (this.#returning.recordSync(name)) this.trigger(term);
+      }),
+    );
     term.defer(() => {
+      this.#returning.clear();
       this.#resetCache();
       this.#deregistered.clear();
       this.#returned = [];
@@ -141,6 +151,7 @@ export class MemberReconciler {
   #hasWork(): boolean {
     const members = this.#context.members.members();
     return (
+      this.#returning.hasWaitingMembers ||
       !areMemberListsEqual(members, this.#seen) ||
       members.some((member) => this.#isDepartureUnrecorded(member)) ||
       this.#unlisted.findDue().length > 0
@@ -229,6 +240,7 @@ export class MemberReconciler {
       member.id !== "" &&
       !isSameUuid(before.id, member.id);
     if (isDifferentNode) await this.#replaceNode(member, before);
+    else if (this.#returning.mustWait(member.name)) return;
     this.#context.logger.info("Member joined, marking health alive", { member: member.name });
     unwrapWriteOutcome(
       await propose(

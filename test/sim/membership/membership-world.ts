@@ -28,6 +28,7 @@ const REGISTRATION_INTERVAL_MS = 400;
 export interface MembershipWorldOptions {
   readonly seed: number;
   readonly servers: number;
+  readonly hasWan?: boolean;
   readonly onLine?: ((line: string) => void) | undefined;
 }
 
@@ -43,7 +44,7 @@ export class MembershipWorld {
   readonly #random: SimRandom;
   #isRegistering = false;
 
-  constructor({ seed, servers, onLine }: MembershipWorldOptions) {
+  constructor({ seed, servers, hasWan = false, onLine }: MembershipWorldOptions) {
     const random = new SimRandom(seed, "membership world");
     this.#random = random;
     this.scheduler = new Scheduler(onLine);
@@ -59,6 +60,7 @@ export class MembershipWorld {
           random: random.fork("agent"),
           servers,
           cleanupDeadServers,
+          hasWan,
         }),
     );
   }

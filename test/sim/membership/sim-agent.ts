@@ -21,6 +21,7 @@ import { getSimHost } from "../server/sim-server.ts";
 
 const SERVER_PORT = 8300;
 const GOSSIP_PORT = 8301;
+const WAN_PORT = 8302;
 const DEFAULT_TIMING = {
   gossipIntervalMs: undefined,
   gossipNodes: undefined,
@@ -36,6 +37,7 @@ export interface SimAgentDeps {
   /** The number of servers. They have the lowest agent numbers. */
   readonly servers: number;
   readonly cleanupDeadServers: boolean;
+  readonly hasWan: boolean;
 }
 
 /** A server or client agent with production timeouts. Its disk persists across restarts. */
@@ -55,14 +57,14 @@ export class SimAgent {
   readonly #image = new RaftImage();
   #process: SimProcess | undefined;
 
-  constructor(number: number, deps: SimAgentDeps) {
+  constructor(number: number, deps: SimAgentDeps, replaced?: SimAgent) {
     this.#number = number;
     this.#deps = deps;
     this.#host = getSimHost(number);
     this.#disk = new SimDisk(deps.random.fork("disk"), NO_FAULTS);
     this.id = asNodeId(`00000000-0000-4000-8000-${`${number}`.padStart(12, "0")}`);
-    this.isServer = number <= deps.servers;
-    this.name = `${this.isServer ? "s" : "c"}${number}`;
+    this.isServer = replaced?.isServer ?? number <= deps.servers;
+    this.name = replaced?.name ?? `${this.isServer ? "s" : "c"}${number}`;
   }
 
   /** The running agent, if it is a server. */
@@ -94,6 +96,22 @@ export class SimAgent {
     this.#process = undefined;
     this.local = undefined;
     this.running = undefined;
+  }
+
+  /** Returns an agent with the same name and role on a new machine. */
+  createReplacement(number: number): SimAgent {
+    return new SimAgent(number, this.#deps, this);
+  }
+
+  /** Cuts the agent off from the others until the returned function is called. */
+  unplug(others: readonly SimAgent[]): () => void {
+    const { links } = this.#deps.internet;
+    const cuts = others
+      .filter((other) => other !== this)
+      .flatMap((other) => [links.cut(this.#host, other.#host), links.cut(other.#host, this.#host)]);
+    return () => {
+      for (const cut of cuts) cut[Symbol.dispose]();
+    };
   }
 
   /** Stops the agent gracefully, with or without leaving the cluster. */
@@ -137,7 +155,7 @@ export class SimAgent {
   }
 
   #buildConfig(): RuntimeConfig {
-    const { servers, cleanupDeadServers } = this.#deps;
+    const { servers, cleanupDeadServers, hasWan } = this.#deps;
     const base = createServerConfig(1);
     const gossipAddress = `${this.#host}:${GOSSIP_PORT}`;
     const rpcAddress = `${this.#host}:${SERVER_PORT}`;
@@ -148,6 +166,8 @@ export class SimAgent {
       reconnectTimeoutMs: 72 * 3_600_000,
       timing: DEFAULT_TIMING,
     };
+    const wanAddress = `${this.#host}:${WAN_PORT}`;
+    const wan = hasWan ? { ...lan, bind: wanAddress, advertise: wanAddress } : undefined;
     const retryJoin = Array.from({ length: servers }, (_, at) => getSimHost(at + 1))
       .filter((host) => host !== this.#host)
       .map((host) => `${host}:${GOSSIP_PORT}`);
@@ -163,7 +183,7 @@ export class SimAgent {
       rpcBind: rpcAddress,
       rpcAdvertise: rpcAddress,
       leaveDrainTimeMs: 5_000,
-      gossip: { ...base.gossip, lan },
+      gossip: { ...base.gossip, lan, wan },
       join: { ...base.join, retryJoin, retryIntervalMs: 5_000 },
       raft: { ...base.raft, multiplier: 5 },
       autopilot: { ...base.autopilot, cleanupDeadServers, serverStabilizationTimeMs: 1_000 },

@@ -1,3 +1,3 @@
 export { HclError } from "./error.ts";
 export { type Token as HclToken, tokenizeHcl as hclTokens } from "./lexer.ts";
-export { parseHcl } from "./parser.ts";
+export { parseHcl, parseHclInSteps } from "./parser.ts";

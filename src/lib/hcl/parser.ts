@@ -1,9 +1,12 @@
 import type { JsonValue } from "../util/json.ts";
+import { runAllSteps } from "../util/steps.ts";
 import { HclError } from "./error.ts";
 import { Lexer, type Token } from "./lexer.ts";
 import { MAX_HCL_DEPTH } from "./limits.ts";
 
 type Tree = { [key: string]: JsonValue };
+
+const ITEMS_PER_STEP = 256;
 
 /**
  * Parses HCL version 1 (as accepted by Consul 1.8, including JSON) into plain values. Every block
@@ -12,26 +15,37 @@ type Tree = { [key: string]: JsonValue };
  * with the line and column.
  */
 export function parseHcl(text: string): JsonValue {
-  return new Parser(new Lexer(text)).file();
+  return runAllSteps(parseHclInSteps(text));
+}
+
+/** Like `parseHcl`, but yields regularly. */
+export function* parseHclInSteps(text: string): Generator<void, JsonValue> {
+  return yield* new Parser(new Lexer(text)).file();
 }
 
 class Parser {
   readonly #lexer: Lexer;
   readonly #blockLists = new Set<unknown>();
   #next: Token;
+  #itemCount = 0;
 
   constructor(lexer: Lexer) {
     this.#lexer = lexer;
     this.#next = lexer.next();
   }
 
-  file(): JsonValue {
+  *file(): Generator<void, JsonValue> {
     if (this.#peek().kind === "{") {
-      const whole = this.#object(0);
+      const whole = yield* this.#object(0);
       this.#expectEnd();
       return whole;
     }
-    return this.#items("end", 0);
+    return yield* this.#items("end", 0);
+  }
+
+  /** Counts an item, and reports whether it completes a step. */
+  #countItem(): boolean {
+    return ++this.#itemCount % ITEMS_PER_STEP === 0;
   }
 
   #peek(): Token {
@@ -44,9 +58,10 @@ class Parser {
     return token;
   }
 
-  #items(end: "end" | "}", depth: number): Tree {
+  *#items(end: "end" | "}", depth: number): Generator<void, Tree> {
     const tree: Tree = {};
     for (;;) {
+      if (this.#countItem()) yield;
       const token = this.#peek();
       if (token.kind === end) return tree;
       if (token.kind === "end")
@@ -55,12 +70,12 @@ class Parser {
         this.#take();
         continue;
       }
-      this.#item(tree, depth);
+      yield* this.#item(tree, depth);
     }
   }
 
-  #item(tree: Tree, depth: number): void {
-    const names = this.#names();
+  *#item(tree: Tree, depth: number): Generator<void, void> {
+    const names = yield* this.#names();
     const token = this.#peek();
     const first = names[0];
     if (first === undefined) throw new HclError(token, "no object keys found!");
@@ -71,7 +86,7 @@ class Parser {
         .slice(1)
         .reduceRight<JsonValue>(
           (inner, name) => ({ [name.text]: [inner] }),
-          this.#object(depth + 1),
+          yield* this.#object(depth + 1),
         );
       add(tree, first.text, [block], this.#blockLists);
       return;
@@ -84,24 +99,26 @@ class Parser {
       );
     }
     this.#take();
-    add(tree, first.text, this.#value(depth + 1), this.#blockLists);
+    add(tree, first.text, yield* this.#value(depth + 1), this.#blockLists);
   }
 
-  #names(): Token[] {
+  *#names(): Generator<void, Token[]> {
     const names: Token[] = [];
     while (
       this.#peek().kind === "identifier" ||
       this.#peek().kind === "string" ||
       this.#peek().kind === "bool"
-    )
+    ) {
       names.push(this.#take());
+      if (this.#countItem()) yield;
+    }
     return names;
   }
 
-  #value(depth: number): JsonValue {
+  *#value(depth: number): Generator<void, JsonValue> {
     const token = this.#peek();
-    if (token.kind === "{") return [this.#object(depth)];
-    if (token.kind === "[") return this.#list(depth);
+    if (token.kind === "{") return [yield* this.#object(depth)];
+    if (token.kind === "[") return yield* this.#list(depth);
     this.#take();
     if (token.kind === "string" || token.kind === "heredoc") return token.text;
     if (token.kind === "number")
@@ -113,23 +130,24 @@ class Parser {
     );
   }
 
-  #object(depth: number): JsonValue {
+  *#object(depth: number): Generator<void, JsonValue> {
     const open = this.#take();
     if (depth > MAX_HCL_DEPTH)
       throw new HclError(open, `nested deeper than ${MAX_HCL_DEPTH} levels`);
-    const tree = this.#items("}", depth);
+    const tree = yield* this.#items("}", depth);
     this.#take();
     return tree;
   }
 
-  #list(depth: number): JsonValue {
+  *#list(depth: number): Generator<void, JsonValue> {
     const open = this.#take();
     if (depth > MAX_HCL_DEPTH)
       throw new HclError(open, `nested deeper than ${MAX_HCL_DEPTH} levels`);
     const out: JsonValue[] = [];
     for (;;) {
+      if (this.#countItem()) yield;
       if (this.#peek().kind === "]") break;
-      out.push(...asItems(this.#value(depth + 1)));
+      out.push(...asItems(yield* this.#value(depth + 1)));
       const token = this.#peek();
       if (token.kind === ",") this.#take();
       else if (token.kind !== "]")

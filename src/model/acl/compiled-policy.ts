@@ -1,6 +1,13 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
+import { runAllSteps } from "../../lib/util/steps.ts";
 import { PrefixTree } from "./prefix-tree.ts";
-import type { AccessLevel, GlobalResource, NamedResource, PolicyRules } from "./rules.ts";
+import {
+  type AccessLevel,
+  type GlobalResource,
+  type NamedResource,
+  type PolicyRules,
+  RULES_PER_STEP,
+} from "./rules.ts";
 
 /** The rules for intentions form a table of their own, next to those of the named resources. */
 export type RuleTableName = NamedResource | "intentions";
@@ -38,9 +45,17 @@ export function mergeGlobalRules(
 }
 
 export function compilePolicies(policies: readonly PolicyRules[]): CompiledPolicy {
+  return runAllSteps(compilePoliciesInSteps(policies));
+}
+
+export function* compilePoliciesInSteps(
+  policies: readonly PolicyRules[],
+): Generator<void, CompiledPolicy> {
+  let count = 0;
   const tables = new Map<RuleTableName, RuleTable>();
   for (const { named } of policies)
     for (const { resource, name, isPrefix, access, intentions } of named) {
+      if (++count % RULES_PER_STEP === 0) yield;
       // Convert key names to UTF-8 byte strings, the form in which KV keys are looked up.
       const lookupName = resource === "key" ? utf8ToByteString(name) : name;
       getOrCreateTable(tables, resource).add(lookupName, isPrefix, access);

@@ -1,14 +1,20 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { LruCache } from "../../lib/util/lru-cache.ts";
+import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   type Authorizer,
   type AuthorizerOptions,
   createAuthorizer,
   LayeredAuthorizer,
 } from "./authorizer.ts";
-import { type CompiledPolicy, compilePolicies, mergeCompiledPolicies } from "./compiled-policy.ts";
+import {
+  type CompiledPolicy,
+  compilePolicies,
+  compilePoliciesInSteps,
+  mergeCompiledPolicies,
+} from "./compiled-policy.ts";
 import { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
-import { parseAclRules } from "./rules.ts";
+import { MAX_INLINE_RULE_CHARS, parseAclRulesInSteps } from "./rules.ts";
 
 /**
  * Maximum total weight of the compiled policies that an agent caches. A policy weighs the length of
@@ -25,8 +31,6 @@ const UNMERGED_POLICIES = 3;
  * but copies the rules for each combination of policies, and blocks the event loop while it does.
  */
 const MAX_MERGEABLE_RULES = 64;
-/** Rules of this length take about one time slice to compile. */
-const MAX_INLINE_COMPILE_CHARS = 16 * 1024;
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
 export interface AclGrants {
@@ -61,6 +65,8 @@ export class AuthorizerFactory {
   /** Identities and merged policies, by their names or the IDs of their parts. */
   readonly #derived: LruCache<string, CachedPolicy>;
   #compilations = 0;
+  /** The policy that `precompile` is working on. */
+  #pending: { readonly text: string; readonly steps: Generator<void, unknown> } | undefined;
 
   constructor(options: AuthorizerFactoryOptions) {
     const { capacity = MAX_COMPILED_POLICY_WEIGHT } = options;
@@ -101,25 +107,45 @@ export class AuthorizerFactory {
   needsPrecompiling(rules: readonly string[]): boolean {
     let chars = 0;
     for (const text of rules) if (this.#policies.peek(text) === undefined) chars += text.length;
-    return chars > MAX_INLINE_COMPILE_CHARS;
+    return chars > MAX_INLINE_RULE_CHARS;
   }
 
-  /** Compiles and caches one policy per step. Skips invalid ones, for which `create` throws. */
+  /**
+   * Compiles and caches policies in short steps. Skips invalid ones, for which `create` throws.
+   * Concurrent callers advance the same compilation, so only one syntax tree is in memory.
+   */
   *precompile(rules: readonly string[]): Generator<void, void> {
     for (const text of rules) {
       yield;
-      try {
-        this.#compileRules(text);
-      } catch (error) {
-        if (!(error instanceof KvorumError)) throw error;
+      while (this.#policies.get(text) === undefined) {
+        this.#pending ??= { text, steps: this.#compileInSteps(text) };
+        const pending = this.#pending;
+        while (this.#pending === pending && this.#advancePending()) yield;
+        if (pending.text === text) break;
       }
     }
   }
 
+  /** Runs one step of the pending compilation, and reports whether more steps remain. */
+  #advancePending(): boolean {
+    try {
+      if (this.#pending?.steps.next().done === false) return true;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+    }
+    this.#pending = undefined;
+    return false;
+  }
+
   #compileRules(text: string): CachedPolicy {
-    const cached = this.#policies.get(text);
-    if (cached !== undefined) return cached;
-    const compiled = { id: ++this.#compilations, policy: compilePolicies([parseAclRules(text)]) };
+    // Finish a pending compilation of this policy instead of repeating its work.
+    if (this.#pending?.text === text) while (this.#advancePending());
+    return this.#policies.get(text) ?? runAllSteps(this.#compileInSteps(text));
+  }
+
+  *#compileInSteps(text: string): Generator<void, CachedPolicy> {
+    const policy = yield* compilePoliciesInSteps([yield* parseAclRulesInSteps(text)]);
+    const compiled = { id: ++this.#compilations, policy };
     this.#policies.set(text, compiled, COMPILED_POLICY_BASE_WEIGHT + text.length);
     return compiled;
   }

@@ -2,7 +2,12 @@ export { ALLOW_ALL, type Authorizer, createAuthorizer, DENY_ALL } from "./author
 export { withDenialDetail } from "./denial.ts";
 export { type AclGrants, AuthorizerFactory } from "./grants.ts";
 export { buildNodeIdentityRules, buildServiceIdentityRules } from "./identities.ts";
-export { type NamedRule, parseAclRules } from "./rules.ts";
+export {
+  MAX_INLINE_RULE_CHARS,
+  type NamedRule,
+  parseAclRules,
+  parseAclRulesInSteps,
+} from "./rules.ts";
 export {
   getTemplatedPolicyError,
   isValidIdentityName,

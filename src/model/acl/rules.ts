@@ -1,4 +1,4 @@
-import { parseHcl } from "../../lib/hcl/index.ts";
+import { parseHclInSteps } from "../../lib/hcl/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
@@ -6,6 +6,11 @@ import {
   type JsonObject,
   type JsonValue,
 } from "../../lib/util/json.ts";
+import { runAllSteps } from "../../lib/util/steps.ts";
+
+/** Rules of this length take about one time slice to compile. */
+export const MAX_INLINE_RULE_CHARS = 16 * 1024;
+export const RULES_PER_STEP = 256;
 
 /**
  * Access levels in increasing order of privilege. When policies are merged, `deny` overrides the
@@ -31,6 +36,11 @@ export type NamedResource = (typeof NAMED_RESOURCES)[number];
  */
 const GLOBAL_RESOURCES = ["acl", "host", "keyring", "mesh", "operator"] as const;
 export type GlobalResource = (typeof GLOBAL_RESOURCES)[number];
+
+const KEYWORDS: ReadonlySet<string> = new Set([
+  ...GLOBAL_RESOURCES,
+  ...NAMED_RESOURCES.flatMap((resource) => [resource, `${resource}_prefix`]),
+]);
 
 export interface NamedRule {
   readonly resource: NamedResource;
@@ -69,7 +79,12 @@ const GO_FIELDS: {
  * message.
  */
 export function parseAclRules(text: string): PolicyRules {
-  const tree = parseRuleTree(text);
+  return runAllSteps(parseAclRulesInSteps(text));
+}
+
+/** Like `parseAclRules`, but yields regularly. */
+export function* parseAclRulesInSteps(text: string): Generator<void, PolicyRules> {
+  const tree = yield* parseRuleTree(text);
   const whole: { [R in GlobalResource]?: AccessLevel } = {};
   for (const resource of GLOBAL_RESOURCES) {
     const raw = getIgnoringCase(tree, resource);
@@ -81,18 +96,21 @@ export function parseAclRules(text: string): PolicyRules {
     else if (resource === "mesh" || !(resource in tree)) whole[resource] = "deny";
     else throw invalidPolicyError(resource, JSON.stringify(raw));
   }
-  const named = NAMED_RESOURCES.flatMap((resource) => [
-    ...parseNamedRules(tree, resource, false),
-    ...parseNamedRules(tree, resource, true),
-  ]);
+  const named: NamedRule[] = [];
+  for (const resource of NAMED_RESOURCES)
+    for (const isPrefix of [false, true])
+      for (const rule of parseNamedRules(tree, resource, isPrefix))
+        if (named.push(rule) % RULES_PER_STEP === 0) yield;
   return { named, global: whole };
 }
 
-function parseRuleTree(text: string): JsonObject {
+/** Parses the text, and returns the members that name a known resource type. */
+function* parseRuleTree(text: string): Generator<void, JsonObject> {
   if (text.trim() === "") return {};
   try {
-    const tree = parseHcl(text);
-    return asJsonObject(tree);
+    const tree = asJsonObject(yield* parseHclInSteps(text));
+    const known = Object.keys(tree).filter((key) => KEYWORDS.has(key.toLowerCase()));
+    return Object.fromEntries(known.map((key) => [key, tree[key] ?? null]));
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     throw new KvorumError("internal", `Failed to parse ACL rules: ${error.message}`, {
@@ -105,22 +123,18 @@ function parseRuleTree(text: string): JsonObject {
  * Parses blocks such as `key "a" { … }`. The HCL decoder returns a list of objects, and each object
  * maps a block name to a list of block bodies. The same name may appear more than once.
  */
-function parseNamedRules(
+function* parseNamedRules(
   tree: JsonObject,
   resource: NamedResource,
   isPrefix: boolean,
-): readonly NamedRule[] {
+): Generator<NamedRule, void> {
   const keyword = isPrefix ? `${resource}_prefix` : resource;
   const spellings = Object.keys(tree).filter((each) => each.toLowerCase() === keyword);
-  return spellings.flatMap((spelling) =>
-    toBlocks(tree[spelling]).flatMap((block) =>
-      Object.entries(block).flatMap(([name, bodies]) =>
-        toBlocks(bodies).map((body) =>
-          parseNamedRule({ resource, name, isPrefix }, body, spelling === keyword),
-        ),
-      ),
-    ),
-  );
+  for (const spelling of spellings)
+    for (const block of toBlocks(tree[spelling]))
+      for (const name of Object.keys(block))
+        for (const body of toBlocks(block[name]))
+          yield parseNamedRule({ resource, name, isPrefix }, body, spelling === keyword);
 }
 
 /** Parses one block. An invalid access level throws if `isStrict` is set, and denies otherwise. */
@@ -141,7 +155,7 @@ function parseNamedRule(
   };
   const access = parseAccess(policy, resource === "key");
   if (access === undefined && isStrict) throw invalidPolicyError(kind, goText());
-  const rule = { ...target, access: access ?? "deny" };
+  const rule = { resource, name, isPrefix, access: access ?? "deny" };
   if (resource !== "service" || intentions === "") return rule;
   const intentionsAccess = parseAccess(intentions, false);
   if (intentionsAccess === undefined && isStrict && "intentions" in body)

@@ -1,4 +1,4 @@
-import type { Clock } from "../../lib/platform/index.ts";
+import { type Clock, getSharedBudget } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import type { AclPolicyRow } from "../../model/index.ts";
 import { type StateStore, WatchSet } from "../state/index.ts";
@@ -10,7 +10,7 @@ const MIN_POLICY_CHARS = 2048;
 const MAX_TOTAL_CHARS = 8 * 1024 * 1024;
 
 /**
- * Compiles large policies in the background, one per event-loop tick, so that a token's first
+ * Compiles large policies in the background, in time slices, so that a token's first
  * request rarely waits for them.
  */
 export function startPolicyPrecompiler(
@@ -32,21 +32,25 @@ export function startPolicyPrecompiler(
       if (!compiled.has(policy)) queue.push(policy);
     }
     pending =
-      queue.length === 0 ? watch.wait(scanPolicies) : clock.after(0, () => compileNext(queue));
+      queue.length === 0
+        ? watch.wait(scanPolicies)
+        : clock.after(0, () => runSlice(compileAll(queue)));
   }
 
-  function compileNext(queue: AclPolicyRow[]): void {
-    const policy = queue.pop();
-    if (policy === undefined) {
-      scanPolicies();
-      return;
+  function* compileAll(policies: readonly AclPolicyRow[]): Generator<void, void> {
+    for (const policy of policies) {
+      yield* tokens.precompile([policy.rules]);
+      compiled.add(policy);
     }
+  }
+
+  function runSlice(steps: Generator<void, void>): void {
     markActivity("job", "compile ACL policy");
     const startedAt = clock.now();
-    Array.from(tokens.precompile([policy.rules]));
-    compiled.add(policy);
+    let isDone = steps.next().done;
+    while (!isDone && getSharedBudget(clock).hasTime()) isDone = steps.next().done;
     // Leave at least half of the time to Raft and requests.
-    pending = clock.after(clock.now() - startedAt, () => compileNext(queue));
+    pending = clock.after(clock.now() - startedAt, isDone ? scanPolicies : () => runSlice(steps));
   }
 
   scanPolicies();

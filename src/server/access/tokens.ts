@@ -109,7 +109,7 @@ export class TokenResolver {
     return expiresAt !== undefined && expiresAt <= this.#wall();
   }
 
-  /** Compiles and caches policies before a request needs them, one per step. */
+  /** Compiles and caches policies before a request needs them, in short steps. */
   *precompile(rules: readonly string[]): Generator<void, void> {
     const { evictions } = this.#authorizers;
     yield* this.#authorizers.precompile(rules);

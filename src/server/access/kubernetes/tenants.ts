@@ -77,7 +77,7 @@ export class TenantIndex {
     return limits;
   }
 
-  /** Compiles, one per step, the policies that `getLimits` would otherwise compile at once. */
+  /** Compiles, in short steps, the policies that `getLimits` would otherwise compile at once. */
   *prepare(): Generator<void, void> {
     const version = this.#findPendingVersion();
     if (version === undefined) return;

@@ -1,5 +1,4 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { parseAclRules } from "../../../model/acl/index.ts";
 import type {
   AclQueryResult,
   AclTokenRow,
@@ -9,6 +8,7 @@ import type {
 import { throwPermissionDenied } from "../../access/authorization.ts";
 import type { ServerContext } from "../../context.ts";
 import { allocateTokenIds } from "./tokens.ts";
+import { validateRules } from "./validate-rules.ts";
 import { rejectAclRequest, writeAclRow } from "./write.ts";
 
 /**
@@ -20,7 +20,7 @@ export async function writeLegacyToken(
   { id, name, type, rules }: LegacyTokenInput,
 ): Promise<AclQueryResult> {
   if (type !== "client" && type !== "management") rejectAclRequest("Invalid ACL Type");
-  parseAclRules(rules);
+  await validateRules(context.platform.clock, rules);
   const found = id === "" ? undefined : context.state.acl.getByName("aclTokens", id).value;
   if (id === "anonymous" && found === undefined)
     throw new BadRequestError("The anonymous token does not exist yet");

@@ -1,4 +1,3 @@
-import { parseAclRules } from "../../../model/acl/index.ts";
 import type {
   AclChange,
   AclPolicyRow,
@@ -10,6 +9,7 @@ import type { ServerContext } from "../../context.ts";
 import { generateUuid } from "../../uuid.ts";
 import { BUILT_IN_POLICIES } from "./built-in-policies.ts";
 import { validateAclPermissions } from "./grants.ts";
+import { validateRules } from "./validate-rules.ts";
 import { deleteAclRow, isUuid, rejectAclRequest, writeAclRow } from "./write.ts";
 
 /** Matches a valid policy name, which has up to 128 characters and at most one slash. */
@@ -26,7 +26,7 @@ export async function writePolicy(
   policy: RowInput<AclPolicyRow>,
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
-  const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
+  validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
   const builtIn = BUILT_IN_POLICIES.get(policy.id);
   if (builtIn !== undefined) {
     if (policy.datacenters.length > 0)
@@ -39,7 +39,9 @@ export async function writePolicy(
       );
   } else if (policy.name.startsWith(RESERVED_PREFIX))
     rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
-  parseAclRules(policy.rules);
+  await validateRules(context.platform.clock, policy.rules);
+  // Another write may have changed the policy or taken its name in the meantime.
+  const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
   const id = found?.id ?? generateUuid(context.platform.random);
   return writeAclRow(context, {
     table: "aclPolicies",

@@ -72,6 +72,19 @@ describe("TokenResolver", () => {
     assert.equal(tokens.authorizer("secret of wide").allows("key", "token 7", "read"), true);
   });
 
+  it("compiles one large policy in many steps, which concurrent requests share", () => {
+    const { state, tokens } = setUp();
+    const rules = Array.from({ length: 2000 }, (_, at) => allowKeys(`${at}/`)).join("\n");
+    applyAclChanges(state, [putPolicy("a", rules)]);
+    const first = tokens.prepare("secret of token 1") ?? assert.fail();
+    for (let step = 0; step < 20; step++) first.next();
+    assert.equal(tokens.compilations, 0);
+    Array.from(tokens.prepare("secret of token 2") ?? assert.fail());
+    Array.from(first);
+    assert.equal(tokens.authorizer("secret of token 1").allows("key", "1999/x", "read"), true);
+    assert.equal(tokens.compilations, 2);
+  });
+
   it("prepares the tenants of namespaces one policy at a time", () => {
     const { state, tokens } = setUp();
     applyAclChanges(state, [

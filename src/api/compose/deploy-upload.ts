@@ -6,8 +6,9 @@ import {
   ControlError,
   type NamespaceContents,
 } from "../../model/workload/index.ts";
-import type { Diagnostic } from "./diagnostics.ts";
+import { createComposeError, type Diagnostic } from "./diagnostics.ts";
 import { followReplacements } from "./lifecycle.ts";
+import { MAX_DEPLOYED_PORTS } from "./limits.ts";
 import {
   isProjectObject,
   planCleanup,
@@ -45,6 +46,13 @@ export async function planComposeDeployment(
   workload: TranslatedProject,
   removesOrphans: boolean,
 ): Promise<ComposeDeploymentPlan> {
+  // The leader would refuse such a service too, but only after decoding it in one long step.
+  for (const { spec, at } of workload.services)
+    if ((spec.EndpointSpec?.Ports?.length ?? 0) > MAX_DEPLOYED_PORTS)
+      throw createComposeError(
+        at,
+        "the ports exceed the size limit of a service; publish fewer, or use network_mode: host",
+      );
   const { name } = workload.project;
   const contents = await cluster.readNamespace(name);
   const current = {

@@ -29,3 +29,5 @@ export const MAX_UPLOAD_TEXT_BYTES = 256 * 1024;
 export const MAX_UPLOAD_EXPANDED_VALUES = 500_000;
 /** Maximum number of services, secrets and configs in an uploaded project. */
 export const MAX_UPLOAD_OBJECTS = 1_000;
+/** More ports than this cannot fit in a service's 256 KiB, because each takes over 54 bytes. */
+export const MAX_DEPLOYED_PORTS = 5_000;

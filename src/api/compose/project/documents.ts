@@ -119,6 +119,7 @@ export class ComposeDocumentLoader {
       context.budget.spendOn(interpolated, tree.at);
       yield;
       documents.push(composeFileSchema(interpolated, context));
+      yield;
     }
     return documents;
   }

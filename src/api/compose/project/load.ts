@@ -16,7 +16,7 @@ import {
 import { ComposeDocumentLoader, mapServices } from "./documents.ts";
 import { createVariableScope, inlineEnvAndLabelFiles } from "./environment.ts";
 import { type ComposeLoaderHost, ProjectFileReader, UNKNOWN_SOURCE_LOCATION } from "./files.ts";
-import { dedupeMergedList } from "./merge.ts";
+import { dedupeInSteps } from "./merge.ts";
 import { reportInvalidImage, validateDocument } from "./validate.ts";
 
 /** A valid, merged and interpolated set of Compose files. */
@@ -106,7 +106,7 @@ export async function loadProject(request: LoadRequest): Promise<ComposeProject>
       dialect,
     ).catch((error) => diagnostics.record(error));
     files.budget.spendOn(inlined, getKeyLocation(service));
-    return removeDuplicates(inlined ?? service);
+    return files.run(removeDuplicates(inlined ?? service));
   });
   const findings = new DiagnosticCollector();
   validateDocument({ document, allServices, dialect, diagnostics: findings });
@@ -150,10 +150,12 @@ function selectEnabledServices(
  * Removes duplicate mounts and ports from a service, keeping the last occurrence. Mounts are
  * duplicates if they have the same target.
  */
-function removeDuplicates(service: ComposeService): ComposeService {
-  const lists = (["ports", "volumes", "secrets", "configs", "tmpfs"] as const).flatMap((key) => {
+function* removeDuplicates(service: ComposeService): Generator<void, ComposeService> {
+  const lists: [string, unknown][] = [];
+  for (const key of ["ports", "volumes", "secrets", "configs", "tmpfs"] as const) {
     const items = service[key];
-    return items === undefined ? [] : [[key, dedupeMergedList<unknown>(key, items, "compose")]];
-  });
+    if (items !== undefined)
+      lists.push([key, yield* dedupeInSteps<unknown>(key, items, "compose")]);
+  }
   return { ...service, ...Object.fromEntries(lists) };
 }

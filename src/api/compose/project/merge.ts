@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import { getOwnEntry, isRecord } from "../../../lib/util/objects.ts";
+import { runAllSteps } from "../../../lib/util/steps.ts";
 import type { ComposeDialect } from "../schema/decoders.ts";
 import type { ComposeMount } from "../schema/mounts.ts";
 import type { ComposePort } from "../schema/ports.ts";
@@ -24,6 +25,7 @@ const ITEM_IDENTITIES: Readonly<Record<string, (item: never, dialect: ComposeDia
 
 /** Lists that are replaced entirely instead of merged. */
 const REPLACED_LISTS = new Set(["command", "entrypoint", "test"]);
+const ITEMS_PER_STEP = 1024;
 
 /** Deduplicates the list under `key`, keeping the last of the items that have the same identity. */
 export function dedupeMergedList<T>(
@@ -31,12 +33,26 @@ export function dedupeMergedList<T>(
   items: readonly T[],
   dialect: ComposeDialect,
 ): T[] {
+  return runAllSteps(dedupeInSteps(key, items, dialect));
+}
+
+/** Like `dedupeMergedList`, but yields regularly. */
+export function* dedupeInSteps<T>(
+  key: string,
+  items: readonly T[],
+  dialect: ComposeDialect,
+): Generator<void, T[]> {
   const identify = getOwnEntry(ITEM_IDENTITIES, key) ?? ((item) => JSON.stringify(item));
   // An undecoded file can contain items in the short syntax. Such items are compared by their
   // entire value.
   const getIdentity = (item: T): string =>
     typeof item === "object" || key === "tmpfs" ? identify(item as never, dialect) : String(item);
-  return [...new Map(items.map((item) => [getIdentity(item), item])).values()];
+  const unique = new Map<string, T>();
+  for (const [at, item] of items.entries()) {
+    if (at % ITEMS_PER_STEP === 0) yield;
+    unique.set(getIdentity(item), item);
+  }
+  return [...unique.values()];
 }
 
 /**

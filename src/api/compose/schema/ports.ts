@@ -103,14 +103,17 @@ export const portListDecoder: YamlDecoder<readonly ComposePort[]> = (list, conte
     const { target, published, host_ip, name, protocol = "tcp", mode = "ingress" } = ranges;
     const pairs = pairPorts(target, published, value.at, context);
     total += pairs.length;
-    context.budget.spendOn(pairs, value.at);
+    // Each pair counts as one value, and so does each of its ports.
+    context.budget.spend(pairs.length * (published === undefined ? 2 : 3), value.at);
     const common = {
       protocol,
       mode,
       ...(host_ip === undefined ? {} : { host_ip }),
       ...(name === undefined ? {} : { name }),
     };
-    return pairs.map((pair) => attachSourceInfo({ ...pair, ...common }, getSourceInfo(ranges)));
+    const located = attachSourceInfo(common, getSourceInfo(ranges));
+    // Spreading would take several times as long for a large range.
+    return pairs.map((pair) => Object.assign(pair, located));
   };
   const ports = listOf(readItem)(list, context).flat();
   if (total > MAX_SERVICE_PORTS)

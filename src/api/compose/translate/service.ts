@@ -33,6 +33,8 @@ import { resolveRouteSecrets, type SecretAndConfigNames } from "./secrets-config
 import { getServiceLabels } from "./service-labels.ts";
 import { buildSharedNetwork, isSidecar, listSidecars } from "./sidecars.ts";
 
+const PORTS_PER_STEP = 256;
+
 const CONDITIONS = {
   service_started: "started",
   service_healthy: "ready",
@@ -53,7 +55,7 @@ export async function buildServiceSpec(
   const { deploy = {} } = service;
   const isCompose = project.dialect === "compose";
   const task = await buildTaskSpec(context, names);
-  const ports = buildPorts(context);
+  const ports = await project.files.run(buildPorts(context));
   warnAboutMisplacedLabels(context);
   const Mode = buildServiceMode(context, scale);
   const isJob = Mode.ReplicatedJob !== undefined || Mode.GlobalJob !== undefined;
@@ -133,7 +135,7 @@ async function buildTaskSpec(
 }
 
 /** Returns the ports to publish. The owner of a network also publishes those of its sidecars. */
-function buildPorts(context: ServiceTranslationContext): PortConfig[] {
+function* buildPorts(context: ServiceTranslationContext): Generator<void, PortConfig[]> {
   const { service, diagnostics } = context;
   if (isSidecar(context)) return [];
   const ports = [service, ...listSidecars(context)].flatMap((one) => one.ports ?? []);
@@ -141,9 +143,11 @@ function buildPorts(context: ServiceTranslationContext): PortConfig[] {
     diagnostics.warn(getKeyLocation(service, "ports"), "ignored: network_mode is none");
     return [];
   }
-  return ports
-    .toSorted((a, b) => (a.published ?? 0) - (b.published ?? 0))
-    .map(({ name, target, published, protocol, mode, host_ip: address }) => ({
+  const sorted = ports.toSorted((a, b) => (a.published ?? 0) - (b.published ?? 0));
+  const configs: PortConfig[] = [];
+  for (const { name, target, published, protocol, mode, host_ip: address } of sorted) {
+    if (configs.length % PORTS_PER_STEP === 0) yield;
+    configs.push({
       Protocol: protocol,
       TargetPort: target,
       PublishMode: mode,
@@ -152,7 +156,9 @@ function buildPorts(context: ServiceTranslationContext): PortConfig[] {
         PublishedPort: published,
         HostIp: address === "0.0.0.0" ? undefined : address,
       }),
-    }));
+    });
+  }
+  return configs;
 }
 
 function buildDependencies({ project, service }: ServiceTranslationContext): ServiceDependency[] {

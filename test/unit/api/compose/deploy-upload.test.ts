@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { planComposeDeployment } from "../../../../src/api/compose/deploy-upload.ts";
+import { translateUploadedProject } from "../../../../src/api/compose/upload.ts";
+
+describe("planComposeDeployment", () => {
+  it("refuses ports that cannot fit in a service without calling the leader", async () => {
+    const compose = "services: { web: { image: web, ports: [1-6000] } }";
+    const workload = await translateUploadedProject({ name: "shop", compose });
+    const fail = (): never => assert.fail("The leader was called");
+    const cluster = { readNamespace: fail, countNodes: fail, apply: fail };
+    await assert.rejects(planComposeDeployment(cluster, workload, false), /size limit/);
+  });
+});

@@ -16,6 +16,17 @@ import { directImports } from "./direct-imports.mjs";
 const DEFERRED =
   /^(croner|mime-types|re2js|tar-stream|node:(child_process|http2|inspector\/promises|readline))$/;
 
+/**
+ * Parts of the X.509 library, which is slow to load. As entry points they get chunks of their own,
+ * between which the loader yields to the event loop.
+ */
+const SEPARATE_PACKAGES = [
+  "asn1js",
+  "@peculiar/asn1-x509",
+  "@peculiar/asn1-cms",
+  "@peculiar/asn1-pkcs9",
+];
+
 const CHUNK_IMPORT = /^import (?:\{([^}]*)\} from )?"\.\/([\w.-]+)";\n/;
 const EXPORTS = /(?:^|\n)export (?:\{([^}]*)\}|default (\w+\(\)));\n$/;
 
@@ -59,7 +70,10 @@ const deferLoading = {
 export async function buildAgentBundle(options) {
   const { outputFiles, metafile } = await build({
     ...options,
-    entryPoints: { main: "src/cli/main.ts" },
+    entryPoints: {
+      main: "src/cli/main.ts",
+      ...Object.fromEntries(SEPARATE_PACKAGES.map((name) => [basename(name), name])),
+    },
     format: "esm",
     splitting: true,
     sourcemap: false,

@@ -2,6 +2,7 @@ import type { Context } from "koa";
 import { inputQueue, readBoundedBody } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { checkJsonValueCount } from "../../lib/util/json-size.ts";
+import { listValues } from "../../lib/util/objects.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import {
   createBadRequestError,
@@ -52,7 +53,7 @@ export function checkDepthAndListLimits(value: unknown): unknown {
 
 function hasLongList(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  const items = Object.values(value);
+  const items = listValues(value);
   return items.length > MAX_LIST_ITEMS || items.some(hasLongList);
 }
 

@@ -7,6 +7,7 @@ import {
   MAX_INPUT_PAUSE_MS,
   TIME_SLICE_MS,
 } from "./limits.ts";
+import { getSharedBudget, type TickBudget } from "./time-slicer.ts";
 
 /**
  * Runs the parsing and merging of request bodies one job at a time, in FIFO order and in time
@@ -17,10 +18,13 @@ import {
  */
 export class InputQueue {
   readonly #clock: Pick<Clock, "now" | "after">;
+  readonly #budget: Pick<TickBudget, "defer"> | undefined;
   readonly #waiting: (() => void)[] = [];
   #isBusy = false;
 
-  constructor(clock: Pick<Clock, "now" | "after">) {
+  /** With `budget`, the queue waits for its turn there after each full time slice. */
+  constructor(clock: Pick<Clock, "now" | "after">, budget?: Pick<TickBudget, "defer">) {
+    this.#budget = budget;
     this.#clock = clock;
   }
 
@@ -75,7 +79,9 @@ export class InputQueue {
   };
 
   /** Measures in the next tick, so that the caller's use of a job's result is also counted. */
-  #pauseAfterTick(startedAt: number, resume: () => void): void {
+  #pauseAfterTick(startedAt: number, run: () => void): void {
+    const budget = this.#clock.now() - startedAt < TIME_SLICE_MS ? undefined : this.#budget;
+    const resume = budget === undefined ? run : () => budget.defer(run);
     this.#clock.after(0, () => {
       const elapsedMs = this.#clock.now() - startedAt;
       if (elapsedMs < LONG_INPUT_STEP_MS) resume();
@@ -85,4 +91,4 @@ export class InputQueue {
 }
 
 /** The queue that the workload APIs share. The store has its own, so that they cannot delay it. */
-export const inputQueue = new InputQueue(realClock);
+export const inputQueue = new InputQueue(realClock, getSharedBudget(realClock));

@@ -1,3 +1,5 @@
+import { listValues } from "./objects.ts";
+
 /** Approximate size of an object's or string's header on the heap. */
 const HEADER_BYTES = 24;
 const POINTER_BYTES = 8;
@@ -13,7 +15,7 @@ export function estimateSize(value: unknown): number {
   const children: Iterable<unknown> =
     Array.isArray(value) || value instanceof Map || value instanceof Set
       ? value
-      : Object.values(value);
+      : listValues(value);
   let bytes = HEADER_BYTES;
   for (const child of children) bytes += POINTER_BYTES + estimateSize(child);
   return bytes;
@@ -29,7 +31,7 @@ const MAX_SAMPLES = 512;
 export function estimateSizeBySampling(value: unknown): number {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value))
     return estimateSize(value);
-  const children: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
+  const children = listValues(value);
   const stride = Math.ceil(children.length / MAX_SAMPLES);
   let bytes = HEADER_BYTES;
   for (let at = 0; at < children.length; at += stride)

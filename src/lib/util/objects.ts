@@ -3,6 +3,14 @@ export function isRecord(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+/**
+ * Returns the items of an array, or the values of an object. For an object with thousands of keys,
+ * this is much faster than `Object.values`.
+ */
+export function listValues(value: object): readonly unknown[] {
+  return isRecord(value) ? Object.keys(value).map((key) => value[key]) : (value as unknown[]);
+}
+
 /** Returns a dictionary's own entry, never an inherited property such as `constructor`. */
 export function getOwnEntry<T>(
   map: Readonly<Record<string, T>> | undefined,

@@ -60,7 +60,7 @@ export function* applyConfiguration(
   yield;
   const merged = mergeValue(live, configuration, type);
   yield;
-  const pruned = prune(merged, type, "", new Set(abandoned));
+  const pruned = abandoned.length === 0 ? merged : prune(merged, type, "", new Set(abandoned));
   yield;
   const object = normalizeObject(pruned, type);
   yield;

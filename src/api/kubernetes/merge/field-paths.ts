@@ -55,10 +55,10 @@ export function listChildFields(
   if ((type?.kind !== "struct" && type?.kind !== "map") || type.atomic) return undefined;
   // A custom object may have `null`, or any other value where its schema allows one.
   if (!isUnstructuredObject(value)) return undefined;
-  return Object.entries(value).map(([key, child]) => ({
+  return Object.keys(value).map((key) => ({
     step: `f:${key}`,
     key,
-    value: child,
+    value: value[key],
     type: getChildType(type, key),
   }));
 }
@@ -134,10 +134,11 @@ function describeStep(prefix: string, text: string): string {
 export function* parseFieldSet(tree: unknown): Generator<void, ReadonlySet<FieldPath>> {
   const paths = new Set<FieldPath>();
   function* visit(node: unknown, path: FieldPath): Generator<void, void> {
-    const entries = Object.entries(toObjectOrEmpty(node));
-    if (entries.length === 0 && path !== "" && paths.add(path).size % PATHS_PER_STEP === 0) yield;
-    for (const [step, child] of entries)
-      yield* visit(child, step === "." ? path : joinFieldPath(path, step));
+    const children = toObjectOrEmpty(node);
+    const steps = Object.keys(children);
+    if (steps.length === 0 && path !== "" && paths.add(path).size % PATHS_PER_STEP === 0) yield;
+    for (const step of steps)
+      yield* visit(children[step], step === "." ? path : joinFieldPath(path, step));
   }
   yield* visit(tree, "");
   return paths;

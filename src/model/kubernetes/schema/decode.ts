@@ -72,18 +72,24 @@ class Decoder {
         return input.map((item, at) => this.#decode(item, type.item, `${path}[${at}]`));
       case "map":
         if (!isUnstructuredObject(input)) return this.#throwMismatch(input, "map", path);
-        return Object.fromEntries(
-          Object.entries(input).map(([key, item]) => [
-            key,
-            this.#decode(item, type.item, `${path}.${key}`),
-          ]),
-        );
+        return this.#decodeMap(input, type.item, path);
       default:
         return (
           this.#decodeScalar(input ?? getZeroValue(type), type, path) ??
           this.#throwMismatch(input, type.kind, path)
         );
     }
+  }
+
+  /** Returns the input itself if it is canonical, because copying a large map is slow. */
+  #decodeMap(input: UnstructuredObject, type: ValueType, path: string): UnstructuredObject {
+    const changed: [string, unknown][] = [];
+    for (const key of Object.keys(input)) {
+      const raw = input[key];
+      const value = this.#decode(raw, type, `${path}.${key}`);
+      if (value !== raw) changed.push([key, value]);
+    }
+    return changed.length === 0 ? input : { ...input, ...Object.fromEntries(changed) };
   }
 
   /** Returns `undefined` if the input has the wrong JSON type. */

@@ -247,11 +247,12 @@ function defaultSecret(secret: UnstructuredObject): UnstructuredObject {
     key,
     Buffer.from(String(text)).toString("base64"),
   ]);
-  const data = { ...toObjectOrEmpty(secret["data"]), ...Object.fromEntries(encoded) };
   return {
     type: "Opaque",
     ...omitFields(secret, "stringData"),
-    ...(encoded.length > 0 && { data }),
+    ...(encoded.length > 0 && {
+      data: { ...toObjectOrEmpty(secret["data"]), ...Object.fromEntries(encoded) },
+    }),
   };
 }
 

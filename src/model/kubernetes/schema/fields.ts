@@ -1,3 +1,5 @@
+import { listValues } from "../../../lib/util/objects.ts";
+
 /** A JSON object whose keys may be user-chosen. */
 export type UnstructuredObject = Readonly<Record<string, unknown>>;
 
@@ -45,5 +47,5 @@ export function omitFields(value: object, ...keys: readonly string[]): Unstructu
 /** Reports whether objects and arrays are nested more than `depth` levels deep. */
 export function exceedsDepth(value: unknown, depth: number): boolean {
   if (typeof value !== "object" || value === null) return false;
-  return depth === 0 || Object.values(value).some((child) => exceedsDepth(child, depth - 1));
+  return depth === 0 || listValues(value).some((child) => exceedsDepth(child, depth - 1));
 }

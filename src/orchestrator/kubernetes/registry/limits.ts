@@ -34,5 +34,5 @@ export const MAX_MATCH_STEPS = 300_000;
 export const MAX_CACHED_EXPRESSIONS = 2_000;
 /** Validation of a custom object or a definition stops after this many errors. */
 export const MAX_SCHEMA_ERRORS = 100;
-/** Larger objects are validated in the shared time slice, so that KV writes overtake a burst. */
+/** Larger objects are validated and committed one at a time, so that KV writes overtake a burst. */
 export const LARGE_OBJECT_BYTES = 64 * 1024;

@@ -27,7 +27,13 @@ import { writeCustomObject } from "./custom-objects.ts";
 import { commitDeletion, type DeleteRequest } from "./delete.ts";
 import { listPodSecurityWarnings } from "./pod-security.ts";
 import { ObjectCodec } from "./review-codec.ts";
-import { checkPreconditions, planWrite, type WriteRequest, writeBuiltInObject } from "./write.ts";
+import {
+  checkPreconditions,
+  decodeInput,
+  planWrite,
+  type WriteRequest,
+  writeBuiltInObject,
+} from "./write.ts";
 
 const EXTENSION_KINDS: readonly Kind[] = [
   "CustomResourceDefinition",
@@ -93,10 +99,11 @@ export async function writeObject(
       const { checkExtension } = await import("./schemas/extensions.ts");
       object = await checkExtension(context.platform.clock, object, warnings);
     }
-    const admitted = { ...request, object };
-    if (admission.hasWebhooks)
-      await admission.validate(planWrite(context, context.view(), admitted, privileges).object);
-    return writeBuiltInObject(context, admitted, privileges);
+    if (admission.hasWebhooks) {
+      const decoded = { ...request, object: decodeInput(object, target) };
+      await admission.validate(planWrite(context, context.view(), decoded, privileges).object);
+    }
+    return writeBuiltInObject(context, { ...request, object }, privileges);
   });
   if (result.kind === "stored" && !status && !scale)
     warnings.push(

@@ -1,6 +1,8 @@
-import { waitForTimeSlice } from "../../../lib/platform/index.ts";
+import { type Clock, waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
+import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import {
   buildResourceDeleteChange,
   buildResourcePutChange,
@@ -55,6 +57,14 @@ import { validateObject } from "./validation/index.ts";
 export type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
 
 /**
+ * Returns the server's queue for large objects. Entries are applied in order, so committing these
+ * one at a time leaves at most one ahead of a KV write. The APIs' write windows bound the queue.
+ */
+const getLargeWriteQueue = memoizeByObject(
+  (_clock: Clock) => new SerialQueue(Number.POSITIVE_INFINITY),
+);
+
+/**
  * Decodes an object, fills in defaults, validates it and stores it. If the object is unchanged,
  * nothing is committed.
  */
@@ -63,21 +73,32 @@ export async function writeBuiltInObject(
   request: WriteRequest,
   privileges: ObjectWritePrivileges,
 ): Promise<ResourceWriteResult> {
-  if (estimateSizeBySampling(request.object) > LARGE_OBJECT_BYTES)
-    await waitForTimeSlice(context.platform.clock, "large objects");
-  return planAndCommitWrite(context, request, (view) =>
-    planWrite(context, view, request, privileges),
-  );
+  const commit = (object: AnyKubeObject): Promise<ResourceWriteResult> =>
+    planAndCommitWrite(context, request, (view) =>
+      planWrite(context, view, { ...request, object }, privileges),
+    );
+  if (estimateSizeBySampling(request.object) <= LARGE_OBJECT_BYTES)
+    return commit(decodeInput(request.object, request.target));
+  const { clock } = context.platform;
+  return getLargeWriteQueue(clock).run(async () => {
+    await waitForTimeSlice(clock);
+    const input = decodeInput(request.object, request.target);
+    await waitForTimeSlice(clock);
+    const result = await commit(input);
+    // Encode the response in a later tick than the one that applies the entry.
+    await waitForTimeSlice(clock);
+    return result;
+  });
 }
 
+/** Plans the write of an object that `decodeInput` has returned. */
 export function planWrite(
   context: RegistryContext,
   view: WorkloadStateView,
-  request: WriteRequest,
+  request: WriteRequest & { readonly object: AnyKubeObject },
   privileges: ObjectWritePrivileges,
 ): WritePlan {
-  const { target, seen } = request;
-  const input = decodeInput(request.object, target);
+  const { target, seen, object: input } = request;
   const row = getResource(view.resources, target.kind, target.namespace, target.name);
   checkPreconditions(view, request, input, row);
   const before = row?.object;

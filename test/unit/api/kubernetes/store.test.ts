@@ -19,9 +19,17 @@ const TABLE = { accept: "application/json;as=Table;v=v1;g=meta.k8s.io" };
 const listInvalidFields = (reply: Reply): readonly unknown[] =>
   toArrayOrEmpty(reply.at("details.causes")).map((cause) => getNestedField(cause, "field"));
 
+const commits = { pending: 0, peak: 0 };
+
 /** Creates an orchestrator that stores objects, and runs no controller that could change them. */
 const createWithoutControllers: OrchestratorFactory = (context) => ({
-  ...createOrchestrator(context),
+  ...createOrchestrator({
+    ...context,
+    write(changes, options) {
+      commits.peak = Math.max(commits.peak, ++commits.pending);
+      return context.write(changes, options).finally(() => commits.pending--);
+    },
+  }),
   start() {},
 });
 
@@ -42,6 +50,26 @@ describe("Kubernetes API", () => {
   it("rejects a missing or wrong bearer token, even for discovery", async () => {
     for (const authorization of ["", "Bearer wrong", "Bearer anonymous"])
       assert.equal((await api.send("GET", "/version", undefined, { authorization })).status, 401);
+  });
+
+  it("commits large objects one at a time, and continues after an invalid one", async () => {
+    commits.peak = 0;
+    const data = { text: "x".repeat(70_000) };
+    const write = async (name: string) =>
+      cluster.leader.backend.call("Kubernetes.Write", {
+        target: { kind: "ConfigMap", namespace: "default", name },
+        object: { data: name === "invalid" ? { ...data, number: 1 } : data },
+        seen: 0,
+        status: false,
+        dryRun: false,
+        options: WRITE,
+      });
+    const results = await Promise.all(["invalid", "large-a", "large-b", "large-c"].map(write));
+    assert.deepEqual(
+      results.map(({ kind }) => kind),
+      ["failed", "stored", "stored", "stored"],
+    );
+    assert.equal(commits.peak, 1);
   });
 
   it("increments the generation only when the spec changes, and skips the write when nothing changes", async () => {

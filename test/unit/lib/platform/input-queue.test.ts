@@ -5,16 +5,19 @@ import { InputQueue } from "../../../../src/lib/platform/index.ts";
 import { INPUT_PAUSE_FACTOR, TIME_SLICE_MS } from "../../../../src/lib/platform/limits.ts";
 
 /** A queue whose time passes only when a job spends it or the test fires the next timer. */
-function createQueue() {
+function createQueue(budget?: { defer(run: () => void): void }) {
   const timers: { readonly delayMs: number; readonly run: () => void }[] = [];
   const time = { now: 0 };
-  const queue = new InputQueue({
-    now: () => time.now as never,
-    after(delayMs, run) {
-      timers.push({ delayMs, run });
-      return { [Symbol.dispose]: () => undefined };
+  const queue = new InputQueue(
+    {
+      now: () => time.now as never,
+      after(delayMs, run) {
+        timers.push({ delayMs, run });
+        return { [Symbol.dispose]: () => undefined };
+      },
     },
-  });
+    budget,
+  );
   async function runTimers(): Promise<void> {
     await setImmediate();
     for (let timer = timers.shift(); timer !== undefined; timer = timers.shift()) {
@@ -47,6 +50,19 @@ describe("InputQueue", () => {
     await runTimers();
     await jobs;
     assert.deepEqual(steps, ["a1", "a2", "b1", "b2"]);
+  });
+
+  it("waits for its turn in the shared budget after a full slice", async () => {
+    const deferred: (() => void)[] = [];
+    const { queue, time, runTimers } = createQueue({ defer: (run) => deferred.push(run) });
+    const order: string[] = [];
+    await queue.call(() => (time.now += TIME_SLICE_MS));
+    const next = queue.call(() => order.push("job"));
+    await runTimers();
+    order.push("turn");
+    deferred.shift()?.();
+    await next;
+    assert.deepEqual(order, ["turn", "job"]);
   });
 
   it("pauses after a long step in proportion to its duration, even if it throws", async () => {

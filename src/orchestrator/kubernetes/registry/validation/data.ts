@@ -118,9 +118,9 @@ function validateEntries(
   check: FieldErrorCollector,
 ): number {
   let bytes = 0;
-  for (const [key, value] of Object.entries(entries ?? {})) {
+  for (const key of Object.keys(entries ?? {})) {
     check.item(key).matches(key, validateConfigMapKey);
-    bytes += Buffer.byteLength(value, encoding);
+    bytes += Buffer.byteLength(entries?.[key] ?? "", encoding);
   }
   return bytes;
 }

@@ -48,6 +48,11 @@ export interface AuthorizerFactoryOptions extends Pick<AuthorizerOptions, "needs
   readonly capacity?: number;
 }
 
+interface Compilation {
+  readonly text: string;
+  readonly steps: Generator<void, CachedPolicy>;
+}
+
 interface CachedPolicy {
   /** Identifies the policy in the cache keys of merged policies. */
   readonly id: number;
@@ -66,7 +71,7 @@ export class AuthorizerFactory {
   readonly #derived: LruCache<string, CachedPolicy>;
   #compilations = 0;
   /** The policy that `precompile` is working on. */
-  #pending: { readonly text: string; readonly steps: Generator<void, unknown> } | undefined;
+  #pending: Compilation | undefined;
 
   constructor(options: AuthorizerFactoryOptions) {
     const { capacity = MAX_COMPILED_POLICY_WEIGHT } = options;
@@ -119,7 +124,7 @@ export class AuthorizerFactory {
       yield;
       while (this.#policies.get(text) === undefined) {
         this.#pending ??= { text, steps: this.#compileInSteps(text) };
-        const pending = this.#pending;
+        const pending: Compilation = this.#pending;
         while (this.#pending === pending && this.#advancePending()) yield;
         if (pending.text === text) break;
       }

@@ -1,12 +1,12 @@
 import { Agent, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
-import { type Clock, Deadline } from "../platform/index.ts";
+import { type Clock, Deadline, waitForTimeSlice } from "../platform/index.ts";
 import { KvorumError } from "../util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../util/json.ts";
 import { parseJson } from "../util/json-parse.ts";
 import type { EngineAddress } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
-import { API_VERSION, DOCKER_REQUEST_TIMEOUT_MS } from "./limits.ts";
+import { API_VERSION, DOCKER_REQUEST_TIMEOUT_MS, UNPACED_OUTPUT_BYTES } from "./limits.ts";
 import {
   createDockerHttpRequest,
   createUnreachableError,
@@ -30,6 +30,8 @@ export interface DockerRequest {
   readonly signal?: AbortSignal | undefined;
   /** Called when the response headers arrive, with the status code. */
   readonly onResponse?: (status: number) => void;
+  /** Receives the body of a successful response in chunks. The body is then not buffered. */
+  readonly onData?: (chunk: Buffer) => void;
 }
 
 export interface DockerResponse {
@@ -265,7 +267,19 @@ export class DockerClient implements Disposable {
       });
       const status = message.statusCode ?? 0;
       call.onResponse?.(status);
-      const body = await readResponseBody(message).catch((error: unknown) => {
+      const read = async (): Promise<Buffer> => {
+        if (call.onData === undefined || status >= 400) return readResponseBody(message);
+        let bytes = 0;
+        for await (const chunk of message as AsyncIterable<Buffer>) {
+          bytes += chunk.length;
+          if (bytes > UNPACED_OUTPUT_BYTES) await waitForTimeSlice(this.#clock, "engine output");
+          call.onData(chunk);
+        }
+        // An abort looks like the end of a body that has no declared length.
+        signal.throwIfAborted();
+        return Buffer.alloc(0);
+      };
+      const body = await read().catch((error: unknown) => {
         throw error instanceof KvorumError ? error : createUnreachableError(this.address, error);
       });
       return { status, headers: message.headers, body };

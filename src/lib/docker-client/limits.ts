@@ -21,3 +21,5 @@ export const EVENT_STREAM_IDLE_TIMEOUT_MS = 30_000;
 /** Initial delay before reopening the event stream. Doubles up to `EVENTS_RETRY_MAX_MS`. */
 export const EVENTS_RETRY_MIN_MS = 50;
 export const EVENTS_RETRY_MAX_MS = 2_000;
+/** Output beyond this size is read in time slices. An ordinary probe never waits for one. */
+export const UNPACED_OUTPUT_BYTES = 256 * 1024;

@@ -1,4 +1,5 @@
-import { type DockerClient, stripFrameHeaders } from "../../../lib/docker-client/index.ts";
+import { type DockerClient, DockerFrameReader } from "../../../lib/docker-client/index.ts";
+import { TailBuffer } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { TaskError } from "../errors.ts";
 import type { ActionTimeoutOptions } from "../interfaces.ts";
@@ -65,7 +66,12 @@ export class ContainerCommandRunner {
       signal,
     });
     const start = { method: "POST", path: `/exec/${id}/start`, body: {}, timeoutMs, signal };
-    const response = await engine.request(start).catch((error: unknown) => {
+    const frames = new DockerFrameReader();
+    const output = new TailBuffer(HEALTH_CHECK_OUTPUT_MAX_BYTES);
+    const onData = (chunk: Buffer): void => {
+      for (const { payload } of frames.take(chunk)) output.add(payload);
+    };
+    const response = await engine.request({ ...start, onData }).catch((error: unknown) => {
       if (!(error instanceof KvorumError && error.code === "timeout")) throw error;
     });
     if (response === undefined) {
@@ -74,8 +80,7 @@ export class ContainerCommandRunner {
     }
     const { ExitCode } = await engine.object({ method: "GET", path: `/exec/${id}/json`, signal });
     if (ExitCode === 0) return undefined;
-    const output = stripFrameHeaders(response.body).subarray(-HEALTH_CHECK_OUTPUT_MAX_BYTES);
-    const text = output.toString("utf8").trim();
+    const text = Buffer.from(output.take().retained).toString("utf8").trim();
     if (text === "") return `exit code ${ExitCode}`;
     return this.#includesExitCode ? `exit code ${ExitCode}: ${text}` : text;
   }

@@ -2,6 +2,7 @@ import {
   type Clock,
   type LogFileAccessor,
   sleepUnlessAborted,
+  waitForTimeSlice,
 } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/workload/index.ts";
 import {
@@ -9,9 +10,11 @@ import {
   LOG_TIMESTAMP_INTERVAL_MS,
   LOG_WATCH_RESYNC_INTERVAL_MS,
 } from "../limits.ts";
-import { RotatingStreamLog } from "./rotating-log.ts";
+import { type LogFileChunk, RotatingStreamLog } from "./rotating-log.ts";
 
 const LINE_END = 10;
+/** A log file can hold millions of short lines, so only this many are parsed at once. */
+const LINES_PER_BATCH = 1_000;
 /** Log file names in a task's directory, by stream. */
 const FILES = { stdout: "output", stderr: "errors" } as const;
 type Stream = keyof typeof FILES;
@@ -70,13 +73,52 @@ export class ProcessLogManager {
     for (let first = true; !signal.aborted; first = false) {
       const over = !options.follow || (await isOver());
       const read = await Promise.all(readers.map((reader) => reader.next({ toEnd: over })));
-      const lines = mergeByTime(read).filter(isWanted);
-      const shown =
-        first && options.tail >= 0 ? lines.slice(Math.max(0, lines.length - options.tail)) : lines;
-      if (shown.length > 0) yield shown;
+      let toSkip = 0;
+      if (first && options.tail >= 0) {
+        toSkip = -options.tail;
+        for await (const batch of this.#parse(read, signal))
+          toSkip += batch.filter(isWanted).length;
+      }
+      for await (const batch of this.#parse(read, signal)) {
+        const lines = batch.filter(isWanted);
+        if (lines.length > Math.max(0, toSkip)) yield lines.slice(Math.max(0, toSkip));
+        toSkip -= lines.length;
+      }
       if (over) return;
       await changes.next(signal);
     }
+  }
+
+  /** Yields the merged lines of the chunks in batches, each in its own time slice. */
+  async *#parse(
+    chunks: readonly StreamChunk[],
+    signal: AbortSignal,
+  ): AsyncGenerator<readonly LogLine[]> {
+    let batch: LogLine[] = [];
+    for (const line of mergeByTime(chunks.map(splitLines))) {
+      if (batch.push(line) < LINES_PER_BATCH) continue;
+      await waitForTimeSlice(this.#options.clock, "task logs");
+      if (signal.aborted) return;
+      yield batch;
+      batch = [];
+    }
+    yield batch;
+  }
+}
+
+interface StreamChunk extends LogFileChunk {
+  readonly stream: Stream;
+}
+
+function* splitLines({ stream, from, bytes, notes }: StreamChunk): Generator<LogLine, undefined> {
+  let time = 0;
+  for (let begin = 0; begin < bytes.length; ) {
+    const found = bytes.indexOf(LINE_END, begin);
+    const end = found < 0 ? bytes.length : found;
+    while ((notes[time + 1]?.from ?? Number.POSITIVE_INFINITY) <= from + begin) time++;
+    const line = { stream, at: notes[time]?.at ?? 0, text: bytes.subarray(begin, end) };
+    yield found < 0 ? { ...line, isPartial: true } : line;
+    begin = end + 1;
   }
 }
 
@@ -84,17 +126,14 @@ export class ProcessLogManager {
  * Merges two streams by timestamp. Each stream keeps its own order, even if the clock went
  * backwards.
  */
-function mergeByTime(streams: readonly (readonly LogLine[])[]): readonly LogLine[] {
-  const [one = [], other = []] = streams;
-  if (other.length === 0) return one;
-  const lines: LogLine[] = [];
-  let next = 0;
-  for (const line of one) {
-    for (let early = other[next]; early !== undefined && early.at < line.at; early = other[++next])
-      lines.push(early);
-    lines.push(line);
+function* mergeByTime([one, other]: readonly Generator<LogLine, undefined>[]): Generator<LogLine> {
+  let pending = other?.next().value;
+  for (const line of one ?? []) {
+    for (; pending !== undefined && pending.at < line.at; pending = other?.next().value)
+      yield pending;
+    yield line;
   }
-  return lines.concat(other.slice(next));
+  for (; pending !== undefined; pending = other?.next().value) yield pending;
 }
 
 /** Waits for changes to the log files. */
@@ -149,27 +188,12 @@ class StreamReader {
   }
 
   /** Returns the new lines. With `toEnd`, includes a final unterminated line. */
-  async next({ toEnd }: { readonly toEnd: boolean }): Promise<readonly LogLine[]> {
+  async next({ toEnd }: { readonly toEnd: boolean }): Promise<StreamChunk> {
     const { from, bytes, notes } = await this.#file.read(this.#next);
     // While following, new output is stamped with the current time.
     const times = this.#next === undefined ? notes : [{ from, at: this.#clock.wall() }];
-    const lines: LogLine[] = [];
-    let time = 0;
-    let begin = 0;
-    while (begin < bytes.length) {
-      const found = bytes.indexOf(LINE_END, begin);
-      if (found < 0 && !toEnd) break;
-      const end = found < 0 ? bytes.length : found;
-      while ((times[time + 1]?.from ?? Number.POSITIVE_INFINITY) <= from + begin) time++;
-      lines.push({
-        stream: this.#stream,
-        at: times[time]?.at ?? 0,
-        text: bytes.subarray(begin, end),
-        ...(found < 0 && { isPartial: true }),
-      });
-      begin = end + 1;
-    }
-    this.#next = from + Math.min(begin, bytes.length);
-    return lines;
+    const length = toEnd ? bytes.length : bytes.lastIndexOf(LINE_END) + 1;
+    this.#next = from + length;
+    return { stream: this.#stream, from, bytes: bytes.subarray(0, length), notes: times };
   }
 }

@@ -2,6 +2,9 @@ import type { Clock, LogFileAccessor } from "../../../lib/platform/index.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { MAX_TIMESTAMPS_PER_LOG_FILE, PROCESS_LOG_MAX_BYTES } from "../limits.ts";
 
+/** A file can far outgrow its limit before the next rotation, which drops the excess anyway. */
+const MAX_READ_BYTES = 4 * PROCESS_LOG_MAX_BYTES;
+
 /** Records that the bytes from offset `from` were written at time `at`. */
 export interface LogTimestampIndexEntry {
   readonly from: number;
@@ -70,7 +73,7 @@ export class RotatingStreamLog {
     return this.#queue.run(async () => {
       const older = rotatedPath(this.#path);
       const current = await this.#readPart(this.#path, this.#begin, position);
-      if (position >= this.#begin) return current;
+      if (position >= this.#begin || current.from > this.#begin) return current;
       const before = await this.#readPart(
         older,
         this.#begin - (await this.#files.size(older)),
@@ -112,14 +115,17 @@ export class RotatingStreamLog {
   /** Reads from the log offset `position`. `begin` is the log offset of the file's first byte. */
   async #readPart(path: string, begin: number, position: number): Promise<LogFileChunk> {
     const from = Math.max(0, position - begin);
-    // The program truncated the file.
-    const start = from > (await this.#files.size(path)) ? 0 : from;
+    const size = await this.#files.size(path);
+    // The program may have truncated the file.
+    const wanted = from > size ? 0 : from;
+    const start = Math.max(wanted, size - MAX_READ_BYTES);
     const bytes = await this.#files.read(path, start);
+    const cut = start === wanted ? 0 : bytes.indexOf("\n") + 1;
     const notes = (await this.#readTimestamps(path)).map(({ from: offset, at }) => ({
       from: begin + offset,
       at,
     }));
-    return { from: begin + start, bytes, notes };
+    return { from: begin + start + cut, bytes: bytes.subarray(cut), notes };
   }
 
   async #readTimestamps(path: string): Promise<readonly LogTimestampIndexEntry[]> {

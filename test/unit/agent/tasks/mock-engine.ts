@@ -51,6 +51,7 @@ export class MockEngine implements AsyncDisposable {
     this.hasImage = true;
     response.end();
   };
+  onExec: (response: ServerResponse) => void = (response) => void response.end();
   readonly url: string;
   readonly #held = new Map<string, (() => void)[]>();
   readonly #listeners = new Set<ServerResponse>();
@@ -112,6 +113,8 @@ export class MockEngine implements AsyncDisposable {
       this.pulls++;
       return this.onPull(response);
     }
+    if (url.pathname.endsWith("/exec")) return void response.end('{"Id":"e"}');
+    if (url.pathname === "/exec/e/start") return this.onExec(response);
     if (url.pathname === "/events") {
       response.writeHead(200).flushHeaders();
       this.#listeners.add(response);

@@ -8,6 +8,7 @@ import {
   type LogFileChunk,
   RotatingStreamLog,
 } from "../../../../src/agent/tasks/process/rotating-log.ts";
+import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
 import { LocalLogFileAccessor } from "../../../../src/lib/platform/log-files.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
@@ -137,6 +138,40 @@ describe("process log files", () => {
       assert.equal(late.from, retained.from);
     });
   }
+
+  it("reads only the end of a file that has far outgrown its limit", async () => {
+    writeFileSync(path, all);
+    const files = new LocalLogFileAccessor();
+    const chunk = await new RotatingStreamLog({ clock: realClock, files }, path).read();
+    assertMatchesOutput(chunk);
+    assert.equal(chunk.from + chunk.bytes.length, all.length);
+    assert(chunk.bytes.length <= 16 * MB);
+  });
+
+  it("returns a long tail in small batches", async () => {
+    const numbers = Array.from({ length: 10_000 }, (_, at) => String(at));
+    writeFileSync(join(directory, "output"), numbers.join("\n"));
+    const output = new ProcessLogManager({
+      clock: realClock,
+      files: new LocalLogFileAccessor(),
+      directory,
+    });
+    const options = {
+      stdout: true,
+      stderr: true,
+      tail: 2_500,
+      sinceMs: 0,
+      untilMs: 0,
+      follow: false,
+    };
+    const { signal } = new AbortController();
+    const lines: string[] = [];
+    for await (const batch of output.lines(options, { isOver: async () => true, signal })) {
+      assert(batch.length <= 1_000);
+      lines.push(...batch.map(({ text }) => text.toString()));
+    }
+    assert.deepEqual(lines, numbers.slice(-2_500));
+  });
 
   it("reads log files written by an earlier release", async () => {
     writeFileSync(`${path}.1`, "one\ntw");

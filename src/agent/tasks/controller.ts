@@ -16,6 +16,7 @@ import {
   formatSlowStartError,
   isImageError,
   isTransient,
+  NodeFullError,
   TaskError,
 } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
@@ -208,9 +209,12 @@ export class TaskController {
       if (signal.aborted) return; // The step was superseded, or the agent is stopping.
       // A task that failed to stop is still running, so retry instead of reporting it as ended.
       if (work === "stop" || isTransient(error)) await this.#backOff(error, signal);
-      else if (work === "prepare" && error instanceof TaskError && error.isWaitingForData) {
+      else if (
+        error instanceof TaskError &&
+        (work === "prepare" ? error.isWaitingForData : error instanceof NodeFullError)
+      ) {
         if (this.#status.error !== error.message)
-          this.#transition("preparing", { error: error.message });
+          this.#transition(this.#status.state, { error: error.message });
         await this.#backOff(error, signal);
       } else await this.#fail(error);
     }

@@ -24,6 +24,13 @@ export class TaskError extends KvorumError {
   }
 }
 
+/** The node has no room for a task's files or variables. The task waits, whatever its policy. */
+export class NodeFullError extends TaskError {
+  constructor(message: string) {
+    super(message, { isWaitingForData: true });
+  }
+}
+
 /**
  * Returns whether an error is transient: the engine is unreachable or timed out. The step's outcome
  * is then unknown, so it is retried.

@@ -121,6 +121,12 @@ export function expandTaskSpec(
   };
 }
 
+/** Returns the length of a container's variables and arguments. Throws as `expandTaskSpec` does. */
+export function measureEnvironment(work: TaskAssignment, node: NodeDescription): number {
+  const { Env = [], Command = [], Args = [] } = expandTaskSpec(work, node).spec;
+  return [...Env, ...Command, ...Args].reduce((sum, text) => sum + text.length, 0);
+}
+
 /** Expands `$(NAME)` in the command of a probe. Throws `TaskError` if an argument gets too long. */
 export function expandProbe(action: ActionView, { run }: ContainerAssignment): ActionView {
   if (action.kind !== "exec" || run.spec.Expansion !== "variables") return action;

@@ -1,5 +1,12 @@
 import { posix } from "node:path";
-import type { DirectoryContent, PrivateFileWriter } from "../../lib/platform/index.ts";
+import {
+  CURRENT_VERSION_LINK,
+  type DirectoryContent,
+  type PrivateFileWriter,
+  TimeSlicer,
+} from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
 import {
   getTaskView,
   listContainers,
@@ -10,19 +17,35 @@ import {
   type VolumeStorage,
 } from "../../model/workload/index.ts";
 import { AccountTokenCache, type AccountTokenOptions } from "./account-tokens.ts";
-import { TaskError } from "./errors.ts";
+import { NodeFullError, TaskError } from "./errors.ts";
 import { ExpansionBudget } from "./expansion-budget.ts";
 import type { TaskAssignment } from "./interfaces.ts";
-import { FILE_VOLUME_LIMITS } from "./limits.ts";
+import { FILE_UPDATE_RETRY_MS, FILE_VOLUME_LIMITS } from "./limits.ts";
+import { FileDemand } from "./node-room.ts";
 import { resolveValueSource, type TaskFields } from "./task-data.ts";
 import type { IdOffset, TaskFileStore } from "./task-files.ts";
 
 type FileVolume = Extract<VolumeStorage, { kind: "files" }>;
 
-interface ContentOptions {
-  readonly fields: TaskFields;
-  readonly offset: IdOffset;
-  readonly budget: ExpansionBudget;
+/** A volume whose sources have been looked up. */
+interface ResolvedVolume {
+  readonly name: string;
+  readonly demand: FileDemand;
+  readonly sources: readonly {
+    readonly source: FileVolume["files"][number];
+    readonly values: ReturnType<typeof resolveValueSource>;
+  }[];
+}
+
+/** The latest inputs of a task's volumes, and the state of their writes. */
+interface TaskVolumes {
+  work: TaskAssignment;
+  fields: TaskFields;
+  readonly tokens: AccountTokenCache | undefined;
+  readonly write: () => Promise<void>;
+  lastWrite?: Promise<void>;
+  retryTimer?: Disposable;
+  isReleased: boolean;
 }
 
 const GROUP_READABLE = 0o440;
@@ -32,17 +55,11 @@ const WORLD_READABLE = 0o444;
 export class FileVolumeWriter implements Disposable {
   readonly #taskFiles: TaskFileStore;
   readonly #files: PrivateFileWriter;
-  /** The latest write, by task ID. */
-  readonly #writes = new Map<string, Promise<void>>();
-  readonly #tokenOptions: AccountTokenOptions;
-  /** The tasks that have service account tokens, by ID. `rewrite` repeats the task's last write. */
-  readonly #tokens = new Map<
-    string,
-    { readonly cache: AccountTokenCache; rewrite: () => Promise<void> }
-  >();
+  readonly #options: AccountTokenOptions;
+  readonly #tasks = new Map<string, TaskVolumes>();
 
-  constructor(taskFiles: TaskFileStore, files: PrivateFileWriter, tokens: AccountTokenOptions) {
-    this.#tokenOptions = tokens;
+  constructor(taskFiles: TaskFileStore, files: PrivateFileWriter, options: AccountTokenOptions) {
+    this.#options = options;
     this.#taskFiles = taskFiles;
     this.#files = files;
   }
@@ -50,103 +67,146 @@ export class FileVolumeWriter implements Disposable {
   /**
    * Updates all mounted volumes of a task. If required data is missing for a volume, or it exceeds
    * the task's limits, leaves that volume unchanged, writes the remaining volumes, and then rejects
-   * with `TaskError`.
+   * with `TaskError`. If the node has no room, new volumes are rejected with `NodeFullError`, and
+   * existing ones are updated later.
    */
   write(work: TaskAssignment, fields: TaskFields): Promise<void> {
-    const { id } = work.task;
-    const tokens = this.#followTokens(work, fields);
-    const write: Promise<void> = this.#settled(id)
-      .then(() => this.#writeAll(work, fields, tokens))
-      .finally(() => {
-        if (this.#writes.get(id) === write) this.#writes.delete(id);
-      });
-    this.#writes.set(id, write);
-    return write;
+    const state = this.#tasks.get(work.task.id) ?? this.#track(work, fields);
+    state.work = work;
+    state.fields = fields;
+    return state.write();
   }
 
-  /** Stops refreshing the task's tokens, and resolves when no write of the task is in progress. */
+  /** Stops updating the task's volumes, and resolves when no write of the task is in progress. */
   async release(taskId: string): Promise<void> {
-    this.#tokens.get(taskId)?.cache[Symbol.dispose]();
-    this.#tokens.delete(taskId);
-    await this.#settled(taskId);
+    const state = this.#tasks.get(taskId);
+    if (state === undefined) return;
+    stopUpdates(state);
+    await Promise.allSettled([state.lastWrite]);
+    this.#tasks.delete(taskId);
   }
 
   [Symbol.dispose](): void {
-    for (const { cache } of this.#tokens.values()) cache[Symbol.dispose]();
+    for (const state of this.#tasks.values()) stopUpdates(state);
   }
 
-  async #settled(taskId: string): Promise<void> {
-    await Promise.allSettled([this.#writes.get(taskId)]);
-  }
-
-  /** Keeps the task's tokens fresh, and repeats this write after each refresh. */
-  #followTokens(work: TaskAssignment, fields: TaskFields): AccountTokenCache | undefined {
+  #track(work: TaskAssignment, fields: TaskFields): TaskVolumes {
     const { task } = work;
-    if (listTokenFiles(task.spec).length === 0) return undefined;
-    const onRefresh = (): Promise<void> | undefined => this.#tokens.get(task.id)?.rewrite();
-    const cache =
-      this.#tokens.get(task.id)?.cache ??
-      new AccountTokenCache(task, this.#tokenOptions, onRefresh);
-    this.#tokens.set(task.id, { cache, rewrite: () => this.write(work, fields) });
-    return cache;
+    const write = coalesceConcurrentCalls((): Promise<void> => {
+      state.lastWrite = this.#writeAll(state);
+      return state.lastWrite;
+    });
+    const hasTokens = listTokenFiles(task.spec).length > 0;
+    const tokens = hasTokens ? new AccountTokenCache(task, this.#options, write) : undefined;
+    const state: TaskVolumes = { work, fields, tokens, write, isReleased: false };
+    this.#tasks.set(task.id, state);
+    return state;
   }
 
-  async #writeAll(
-    work: TaskAssignment,
-    fields: TaskFields,
-    tokens: AccountTokenCache | undefined,
-  ): Promise<void> {
-    const { id, spec } = work.task;
+  async #writeAll(state: TaskVolumes): Promise<void> {
+    const { id, spec } = state.work.task;
     const volumes = getTaskView(spec).storage.flatMap((storage) =>
       storage.kind === "files" && storage.isMounted ? [storage] : [],
     );
-    if (volumes.length === 0) return;
+    if (volumes.length === 0 || state.isReleased) return;
     await this.#taskFiles.createDirectory(id, { uid: -1, gid: -1 });
-    const directory = await this.#taskFiles.getDirectory(id);
-    const offset = await this.#taskFiles.getIdOffset(work.task);
-    // Volumes with tokens have their own budget, so that a grown config cannot stop their refresh.
-    const [dataBudget, tokenBudget] = [createBudget(), createBudget()];
-    const results = await Promise.allSettled(
-      volumes.map(async (volume) => {
-        const complete = await withTokens(spec, volume, tokens);
-        const budget = complete === volume ? dataBudget : tokenBudget;
-        await this.#files.replaceDirectory(
-          getFileVolumePath(directory, volume.name),
-          this.#buildContent(work, complete, { fields, offset, budget }),
-        );
-      }),
-    );
+    // Volumes with tokens are a group of their own, so that a grown config cannot stop their refresh.
+    const tokenVolumes = new Set(spec.Volumes?.flatMap(({ Name, Tokens }) => (Tokens ? Name : [])));
+    const results = await Promise.allSettled([
+      this.#writeGroup(
+        state,
+        volumes.filter(({ name }) => !tokenVolumes.has(name)),
+      ),
+      this.#writeGroup(
+        state,
+        volumes.filter(({ name }) => tokenVolumes.has(name)),
+      ),
+    ]);
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  #buildContent(
-    work: TaskAssignment,
-    volume: FileVolume,
-    { fields, offset, budget }: ContentOptions,
-  ): DirectoryContent {
-    const { spec } = work.task;
+  /** Writes volumes that share a limit. They get room together, so a waiting task holds none. */
+  async #writeGroup(state: TaskVolumes, volumes: readonly FileVolume[]): Promise<void> {
+    if (volumes.length === 0) return;
+    const { work, fields, tokens } = state;
+    const { room, hostFiles } = this.#taskFiles;
+    const directory = await this.#taskFiles.getDirectory(work.task.id);
+    const offset = await this.#taskFiles.getIdOffset(work.task);
+    const getPath = ({ name }: ResolvedVolume): string => getFileVolumePath(directory, name);
+    const slicer = new TimeSlicer(this.#options.clock);
+    const budget = createBudget();
+    const errors: unknown[] = [];
+    const recordError = (error: unknown): undefined => void errors.push(error);
+    const [created, existing]: [ResolvedVolume[], ResolvedVolume[]] = [[], []];
+    for (const volume of volumes) {
+      const complete = await withTokens(work.task.spec, volume, tokens);
+      const resolved = await slicer
+        .drive(resolveVolume(complete, { work, fields }, budget))
+        .catch(recordError);
+      if (resolved === undefined) continue;
+      const size = await hostFiles.size(`${getPath(resolved)}/${CURRENT_VERSION_LINK}`);
+      (size === undefined ? created : existing).push(resolved);
+    }
+    const writeVolume = async (volume: ResolvedVolume, isUpdate: boolean): Promise<void> => {
+      if (state.isReleased) return;
+      const content = await slicer.drive(this.#buildContent(work.task.spec, volume, offset));
+      const isChanged = isUpdate && !(await this.#files.hasContent(getPath(volume), content));
+      if (isChanged && !(await this.#admitUpdate(state, volume))) return;
+      await this.#files.replaceDirectory(getPath(volume), content);
+    };
+    await room.enqueueWrite(sumDemands([...created, ...existing]), async () => {
+      for (const volume of existing) await writeVolume(volume, true).catch(recordError);
+      if (created.length > 0) await room.checkFiles(sumDemands(created));
+      for (const volume of created) await writeVolume(volume, false).catch(recordError);
+    });
+    if (errors.length > 0) throw errors[0];
+  }
+
+  /** Reports whether a volume's new version fits beside the old one. If not, schedules a retry. */
+  async #admitUpdate(state: TaskVolumes, { demand }: ResolvedVolume): Promise<boolean> {
+    const { clock, logger } = this.#options;
+    try {
+      await this.#taskFiles.room.checkFiles(demand);
+      return true;
+    } catch (error) {
+      if (!(error instanceof NodeFullError)) throw error;
+      logger.warn("Cannot update the files of a task yet", {
+        task: state.work.task.id,
+        error: error.message,
+      });
+      state.retryTimer?.[Symbol.dispose]();
+      if (!state.isReleased)
+        state.retryTimer = clock.after(
+          FILE_UPDATE_RETRY_MS,
+          () => void state.write().catch(crashOnBug),
+        );
+      return false;
+    }
+  }
+
+  *#buildContent(
+    spec: TaskSpec,
+    volume: ResolvedVolume,
+    offset: IdOffset,
+  ): Generator<void, DirectoryContent> {
     const canSetGroup = this.#files.fixedOwner === undefined;
     // Granting read access is safe: every container of the task belongs to the volume's group, and
     // the parent directory blocks other users on the node.
     const groupMode = canSetGroup ? GROUP_READABLE : WORLD_READABLE;
     const hasGroup = spec.VolumeGroup !== undefined || offset.gid > 0;
     const addedMode = spec.VolumeGroup === undefined ? 0 : groupMode;
-    budget.check();
-    const sources = volume.files.map((source) => {
-      const values = resolveValueSource(work, source, fields);
-      budget.spendEntries(source.Path, values);
-      return { source, values };
-    });
-    const files = sources.flatMap(({ source, values }) =>
-      values.map(([key, base64]) => ({
-        path: normalizeFilePath(posix.join(source.Path, key)),
-        base64,
-        mode: (source.Mode & 0o777) | addedMode,
-      })),
-    );
-    const topNames = new Set(files.map(({ path }) => path.split("/")[0]));
+    const files = new Map<string, DirectoryContent["files"][number]>();
+    const topNames = new Set<string | undefined>();
+    for (const { source, values } of volume.sources) {
+      for (const [key, base64] of values) {
+        const path = normalizeFilePath(posix.join(source.Path, key));
+        files.set(path, { path, base64, mode: (source.Mode & 0o777) | addedMode });
+        topNames.add(path.split("/")[0]);
+        yield;
+      }
+    }
     return {
-      files: [...new Map(files.map((file) => [file.path, file])).values()],
+      files: [...files.values()],
       mountPoints: listMountPoints(spec, volume.name).filter(
         (path) => !topNames.has(path.split("/")[0]),
       ),
@@ -154,6 +214,39 @@ export class FileVolumeWriter implements Disposable {
       ...(canSetGroup && offset.uid > 0 && { uid: offset.uid }),
     };
   }
+}
+
+function stopUpdates(state: TaskVolumes): void {
+  state.isReleased = true;
+  state.tokens?.[Symbol.dispose]();
+  state.retryTimer?.[Symbol.dispose]();
+}
+
+/** Looks up and measures a volume's data. Throws `TaskError` if it is missing or too large. */
+function* resolveVolume(
+  { name, files }: FileVolume,
+  { work, fields }: Pick<TaskVolumes, "work" | "fields">,
+  budget: ExpansionBudget,
+): Generator<void, ResolvedVolume> {
+  budget.check();
+  const demand = new FileDemand();
+  const sources: ResolvedVolume["sources"][number][] = [];
+  for (const source of files) {
+    yield;
+    const values = resolveValueSource(work, source, fields);
+    budget.spendEntries(source.Path, values);
+    // Each file also needs its parent directories and a link.
+    const inodes = source.Path.split("/").length + 1;
+    for (const [, base64] of values) demand.add(Buffer.byteLength(base64, "base64"), inodes);
+    sources.push({ source, values });
+  }
+  return { name, demand, sources };
+}
+
+function sumDemands(volumes: readonly ResolvedVolume[]): FileDemand {
+  const sum = new FileDemand();
+  for (const { demand } of volumes) sum.add(demand.space, demand.inodes);
+  return sum;
 }
 
 function createBudget(): ExpansionBudget {

@@ -122,6 +122,16 @@ export const ENVIRONMENT_LIMITS = { items: 50_000, mebibytes: 6 };
 /** Limits on the files in a task's `Files` volumes, which use the node's memory. */
 export const FILE_VOLUME_LIMITS = { items: 20_000, mebibytes: 64 };
 /**
+ * A task's files and variables must leave this many times their size free, but at most
+ * `NODE_RESERVE_RATIO` of the resource. The largest consumers therefore wait first.
+ */
+export const NODE_RESERVE_FACTOR = 64;
+export const NODE_RESERVE_RATIO = 0.1;
+/** Files and variables that need more memory than this are queued apart from the smaller ones. */
+export const LARGE_DEMAND_BYTES = 1024 * 1024;
+/** Delay before repeating an update of a running task's files for which the node had no room. */
+export const FILE_UPDATE_RETRY_MS = 45_000;
+/**
  * How many ended tasks a node remembers. The file has about 50 bytes for each, and is rewritten
  * when tasks end. A forgotten task starts again if a restore assigns it.
  */

@@ -336,6 +336,8 @@ function createTaskFileStore(
 ): TaskFileStore {
   return new TaskFileStore(platform.privateFiles, {
     nodeId,
+    clock: platform.clock,
+    hostFiles: platform.files,
     onDisk: `${directory}/files`,
     async getIdOffset(task) {
       if (monitor === undefined || isProcess(task)) return { uid: 0, gid: 0 };

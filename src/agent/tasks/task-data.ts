@@ -61,7 +61,7 @@ export function resolveValueSource(
     return [["", Buffer.from(text).toString("base64")]];
   }
   const entries = findSecretOrConfigEntries(work, Data);
-  if (entries !== undefined && Key === undefined) return Object.entries(entries);
+  if (entries !== undefined && Key === undefined) return listEntries(entries);
   const value = entries && Key !== undefined && Object.hasOwn(entries, Key) && entries[Key];
   if (typeof value === "string") return [["", value]];
   if (Data.Optional === true) return [];
@@ -84,4 +84,13 @@ function resolveMetadata({ Metadata, Key }: ValueSource, task: TaskRow): string 
   const entries = Metadata && task[Metadata];
   if (entries === undefined) return undefined;
   return Key === undefined ? formatMetadataFile(entries) : (getOwnEntry(entries, Key) ?? "");
+}
+
+const entryCache = new WeakMap<Labels, readonly (readonly [string, string])[]>();
+
+/** Lists the entries of a secret or config. All tasks that use it share the result. */
+function listEntries(entries: Labels): readonly (readonly [string, string])[] {
+  const list = entryCache.get(entries) ?? Object.entries(entries);
+  entryCache.set(entries, list);
+  return list;
 }

@@ -1,9 +1,16 @@
-import type { PrivateFileWriter } from "../../lib/platform/index.ts";
+import { posix } from "node:path";
+import {
+  type Clock,
+  type FileSystem,
+  type PrivateFileWriter,
+  TimeSlicer,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { type ContainerSpec, expandPayload, type TaskRow } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";
 import type { ExpandedSpec } from "./expand-spec.ts";
 import type { TaskAssignment } from "./interfaces.ts";
+import { FileDemand, NodeRoomGuard } from "./node-room.ts";
 
 /** A secret or config that is mounted into a task as a file. */
 export interface SecretOrConfigFile {
@@ -79,6 +86,8 @@ export interface IdOffset {
 
 export interface TaskFileStoreOptions {
   readonly nodeId: string;
+  readonly clock: Clock;
+  readonly hostFiles: Pick<FileSystem, "size">;
   /** The fallback directory if no tmpfs is available. */
   readonly onDisk: string;
   getIdOffset(task: TaskRow): Promise<IdOffset>;
@@ -90,11 +99,22 @@ export interface TaskFileStoreOptions {
  */
 export class TaskFileStore {
   readonly getIdOffset: TaskFileStoreOptions["getIdOffset"];
+  readonly room: NodeRoomGuard;
+  readonly hostFiles: TaskFileStoreOptions["hostFiles"];
+  readonly #clock: Clock;
   readonly #files: PrivateFileWriter;
   readonly #directory: Promise<string>;
   readonly #onDisk: string;
 
-  constructor(files: PrivateFileWriter, { nodeId, onDisk, getIdOffset }: TaskFileStoreOptions) {
+  constructor(
+    files: PrivateFileWriter,
+    { nodeId, onDisk, getIdOffset, clock, hostFiles }: TaskFileStoreOptions,
+  ) {
+    this.room = new NodeRoomGuard(async () =>
+      files.measureRoom(posix.dirname(await this.#directory)),
+    );
+    this.hostFiles = hostFiles;
+    this.#clock = clock;
     this.getIdOffset = getIdOffset;
     this.#files = files;
     this.#onDisk = onDisk;
@@ -125,60 +145,52 @@ export class TaskFileStore {
 
   /**
    * Writes each file, with templates expanded. Returns the payloads whose owner the agent lacks the
-   * privilege to set. Rejects with a `TaskError` that matches Swarm's message.
+   * privilege to set. Rejects with a `TaskError` that matches Swarm's message, or with
+   * `NodeFullError` before it writes anything.
    */
   async write(
     work: TaskAssignment,
-    { spec, context }: ExpandedSpec,
+    expansion: ExpandedSpec,
     getFileName: (payload: SecretOrConfigFile) => string,
     directoryId = work.task.id,
   ): Promise<readonly FileNeedingChown[]> {
-    const payloads = listSecretAndConfigFiles(spec).map((payload) => ({
-      ...payload,
-      content: getPayloadContent(work, payload),
-    }));
-    const quotable = (kind: SecretOrConfigFile["kind"]): ReadonlyMap<string, string> =>
-      new Map(
-        payloads
-          .filter((one) => one.kind === kind)
-          .map(({ target, content }) => [target, content.bytes.toString("utf8")]),
-      );
-    const quoting = {
-      ...context,
-      env: spec.Env ?? [],
-      secrets: quotable("secret"),
-      configs: quotable("config"),
-    };
+    const payloads = listSecretAndConfigFiles(expansion.spec);
+    if (payloads.length === 0) return [];
+    const render = createPayloadRenderer(work, expansion);
     const directory = await this.getDirectory(directoryId);
     const offset = await this.getIdOffset(work.task);
-    const unowned: FileNeedingChown[] = [];
+    const slicer = new TimeSlicer(this.#clock);
+    const [total, added] = [new FileDemand(), new FileDemand()];
     for (const payload of payloads) {
-      const { kind, id, name, file, content } = payload;
-      let { bytes } = content;
-      if (content.isTemplate) {
-        try {
-          bytes = Buffer.from(expandPayload(bytes.toString("utf8"), quoting));
-        } catch (error) {
-          throw new TaskError(
-            `unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${getErrorMessage(error)}`,
-            { cause: error },
-          );
-        }
-      }
-      const attributes = {
-        mode: payload.mode & 0o777,
-        uid: parseNumericId(payload.uid),
-        gid: parseNumericId(payload.gid),
-      };
-      await this.#files.write(`${directory}/${getFileName(payload)}`, bytes, {
-        mode: attributes.mode,
-        uid: attributes.uid + offset.uid,
-        gid: attributes.gid + offset.gid,
-        ...this.fixedOwner,
-      });
-      if (this.fixedOwner !== undefined) unowned.push({ kind, name, file, bytes, ...attributes });
+      // A container that restarts in place overwrites its files.
+      const oldBytes = await this.hostFiles.size(`${directory}/${getFileName(payload)}`);
+      const { base64, isTemplate } = getPayloadContent(work, payload);
+      await slicer.next();
+      const bytes = isTemplate ? render(payload).length : Buffer.byteLength(base64, "base64");
+      total.add(bytes, 1);
+      added.add(Math.max(0, bytes - (oldBytes ?? 0)), oldBytes === undefined ? 1 : 0);
     }
-    return unowned;
+    return this.room.enqueueWrite(total, async () => {
+      await this.room.checkFiles(added);
+      const unowned: FileNeedingChown[] = [];
+      for (const payload of payloads) {
+        const { kind, name, file } = payload;
+        const bytes = render(payload);
+        const attributes = {
+          mode: payload.mode & 0o777,
+          uid: parseNumericId(payload.uid),
+          gid: parseNumericId(payload.gid),
+        };
+        await this.#files.write(`${directory}/${getFileName(payload)}`, bytes, {
+          mode: attributes.mode,
+          uid: attributes.uid + offset.uid,
+          gid: attributes.gid + offset.gid,
+          ...this.fixedOwner,
+        });
+        if (this.fixedOwner !== undefined) unowned.push({ kind, name, file, bytes, ...attributes });
+      }
+      return unowned;
+    });
   }
 
   /** Creates an empty placeholder file. */
@@ -230,17 +242,57 @@ export class TaskFileStore {
   }
 }
 
+/**
+ * Returns a function that decodes a file and expands its template. Files are decoded on demand,
+ * because a spec can mount the same large config many times.
+ */
+function createPayloadRenderer(
+  work: TaskAssignment,
+  { spec, context }: ExpandedSpec,
+): (payload: SecretOrConfigFile) => Buffer {
+  const payloads = listSecretAndConfigFiles(spec);
+  const decode = (payload: SecretOrConfigFile): Buffer =>
+    Buffer.from(getPayloadContent(work, payload).base64, "base64");
+  const createLookup = (kind: SecretOrConfigFile["kind"]) => {
+    const byTarget = new Map(
+      payloads.filter((one) => one.kind === kind).map((one) => [one.target, one]),
+    );
+    const textsById = new Map<string, string>();
+    const get = (target: string): string | undefined => {
+      const payload = byTarget.get(target);
+      if (payload === undefined) return undefined;
+      if (!textsById.has(payload.id)) textsById.set(payload.id, decode(payload).toString("utf8"));
+      return textsById.get(payload.id);
+    };
+    return { get };
+  };
+  return (payload) => {
+    if (!getPayloadContent(work, payload).isTemplate) return decode(payload);
+    const lookups = { secrets: createLookup("secret"), configs: createLookup("config") };
+    const template = decode(payload).toString("utf8");
+    try {
+      return Buffer.from(expandPayload(template, { ...context, ...lookups, env: spec.Env ?? [] }));
+    } catch (error) {
+      const { kind, id } = payload;
+      throw new TaskError(
+        `unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${getErrorMessage(error)}`,
+        { cause: error },
+      );
+    }
+  };
+}
+
 function getPayloadContent(
   { assigned }: TaskAssignment,
   { kind, id, name }: SecretOrConfigFile,
-): { readonly bytes: Buffer; readonly isTemplate: boolean } {
+): { readonly base64: string; readonly isTemplate: boolean } {
   const row = (kind === "secret" ? assigned.secrets : assigned.configs).find(
     (one) => one.id === id,
   );
   if (row === undefined)
     throw new TaskError(`unable to get ${kind} from ${kind} store: ${kind} ${name} not found`);
   return {
-    bytes: Buffer.from(row.spec.Data ?? "", "base64"),
+    base64: row.spec.Data ?? "",
     isTemplate: (row.spec.Templating?.Name ?? "") !== "",
   };
 }

@@ -1,18 +1,10 @@
 import { createHash } from "node:crypto";
-import {
-  chmod,
-  chown,
-  mkdir,
-  readdir,
-  readlink,
-  rename,
-  rm,
-  symlink,
-  writeFile,
-} from "node:fs/promises";
+import { chmodSync, chownSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { readdir, readlink, rename, rm, symlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { setImmediate } from "node:timers/promises";
 import type { DirectoryContent } from "./host-interfaces.ts";
+import { removeTree } from "./remove-tree.ts";
+import type { TimeSlicer } from "./time-slicer.ts";
 
 /**
  * Name of the symlink to the current version of the files. Programs that watch Kubernetes-style
@@ -20,79 +12,103 @@ import type { DirectoryContent } from "./host-interfaces.ts";
  */
 export const CURRENT_VERSION_LINK = "..data";
 const DIRECTORY_MODE = 0o755;
-/** Characters to hash between turns of the event loop, which take about a millisecond. */
-const HASH_STEP_LENGTH = 256 * 1024;
+
+const versionCache = new WeakMap<DirectoryContent, string>();
 
 /**
  * Atomically replaces all files in a directory. Each version of the files is stored in a hidden
  * subdirectory, and the visible entries are symlinks into `CURRENT_VERSION_LINK`. Switching
  * versions takes a single rename of that link.
+ *
+ * The calls for each file are synchronous and run in time slices. On a tmpfs, they take much less
+ * time than a round trip through the thread pool, which the Raft log also needs.
  */
 export async function replaceDirectoryAtomically(
   path: string,
   content: DirectoryContent,
+  slicer: TimeSlicer,
 ): Promise<void> {
-  const digest = await hashContent(content);
-  const version = `..${digest.slice(0, 16)}`;
   const link = join(path, CURRENT_VERSION_LINK);
-  await createDirectories(path, ".", content.gid);
-  if ((await readlink(link).catch(() => "")) !== version) {
-    await writeVersion(join(path, version), content);
+  const version = await slicer.drive(computeVersion(content));
+  await slicer.drive(createDirectories(path, ".", content.gid));
+  if (!(await hasDirectoryContent(path, content, slicer))) {
+    const directory = join(path, version);
+    await removeTree(directory, slicer);
+    try {
+      await slicer.drive(writeVersion(directory, content));
+    } catch (error) {
+      await removeTree(directory, slicer);
+      throw error;
+    }
     await rm(`${link}.new`, { force: true });
     await symlink(version, `${link}.new`);
     await rename(`${link}.new`, link);
   }
   for (const mountPoint of content.mountPoints)
-    await createDirectories(path, mountPoint, content.gid);
+    await slicer.drive(createDirectories(path, mountPoint, content.gid));
   const getTopName = (relative: string): string => relative.split("/")[0] ?? "";
-  const visible = new Set(content.files.map((file) => getTopName(file.path)));
-  const retained = [CURRENT_VERSION_LINK, version, ...content.mountPoints.map(getTopName)];
+  const retained = new Set([CURRENT_VERSION_LINK, version, ...content.mountPoints.map(getTopName)]);
   const existing = new Set(await readdir(path));
-  for (const name of visible)
-    if (!existing.has(name)) await symlink(join(CURRENT_VERSION_LINK, name), join(path, name));
-  for (const name of existing)
-    if (!visible.has(name) && !retained.includes(name))
-      await rm(join(path, name), { recursive: true, force: true });
+  for (const file of content.files) {
+    await slicer.next();
+    const name = getTopName(file.path);
+    if (!existing.has(name) && !retained.has(name))
+      symlinkSync(join(CURRENT_VERSION_LINK, name), join(path, name));
+    retained.add(name);
+  }
+  for (const name of existing) if (!retained.has(name)) await removeTree(join(path, name), slicer);
 }
 
-/** Returns the SHA-256 of the content's JSON, without building that text or blocking for long. */
-async function hashContent({ files, ...attributes }: DirectoryContent): Promise<string> {
+/** Reports whether `content` is the current version of a directory. */
+export async function hasDirectoryContent(
+  path: string,
+  content: DirectoryContent,
+  slicer: TimeSlicer,
+): Promise<boolean> {
+  const current = await readlink(join(path, CURRENT_VERSION_LINK)).catch(() => "");
+  return current === (await slicer.drive(computeVersion(content)));
+}
+
+/** Names a version after the SHA-256 of the content's JSON, without building that text. */
+function* computeVersion(content: DirectoryContent): Generator<void, string> {
+  const cached = versionCache.get(content);
+  if (cached !== undefined) return cached;
+  const { files, ...attributes } = content;
   const hash = createHash("sha256").update('{"files":[');
-  let length = 0;
   for (const [index, file] of files.entries()) {
-    length += file.path.length + file.base64.length;
-    if (length > HASH_STEP_LENGTH) {
-      await setImmediate();
-      length = 0;
-    }
+    yield;
     if (index > 0) hash.update(",");
     hash.update(JSON.stringify(file));
   }
-  return hash.update(`],${JSON.stringify(attributes).slice(1)}`).digest("hex");
+  const digest = hash.update(`],${JSON.stringify(attributes).slice(1)}`).digest("hex");
+  const version = `..${digest.slice(0, 16)}`;
+  versionCache.set(content, version);
+  return version;
 }
 
-async function writeVersion(
+function* writeVersion(
   directory: string,
   { files, uid = -1, gid }: DirectoryContent,
-): Promise<void> {
-  await rm(directory, { recursive: true, force: true });
-  await createDirectories(directory, ".", gid);
+): Generator<void, void> {
+  yield* createDirectories(directory, ".", gid);
   for (const { path, base64, mode } of files) {
+    yield;
     const file = join(directory, path);
-    await createDirectories(directory, dirname(path), gid);
-    await writeFile(file, base64, { encoding: "base64", mode: 0o600 });
-    if (uid !== -1 || gid !== -1) await chown(file, uid, gid);
-    await chmod(file, mode);
+    if (path.includes("/")) yield* createDirectories(directory, dirname(path), gid);
+    writeFileSync(file, base64, { encoding: "base64", mode: 0o600 });
+    if (uid !== -1 || gid !== -1) chownSync(file, uid, gid);
+    chmodSync(file, mode);
   }
 }
 
 /** Creates `relative` and its parents under `root`, with a mode that the umask does not affect. */
-async function createDirectories(root: string, relative: string, gid: number): Promise<void> {
+function* createDirectories(root: string, relative: string, gid: number): Generator<void, void> {
   let path = root;
   for (const name of relative.split("/")) {
+    yield;
     path = join(path, name);
-    if ((await mkdir(path, { recursive: true })) === undefined) continue;
-    if (gid !== -1) await chown(path, -1, gid);
-    await chmod(path, DIRECTORY_MODE);
+    if (mkdirSync(path, { recursive: true }) === undefined) continue;
+    if (gid !== -1) chownSync(path, -1, gid);
+    chmodSync(path, DIRECTORY_MODE);
   }
 }

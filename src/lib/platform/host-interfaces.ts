@@ -263,6 +263,16 @@ export interface DirectoryContent {
   readonly gid: number;
 }
 
+export type FileResource = "space" | "inodes" | "memory";
+
+/** The supply of a resource that the files below `path` use. Space and memory are in bytes. */
+export interface FileRoom {
+  readonly resource: FileResource;
+  readonly path: string;
+  readonly capacity: number;
+  readonly free: number;
+}
+
 /** Writes files with restricted access. A uid or gid of -1 leaves that value unchanged. */
 export interface PrivateFileWriter {
   /**
@@ -298,6 +308,10 @@ export interface PrivateFileWriter {
    * files.
    */
   replaceDirectory(path: string, content: DirectoryContent): Promise<void>;
+  /** Reports whether `replaceDirectory` has already written this content. */
+  hasContent(path: string, content: DirectoryContent): Promise<boolean>;
+  /** Measures the resources for files below a directory. Omits unlimited and unknown ones. */
+  measureRoom(path: string): Promise<readonly FileRoom[]>;
   /** Removes a file or directory tree. A missing path is not an error. */
   remove(path: string): Promise<void>;
 }

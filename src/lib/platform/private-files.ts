@@ -10,11 +10,15 @@ import {
   stat,
   statfs,
 } from "node:fs/promises";
+import { freemem, totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
-import { replaceDirectoryAtomically } from "./atomic-directory.ts";
+import { hasDirectoryContent, replaceDirectoryAtomically } from "./atomic-directory.ts";
 import { shareContentsWithGroup } from "./group-sharing.ts";
-import type { DirectoryContent, PrivateFileWriter } from "./host-interfaces.ts";
+import type { DirectoryContent, FileRoom, PrivateFileWriter } from "./host-interfaces.ts";
+import type { Clock } from "./interfaces.ts";
+import { removeTree } from "./remove-tree.ts";
+import { TimeSlicer } from "./time-slicer.ts";
 
 /** Linux `statfs` types of the in-memory file systems tmpfs and ramfs. */
 const IN_MEMORY = [0x01021994, 0x858458f6];
@@ -32,6 +36,11 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
     process.getuid?.() === 0
       ? undefined
       : { uid: process.getuid?.() ?? -1, gid: process.getgid?.() ?? -1 };
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   async createMemoryDirectory(name: string): Promise<string | undefined> {
     const uid = process.getuid?.() ?? 0;
@@ -80,7 +89,26 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
   }
 
   replaceDirectory(path: string, content: DirectoryContent): Promise<void> {
-    return withDiskError(path, () => replaceDirectoryAtomically(path, content));
+    return withDiskError(path, () =>
+      replaceDirectoryAtomically(path, content, new TimeSlicer(this.#clock)),
+    );
+  }
+
+  hasContent(path: string, content: DirectoryContent): Promise<boolean> {
+    return hasDirectoryContent(path, content, new TimeSlicer(this.#clock));
+  }
+
+  async measureRoom(path: string): Promise<readonly FileRoom[]> {
+    const stats = await statfs(path).catch(() => undefined);
+    if (stats === undefined) return [];
+    const { type, bsize, blocks, bavail, files, ffree } = stats;
+    const room: FileRoom[] = [
+      { resource: "space", path, capacity: blocks * bsize, free: bavail * bsize },
+      { resource: "inodes", path, capacity: files, free: ffree },
+    ];
+    if (IN_MEMORY.includes(type))
+      room.push({ resource: "memory", path, capacity: totalmem(), free: freemem() });
+    return room.filter(({ capacity }) => capacity > 0);
   }
 
   async shareWithGroup(directory: string, gid: number, signal: AbortSignal): Promise<boolean> {
@@ -91,7 +119,8 @@ export class LocalPrivateFileWriter implements PrivateFileWriter {
   }
 
   async remove(path: string): Promise<void> {
-    await rm(path, { recursive: true, force: true });
+    if (await isInMemory(path)) await removeTree(path, new TimeSlicer(this.#clock));
+    else await rm(path, { recursive: true, force: true });
   }
 }
 

@@ -166,7 +166,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
     signals: processSignals,
     processes: new OsProcessRunner(),
     detached: new OsDetachedProcessRunner(),
-    privateFiles: new LocalPrivateFileWriter(),
+    privateFiles: new LocalPrivateFileWriter(realClock),
     accounts: new PasswdUserDatabase(),
     limitedGroups: new LinuxCgroupManager(),
     growingFiles: new LocalLogFileAccessor(),

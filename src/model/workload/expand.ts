@@ -33,8 +33,8 @@ export interface SpecTemplateContext {
  */
 export interface PayloadTemplateContext extends SpecTemplateContext {
   readonly env: readonly string[];
-  readonly secrets: ReadonlyMap<string, string>;
-  readonly configs: ReadonlyMap<string, string>;
+  readonly secrets: PayloadLookup;
+  readonly configs: PayloadLookup;
 }
 
 /**
@@ -140,7 +140,9 @@ function buildTemplateData(
   };
 }
 
-function lookupPayload(payloads: ReadonlyMap<string, string>, kind: string, name: string): string {
+type PayloadLookup = Pick<ReadonlyMap<string, string>, "get">;
+
+function lookupPayload(payloads: PayloadLookup, kind: string, name: string): string {
   const payload = payloads.get(name);
   if (payload === undefined) throw new Error(`${kind} target ${name} not found`);
   return payload;

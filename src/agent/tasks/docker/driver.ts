@@ -1,4 +1,5 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { TimeSlicer } from "../../../lib/platform/index.ts";
 import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
@@ -20,12 +21,13 @@ import {
 } from "../../../model/workload/index.ts";
 import type { ClientGate } from "../client-gate.ts";
 import { findContainerSpec } from "../container-attempts.ts";
-import { isTransient, TaskError } from "../errors.ts";
+import { isTransient, NodeFullError, TaskError } from "../errors.ts";
 import {
   type ExpandedSpec,
   expandTaskSpec,
   expandTemplates,
   getContainerSpec,
+  measureEnvironment,
 } from "../expand-spec.ts";
 import type {
   ActionTimeoutOptions,
@@ -168,7 +170,10 @@ export class DockerTaskDriver implements TaskDriver {
   async prepare(work: TaskAssignment, signal: AbortSignal): Promise<void> {
     const { task } = work;
     const node = await this.#options.node();
-    const spec = capCpuLimit(expandTaskSpec(work, node).spec, node);
+    await new TimeSlicer(this.#options.clock).next();
+    // The variables are expanded again later, so that waiting replicas do not each hold a copy.
+    const environmentBytes = measureEnvironment(work, node);
+    const { spec } = expandTemplates(work, node);
     await this.validate(task);
     // Containers that this agent created under a previous node ID may still hold this task's ports,
     // addresses and volumes.
@@ -176,7 +181,11 @@ export class DockerTaskDriver implements TaskDriver {
     const pull = { ...spec, image: spec.Image ?? "", auths: listRegistryAuths(work, spec) };
     const pullError = await this.#images.pullFor(task, pull, signal);
     try {
-      await this.#create(work, await this.#withUser(spec), signal);
+      await this.#options.files.room.admitEnvironment(environmentBytes, async () => {
+        signal.throwIfAborted();
+        const expanded = capCpuLimit(expandTaskSpec(work, node).spec, node);
+        await this.#create(work, await this.#withUser(expanded), signal);
+      });
     } catch (error) {
       this.#guard.checkMissingDirectory(work, error);
       if (pullError === undefined || !isDockerErrorWithStatus(error, 404)) throw error;
@@ -307,6 +316,7 @@ export class DockerTaskDriver implements TaskDriver {
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]> {
     return streamContainerLogs({
+      clock: this.#options.clock,
       engine: this.#engine,
       container: getDockerContainerName({ task, run: options.run }),
       hasTerminal: findContainerSpec(task, options.run?.name).TTY === true,
@@ -545,7 +555,7 @@ export class DockerTaskDriver implements TaskDriver {
       if (payloads.length > 0)
         await writeTaskFilesViaDocker(this.#engine, { container, directory, payloads });
     } catch (error) {
-      if (isTransient(error)) throw error;
+      if (isTransient(error) || error instanceof NodeFullError) throw error;
       throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
     }
   }

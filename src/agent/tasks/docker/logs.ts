@@ -4,7 +4,7 @@ import {
   DockerFrameReader,
   type DockerStreamFrame,
 } from "../../../lib/docker-client/index.ts";
-import { parseJsonTime } from "../../../lib/platform/index.ts";
+import { type Clock, parseJsonTime, waitForTimeSlice } from "../../../lib/platform/index.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/workload/index.ts";
 
 const SPACE = 32;
@@ -13,11 +13,14 @@ const LINE_END = 10;
 const ENGINE_PART_BYTES = 16 * 1024;
 /** Longer lines stay split, since a progress bar may never write a newline. */
 const MAX_LINE_BYTES = 1024 * 1024;
+/** This much output holds at most about a thousand lines, because each has a timestamp. */
+const PARSE_STEP_BYTES = 32 * 1024;
 const MAX_TIMESTAMP_BYTES = 64;
 const TIMESTAMP = /^\d{4}-\d\d-\d\dT[\d:.]+Z $/;
 
 export interface ContainerLogsOptions {
   readonly engine: DockerClient;
+  readonly clock: Clock;
   /** Container name or ID. */
   readonly container: string;
   /** With a TTY, stdout and stderr are merged and the stream is not framed. */
@@ -29,6 +32,7 @@ export interface ContainerLogsOptions {
 /** Streams a container's logs from the engine. */
 export async function* streamContainerLogs({
   engine,
+  clock,
   container,
   hasTerminal,
   logOptions: options,
@@ -63,8 +67,11 @@ export async function* streamContainerLogs({
   const joiner = new LineJoiner();
   try {
     for await (const chunk of stream as AsyncIterable<Buffer>) {
-      const lines = joiner.join(reader.take(chunk));
-      if (lines.length > 0) yield lines;
+      for (let at = 0; at < chunk.length; at += PARSE_STEP_BYTES) {
+        await waitForTimeSlice(clock, "task logs");
+        const lines = joiner.join(reader.take(chunk.subarray(at, at + PARSE_STEP_BYTES)));
+        if (lines.length > 0) yield lines;
+      }
     }
     const last = reader instanceof TerminalReader ? joiner.join(reader.flush()) : [];
     const rest = [...last, ...joiner.flush()];

@@ -24,7 +24,7 @@ import {
   needsContainerSupervisor,
   type TaskRow,
 } from "../../../model/workload/index.ts";
-import { TaskError } from "../errors.ts";
+import { NodeFullError, TaskError } from "../errors.ts";
 import { getContainerSpec } from "../expand-spec.ts";
 import type {
   ActionTimeoutOptions,
@@ -284,6 +284,7 @@ export class ProcessDriver implements TaskDriver {
     } catch (error) {
       held?.cancel();
       await this.#cleanUp(id, { ...NEVER_STARTED, ports });
+      if (error instanceof NodeFullError) throw error;
       throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
     }
   }

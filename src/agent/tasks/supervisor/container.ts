@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { createChildAbortController } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getBackoffMs } from "../../../lib/util/backoff.ts";
+import { Backoff, getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   CONTAINER_PAUSED_REASON,
@@ -20,7 +20,7 @@ import {
   type TaskRestart,
   withStopGrace,
 } from "../../../model/workload/index.ts";
-import { isTransient } from "../errors.ts";
+import { isTransient, NodeFullError } from "../errors.ts";
 import type { HostShutdownTracker } from "../host-shutdown.ts";
 import type {
   AwaitingHealthListener,
@@ -31,6 +31,8 @@ import type {
   TaskRuntimeInfo,
 } from "../interfaces.ts";
 import {
+  CONTAINER_CREATE_RETRY_MAX_MS,
+  CONTAINER_CREATE_RETRY_MIN_MS,
   MIN_STOP_GRACE_MS,
   RESTART_BACKOFF_MAX_MS,
   RESTART_BACKOFF_MIN_MS,
@@ -67,6 +69,7 @@ export class ContainerSupervisor {
   readonly #host: ContainerSupervisorDeps;
   #status: ContainerStatus;
   #shortRuns = 0;
+  readonly #roomBackoff = new Backoff(CONTAINER_CREATE_RETRY_MIN_MS, CONTAINER_CREATE_RETRY_MAX_MS);
   /** Whether an earlier run of the agent started the current run. */
   #isInherited = false;
 
@@ -177,6 +180,11 @@ export class ContainerSupervisor {
       crashOnBug(error);
       if (signal.aborted || isTransient(error)) throw error;
       const message = getErrorMessage(error);
+      if (error instanceof NodeFullError) {
+        this.setWaiting(error.reason, message);
+        await sleepUnlessAborted(clock, this.#roomBackoff.nextMs(), signal);
+        return;
+      }
       // The driver has created the container, whose IDs the status should still show.
       this.#setRunning(await driver.describe?.(this.work));
       this.#recordExit({ info: { exitCode: START_FAILED_EXIT_CODE }, error: message }, restart);

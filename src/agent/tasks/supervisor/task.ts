@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 import { Deadline, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import { createChildAbortController } from "../../../lib/util/abort.ts";
+import { createChildAbortController, raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getBackoffMs } from "../../../lib/util/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
@@ -291,7 +291,8 @@ export class TaskSupervisor implements TaskLifecycle {
         throw new SandboxLostError("unavailable", SANDBOX_LOST);
     };
     await this.#retry([container], signal, async () => {
-      await fileVolumes.write(this.#work, this.#getFields());
+      signal.throwIfAborted();
+      await raceWithAbortSignal(fileVolumes.write(this.#work, this.#getFields()), signal);
       try {
         await driver.prepare(container.work, signal);
       } finally {

@@ -7,11 +7,13 @@ import { FileVolumeWriter } from "../../../../src/agent/tasks/file-volumes.ts";
 import type { TaskFields } from "../../../../src/agent/tasks/task-data.ts";
 import { TaskFileStore } from "../../../../src/agent/tasks/task-files.ts";
 import { replaceDirectoryAtomically } from "../../../../src/lib/platform/atomic-directory.ts";
+import { realClock } from "../../../../src/lib/platform/clock.ts";
 import type {
   DirectoryContent,
   Logger,
   PrivateFileWriter,
 } from "../../../../src/lib/platform/index.ts";
+import { TimeSlicer } from "../../../../src/lib/platform/time-slicer.ts";
 import type { TaskVolume } from "../../../../src/model/workload/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
@@ -29,12 +31,19 @@ async function writeVolumes(Volumes: readonly TaskVolume[], entries: Record<stri
   const written = new Map<string, DirectoryContent>();
   const files = {
     createMemoryDirectory: async () => undefined,
+    measureRoom: async () => [],
     makeDirectory: async () => undefined,
     replaceDirectory: async (path: string, content: DirectoryContent) =>
       written.set(basename(path), content),
   } as unknown as PrivateFileWriter;
   const getIdOffset = async () => ({ uid: 0, gid: 0 });
-  const store = new TaskFileStore(files, { nodeId: "n", onDisk: "/files", getIdOffset });
+  const store = new TaskFileStore(files, {
+    nodeId: "n",
+    onDisk: "/files",
+    getIdOffset,
+    clock: realClock,
+    hostFiles: { size: async () => undefined },
+  });
   using writer = new FileVolumeWriter(store, files, {
     clock: new ManualClock(),
     logger: {} as Logger,
@@ -59,7 +68,7 @@ describe("a task's file volumes", () => {
       { key: "x".repeat(1_000_000) },
     );
     assert.match(error, /exceed 64 MiB/);
-    assert.deepEqual([...written.keys()], ["volume-a", "volume-api"]);
+    assert.deepEqual([...written.keys()].sort(), ["volume-a", "volume-api"]);
   });
 
   it("are not written if they have too many files", async () => {
@@ -80,7 +89,7 @@ describe("a task's file volumes", () => {
     t.after(() => removeDirectory(directory));
     const files = ["a", "b"].map((path) => ({ path, base64: "AAAA".repeat(50_000), mode: 0o644 }));
     const content = { files, mountPoints: ["c"], gid: -1 };
-    await replaceDirectoryAtomically(directory, content);
+    await replaceDirectoryAtomically(directory, content, new TimeSlicer(realClock));
     const digest = createHash("sha256").update(JSON.stringify(content)).digest("hex");
     assert.equal(await readlink(`${directory}/..data`), `..${digest.slice(0, 16)}`);
   });

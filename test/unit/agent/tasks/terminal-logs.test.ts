@@ -3,6 +3,7 @@ import { Readable } from "node:stream";
 import { it } from "node:test";
 import { streamContainerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
 import { DockerApiError, type DockerClient } from "../../../../src/lib/docker-client/index.ts";
+import { realClock } from "../../../../src/lib/platform/clock.ts";
 import type { LogLine } from "../../../../src/model/workload/index.ts";
 
 const logOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
@@ -15,6 +16,7 @@ it("splits an unterminated line of terminal output without losing its text or ti
   const engine = { stream: async () => Readable.from(chunks) } as unknown as DockerClient;
   const lines: LogLine[] = [];
   for await (const batch of streamContainerLogs({
+    clock: realClock,
     engine,
     container: "c",
     hasTerminal: true,
@@ -34,6 +36,7 @@ it("returns no lines for a missing container or a write-only log driver, and rep
       stream: () => Promise.reject(new DockerApiError(status, "the reason")),
     } as unknown as DockerClient;
     return streamContainerLogs({
+      clock: realClock,
       engine,
       container: "c",
       hasTerminal: false,
@@ -57,6 +60,7 @@ for (const hasTerminal of [false, true])
     const { signal } = new AbortController();
     const lines: LogLine[] = [];
     for await (const batch of streamContainerLogs({
+      clock: realClock,
       engine,
       container: "c",
       hasTerminal,
@@ -72,3 +76,23 @@ for (const hasTerminal of [false, true])
       ],
     );
   });
+
+it("lets the event loop run while it parses a flood of lines", async () => {
+  const flood = Buffer.from("2024-01-01T00:00:00.000000000Z y\n".repeat(10_000));
+  const engine = { stream: async () => Readable.from([flood]) } as unknown as DockerClient;
+  const { signal } = new AbortController();
+  const options = {
+    clock: realClock,
+    engine,
+    container: "c",
+    hasTerminal: true,
+    logOptions,
+    signal,
+  };
+  let linesInTick = 0;
+  for await (const batch of streamContainerLogs(options)) {
+    linesInTick += batch.length;
+    assert.ok(linesInTick <= 2_000, `${linesInTick} lines`);
+    setImmediate(() => (linesInTick = 0));
+  }
+});

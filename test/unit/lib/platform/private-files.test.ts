@@ -1,13 +1,15 @@
 import assert from "node:assert/strict";
+import { createHook } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { describe, it } from "node:test";
+import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { LocalPrivateFileWriter } from "../../../../src/lib/platform/private-files.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
 describe("a tmpfs directory", () => {
   it("accepts its first write while other callers are looking up the same directory", async (t) => {
-    const files = new LocalPrivateFileWriter();
+    const files = new LocalPrivateFileWriter(realClock);
     const name = `kvorum-test-${randomUUID()}`;
     const directory = await files.createMemoryDirectory(name);
     if (directory === undefined) return cannotRun(t, "a tmpfs");
@@ -19,5 +21,30 @@ describe("a tmpfs directory", () => {
       assert.equal(readFileSync(`${directory}/a`, "utf8"), "x");
       await files.remove(directory);
     }
+  });
+
+  it("is written and removed without a thread pool request for each file", async (t) => {
+    const writer = new LocalPrivateFileWriter(realClock);
+    const directory = await writer.createMemoryDirectory(`kvorum-test-${randomUUID()}`);
+    if (directory === undefined) return cannotRun(t, "a tmpfs");
+    t.after(() => writer.remove(directory));
+    let requests = 0;
+    const hook = createHook({
+      init: (_id, type) => (requests += Number(type.startsWith("FSREQ"))),
+    });
+    hook.enable();
+    t.after(() => hook.disable());
+    for (const text of ["old", "new"]) {
+      const files = Array.from({ length: 500 }, (_, at) => ({
+        path: `é${at}`,
+        base64: btoa(text),
+        mode: 0o644,
+      }));
+      await writer.replaceDirectory(directory, { files, mountPoints: [], gid: -1 });
+      assert.equal(readFileSync(`${directory}/é499`, "utf8"), text);
+    }
+    await writer.remove(directory);
+    assert.equal(existsSync(directory), false);
+    assert.ok(requests < 100, `${requests} requests`);
   });
 });

@@ -243,6 +243,8 @@ export const RECOGNIZED_SENTENCES = {
   "disk-pressure": "The node gets no new tasks: {text}",
   "disk-low":
     "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk",
+  "store-tasks-wait":
+    "New tasks wait, because the store has no room for them. Delete data, or ask an operator for a higher quota or more disk space",
   "store-tenant-share":
     "Namespace {name} cannot grow, because workloads have used up their share of the store. Delete objects, or raise limits.store_quota_bytes",
   "store-quota":

@@ -32,6 +32,7 @@ import {
   type NetworkAllocator,
   NodePlanner,
   Planner,
+  QuotaWaits,
 } from "./plan/index.ts";
 import { omitServicesWithBindings, type PlanBatch, splitPlan } from "./plan-batches.ts";
 
@@ -39,6 +40,7 @@ import { omitServicesWithBindings, type PlanBatch, splitPlan } from "./plan-batc
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.
  */
 export class ControllerManager {
+  readonly quotaWaits = new QuotaWaits();
   readonly #context: OrchestratorContext;
   readonly #ids: TaskIdGenerator;
   /** Set once the planner has loaded the full state. */
@@ -62,6 +64,7 @@ export class ControllerManager {
     term.defer(() => (this.#planner = undefined));
     spawnOnWallClock(this.#context, term, "orchestrator", async (signal) => {
       this.#planner = undefined;
+      this.quotaWaits.clear();
       signal.addEventListener("abort", wake.call);
       using nodes = new NodeChangeTracker(this.#context, wake.call);
       const nodePlanner = new NodePlanner();
@@ -143,6 +146,8 @@ export class ControllerManager {
     for (const change of plan)
       if (change.table === "tasks" && "put" in change && tasks.get(change.put.id) === undefined)
         this.#refusedServices.add(change.put.serviceId);
+    const now = this.#context.platform.clock.wall();
+    for (const id of this.#refusedServices) this.quotaWaits.recordRefusal(id, now);
   }
 
   /** Pauses the creation of new replicas, so that the next plans contain only what fits. */
@@ -199,7 +204,8 @@ export class ControllerManager {
         now,
         growthPausedUntil,
         pausedServices: this.#pausedServices,
-        refusedServices: this.#refusedServices,
+        quotaWaits: this.quotaWaits,
+        hasRoomToUpdate: this.#context.hasRoomToUpdate,
       });
       if (planned === undefined) break;
       for (const change of planned) changes.push(change);

@@ -90,6 +90,7 @@ export function createOrchestrator(
     context,
     ports: traffic,
     autoscaler,
+    quotaWaits: controllers.quotaWaits,
     volumeSizes,
     spareCopies,
     taskCounts: new ServiceTaskCounter(),
@@ -173,7 +174,7 @@ export function createOrchestrator(
       controllers.start(term);
       transfers.run(term);
       spareCopies.start(context, term);
-      startKubernetesControllers(kubernetes, term, traffic);
+      startKubernetesControllers(kubernetes, term, traffic, controllers.quotaWaits);
       autoscaler.start(term);
       if (options.acme) startAcme(context, term, { settings: options.acme, nodes: traffic });
     },

@@ -38,6 +38,8 @@ import type {
   StreamSendResult,
   TaskLogChunk,
   TaskReport,
+  TaskRow,
+  TaskSpec,
   TRANSFER_METHODS,
   WorkloadChange,
   WorkloadQueryClient,
@@ -247,6 +249,8 @@ export interface OrchestratorContext {
     changes: readonly WorkloadChange[],
     options: { readonly atomic: boolean; readonly origin?: WriteOrigin },
   ): Promise<WorkloadWriteResult>;
+  /** Reports whether the quota has room to replace all these tasks of one service with `spec`. */
+  hasRoomToUpdate?(tasks: readonly TaskRow[], spec: TaskSpec): boolean;
   /** Writes task statuses. Rejects with the same errors as `write`. */
   report(reports: readonly TaskReport[]): Promise<WorkloadWriteResult>;
   /** Returns this datacenter's agents and servers, according to gossip and Raft. */

@@ -68,6 +68,7 @@ export function createOrchestratorContext(
             lastContactMs > SERVER_UNRESPONSIVE_THRESHOLD_MS ? [id] : [],
           ),
       ),
+    hasRoomToUpdate: (tasks, spec) => context.quota.hasRoomToUpdate(tasks, spec),
     removeServer: async (agentId) => {
       const server = raft.status().configuration.servers.find(({ id }) => id === agentId);
       if (server !== undefined && server.id !== settings.id)

@@ -6,6 +6,7 @@ import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
+import type { QuotaWaits } from "../plan/index.ts";
 import { ChangeBatch } from "./change-batch.ts";
 import { CLUSTER_ID } from "./cluster.ts";
 import { type CommitResult, commitChanges } from "./commit.ts";
@@ -22,6 +23,7 @@ import {
 } from "./limits.ts";
 import { MultiMap } from "./multi-map.ts";
 import { findController } from "./objects.ts";
+import { findOwnerId } from "./owned-rows.ts";
 import { reconcileObject } from "./reconcile.ts";
 import { ReconcileContext, type ReviewQueues } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
@@ -53,6 +55,7 @@ export class KubernetesController {
   readonly #failures = new Map<string, number>();
   /** The objects whose latest changes were in a batch that the quota refused in part. */
   readonly #overQuota = new Set<string>();
+  readonly #quotaWaits: QuotaWaits | undefined;
   readonly #activity: Activity = { kind: "controller", name: "kubernetes" };
   #view: WorkloadStateView;
   /** The monotonic time before which no further failure is logged. */
@@ -62,7 +65,9 @@ export class KubernetesController {
     context: OrchestratorContext & WebhookContext,
     wallClock = new WallClockMonitor(context.platform.clock),
     ports?: PortErrorSource,
+    quotaWaits?: QuotaWaits,
   ) {
+    this.#quotaWaits = quotaWaits;
     this.#wallClock = wallClock;
     this.#context = context;
     this.#view = context.view();
@@ -98,6 +103,11 @@ export class KubernetesController {
       const [port, protocol = ""] = key.split("/");
       const balancers = INDEXES.loadBalancersByPort(protocol, Number(port));
       for (const id of this.#index.members.get(balancers)) this.#queue.add(id);
+      wake.call();
+    });
+    using _waits = this.#quotaWaits?.watch((serviceId) => {
+      const id = findOwnerId(this.#context.view().services.get(serviceId));
+      if (id !== undefined) this.#queue.add(id);
       wake.call();
     });
     while (!signal.aborted) {
@@ -157,6 +167,7 @@ export class KubernetesController {
     const startedAt = clock.now();
     const pass = new ReconcileContext(batch, this.#index, this.#reviews, id);
     pass.wasOverQuota = this.#overQuota.delete(id);
+    pass.quotaWaits = this.#quotaWaits;
     if (batch.get(id) === undefined) {
       this.#reviews.templates.forget(id);
       this.#reviews.deletions.forget(id);

@@ -3,7 +3,7 @@ import { matchesNodeSelectors } from "../../model/workload/index.ts";
 import { omitZeroCounters } from "./objects.ts";
 import { countPods, filterByRevision, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
+import { findTaskTemplate, isRevisionStored, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import type { Steps } from "./steps.ts";
 import { getTemplateRevision } from "./template-revision.ts";
 import { TOPICS } from "./topics.ts";
@@ -23,6 +23,7 @@ export function* reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): Ste
     object: set,
     pod: { template, revision, instance: { Prefix: metadata.name, Suffix: "id" } },
     replace: "always",
+    awaitsRevision: !isRevisionStored(pass, set),
     service: {
       Mode: { Global: {} },
       UpdateConfig: buildUpdateConfig(

@@ -1,4 +1,6 @@
+import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
+  type AnyKubeObject,
   type EndpointPort,
   listContainers,
   type ObjectReference,
@@ -42,7 +44,8 @@ export function* syncEndpointObjects(pass: ReconcileContext, service: Service): 
   const slice = pass.getOrCreate("EndpointSlice", `${metadata.name}-${hashValue(metadata.uid)}`, {
     ownerReferences,
   });
-  pass.put({
+  const inSlice = pass.get("EndpointSlice", slice.metadata.name)?.endpoints;
+  putBackends(pass, backends, inSlice, (listed) => ({
     ...withMetadata(slice, {
       labels: {
         ...labels,
@@ -52,26 +55,60 @@ export function* syncEndpointObjects(pass: ReconcileContext, service: Service): 
     }),
     addressType: "IPv4",
     ports,
-    endpoints: backends.map(({ ip, ready, location }) => ({
+    endpoints: listed.map(({ ip, ready, location }) => ({
       addresses: [ip],
       conditions: { ready, serving: ready, terminating: false },
       ...location,
     })),
-  });
+  }));
   yield;
-  const listAddresses = (
-    ready: boolean,
-  ): readonly (Backend["location"] & { readonly ip: string })[] =>
-    backends
-      .filter((backend) => backend.ready === ready)
-      .map(({ ip, location }) => ({ ip, ...location }));
-  const subset = { addresses: listAddresses(true), notReadyAddresses: listAddresses(false), ports };
-  pass.put({
+  const inSubsets = pass
+    .get("Endpoints", metadata.name)
+    ?.subsets?.flatMap(({ addresses = [], notReadyAddresses = [] }) => [
+      ...addresses,
+      ...notReadyAddresses,
+    ]);
+  putBackends(pass, backends, inSubsets, (listed) => ({
     ...withMetadata(pass.getOrCreate("Endpoints", metadata.name, { ownerReferences }), {
       labels: { ...labels, "endpoints.kubernetes.io/managed-by": "endpoint-controller" },
     }),
-    subsets: backends.length === 0 ? [] : [subset],
-  });
+    subsets:
+      listed.length === 0
+        ? []
+        : [
+            {
+              addresses: listAddresses(listed, true),
+              notReadyAddresses: listAddresses(listed, false),
+              ports,
+            },
+          ],
+  }));
+}
+
+/**
+ * Stages an object that lists backends. After the quota has refused a write, it first updates only
+ * the stored entries, which needs no room, so that the address of a dead pod never stays listed.
+ */
+function putBackends(
+  pass: ReconcileContext,
+  backends: readonly Backend[],
+  stored: readonly { readonly targetRef?: ObjectReference }[] | undefined,
+  build: (listed: readonly Backend[]) => AnyKubeObject,
+): void {
+  if (!pass.wasOverQuota || stored === undefined) return pass.put(build(backends));
+  const uids = new Set(stored.map(({ targetRef }) => targetRef?.uid));
+  const pruned = build(backends.filter(({ location }) => uids.has(location.targetRef.uid)));
+  const isPruned = deepEqual(pass.peek(pruned.kind, pruned.metadata.name), pruned);
+  pass.put(isPruned ? build(backends) : pruned);
+}
+
+function listAddresses(
+  backends: readonly Backend[],
+  ready: boolean,
+): readonly (Backend["location"] & { readonly ip: string })[] {
+  return backends
+    .filter((backend) => backend.ready === ready)
+    .map(({ ip, location }) => ({ ip, ...location }));
 }
 
 function toBackend(pod: Pod, { metadata, spec }: Service): Backend | undefined {

@@ -1,4 +1,8 @@
-import { formatTime, type KubeObject } from "../../model/kubernetes/index.ts";
+import {
+  formatTime,
+  type KubeObject,
+  QUOTA_REFUSAL_MESSAGE,
+} from "../../model/kubernetes/index.ts";
 import { MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
 import type { ObjectEditor } from "./object-editor.ts";
 import { getEventExpiry, hashValue, isTerminating } from "./objects.ts";
@@ -96,11 +100,7 @@ export function recordCreationFailure(
 /** Names the quota as the reason if a workload has to repeat a write that its pods depend on. */
 export function reportQuotaRefusal(pass: ReconcileContext, workload: KubeObject): void {
   if (!pass.wasOverQuota || pass.creationFailure !== undefined) return;
-  // The store's own message is not used, because it can name another tenant of the same batch.
-  const message =
-    "Store quota exceeded: the servers have no room for this revision. " +
-    "Delete objects, or ask an operator for a higher quota or more disk space";
-  recordCreationFailure(pass, workload, message);
+  recordCreationFailure(pass, workload, QUOTA_REFUSAL_MESSAGE);
 }
 
 /** Deletes expired events, and the oldest ones if the namespace has too many. */

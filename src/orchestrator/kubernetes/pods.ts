@@ -83,6 +83,8 @@ export function* syncPods(
       const origin = getOrigin(task);
       if (!canOwnPods(pass, origin.controller)) continue;
       pod = createPod(pass, task, name, origin);
+      // The quota may refuse the Pod of a pending task again, so the status must not count it yet.
+      if (pass.wasOverQuota) continue;
     }
     // The previous pod with this name may still be terminating.
     if (!isRunBy(pod, task)) continue;

@@ -17,6 +17,7 @@ import {
   type WorkloadChange,
   type WorkloadRows,
 } from "../../model/workload/index.ts";
+import type { QuotaWaits } from "../plan/index.ts";
 import type { ChangeBatch } from "./change-batch.ts";
 import { MAX_CHANGES_PER_BATCH, MAX_PASSES_PER_OWNER } from "./limits.ts";
 import { ObjectEditor } from "./object-editor.ts";
@@ -55,6 +56,8 @@ export class ReconcileContext extends ObjectEditor {
   creationFailure: string | undefined;
   /** Whether the quota refused a part of the batch that held the object's previous changes. */
   wasOverQuota = false;
+  /** The services whose tasks wait for room. A change queues the owner of the service. */
+  quotaWaits: Pick<QuotaWaits, "isWaiting"> | undefined;
   readonly #initialSize: number;
 
   constructor(batch: ChangeBatch, index: StoreIndex, reviews: ReviewQueues, id: string) {

@@ -56,6 +56,13 @@ export function* recordRevision(
   }
 }
 
+/** Reports whether the store has the revision of a set's template, which the quota can refuse. */
+export function isRevisionStored(pass: ReconcileContext, set: StatefulSet | DaemonSet): boolean {
+  const name = `${set.metadata.name}-${getTemplateRevision(set.spec.template)}`;
+  const revision = pass.get("ControllerRevision", name);
+  return revision !== undefined && pass.isStored(revision);
+}
+
 /** Takes over the matching revisions that a deletion with the orphan policy left behind. */
 function* adoptRevisions(pass: ReconcileContext, set: StatefulSet | DaemonSet): Steps {
   const ownerReferences = [toControllerReference(set)];

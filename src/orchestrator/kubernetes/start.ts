@@ -3,6 +3,7 @@ import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { spawnOnWallClock } from "../clock-restart.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
+import type { QuotaWaits } from "../plan/index.ts";
 import type { PortErrorSource } from "./store-index.ts";
 
 /**
@@ -13,6 +14,7 @@ export function startKubernetesControllers(
   context: OrchestratorContext,
   term: Scope,
   ports: PortErrorSource,
+  quotaWaits: QuotaWaits,
 ): void {
   const wallClock = new WallClockMonitor(context.platform.clock);
   let loaded: typeof import("./controller.ts") | undefined;
@@ -25,7 +27,7 @@ export function startKubernetesControllers(
     }
     if (signal.aborted) return;
     loaded ??= await import("./controller.ts");
-    await new loaded.KubernetesController(context, wallClock, ports).run(signal);
+    await new loaded.KubernetesController(context, wallClock, ports, quotaWaits).run(signal);
   });
 }
 

@@ -7,7 +7,7 @@ import { isTerminating, omitZeroCounters, toControllerReference } from "./object
 import { findPodTask } from "./pod-tasks.ts";
 import { countPods, filterByRevision, isLive, syncPods } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { findTaskTemplate, REVISION_LABEL, recordRevision } from "./revisions.ts";
+import { findTaskTemplate, isRevisionStored, REVISION_LABEL, recordRevision } from "./revisions.ts";
 import type { Steps } from "./steps.ts";
 import { getTaskRevision, getTemplateRevision } from "./template-revision.ts";
 import { withTemplateLabels } from "./translate/task.ts";
@@ -30,6 +30,7 @@ export function* reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet):
       instance: { Prefix: metadata.name, Suffix: "ordinal" },
     },
     replace: "always",
+    awaitsRevision: !isRevisionStored(pass, set),
     service: {
       Mode: { Replicated: { Replicas: spec.replicas } },
       Identity: spec.podManagementPolicy === "Parallel" ? "parallel" : "ordered",

@@ -3,6 +3,7 @@ import {
   getWorkloadServiceName,
   type KubeObject,
   NAME_SUFFIX_ANNOTATION,
+  QUOTA_REFUSAL_MESSAGE,
 } from "../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
@@ -38,6 +39,8 @@ export interface Workload {
   readonly service: Pick<ServiceSpec, "Mode" | "UpdateConfig" | "Identity" | "Suspended">;
   /** When a pod that has ended is replaced by a new one. */
   readonly replace: keyof typeof REPLACEMENT_FIELDS;
+  /** Whether the template's ControllerRevision is not stored yet. Later Pods are built from it. */
+  readonly awaitsRevision?: boolean;
   /** Overrides for the translated task spec. */
   readonly adjust?: (task: TaskSpec) => TaskSpec;
 }
@@ -51,6 +54,8 @@ export function* syncService(
     findService(pass, workload.object) ?? (yield* findOrphanedService(pass, workload.object));
   const tasks = row === undefined ? [] : pass.listTasks(row.id);
   const spec = yield* buildServiceSpec(pass, workload, row);
+  if (row !== undefined && pass.quotaWaits?.isWaiting(row.id) && !pass.creationFailure)
+    recordCreationFailure(pass, workload.object, QUOTA_REFUSAL_MESSAGE);
   if (spec === undefined || deepEqual(row?.spec, spec)) return tasks;
   const problem = findFatalProblem(pass, spec);
   if (problem !== undefined) {
@@ -95,6 +100,10 @@ function* buildServiceSpec(
     const { TaskTemplate, EndpointSpec } = row.spec;
     yield* restoreServiceLinks(pass, TaskTemplate);
     return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
+  }
+  if (row !== undefined && workload.awaitsRevision === true) {
+    reportQuotaRefusal(pass, object);
+    return pass.wasOverQuota ? scaleStoredSpec(row, workload) : undefined;
   }
   const admitted = admitTemplate(pass, object, pod);
   if (admitted === undefined)

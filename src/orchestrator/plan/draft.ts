@@ -5,12 +5,14 @@ import {
   type ServiceView,
   type TaskDecisionSource,
   type TaskRow,
+  type TaskSpec,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { assertMayAdd, assertMayChange, assertMayDelete } from "./invariants.ts";
 import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
+import type { QuotaWaits } from "./quota-waits.ts";
 import {
   getSlotKey,
   type ServiceTaskIndex,
@@ -33,8 +35,9 @@ export interface PlanContext {
   readonly growthPausedUntil: number;
   /** The IDs of the services whose slots wait for `growthPausedUntil`. Defaults to all. */
   readonly pausedServices?: ReadonlySet<string> | undefined;
-  /** The IDs of the services for which the quota has just refused a task. */
-  readonly refusedServices?: ReadonlySet<string> | undefined;
+  readonly quotaWaits?: QuotaWaits | undefined;
+  /** Reports whether the quota has room to replace all these tasks with `spec`. */
+  readonly hasRoomToUpdate?: ((tasks: readonly TaskRow[], spec: TaskSpec) => boolean) | undefined;
   /** Number of tasks retained per slot. A negative value retains all. */
   readonly taskHistory: number;
   /**
@@ -72,6 +75,10 @@ export class ServiceDraft {
   readonly planState: PlanState;
   /** Describes the dependency that the current spec waits for, if any. */
   unmetDependency: string | undefined;
+  /** An outdated task, if the update waits for room. Empty slots then get this task's version. */
+  heldVersion: TaskRow | undefined;
+  #awaitsRoom = false;
+  #newSlotCount = 0;
   #service: ServiceRow;
   #specMatcher: TaskSpecMatcher;
   #fitness: TaskPlacementChecker;
@@ -161,11 +168,31 @@ export class ServiceDraft {
    * quota refuses this service, only its existing tasks are replaced.
    */
   mayFillSlot(key: SlotKey): boolean {
-    const { now, growthPausedUntil, pausedServices } = this.context;
-    if (pausedServices?.has(this.service.id) === false) return true;
-    if (now >= growthPausedUntil || this.#slots.has(key)) return true;
-    this.scheduleReplan(growthPausedUntil);
+    const { now, growthPausedUntil, pausedServices, quotaWaits } = this.context;
+    const { id } = this.service;
+    if (this.#slots.has(key)) return true;
+    if (now < growthPausedUntil && pausedServices?.has(id) !== false) {
+      this.awaitRoom(growthPausedUntil);
+      return false;
+    }
+    if (!quotaWaits || this.#newSlotCount++ < quotaWaits.getMaxNewSlots(id)) return true;
+    this.scheduleReplan(now);
     return false;
+  }
+
+  /** Records that the quota postpones a part of this plan, and schedules the next attempt. */
+  awaitRoom(retryAt: number): void {
+    this.#awaitsRoom = true;
+    this.scheduleReplan(retryAt);
+  }
+
+  get awaitsRoom(): boolean {
+    return this.#awaitsRoom;
+  }
+
+  /** Whether outdated tasks must stay, because the current spec waits for a dependency or room. */
+  get isUpdateBlocked(): boolean {
+    return this.unmetDependency !== undefined || this.heldVersion !== undefined;
   }
 
   /** Returns whether a task matches the service's current spec. */

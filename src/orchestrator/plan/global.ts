@@ -24,6 +24,7 @@ export function planGlobalService(draft: ServiceDraft): void {
     const slot = draft.slot(node.id);
     if (slot.some(shouldTaskRun) || hasSlotExhaustedRestarts(slot) || isSlotOccupied(draft, slot))
       continue;
+    if (!draft.mayFillSlot(node.id)) continue;
     addTask(draft, {
       slot: 0,
       nodeId: node.id,

@@ -25,7 +25,7 @@ export function reapTasks(draft: ServiceDraft): void {
   // status of the tasks, or the job has a failure limit, which requires counting the failed tasks.
   const keepsRun =
     draft.service.spec.Owner !== undefined || getFailureLimit(draft.view) !== undefined;
-  const isRefused = draft.context.refusedServices?.has(draft.service.id) === true;
+  const isRefused = draft.context.quotaWaits?.wasRefused(draft.service.id) === true;
   for (const [, slot] of draft.openSlots()) {
     // If a slot has exhausted its restarts, keep its last task, which records why the slot stopped.
     const last = hasSlotExhaustedRestarts(slot)

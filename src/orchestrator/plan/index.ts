@@ -18,6 +18,7 @@ export { needsScheduling } from "./place.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
 export { listHostPortClaims, listHostPortConflicts } from "./published-ports.ts";
+export { QuotaWaits } from "./quota-waits.ts";
 export { RelocationChecker } from "./relocation.ts";
 export { isRestartAllowed } from "./restart-policy.ts";
 export {

@@ -127,3 +127,8 @@ export const SIDECAR_DATA_RECHECK_MS = 1_000;
 
 /** Maximum number of deleted volumes whose names the leader remembers, in order to warn of them. */
 export const MAX_REMEMBERED_DELETIONS = 1_000;
+
+/** How often a held update checks for room. Deleting keys frees room but wakes no planner. */
+export const HELD_UPDATE_RECHECK_INTERVAL_MS = 5_000;
+/** How long a service waits for room before that is reported. Dropping history takes less. */
+export const QUOTA_WAIT_REPORT_DELAY_MS = 3_000;

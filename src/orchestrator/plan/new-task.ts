@@ -77,7 +77,7 @@ export function mustKeepSpecVersion(draft: ServiceDraft, task: TaskRow): boolean
 /**
  * Returns the outdated task whose spec the slot must keep using, if any. A slot keeps its old spec
  * if its ordinal is below the update's partition, or if the current spec is still waiting for a
- * dependency.
+ * dependency or for room in the store.
  */
 function findRetainedVersion(
   draft: ServiceDraft,
@@ -85,9 +85,10 @@ function findRetainedVersion(
 ): TaskRow | undefined {
   if (draft.service.job !== undefined) return undefined;
   const isPartitioned = position.slot !== 0 && isBelowPartition(draft.service, position);
-  if (!isPartitioned && draft.unmetDependency === undefined) return undefined;
+  if (!isPartitioned && !draft.isUpdateBlocked) return undefined;
   const slot = draft.slot(getSlotKey(position));
-  const previous = isPartitioned ? (slot[0] ?? draft.slot(1)[0]) : slot.find(isTaskScheduled);
+  const fallback = isPartitioned ? draft.slot(1)[0] : draft.heldVersion;
+  const previous = isPartitioned || fallback ? (slot[0] ?? fallback) : slot.find(isTaskScheduled);
   if (previous === undefined || draft.isCurrent(previous)) return undefined;
   // A slot that was scaled down or suspended is not serving traffic, so it can wait for the new
   // version instead of restarting the old one.

@@ -328,10 +328,11 @@ export class Planner {
     now,
     growthPausedUntil,
     pausedServices,
-    refusedServices,
+    quotaWaits,
+    hasRoomToUpdate,
   }: Pick<
     PlanContext,
-    "now" | "growthPausedUntil" | "pausedServices" | "refusedServices"
+    "now" | "growthPausedUntil" | "pausedServices" | "quotaWaits" | "hasRoomToUpdate"
   >): Generator<void, readonly WorkloadChange[] | undefined> {
     const pauseMs = this.#planState.isBusyRecovering
       ? MAX_LOST_TASK_SHUTDOWN_DELAY_MS
@@ -353,6 +354,7 @@ export class Planner {
       this.#dependents.delete(id);
       this.#awaitingStart.delete(id);
       this.#awaitingFailover.delete(id);
+      quotaWaits?.delete(id);
       return planServiceRemoval(tasks.takeDirty(), this.#planState, { now, index: view.index });
     }
     const taskHistory =
@@ -362,7 +364,8 @@ export class Planner {
         now,
         growthPausedUntil,
         pausedServices,
-        refusedServices,
+        quotaWaits,
+        hasRoomToUpdate,
         index: view.index,
         view,
         taskHistory,
@@ -378,7 +381,12 @@ export class Planner {
     const pending = this.#recordWaits(draft);
     if (pending.some((task) => lacksCapability(task) && view.isSelectedByPolicy(task)))
       this.#queue.addBy(id, now + POLICY_RECHECK_INTERVAL_MS);
-    return draft.changes();
+    const changes = draft.changes();
+    const addsTasks = changes.some(({ table, seen }) => table === "tasks" && seen === 0);
+    quotaWaits?.recordPlan(id, now, { awaitsRoom: draft.awaitsRoom, addsTasks });
+    // The next plan shows whether these tasks were stored, and then ends the wait.
+    if (addsTasks && quotaWaits?.has(id)) this.#queue.addBy(id, now + 1);
+    return changes;
   }
 
   /** Records what a service waits for, and returns its unscheduled tasks. */

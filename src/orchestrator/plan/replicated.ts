@@ -43,7 +43,10 @@ function chooseFreeSlots(
     .openSlots()
     .flatMap(([key, [newest]]) => (newest !== undefined && isEvicted(newest) ? [Number(key)] : []));
   const withData = Object.keys(draft.service.volumeBindings ?? {}).map(Number);
-  const preferred = [...new Set([...evicted, ...withData])];
+  // A full store admits a task only in a slot that has had one.
+  const isShortOfRoom = draft.context.quotaWaits?.has(draft.service.id) === true;
+  const used = isShortOfRoom ? draft.openSlots().map(([key]) => Number(key)) : [];
+  const preferred = [...new Set([...evicted, ...withData, ...used])];
   const chosen = new Set(preferred.filter((slot) => !taken.has(slot)).slice(0, count));
   for (let slot = 1; chosen.size < count; slot++) if (!taken.has(slot)) chosen.add(slot);
   return [...chosen];

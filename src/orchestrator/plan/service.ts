@@ -2,6 +2,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { planEndpoint } from "./endpoint.ts";
 import { planGlobalService } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
+import { holdUpdateWithoutRoom } from "./held-update.ts";
 import { reapTasks } from "./history.ts";
 import { stopTasksInSlots } from "./identity.ts";
 import { enforceFailureLimit, mayStartJobTasks } from "./job-failures.ts";
@@ -32,6 +33,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   const hasNewBindings = yield* recordVolumeBindings(draft);
   const hasNewVolumes = yield* recordVolumes(draft);
   planEndpoint(draft);
+  holdUpdateWithoutRoom(draft);
   if (isSuspended)
     stopTasksInSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
   else if (isJob || !stopTasksForRecreate(draft)) {
@@ -64,7 +66,7 @@ function planServiceTasks(draft: ServiceDraft): void {
   planRestarts(draft);
   if (mode.kind === "replicated") planReplicas(draft, mode.replicas);
   else planGlobalService(draft);
-  if (draft.unmetDependency !== undefined) return;
+  if (draft.isUpdateBlocked) return;
   const strategy = getCurrentStrategy(draft.service);
   if (strategy.kind === "budget") planSurgeRollingUpdate(draft, strategy);
   else planUpdate(draft, strategy);

@@ -163,7 +163,7 @@ function isReplaced(draft: ServiceDraft, task: TaskRow): boolean {
  */
 export function stopTasksForRecreate(draft: ServiceDraft): boolean {
   if (!getCurrentStrategy(draft.service).recreates) return false;
-  if (draft.unmetDependency !== undefined) return false;
+  if (draft.isUpdateBlocked) return false;
   const slots = draft.areSettledCurrent ? draft.openSlots() : draft.slots();
   let runningUntil = 0;
   for (const task of slots.flatMap(([, slot]) => slot)) {

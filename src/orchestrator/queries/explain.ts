@@ -64,6 +64,7 @@ export function* explainWorkload(
   const problems = call.objectProblems.listForService(subject.row.spec.Name);
   const explanation = joinExplanations([
     explained.explanation,
+    call.quotaWaits?.isWaiting(subject.row.id) ? explain("store-tasks-wait") : undefined,
     describeNextRun(call, subject.row),
     ...describeClosedPorts(call, subject.row),
     ...problems.map(getReason),

@@ -4,7 +4,7 @@ import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, type KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { KvWriteOp, ServerStats, StoreCapacity } from "../../model/index.ts";
-import type { WorkloadChange } from "../../model/workload/index.ts";
+import type { TaskRow, TaskSpec, WorkloadChange } from "../../model/workload/index.ts";
 import type { ServerSettings } from "../interfaces.ts";
 import {
   type CommandBodies,
@@ -26,6 +26,8 @@ import {
   RESERVE_RECORD_RATIO,
   RESERVE_RESET_RATIO,
   RESERVE_SHARES,
+  TASK_SIZE_MARGIN_BYTES,
+  VACANCY_RESERVE_RATIO,
 } from "./limits.ts";
 import { addsData, LowDiskPolicy } from "./low-disk.ts";
 import {
@@ -36,7 +38,7 @@ import {
   createTenantShareError,
   type QuotaUsage,
 } from "./messages.ts";
-import { estimateWithFreeReplacements, omitUnreplacedStops } from "./replacements.ts";
+import { countGrowingTasks, omitUnreplacedStops, TaskReplacements } from "./replacements.ts";
 import {
   buildReserveRecord,
   RESERVE_RECORD_LOG_VERSION,
@@ -68,6 +70,7 @@ export class StoreQuota implements Disposable {
   readonly #alarm: QuotaAlarm;
   readonly #lowDisk: LowDiskPolicy;
   readonly #tenants: TenantShare;
+  readonly #replacements: TaskReplacements;
   readonly #elections = new ElectionShare();
   readonly #refusals: Counter;
   readonly #gauges: Disposable | undefined;
@@ -100,6 +103,7 @@ export class StoreQuota implements Disposable {
     this.#alarm = new QuotaAlarm(this.#logger);
     this.#lowDisk = new LowDiskPolicy(options.state, platform.clock);
     this.#tenants = new TenantShare(options.state);
+    this.#replacements = new TaskReplacements(options.state);
     this.#own = getStoreCapacity(platform.memory, 0);
     const { metrics } = platform;
     this.#refusals = metrics.counter("store.quota_refused", "Writes refused by the store quota");
@@ -173,6 +177,7 @@ export class StoreQuota implements Disposable {
       this.#isLeading = false;
       // A follower receives no reports, so it would keep a quota that has since been raised.
       this.#reported.clear();
+      this.#replacements.forgetVacancies();
       this.#refusedTenant = undefined;
       this.#updateLimits();
     });
@@ -209,6 +214,8 @@ export class StoreQuota implements Disposable {
       throw this.#refuse();
     if (type === "swarm.write" && this.#exceedsTenantShare(growth))
       this.#checkTenants((body as CommandBodies["swarm.write"]).changes, origin);
+    if (type === "swarm.write" && origin === "leader")
+      this.#trackVacancies((body as CommandBodies["swarm.write"]).changes, usedBytes);
     this.#pendingBytes += growth.bytes;
     return growth.bytes;
   }
@@ -239,6 +246,21 @@ export class StoreQuota implements Disposable {
     return omitUnreplacedStops(changes, fitting);
   }
 
+  /** Reports whether there is room to replace all these tasks of one service with `spec`. */
+  hasRoomToUpdate(tasks: readonly TaskRow[], spec: TaskSpec): boolean {
+    const [first] = tasks;
+    const count = first === undefined ? 0 : countGrowingTasks(tasks, spec);
+    if (first === undefined || count === 0) return true;
+    const { state, raft } = this.#options;
+    const { restarts: _restarts, ...row } = first;
+    const change = { table: "tasks", seen: 0, put: { ...row, id: "successor", spec } } as const;
+    const { bytes, priority } = sumGrowth(state.estimateChangesGrowth([change], "leader"));
+    const growth = { bytes: (bytes + TASK_SIZE_MARGIN_BYTES) * count, priority };
+    if (raft.getDiskShortage() !== undefined && addsData(growth)) return false;
+    const fits = this.#fits(state.sizeBytes + this.#pendingBytes, growth);
+    return fits && this.#findRefusedTenant(change, growth, 0) === undefined;
+  }
+
   /**
    * Reserves memory for a restored state until the result is disposed of. Throws an error with code
    * `quota` if it does not fit on every server.
@@ -266,8 +288,16 @@ export class StoreQuota implements Disposable {
   #estimateChanges(changes: readonly WorkloadChange[], origin: WriteOrigin): readonly Growth[] {
     const { state } = this.#options;
     return origin === "leader"
-      ? estimateWithFreeReplacements(state, changes)
+      ? this.#replacements.estimate(changes)
       : state.estimateChangesGrowth(changes, origin);
+  }
+
+  /** Tracks emptied slots only while room is short, because that reads their services' tasks. */
+  #trackVacancies(changes: readonly WorkloadChange[], usedBytes: number): void {
+    const bytes = getReserveBytes(this.#quota.bytes) * VACANCY_RESERVE_RATIO;
+    if (this.#isFarBelowQuota(usedBytes) && !this.#exceedsTenantShare({ bytes, priority: "data" }))
+      this.#replacements.forgetVacancies();
+    else this.#replacements.recordVacancies(changes, bytes);
   }
 
   /** Counts a refused write and returns the error for its caller. */

@@ -63,6 +63,11 @@ export const SMALL_EDIT_BYTES = 1024;
  * This keeps ordinary services complete while a very large one has filled the store.
  */
 export const MAX_UPKEEP_REPLICAS = 128;
+/**
+ * Fraction of a namespace's size up to which its EndpointSlices and Endpoints follow the pods without
+ * room in the quota. They need a limit, because any number of Services can select the same pods.
+ */
+export const FREE_ENDPOINTS_RATIO = 0.25;
 /** Size up to which an object's `managedFields` do not make an edit count as adding data. */
 export const FREE_MANAGED_FIELDS_BYTES = 32 * 1024;
 /** Rows that a long command changes (3 to 20 µs each) in one call of `applyPart`. */

@@ -219,6 +219,27 @@ describe("the planner above the store quota", () => {
       assert.equal(swarm.running("web").length, 5);
     });
 
+  it("shares the room that becomes free among the refused services", async () => {
+    let room = 0;
+    await using swarm = new FakeSwarm({
+      tamper: (changes) => {
+        const fitting = changes.filter(
+          ({ table, seen }) => table !== "tasks" || seen !== 0 || room-- > 0,
+        );
+        if (fitting.length === changes.length) return changes;
+        swarm.write(fitting);
+        throw new KvorumError("quota", "Store quota exceeded");
+      },
+    });
+    swarm.addNode("n1");
+    const names = ["a", "b", "c"];
+    for (const name of names) swarm.addService(name, { Mode: { Replicated: { Replicas: 50 } } });
+    await swarm.run(1_000);
+    room = 21;
+    await swarm.run(6_000);
+    for (const name of names) assert.equal(swarm.tasks(name).length, 7);
+  });
+
   it("starts a service that fits at once, while the quota refuses several large ones", async () => {
     await using swarm = new FakeSwarm({
       tamper: (changes) => {

@@ -390,6 +390,10 @@ describe("the store quota", () => {
     assert.ok(bench.admits("swarm.write", batch(revision), "leader"), "a rollout");
     for (let at = 0; bench.submit("swarm.write", batch(addPod(at)), "leader"); at++);
     assert.ok(bench.harness.store.sizeBytes < QUOTA_BYTES * 0.9);
+    const pod = bench.harness.store.workloads.view().tasks.get("pod-0") ?? assert.fail();
+    const larger = { ...pod.spec, Labels: { text: "x".repeat(25_000) } };
+    assert.equal(bench.quota.hasRoomToUpdate([pod], pod.spec), true);
+    assert.equal(bench.quota.hasRoomToUpdate([pod], larger), false);
     const other = add("default", "b");
     assert.deepEqual(bench.quota.selectChanges([addPod(-1), other], "leader"), [other]);
     assert.ok(bench.admits("swarm.write", batch(other)));
@@ -416,6 +420,7 @@ describe("the store quota", () => {
     bench.fill(2 * QUOTA_BYTES);
     const specs = {
       CronJob: { suspend: true },
+      Job: { suspend: true },
       Deployment: { paused: true },
     };
     for (const [kind, spec] of Object.entries(specs)) {

@@ -1,8 +1,22 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { MANAGEMENT_POLICY_ID, type ObjectRow, type RowInput } from "../../../model/index.ts";
-import { type AnyKubeObject, TASK_ID_ANNOTATION } from "../../../model/kubernetes/index.ts";
-import type { TaskRow } from "../../../model/workload/index.ts";
-import { FREE_MANAGED_FIELDS_BYTES, MAX_UPKEEP_REPLICAS, SMALL_EDIT_BYTES } from "../limits.ts";
+import {
+  buildResourcePrefix,
+  MANAGEMENT_POLICY_ID,
+  type ObjectRow,
+  type RowInput,
+} from "../../../model/index.ts";
+import {
+  type AnyKubeObject,
+  QUOTA_REFUSAL_MESSAGE,
+  TASK_ID_ANNOTATION,
+} from "../../../model/kubernetes/index.ts";
+import type { ServiceSpec, TaskRow } from "../../../model/workload/index.ts";
+import {
+  FREE_ENDPOINTS_RATIO,
+  FREE_MANAGED_FIELDS_BYTES,
+  MAX_UPKEEP_REPLICAS,
+  SMALL_EDIT_BYTES,
+} from "../limits.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import { isTaskAssigned } from "../objects/workloads.ts";
 import type { ObjectChange } from "../objects/write.ts";
@@ -21,6 +35,8 @@ interface BatchContext {
   readonly origin: WriteOrigin;
   /** The slots in which the batch changes or deletes an existing task. */
   readonly changedSlots: ReadonlySet<string>;
+  /** How much the batch's earlier changes add to the endpoint objects of each namespace. */
+  readonly addedEndpointBytes: Map<string, number>;
 }
 
 /** Classifies the writes to one table. `undefined` means that the write is always admitted. */
@@ -44,13 +60,12 @@ const UPKEEP_KINDS: ReadonlySet<string> = new Set([
   "ReplicaSet",
   "ControllerRevision",
 ]);
-/**
- * The spec field that keeps a controller from creating more objects. Jobs are omitted, because
- * stopping their pods takes further writes that may be refused.
- */
+const ENDPOINT_KINDS = ["EndpointSlice", "Endpoints"] as const;
+/** The spec field that keeps a controller from creating more objects. */
 const SUSPEND_FIELDS: ReadonlyMap<string, string> = new Map([
   ["CronJob", "suspend"],
   ["Deployment", "paused"],
+  ["Job", "suspend"],
 ]);
 
 const DATA: TableRule<unknown> = {
@@ -71,7 +86,7 @@ const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> }
   services: {
     create: DATA.create,
     update: ({ spec }, { spec: old }, { origin }) =>
-      origin === "leader" && deepEqual(spec, old)
+      (origin === "leader" && deepEqual(spec, old)) || isServiceSuspension(spec, old)
         ? undefined
         : classifyWorkloadEdit(origin, {
             addedBytes: measureValue(spec) - measureValue(old),
@@ -132,7 +147,7 @@ export function estimateChangesGrowth(
     const task = tables.objects.rows.tasks.get("put" in change ? change.put.id : change.delete);
     if (task !== undefined) changedSlots.add(getSlotKey(task));
   }
-  const batch = { tables, origin, changedSlots };
+  const batch = { tables, origin, changedSlots, addedEndpointBytes: new Map<string, number>() };
   return changes.map((change) =>
     "put" in change ? estimatePutGrowth(change.table, change.put, batch) : NO_GROWTH,
   );
@@ -197,6 +212,8 @@ function classifyNewResource(
   { tables, origin }: BatchContext,
 ): GrowthPriority | undefined {
   if (origin === "client") return "data";
+  // A full store must still be able to say so. Each workload has at most one such event.
+  if (object.kind === "Event" && object.message === QUOTA_REFUSAL_MESSAGE) return undefined;
   if (UPKEEP_KINDS.has(object.kind)) return "upkeep";
   return object.kind === "Pod" ? classifyControllerPodWrite(tables, object) : "generated";
 }
@@ -215,20 +232,46 @@ function classifyControllerPodWrite(
 function classifyResourceEdit(
   row: { readonly object: AnyKubeObject },
   old: { readonly object: AnyKubeObject },
-  { tables, origin }: BatchContext,
+  batch: BatchContext,
 ): GrowthPriority | undefined {
+  const { tables, origin } = batch;
   const { kind, metadata } = row.object;
   const wasDeleted = old.object.metadata.deletionTimestamp !== undefined;
   // A deletion first marks the object, and controllers then update it until it is gone.
   if (metadata.deletionTimestamp !== undefined && (!wasDeleted || origin === "leader"))
     return undefined;
-  if (origin === "leader" && kind === "Pod") return classifyControllerPodWrite(tables, row.object);
   if (origin === "leader" && isStatusUpdate(row.object, old.object)) return undefined;
+  if (origin === "leader" && kind === "Pod") return classifyControllerPodWrite(tables, row.object);
+  if (origin === "leader" && claimEndpointRoom(row.object, old.object, batch)) return undefined;
   if (isSuspension(row.object, old.object)) return undefined;
   const addedBytes = measureContent(row.object) - measureContent(old.object);
   if (origin === "client" && DATA_KINDS.has(kind) && addedBytes > 0) return "data";
   const addedReplicas = countReplicas(row) - countReplicas(old);
   return classifyWorkloadEdit(origin, { addedBytes, addedReplicas });
+}
+
+/** Counts an endpoint object's edit toward its namespace's allowance, if it fits in there. */
+function claimEndpointRoom(
+  object: AnyKubeObject,
+  old: AnyKubeObject,
+  { tables, addedEndpointBytes }: BatchContext,
+): boolean {
+  if (!ENDPOINT_KINDS.some((kind) => kind === object.kind)) return false;
+  const { namespace = "" } = object.metadata;
+  const { rows, namespaceBytes } = tables.objects;
+  const growthBytes = Math.max(0, measureValue(object) - measureValue(old));
+  const addedBytes = (addedEndpointBytes.get(namespace) ?? 0) + growthBytes;
+  const totalBytes = ENDPOINT_KINDS.reduce(
+    (sum, kind) => sum + rows.resources.bytesUnder(buildResourcePrefix(kind, namespace)),
+    addedBytes,
+  );
+  if (totalBytes > (namespaceBytes.get(namespace) ?? 0) * FREE_ENDPOINTS_RATIO) return false;
+  addedEndpointBytes.set(namespace, addedBytes);
+  return true;
+}
+
+function isServiceSuspension(spec: ServiceSpec, old: ServiceSpec): boolean {
+  return old.Suspended !== true && deepEqual(spec, { ...old, Suspended: true });
 }
 
 /** Reports whether an edit suspends or pauses a workload, and adds nothing else. */

@@ -1,40 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
-import { asNodeId } from "../../../../src/lib/util/ids.ts";
-import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { OrchestratorContext } from "../../../../src/server/index.ts";
-import { StoreQuota, type StoreQuotaOptions } from "../../../../src/server/quota/quota.ts";
+import { exhaustQuota } from "./exhaust-quota.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
-
-/** Subjects all controllers to a real quota with no reserve left, until the result is disposed of. */
-function exhaustQuota(swarm: KubeSwarm): Scope {
-  const scope = new Scope();
-  const raft = { status: () => ({ configuration: { servers: [] } }), getDiskShortage() {} };
-  const quota = new StoreQuota({
-    settings: { id: asNodeId("self"), nodeName: "s1", storeQuotaBytes: 2 ** 20 },
-    platform: createRealPlatform(scope, { log: { level: "error", write: () => undefined } }),
-    raft: raft as unknown as StoreQuotaOptions["raft"],
-    state: swarm.store,
-    logVersions: { common: 0 },
-  });
-  const spec = { Name: "filler", Labels: {}, Data: "x".repeat(2 ** 21) };
-  swarm.write([{ table: "configs", seen: 0, put: { id: "filler", spec } }]);
-  scope.defer(() => void swarm.write([{ table: "configs", seen: undefined, delete: "filler" }]));
-  const write: OrchestratorContext["write"] = async (changes, { atomic }) => {
-    try {
-      quota.release(quota.reserve("swarm.write", { changes, whole: atomic, at: 0 }, "leader"));
-    } catch (error) {
-      if (!atomic) swarm.write(quota.selectChanges(changes, "leader"));
-      throw error;
-    }
-    return swarm.write(changes, atomic);
-  };
-  Object.assign(swarm.context, { write });
-  swarm.overrides = { logger: swarm.context.logger };
-  swarm.restartControllers();
-  return scope;
-}
 
 const listImages = (swarm: KubeSwarm) =>
   swarm
@@ -125,6 +92,72 @@ describe("a store whose reserve is used up", () => {
       await swarm.run(31_000);
       assert.deepEqual([listImages(swarm), findFailure()], [["web:2"], undefined]);
     });
+
+  const listRefused = (swarm: KubeSwarm) =>
+    swarm
+      .list("Event")
+      .filter(({ message }) => message?.startsWith("Store quota exceeded"))
+      .map(({ involvedObject }) => involvedObject?.kind);
+  const job = { template: buildTemplate("job:1", { restartPolicy: "Never" }) };
+
+  for (const [kind, spec] of [
+    ["Deployment", { replicas: 2, strategy: { type: "Recreate" } }],
+    ["StatefulSet", { replicas: 2 }],
+  ] as const)
+    it(`restores the stopped pods of a ${kind} whose rollout runs out of room`, async () => {
+      await using swarm = await KubeSwarm.start({ behaviour: { stopMs: 1000 } });
+      swarm.apply(kind, "web", buildWorkload("web:1", spec));
+      await swarm.run(2000);
+      const containers = [{ name: "main", image: "web:2", args: ["x".repeat(5000)] }];
+      const template = buildTemplate("", { containers });
+      swarm.apply(kind, "web", buildWorkload("", { ...spec, template }));
+      await swarm.run(400);
+      {
+        await using _full = exhaustQuota(swarm);
+        await swarm.run(10_000);
+        assert.deepEqual([listImages(swarm), listRefused(swarm)], [["web:1", "web:1"], [kind]]);
+      }
+      await swarm.run(12_000);
+      assert.deepEqual(listImages(swarm), ["web:2", "web:2"]);
+    });
+
+  it("records an event for each workload whose service or tasks are refused", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("DaemonSet", "a", buildWorkload("web:1"));
+    await swarm.run(1000);
+    await using _full = exhaustQuota(swarm);
+    swarm.addNode("n3");
+    swarm.apply("StatefulSet", "b", buildWorkload("web:1"));
+    swarm.apply("Job", "c", { spec: job });
+    await swarm.run(8000);
+    assert.deepEqual(listRefused(swarm), ["DaemonSet", "StatefulSet", "Job"]);
+  });
+
+  it("stops the pods of a suspended Job", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Job", "job", { spec: job });
+    await swarm.run(1000);
+    await using _full = exhaustQuota(swarm);
+    swarm.apply("Job", "job", { spec: { ...job, suspend: true } });
+    await swarm.run(2000);
+    assert.deepEqual(listImages(swarm), []);
+  });
+
+  it("lists no dead address when too many Services select the same pods", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 4 }));
+    const spec = { selector: { app: "web" }, clusterIP: "None", ports: [{ port: 80 }] };
+    for (let at = 0; at < 30; at++) swarm.apply("Service", `s${at}`, { spec });
+    await swarm.run(2000);
+    await using _full = exhaustQuota(swarm);
+    const [dead = "", _kept, ...returning] = swarm.names("Pod");
+    for (const name of returning) swarm.apply("Pod", name, {}, { labels: {} });
+    await swarm.run(500);
+    for (const name of returning) swarm.apply("Pod", name, {}, { labels: spec.selector });
+    swarm.delete("Pod", dead);
+    await swarm.run(5000);
+    for (const { endpoints } of swarm.list("EndpointSlice")) assert.equal(endpoints?.length, 1);
+  });
 
   it("replaces a CronJob's run only when the next one fits", async () => {
     await using swarm = await KubeSwarm.start();

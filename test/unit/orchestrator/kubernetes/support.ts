@@ -51,7 +51,9 @@ export class KubeSwarm extends FakeSwarm {
     const logger = { ...this.context.logger, warn: fail };
     const context = { ...this.context, logger, ...this.overrides };
     this.#term.spawn("kubernetes", (signal) =>
-      new KubernetesController(context, undefined, this.ports).run(signal),
+      new KubernetesController(context, undefined, this.ports, this.controllers.quotaWaits).run(
+        signal,
+      ),
     );
   }
 

@@ -18,6 +18,7 @@ export class TaskReplacements {
   readonly #state: StateStore;
   /** The slots whose last task was deleted before it had a successor, by service ID. */
   readonly #vacancies = new Map<string, { count: number; specBytes: number }>();
+  #view: WeakRef<WorkloadStateView> | undefined;
 
   constructor(state: StateStore) {
     this.#state = state;
@@ -25,7 +26,7 @@ export class TaskReplacements {
 
   /** Estimates the growth of each change of a controller, with none for replacements. */
   estimate(changes: readonly WorkloadChange[]): readonly Growth[] {
-    const view = this.#state.workloads.view();
+    const view = this.#getView();
     const slots = readSlots(view, listNewTasks(view, changes));
     const filledCounts = new Map<string, number>();
     const claimVacancy = ({ serviceId, spec }: Task): boolean => {
@@ -46,7 +47,7 @@ export class TaskReplacements {
 
   /** Tracks the slots that a batch empties and fills, up to a total spec size of `maxBytes`. */
   recordVacancies(changes: readonly WorkloadChange[], maxBytes: number): void {
-    const view = this.#state.workloads.view();
+    const view = this.#getView();
     const created = listNewTasks(view, changes);
     const filling = created.filter(({ serviceId }) => this.#vacancies.has(serviceId));
     const deleted = new Set(changes.flatMap((change) => findDeletedTask(view, change) ?? []));
@@ -76,6 +77,15 @@ export class TaskReplacements {
 
   forgetVacancies(): void {
     this.#vacancies.clear();
+  }
+
+  /** Returns the same view until the store changes, without keeping an outdated one in memory. */
+  #getView(): WorkloadStateView {
+    const cached = this.#view?.deref();
+    if (cached?.index === this.#state.lastIndex) return cached;
+    const view = this.#state.workloads.view();
+    this.#view = new WeakRef(view);
+    return view;
   }
 
   /** Drops the entries that are no longer needed, and returns the spec size of the others. */

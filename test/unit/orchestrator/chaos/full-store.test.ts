@@ -34,7 +34,10 @@ function deploy(swarm: KubeSwarm, name: string, image: string, argumentBytes: nu
 function describeTasks(swarm: KubeSwarm, serviceId: string): string {
   return swarm
     .tasks(serviceId)
-    .map(({ slot, nodeId, specIndex, desiredState, status }) => `${slot}@${nodeId} v${specIndex} ${desiredState}/${status.state}`)
+    .map(
+      ({ slot, nodeId, specIndex, desiredState, status }) =>
+        `${slot}@${nodeId} v${specIndex} ${desiredState}/${status.state}`,
+    )
     .join(", ");
 }
 

@@ -1,7 +1,7 @@
-import type { WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import type { WorkloadChange } from "../../../../src/model/workload/index.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import { StoreQuota, type StoreQuotaOptions } from "../../../../src/server/quota/quota.ts";
 import type { KubeSwarm } from "./support.ts";

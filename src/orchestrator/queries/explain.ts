@@ -1,4 +1,5 @@
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
+import { filterInSteps } from "../../lib/util/steps.ts";
 import {
   applyProblems,
   type ClusterProblem,
@@ -54,7 +55,7 @@ export function* explainWorkload(
   request: WorkloadQuery<"Workload.Explain">,
 ): Generator<void, WorkloadExplainResponse> {
   const subject = resolveSubject(call.view, request) ?? (yield* findWorkload(call.view, request));
-  if (subject === undefined) return explainObject(call, request);
+  if (subject === undefined) return yield* explainObject(call, request);
   const explained = yield* explainPlacement(call.view, subject, call.now);
   if (subject.kind === "node") return { ...explained, condition: getNodeCondition(subject.row) };
   if (subject.kind === "task") {
@@ -97,12 +98,14 @@ function* findWorkload(
 }
 
 /** Explains a Kubernetes object that has no service. Throws `not-found` if it has no problem. */
-function explainObject(
+function* explainObject(
   { objectProblems }: QueryContext,
   { target, kind }: WorkloadQuery<"Workload.Explain">,
-): WorkloadExplainResponse {
+): Generator<void, WorkloadExplainResponse> {
   const name = target.includes("/") ? target : `default/${target}`;
-  const problems = objectProblems.all.filter(({ Resource }) => Resource?.endsWith(` ${name}`));
+  const problems = yield* filterInSteps(objectProblems.all, ({ Resource = "" }) =>
+    Resource.endsWith(` ${name}`),
+  );
   if (problems.length === 0 || kind !== undefined)
     throw createNotFoundError(`${kind ?? "service, task or node"} ${target} not found`);
   const explanation = joinExplanations(problems.map(getReason));

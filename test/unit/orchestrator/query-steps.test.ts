@@ -30,7 +30,7 @@ const REQUESTS: { readonly [M in WorkloadQueryMethod]: readonly WorkloadQuery<M>
   })),
   "Service.Describe": ["db", "web"].map((target) => ({ target, includesSpec: true })),
   "Service.CountReplicas": [{}],
-  "Workload.Explain": ["default/db", "db.1", "web", "n1"].map((target) => ({
+  "Workload.Explain": ["default/db", "db.1", "web", "n1", "default/copy0"].map((target) => ({
     target,
     kind: undefined,
   })),

@@ -112,6 +112,8 @@ describe("a large list of workloads, read through a follower", () => {
   for (const query of ["resourceVersion=0", "watch=true"])
     it(`is requested by one informer at a time with ${query}, even if a reply is late`, async (t) => {
       const informers = 5;
+      // Open the connections first, so that the requests arrive in the same turn.
+      await Promise.all(Array.from({ length: informers }, () => api.send("GET", "/version")));
       const starts = new RowCounter();
       t.after(() => starts[Symbol.dispose]());
       t.mock.method(ResourceClient.prototype, "list", async () => {

@@ -106,6 +106,8 @@ export interface ServerStats {
   readonly raft?: RaftProgress;
   /** How much state the server can hold. Older servers omit it. */
   readonly capacity?: StoreCapacity;
+  /** Set if the server has left the gossip pool and is about to stop. Older servers omit it. */
+  readonly hasLeft?: true;
 }
 
 /** The limits that one server puts on the estimated size of the state. */

@@ -48,6 +48,8 @@ export interface MemberSource {
   onEvent?(listener: (event: JournalPayload) => void): Disposable;
   /** Returns whether an agent that is not in the list recently left, or was pruned or reaped. */
   hasDeparted?(name: string): boolean;
+  /** Reports whether this server has left the pool. */
+  hasLeft?(): boolean;
   /** Asks the named agents to compare their services with the catalog. Best effort. */
   requestSync?(names: readonly string[]): void;
   /** Forces a failed member into the left state in all pools. Ignores unknown names. */

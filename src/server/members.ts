@@ -99,6 +99,10 @@ export class ClusterMemberList {
     return this.#pool?.hasDeparted?.(name) ?? false;
   }
 
+  hasLeft(): boolean {
+    return this.#pool?.hasLeft?.() ?? false;
+  }
+
   requestSync(names: readonly string[]): void {
     this.#pool?.requestSync?.(names);
   }

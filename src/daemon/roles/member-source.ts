@@ -107,6 +107,10 @@ export class GossipMemberSource implements MemberSource {
     return this.#pools.lan.hasDeparted(name);
   }
 
+  hasLeft(): boolean {
+    return this.#pools.lan.stopped;
+  }
+
   requestSync(names: readonly string[]): void {
     broadcastSyncRequest(this.#pools.lan, names);
   }

@@ -40,6 +40,7 @@ export function getServerStats(context: ServerContext): ServerStats {
       appliedIndex: status.appliedIndex,
     },
     capacity: context.quota.ownCapacity,
+    ...(context.members.hasLeft() && { hasLeft: true }),
     empty: status.lastLogIndex === 0 && status.snapshotIndex === 0,
   };
 }

@@ -33,6 +33,9 @@ export async function admitServer(
         address,
         there: stats.id,
       });
+    // The pool can miss a leave, for example right after a restart. As a voter, the server would
+    // count toward the quorum after it has stopped.
+    if (stats.hasLeft === true) return await context.members.forceLeave(name);
     const before = raft
       .status()
       .configuration.servers.find((server) => server.name.toLowerCase() === name.toLowerCase());

@@ -58,6 +58,16 @@ describe("a server in the gossip pool but not in the Raft configuration", () => 
     assert.deepEqual(added, ["add-learner id of b"]);
   });
 
+  it("is marked as left instead of added if the pool has missed its leave", async () => {
+    const { context, other, added } = createLoneLeader({});
+    const stats = await context.rpc.call();
+    const left = [];
+    context.rpc.call = async () => ({ ...stats, hasLeft: true });
+    context.members.forceLeave = async (name) => void left.push(name);
+    await admitServer(context, other, new Map());
+    assert.deepEqual({ added, left }, { added: [], left: ["b"] });
+  });
+
   it("is rejected after node rm, with a single warning", async () => {
     const { context, other, added, warnings } = createLoneLeader({ "id of b": 1 });
     const loggedErrors = new Map<string, string>();

@@ -31,7 +31,7 @@ async function startKubernetes(t: TestContext, endsAfterMs: number): Promise<Kub
   swarm.write(createDefaultNetworks(swarm.context.platform.random));
   swarm.addNode("n1");
   swarm.apply("ConfigMap", "enable", {});
-  startKubernetesControllers(swarm.context, term, swarm.ports);
+  startKubernetesControllers(swarm.context, term, swarm.ports, swarm.controllers.quotaWaits);
   await until("the controllers run", async () => {
     await swarm.run(50);
     return swarm.get("Node", "n1") !== undefined;

@@ -100,14 +100,17 @@ export class OutgoingPages {
           this.#wake = resolve;
         });
       this.#credit -= 1;
-      const body = await runPageStep(clock, () =>
-        encodeMessage([id, encodeMsgpack(page)], "Answer"),
-      );
-      // Keep the queue short, because forwarded writes and their replies wait in it too.
-      while (outbox.isBacklogged) await outbox.waitForProgress();
-      if (this.#aborted) throw new CancelledError();
-      await outbox.sendInOrder(FRAME_KIND.page, body);
+      await this.#send(id, page, outbox, clock);
     }
+  }
+
+  /** Sends one page. Its encoded form can be collected as soon as this returns. */
+  async #send(id: number, page: unknown, outbox: RpcSendQueue, clock: Clock): Promise<void> {
+    const body = await runPageStep(clock, () => encodeMessage([id, encodeMsgpack(page)], "Answer"));
+    // Keep the queue short, because forwarded writes and their replies wait in it too.
+    while (outbox.isBacklogged) await outbox.waitForProgress();
+    if (this.#aborted) throw new CancelledError();
+    await outbox.sendInOrder(FRAME_KIND.page, body);
   }
 }
 

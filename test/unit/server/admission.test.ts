@@ -47,7 +47,7 @@ function createLoneLeader(removedAgents: Readonly<Record<string, number>>) {
       warn: (_: string, { error }: { readonly error: string }) => warnings.push(error),
     },
   } as unknown as ServerContext;
-  return { context, other, added, warnings };
+  return { context, other, added, warnings, stats };
 }
 
 describe("a server in the gossip pool but not in the Raft configuration", () => {
@@ -59,10 +59,9 @@ describe("a server in the gossip pool but not in the Raft configuration", () => 
   });
 
   it("is marked as left instead of added if the pool has missed its leave", async () => {
-    const { context, other, added } = createLoneLeader({});
-    const stats = await context.rpc.call();
-    const left = [];
-    context.rpc.call = async () => ({ ...stats, hasLeft: true });
+    const { context, other, added, stats } = createLoneLeader({});
+    Object.assign(stats, { hasLeft: true });
+    const left: string[] = [];
     context.members.forceLeave = async (name) => void left.push(name);
     await admitServer(context, other, new Map());
     assert.deepEqual({ added, left }, { added: [], left: ["b"] });

@@ -4,7 +4,8 @@ import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.t
 
 describe("MessagePack", () => {
   it("returns a large result in memory of its own, which later calls do not overwrite", () => {
-    const [first] = ["a", "b"].map((letter) => encodeMsgpack(letter.repeat(100_000)));
+    const first = encodeMsgpack("a".repeat(100_000));
+    encodeMsgpack("b".repeat(100_000));
     assert.equal(first.buffer.byteLength, first.length);
     assert.equal(decodeMsgpack(first), "a".repeat(100_000));
   });

@@ -1,6 +1,6 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
-import { type Clock, deferListStep, getListBudget } from "../lib/platform/index.ts";
+import { type Clock, getListBudget } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { type MaybeAsync, SyncFuture } from "../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
@@ -24,6 +24,7 @@ import type { LeaderForwarder } from "./forward.ts";
 import { type LargeRead, readLargeList } from "./large-reads.ts";
 import type { LeadershipTracker } from "./leadership.ts";
 import { MAX_QUERY_WAIT_MS } from "./limits.ts";
+import { ListQueue } from "./list-queue.ts";
 import type { ServerMetrics } from "./metrics.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
 import {
@@ -62,6 +63,7 @@ export class ReadRouter {
   readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
   readonly #shared: CatalogReadCache;
+  readonly #lists: ListQueue;
   #lastResponse: ReadResponse<unknown> | undefined;
   /** The end of the log at startup, or 0 once that has been applied. */
   #replayEndIndex: number;
@@ -70,6 +72,7 @@ export class ReadRouter {
   constructor(options: ReadRouterOptions) {
     this.#deps = options;
     this.#shared = new CatalogReadCache(options.state);
+    this.#lists = new ListQueue(options.clock);
     this.#replayEndIndex = options.raft.status().lastLogIndex;
   }
 
@@ -280,12 +283,13 @@ export class ReadRouter {
   }
 
   /** Routes a read in a later tick. A blocking query that is canceled meanwhile does not wait. */
-  #routeLater<M extends ReadMethodName>(
+  async #routeLater<M extends ReadMethodName>(
     call: RoutedRead<M>,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
     const { fire, onCancel } = new CallCancellation();
     call.onCancel?.(fire);
-    return deferListStep(this.#deps.clock, () => this.#route({ ...call, onCancel }));
+    await this.#lists.waitForTurn(call.method, call.request);
+    return this.#route({ ...call, onCancel });
   }
 
   /** Returns true if this server is the leader and holds the lease. */
@@ -358,7 +362,7 @@ export class ReadRouter {
     const consistent = options.consistency === "consistent";
     await this.confirmLeadership(consistent);
     // Reads that were forwarded or confirmed together all continue here in one tick.
-    if (this.#mustDefer(call.method)) await deferListStep(this.#deps.clock, () => undefined);
+    if (this.#mustDefer(call.method)) await this.#lists.waitForTurn(call.method, call.request);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
     if (result === undefined) {
       result = await this.#wait(call, options, onCancel, "leadership").promise();

@@ -85,6 +85,19 @@ describe("a burst of lists that are too small to be streamed", () => {
       assert.ok(counter.maxPerTurn <= LISTS / 3, `${counter.maxPerTurn} lists in one turn`);
     });
 
+  for (const server of ["leader", "follower"] as const)
+    it(`lets other prefixes and methods overtake it through a ${server}`, async (t) => {
+      const burstSize = 120;
+      using counter = slowDown(t, KvReader.prototype, "list");
+      const { backend } = server === "leader" ? cluster.servers.leader : cluster.follower;
+      const options = { ...READ, token: ROOT };
+      const burst = Array.from({ length: burstSize }, (_, at) => list(server, keyName(at)));
+      await Promise.all([list(server, "vault/"), backend.call("Session.List", { options })]);
+      const readFirst = counter.total;
+      await Promise.all(burst);
+      assert.ok(readFirst < burstSize / 2, `${readFirst} lists were read first`);
+    });
+
   it("loses no page of a large list whose first page waits to be decoded", async (t) => {
     using _counter = slowDown(t, ReplyReader.prototype, "read");
     const [, rows] = await Promise.all([listAll("follower"), list("follower", "k/")]);

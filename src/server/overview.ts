@@ -466,12 +466,15 @@ function buildCheckProblem(check: Check): ClusterProblem {
 }
 
 /**
- * Orders problems by severity. Within a severity, cluster problems precede service problems, and
- * newer problems precede older ones. Recovered problems come last.
+ * Orders problems by severity. Within a severity, those of the cluster and its nodes come first, so
+ * that workloads cannot push them off the list. Newer problems precede older ones, and recovered
+ * problems come last.
  */
 function compareProblems(a: ClusterProblem, b: ClusterProblem): number {
-  const getRank = ({ Severity, Service, Recovered }: ClusterProblem): number =>
-    (Severity === "critical" ? 0 : 2) + (Service === "" ? 0 : 1) + (Recovered ? 4 : 0);
+  const getRank = ({ Severity, Service, Resource, Volume, Recovered }: ClusterProblem): number =>
+    (Severity === "critical" ? 0 : 2) +
+    (Service || Resource || Volume ? 1 : 0) +
+    (Recovered ? 4 : 0);
   return getRank(a) - getRank(b) || (b.At ?? 0) - (a.At ?? 0);
 }
 

@@ -142,6 +142,25 @@ describe("a leader without backup settings", () => {
   });
 });
 
+describe("the order of problems", () => {
+  it("puts a node before newer problems of Kubernetes objects and volumes", async () => {
+    const common = { Severity: "critical", Service: "", Node: "", Message: "", Count: 1 };
+    const problems = [
+      { ...common, Code: "workload-invalid", Resource: "Job shop/report", At: 3 },
+      { ...common, Code: "backup-missed", Volume: "data", At: 2 },
+      { ...common, Code: "node-down", Node: "n1", At: 1 },
+    ];
+    const context = createLeaderContext(new StateStore({ pause: async () => undefined }));
+    const orchestrator = {
+      summarize: async () => ({ nodes: [], problems }),
+      listRefusingUpstreams: async () => [],
+      listClosedPorts: async () => new Map(),
+    } as unknown as OrchestratorService;
+    const [first] = await listClusterProblems(context, orchestrator);
+    assert.equal(first?.Code, "node-down");
+  });
+});
+
 describe("the notifier's view of the cluster", () => {
   it("lists all effects of a problem, so that none is reported as resolved", async () => {
     const cause = {

@@ -4,7 +4,7 @@ import { type CronJob, formatTime, type Job, parseTime } from "../../model/kuber
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
 import { admitDeletion, deleteIfAdmitted } from "./admitted-deletions.ts";
 import { getNextDueTime } from "./cron-schedule.ts";
-import { recordEvent } from "./events.ts";
+import { clearQuotaRefusal, recordEvent, reportQuotaRefusal } from "./events.ts";
 import { isNamespaceTerminating } from "./garbage.ts";
 import { deleteFinishedJob, findJobOutcome } from "./jobs.ts";
 import { MAX_CRON_LOOKBACK_MS } from "./limits.ts";
@@ -56,6 +56,7 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
     else if (replaced.every((job) => admitDeletion(pass, job)))
       createJob(pass, cronJob, { name, dueAt });
   }
+  if (hasStarted || spec.suspend) clearQuotaRefusal(pass, cronJob);
   // Record the run only once its Job is stored, or a run that the quota refuses would be lost.
   const lastScheduleTime = hasStarted ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
   const lastSuccessfulTime =
@@ -141,6 +142,7 @@ function createJob(
   );
   const job = withJobSelector(defaulted as Job);
   pass.put(job);
+  reportQuotaRefusal(pass, cronJob);
   recordEvent(pass, cronJob, {
     type: "Normal",
     reason: "SuccessfulCreate",

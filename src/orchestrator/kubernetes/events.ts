@@ -103,6 +103,17 @@ export function reportQuotaRefusal(pass: ReconcileContext, workload: KubeObject)
   recordCreationFailure(pass, workload, QUOTA_REFUSAL_MESSAGE);
 }
 
+/** Deletes the event of `reportQuotaRefusal`, and so ends the problem that it causes. */
+export function clearQuotaRefusal(pass: ReconcileContext, workload: KubeObject): void {
+  const report = {
+    type: "Warning",
+    reason: "FailedCreate",
+    message: QUOTA_REFUSAL_MESSAGE,
+  } as const;
+  const event = pass.peek("Event", getEventName(workload, report));
+  if (event !== undefined) pass.remove(event);
+}
+
 /** Deletes expired events, and the oldest ones if the namespace has too many. */
 export function expireEvents(pass: ReconcileContext): void {
   const events = pass.index.getEvents(pass.namespace);

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { summarize } from "../support/views.ts";
 import { exhaustQuota } from "./exhaust-quota.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
 
@@ -158,6 +159,31 @@ describe("a store whose reserve is used up", () => {
     await swarm.run(5000);
     for (const { endpoints } of swarm.list("EndpointSlice")) assert.equal(endpoints?.length, 1);
   });
+
+  for (const suspend of [false, true])
+    it(`reports a CronJob's refused run until it ${suspend ? "is suspended" : "starts"}`, async () => {
+      await using swarm = await KubeSwarm.start();
+      const template = buildTemplate("job:1", { restartPolicy: "Never" });
+      const spec = { schedule: "0 * * * *", jobTemplate: { spec: { template } } };
+      swarm.apply("CronJob", "hourly", { spec });
+      await swarm.run(1000);
+      {
+        await using _full = exhaustQuota(swarm);
+        swarm.clock.advanceTo(3_600_000);
+        await swarm.run(5000);
+        const [problem] = summarize(swarm).objectProblems.all;
+        assert.equal(problem?.Resource, "CronJob default/hourly");
+        assert.match(problem.Message, /quota exceeded/);
+        swarm.apply("CronJob", "hourly", { spec: { ...spec, suspend } });
+      }
+      await swarm.run(31_000);
+      assert.deepEqual(summarize(swarm).problems, []);
+      const events = swarm.list("Event").filter((each) => each.involvedObject?.kind === "CronJob");
+      assert.deepEqual(
+        events.map(({ reason, count }) => [reason, count]),
+        suspend ? [] : [["SuccessfulCreate", 1]],
+      );
+    });
 
   it("replaces a CronJob's run only when the next one fits", async () => {
     await using swarm = await KubeSwarm.start();

@@ -59,6 +59,15 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
   if (hasStarted || spec.suspend) clearQuotaRefusal(pass, cronJob);
   // Record the run only once its Job is stored, or a run that the quota refuses would be lost.
   const lastScheduleTime = hasStarted ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
+  const isDueRun = (job: Job): boolean =>
+    job.metadata.annotations?.[SCHEDULED_TIME_ANNOTATION] === lastScheduleTime;
+  // The event waits too, because the quota can admit it and refuse the larger Job.
+  if (hasStarted && jobs.some(isDueRun))
+    recordEvent(pass, cronJob, {
+      type: "Normal",
+      reason: "SuccessfulCreate",
+      message: `Created job ${name}`,
+    });
   const lastSuccessfulTime =
     succeeded[0]?.status?.completionTime ?? cronJob.status?.lastSuccessfulTime;
   const references = active.map(({ apiVersion, kind, metadata: { name, uid } }) => ({
@@ -143,9 +152,4 @@ function createJob(
   const job = withJobSelector(defaulted as Job);
   pass.put(job);
   reportQuotaRefusal(pass, cronJob);
-  recordEvent(pass, cronJob, {
-    type: "Normal",
-    reason: "SuccessfulCreate",
-    message: `Created job ${name}`,
-  });
 }

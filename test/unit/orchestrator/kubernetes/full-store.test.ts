@@ -185,6 +185,29 @@ describe("a store whose reserve is used up", () => {
       );
     });
 
+  it("does not announce a CronJob's run if only the event can be stored", async () => {
+    await using swarm = await KubeSwarm.start();
+    const jobTemplate = { spec: { template: buildTemplate("job:1", { restartPolicy: "Never" }) } };
+    swarm.apply("CronJob", "hourly", { spec: { schedule: "0 * * * *", jobTemplate } });
+    await swarm.run(1000);
+    await using _full = exhaustQuota(swarm);
+    const writeWithinQuota = swarm.context.write;
+    const write: typeof writeWithinQuota = (changes, options) => {
+      const events = changes.filter((change) => JSON.stringify(change).includes('"kind":"Event"'));
+      swarm.write(events, false);
+      return writeWithinQuota(changes, options);
+    };
+    Object.assign(swarm.context, { write });
+    swarm.restartControllers();
+    swarm.clock.advanceTo(3_600_000);
+    await swarm.run(5000);
+    assert.deepEqual(swarm.names("Job"), []);
+    assert.deepEqual(
+      swarm.list("Event").map(({ reason }) => reason),
+      ["FailedCreate"],
+    );
+  });
+
   it("replaces a CronJob's run only when the next one fits", async () => {
     await using swarm = await KubeSwarm.start();
     const jobTemplate = { spec: { template: buildTemplate("job:1", { restartPolicy: "Never" }) } };

@@ -29,6 +29,7 @@ import { isTerminating, withMetadata } from "../objects.ts";
 import type { Admission } from "../webhooks/admission.ts";
 import { convertObjects } from "../webhooks/conversion.ts";
 import { planAndCommitWrite, type RegistryContext } from "./context.ts";
+import { enqueueLargeWrite, isLargeObject } from "./large-writes.ts";
 import { prepareCreate, prepareStatusUpdate, prepareUpdate, withStatus } from "./prepare.ts";
 import type { ObjectCodec } from "./review-codec.ts";
 import { FieldErrorCollector } from "./validation/checker.ts";
@@ -78,12 +79,16 @@ export async function writeCustomObject(
   await admission.validate(object);
   const storage = versions.find((each) => each.storage) ?? version;
   const converted = await codec.convert(object, `${group}/${storage.name}`);
-  const result = await planAndCommitWrite(context, request, (view) => {
-    requireDefinition(view, target.kind, seen === 0);
-    const row = getResource(view.resources, target.kind, target.namespace, target.name);
-    checkPreconditions(view, request, input, row);
-    return planUpdate(converted, seen, row);
-  });
+  const commit = (): Promise<ResourceWriteResult> =>
+    planAndCommitWrite(context, request, (view) => {
+      requireDefinition(view, target.kind, seen === 0);
+      const row = getResource(view.resources, target.kind, target.namespace, target.name);
+      checkPreconditions(view, request, input, row);
+      return planUpdate(converted, seen, row);
+    });
+  const result = await (isLargeObject(converted)
+    ? enqueueLargeWrite(context.platform.clock, commit)
+    : commit());
   return result.kind === "failed" ? result : { ...result, object };
 }
 

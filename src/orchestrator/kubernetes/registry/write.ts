@@ -1,8 +1,5 @@
-import { type Clock, waitForTimeSlice } from "../../../lib/platform/index.ts";
+import { waitForTimeSlice } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
-import { memoizeByObject } from "../../../lib/util/memoize.ts";
-import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import {
   buildResourceDeleteChange,
   buildResourcePutChange,
@@ -41,7 +38,8 @@ import { withDefinitionStatus } from "../definitions.ts";
 import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
-import { LARGE_OBJECT_BYTES, MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
+import { enqueueLargeWrite, isLargeObject } from "./large-writes.ts";
+import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
 import { withOptInMark } from "./namespace-labels.ts";
 import { findPodSecurityDenial, withPodSecurityMark } from "./pod-security.ts";
 import {
@@ -57,14 +55,6 @@ import { validateObject } from "./validation/index.ts";
 export type WriteRequest = Omit<MethodRequest<"Kubernetes.Write">, "options">;
 
 /**
- * Returns the server's queue for large objects. Entries are applied in order, so committing these
- * one at a time leaves at most one ahead of a KV write. The APIs' write windows bound the queue.
- */
-const getLargeWriteQueue = memoizeByObject(
-  (_clock: Clock) => new SerialQueue(Number.POSITIVE_INFINITY),
-);
-
-/**
  * Decodes an object, fills in defaults, validates it and stores it. If the object is unchanged,
  * nothing is committed.
  */
@@ -77,17 +67,12 @@ export async function writeBuiltInObject(
     planAndCommitWrite(context, request, (view) =>
       planWrite(context, view, { ...request, object }, privileges),
     );
-  if (estimateSizeBySampling(request.object) <= LARGE_OBJECT_BYTES)
-    return commit(decodeInput(request.object, request.target));
+  if (!isLargeObject(request.object)) return commit(decodeInput(request.object, request.target));
   const { clock } = context.platform;
-  return getLargeWriteQueue(clock).run(async () => {
-    await waitForTimeSlice(clock);
+  return enqueueLargeWrite(clock, async () => {
     const input = decodeInput(request.object, request.target);
     await waitForTimeSlice(clock);
-    const result = await commit(input);
-    // Encode the response in a later tick than the one that applies the entry.
-    await waitForTimeSlice(clock);
-    return result;
+    return commit(input);
   });
 }
 

@@ -72,6 +72,30 @@ describe("Kubernetes API", () => {
     assert.equal(commits.peak, 1);
   });
 
+  it("commits large custom objects one at a time", async () => {
+    const openAPIV3Schema = { type: "object", properties: { text: { type: "string" } } };
+    const names = { plural: "notes", singular: "note", kind: "Note", listKind: "NoteList" };
+    const versions = [{ name: "v1", served: true, storage: true, schema: { openAPIV3Schema } }];
+    const path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+    await api.create(path, {
+      metadata: { name: "notes.example.com" },
+      spec: { group: "example.com", scope: "Namespaced", names, versions },
+    });
+    commits.peak = 0;
+    const write = async (name: string) =>
+      cluster.leader.backend.call("Kubernetes.Write", {
+        target: { kind: "notes.example.com", namespace: "default", name },
+        object: { apiVersion: "example.com/v1", metadata: { name }, text: "x".repeat(70_000) },
+        seen: 0,
+        status: false,
+        dryRun: false,
+        options: WRITE,
+      });
+    for (const result of await Promise.all(["a", "b", "c"].map(write)))
+      assert.equal(result.kind, "stored", JSON.stringify(result));
+    assert.equal(commits.peak, 1);
+  });
+
   it("increments the generation only when the spec changes, and skips the write when nothing changes", async () => {
     const path = `${APPS}/deployments/generation`;
     const created = await api.create(`${APPS}/deployments`, buildDeployment("generation"));

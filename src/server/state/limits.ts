@@ -53,6 +53,8 @@ export const MAX_RESOURCE_HISTORY = 4_096;
 export const MAX_RESOURCE_HISTORY_BYTES = 32 * 1024 * 1024;
 /** Length up to which an existing check's output is stored even if the store has no room left. */
 export const FREE_CHECK_OUTPUT_LENGTH = 64;
+/** How many tags, of what length, an existing service may set even if the store has no room left. */
+export const FREE_TAGS = { count: 4, length: 20 } as const;
 /**
  * How much a client may add to an existing workload in one write above the quota. It is enough to
  * change an image or restart a rollout.

@@ -494,6 +494,22 @@ describe("the store quota", () => {
     });
   }
 
+  it("lets a service change a few short tags beyond the reserve", async () => {
+    await using bench = new Bench();
+    populate(bench);
+    const checks = [check("sealed", { serviceId: "web" })];
+    const route = "route".repeat(100);
+    const retag = (...tags: string[]): boolean =>
+      bench.submit("catalog.sync", sync({ service: service("web", { tags }), checks }), "agent");
+    assert.equal(retag(route, "active"), true);
+    bench.fill(2 * QUOTA_BYTES);
+    assert.equal(retag(route, "standby"), true);
+    assert.equal(retag(route, "active", "initialized"), true);
+    assert.equal(retag(route, "a", "b", "c", "d", "e"), false);
+    // Trading the free tags for other data would let a client repeat this without a bound.
+    assert.equal(retag(`${route}more`), false);
+  });
+
   it("stores the check status and maintenance of a service whose update is refused", async () => {
     await using cluster = await TestCluster.start(1);
     const { leader } = cluster;

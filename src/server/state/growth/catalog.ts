@@ -1,5 +1,6 @@
 import type { CatalogRegistration, TxnOp } from "../../../model/index.ts";
-import { FREE_CHECK_OUTPUT_LENGTH, MAX_UPKEEP_NOTES_LENGTH } from "../limits.ts";
+import { FREE_CHECK_OUTPUT_LENGTH, FREE_TAGS, MAX_UPKEEP_NOTES_LENGTH } from "../limits.ts";
+import { measureValue } from "../size.ts";
 import { type CatalogCheckInput, findCheck } from "../tables/checks.ts";
 import { normalizeNameCase } from "../tables/keys.ts";
 import { type CatalogNodeInput, findNode } from "../tables/nodes.ts";
@@ -62,11 +63,23 @@ export function estimateServiceGrowth(
   service: CatalogServiceInput,
   origin: WriteOrigin,
 ): Growth {
-  const bytes = estimateRowGrowth(tables.services, service);
+  const old = findService(tables, service.node, service.id);
+  const freeBytes = old ? measureFreeTags(service.tags) - measureFreeTags(old.tags) : 0;
+  const bytes = estimateRowGrowth(tables.services, service) - freeBytes;
   return createGrowth(
     bytes,
     isTaskId(tables, service.id) ? "upkeep" : classifyRegistration(origin),
   );
+}
+
+/**
+ * Returns the size of the tags that need no room. Programs such as Vault publish their role in a
+ * short tag, so refusing the change would keep DNS pointing at the previous leader.
+ */
+function measureFreeTags(tags: readonly string[] | null | undefined): number {
+  if (!tags) return 0;
+  const short = tags.filter(({ length }) => length <= FREE_TAGS.length);
+  return measureValue(short.sort((a, b) => b.length - a.length).slice(0, FREE_TAGS.count));
 }
 
 /**
@@ -101,7 +114,8 @@ function estimateCheckGrowth(
   }
   const status = check.status.length <= "critical".length ? old.status : check.status;
   const output = hasLongOutput ? check.output : old.output;
-  const bytes = estimateRowGrowth(tables.checks, { ...check, status, output });
+  const freeBytes = measureFreeTags(check.serviceTags) - measureFreeTags(old.serviceTags);
+  const bytes = estimateRowGrowth(tables.checks, { ...check, status, output }) - freeBytes;
   return createGrowth(bytes, addsOutput ? "generated" : "registration");
 }
 

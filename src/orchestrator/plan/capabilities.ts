@@ -34,8 +34,8 @@ export const POLICY_REQUIREMENTS: readonly CapabilityRequirement[] = [
 export interface CapabilityClusterState {
   readonly networks: { get(id: string): NetworkRow | undefined };
   readonly nodeLoads: { readonly size: number };
-  /** The source of the cluster's isolation settings. */
-  readonly view: Pick<WorkloadStateView, "cluster" | "isSelectedByPolicy"> | undefined;
+  /** The source of the cluster's isolation settings and of the services' networks. */
+  readonly view: Pick<WorkloadStateView, "cluster" | "services" | "isSelectedByPolicy"> | undefined;
 }
 
 /** Lists the capabilities that a node needs to run a task, starting with the driver. */

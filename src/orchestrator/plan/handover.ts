@@ -91,8 +91,8 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
   if (draft.view.update.kind === "budget")
     return hasTakenOver() || (fitness === "moving" && status.state === "pending");
   // If the new task is waiting for addresses, stop the older task to free them.
-  if (status.state === "new")
-    return newest.reason?.excluded?.["addresses"] !== undefined && task.networks.length > 0;
+  if (newest.reason?.excluded?.["addresses"] !== undefined) return task.networks.length > 0;
+  if (status.state === "new") return false;
   if (status.state !== "pending")
     return desiredState === "ready" ? getTaskStateRank(status.state) >= PREPARED : hasTakenOver();
   // The new task is not scheduled yet. If the older task's node is down, keep the older task,

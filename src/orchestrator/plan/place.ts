@@ -168,10 +168,9 @@ export function needsScheduling(task: TaskRow): boolean {
 
 function* placeGroup(
   draft: ServiceDraft,
-  group: readonly TaskRow[],
+  tasks: readonly TaskRow[],
   failures: NodeFailurePredicate,
 ): Generator<void, void> {
-  const tasks = group.flatMap((task) => ensureAddresses(draft, task) ?? []);
   const [first] = tasks;
   if (first === undefined) return;
   const { nodeLoads } = draft.planState;
@@ -317,16 +316,12 @@ function describeOutage(node: NodeRow | undefined): string {
 }
 
 /**
- * Allocates a task's addresses before it is scheduled. If that fails, the task stays `new` with an
- * error.
+ * Allocates a task's addresses, or records the error on the task. This happens only once a node is
+ * chosen, so that unschedulable tasks cannot use up a network that running services need.
  */
 function ensureAddresses(draft: ServiceDraft, task: TaskRow): TaskRow | undefined {
   const attached = allocateTaskAddresses(draft, task);
-  if (!("error" in attached)) {
-    // Record the allocation so that the next task does not get the same addresses.
-    if (attached !== task) draft.put(attached);
-    return attached;
-  }
+  if (!("error" in attached)) return attached;
   const { error, full } = attached;
   if (task.status.error !== error) {
     const { now, index } = draft.context;
@@ -361,13 +356,15 @@ function assign(
     readonly warning?: string | undefined;
   },
 ): void {
+  const attached = ensureAddresses(draft, task);
+  if (attached === undefined) return;
   const { now, index } = draft.context;
   const cause = task.reason ?? { by: "scheduler", message: "" };
   const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
   const deletions = listEmptyStartWarnings(draft, task, host.node);
   const message = [cause.message, warning, ...deletions].filter(Boolean).join("; ");
   draft.put({
-    ...task,
+    ...attached,
     ...attachVolumes(draft, task, host.node),
     ...(resumed?.nodeId === host.node.id && { resumes: resumed.id }),
     nodeId: host.node.id,

@@ -36,6 +36,7 @@ import { planService } from "./service.ts";
 import { getSlotKey, ServiceTaskIndex } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
+import { includeRequestedNetworks } from "./task-requirements.ts";
 import { isUpdating } from "./update-status.ts";
 import { mayReplaceDeletedVolume, planVolumeUpkeep } from "./volume-upkeep.ts";
 import { usesVolumes } from "./volumes.ts";
@@ -379,7 +380,9 @@ export class Planner {
     yield* planService(draft);
     this.#queue.addAt(id, draft.replanAt);
     const pending = this.#recordWaits(draft);
-    if (pending.some((task) => lacksCapability(task) && view.isSelectedByPolicy(task)))
+    const isIsolated = (task: TaskRow): boolean =>
+      view.isSelectedByPolicy(includeRequestedNetworks(task, this.#planState));
+    if (pending.some((task) => lacksCapability(task) && isIsolated(task)))
       this.#queue.addBy(id, now + POLICY_RECHECK_INTERVAL_MS);
     const changes = draft.changes();
     const addsTasks = changes.some(({ table, seen }) => table === "tasks" && seen === 0);

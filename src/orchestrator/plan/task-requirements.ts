@@ -1,5 +1,6 @@
 import {
   type GenericResource,
+  getServiceView,
   getTaskView,
   listPersistentVolumes,
   type PlacementRules,
@@ -75,7 +76,7 @@ export function getTaskRequirements(
   return {
     serviceId,
     isPinned: task.slot === 0,
-    capabilities: listRequiredCapabilities(task, cluster),
+    capabilities: listRequiredCapabilities(includeRequestedNetworks(task, cluster), cluster),
     meetsConstraints: compileConstraints(placement.Constraints),
     placement,
     affinities: cluster.nodeLoads.affinities.listTerms(getTaskView(spec)),
@@ -90,6 +91,20 @@ export function getTaskRequirements(
       ...(log === "" || log === "none" ? [] : [`Log/${log}`]),
     ],
   };
+}
+
+/** Adds the networks that a task will join, because its row lists none until it is assigned. */
+export function includeRequestedNetworks(task: TaskRow, { view }: SchedulingClusterState): TaskRow {
+  if (task.networks.length > 0) return task;
+  const service = view?.services.get(task.serviceId);
+  const requested =
+    getTaskView(task.spec).networks ?? (service ? getServiceView(service.spec).networks : []);
+  const networks = requested.map(({ Target = "" }) => ({
+    networkId: Target,
+    aliases: [],
+    addresses: [],
+  }));
+  return { ...task, networks };
 }
 
 export function listDevicePaths(spec: TaskRow["spec"]): readonly string[] {

@@ -290,6 +290,31 @@ describe("network allocation", () => {
     assert.deepEqual(swarm.images("web"), ["web:2", "web:2", "web:2", "web:2"]);
   });
 
+  it("leaves the addresses of a network free while tasks wait for a node", async () => {
+    await using swarm = new FakeSwarm();
+    swarm.addCluster();
+    swarm.addNode("n1");
+    addNetwork(swarm, "small", {
+      IPAM: { Driver: "default", Config: [{ Subnet: "10.9.9.0/29" }] },
+    });
+    const Placement = { Constraints: ["node.id==n2"] };
+    swarm.addService("huge", {
+      TaskTemplate: { ...attachedTo("small").TaskTemplate, Placement },
+      Mode: { Replicated: { Replicas: 10 } },
+    });
+    await swarm.run(1_000);
+    swarm.addService("web", { ...attachedTo("small"), Mode: { Replicated: { Replicas: 1 } } });
+    await swarm.run(1_000);
+    assert.equal(swarm.running("web").length, 1);
+    swarm.addNode("n2");
+    await swarm.run(1_000);
+    assert.equal(swarm.running("huge").length, 2);
+    swarm.setService("web", { Mode: { Replicated: { Replicas: 0 } } });
+    await swarm.run(5_000);
+    const addresses = swarm.tasks("huge").flatMap(({ networks }) => networks[0]?.addresses ?? []);
+    assert.equal(new Set(addresses).size, 3);
+  });
+
   it("assigns an unused published port when none is specified", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();

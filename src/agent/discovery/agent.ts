@@ -107,7 +107,7 @@ export class LocalAgent implements AsyncDisposable {
       wall: () => platform.clock.wall(),
     });
     const reports = this.#scope.use(
-      new TtlCheckStateStore({ clock: platform.clock, registrationFiles }),
+      new TtlCheckStateStore({ clock: platform.clock, registrationFiles, logger }),
     );
     this.#registrar = new ServiceRegistrar({
       reports,

@@ -1,4 +1,6 @@
-import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
+import type { Clock, Logger, MonotonicMs } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { CHECK_STATE_SAVES_PER_TTL, REGISTRATION_FILE_CONCURRENCY } from "./limits.ts";
 import type { RegistrationFileStore } from "./registration-files.ts";
@@ -29,14 +31,21 @@ interface LastReport extends Report {
 export class TtlCheckStateStore implements AsyncDisposable {
   readonly #clock: Clock;
   readonly #registrationFiles: RegistrationFileStore;
+  readonly #logger: Logger;
   readonly #last = new Map<string, LastReport>();
 
   constructor({
     clock,
     registrationFiles,
-  }: { readonly clock: Clock; readonly registrationFiles: RegistrationFileStore }) {
+    logger,
+  }: {
+    readonly clock: Clock;
+    readonly registrationFiles: RegistrationFileStore;
+    readonly logger: Logger;
+  }) {
     this.#clock = clock;
     this.#registrationFiles = registrationFiles;
+    this.#logger = logger;
   }
 
   async record(
@@ -54,15 +63,25 @@ export class TtlCheckStateStore implements AsyncDisposable {
       at,
       writtenAt: shouldWrite ? at : last.writtenAt,
     });
+    if (!shouldWrite) return;
     // Not every update is written to disk. Extend the stored expiry by the write interval, so that
     // a crash does not make the check expire early.
-    if (shouldWrite)
-      await this.#registrationFiles.saveReport({
-        checkId,
-        status,
-        output,
-        expires: this.#clock.wall() + ttlMs + unwrittenMs,
+    const saved = this.#registrationFiles.saveReport({
+      checkId,
+      status,
+      output,
+      expires: this.#clock.wall() + ttlMs + unwrittenMs,
+    });
+    if (last?.status !== status) return saved;
+    // Clients such as Vault schedule their next update after the response, so waiting for a busy
+    // disk would make them miss the TTL. A crash during this write leaves the previous expiry.
+    saved.catch((error: unknown) => {
+      crashOnBug(error);
+      this.#logger.warn("Failed to save the state of a TTL check", {
+        check: checkId,
+        error: getErrorMessage(error),
       });
+    });
   }
 
   forget(checkId: string): void {

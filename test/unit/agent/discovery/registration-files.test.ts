@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RegistrationFileStore } from "../../../../src/agent/discovery/registration-files.ts";
-import type { FileSystem } from "../../../../src/lib/platform/index.ts";
+import { TtlCheckStateStore } from "../../../../src/agent/discovery/ttl-state-store.ts";
+import type { Clock, FileSystem } from "../../../../src/lib/platform/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 import { service } from "./support.ts";
 
@@ -87,5 +88,28 @@ describe("RegistrationFileStore", () => {
     await Promise.all(all);
     assert.match([...disk.content.values()].join(), /"three"/);
     await registrationFiles[Symbol.asyncDispose]();
+  });
+});
+
+describe("TtlCheckStateStore", () => {
+  it("waits for a slow disk only if the status changes", async () => {
+    const disk = new BlockingDisk();
+    const { logger } = new TestLog();
+    let now = 0;
+    const store = new TtlCheckStateStore({
+      clock: { now: () => now, wall: () => now } as unknown as Clock,
+      registrationFiles: new RegistrationFileStore({ directory: "d", files: disk.files, logger }),
+      logger,
+    });
+    const writesAtResponse: number[] = [];
+    for (const status of ["passing", "passing", "critical"]) {
+      now += 4_000;
+      const recorded = store
+        .record("vault", { status, output: "", ttlMs: 5_000 })
+        .then(() => writesAtResponse.push(disk.done.length));
+      await disk.releaseAll();
+      await recorded;
+    }
+    assert.deepEqual(writesAtResponse, [1, 1, 3]);
   });
 });

@@ -130,3 +130,8 @@ export const REMOTE_EXEC_MAX_BUFFER_BYTES = 64 * 1024;
 /** Bounds on the heartbeat interval that the client requests. Each heartbeat is a KV write. */
 export const REMOTE_EXEC_WAIT_MIN_MS = 100;
 export const REMOTE_EXEC_WAIT_MAX_MS = 60_000;
+/**
+ * Longest TTL whose renewals are acknowledged before they are saved. If a crash loses one, the next
+ * follows soon. That is not true of a daily job's check.
+ */
+export const MAX_SHORT_TTL_MS = 60_000;

@@ -2,7 +2,11 @@ import type { Clock, Logger, MonotonicMs } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
-import { CHECK_STATE_SAVES_PER_TTL, REGISTRATION_FILE_CONCURRENCY } from "./limits.ts";
+import {
+  CHECK_STATE_SAVES_PER_TTL,
+  MAX_SHORT_TTL_MS,
+  REGISTRATION_FILE_CONCURRENCY,
+} from "./limits.ts";
 import type { RegistrationFileStore } from "./registration-files.ts";
 
 /** An update of a TTL check. */
@@ -72,7 +76,7 @@ export class TtlCheckStateStore implements AsyncDisposable {
       output,
       expires: this.#clock.wall() + ttlMs + unwrittenMs,
     });
-    if (last?.status !== status) return saved;
+    if (last?.status !== status || ttlMs > MAX_SHORT_TTL_MS) return saved;
     // Clients such as Vault schedule their next update after the response, so waiting for a busy
     // disk would make them miss the TTL. A crash during this write leaves the previous expiry.
     saved.catch((error: unknown) => {

@@ -92,7 +92,7 @@ describe("RegistrationFileStore", () => {
 });
 
 describe("TtlCheckStateStore", () => {
-  it("waits for a slow disk only if the status changes", async () => {
+  it("waits for a slow disk only if the status changes or the TTL is long", async () => {
     const disk = new BlockingDisk();
     const { logger } = new TestLog();
     let now = 0;
@@ -102,14 +102,19 @@ describe("TtlCheckStateStore", () => {
       logger,
     });
     const writesAtResponse: number[] = [];
-    for (const status of ["passing", "passing", "critical"]) {
-      now += 4_000;
+    for (const [status, ttlMs] of [
+      ["passing", 5_000],
+      ["passing", 5_000],
+      ["critical", 5_000],
+      ["critical", 3_600_000],
+    ] as const) {
+      now += ttlMs * 0.8;
       const recorded = store
-        .record("vault", { status, output: "", ttlMs: 5_000 })
+        .record("vault", { status, output: "", ttlMs })
         .then(() => writesAtResponse.push(disk.done.length));
       await disk.releaseAll();
       await recorded;
     }
-    assert.deepEqual(writesAtResponse, [1, 1, 3]);
+    assert.deepEqual(writesAtResponse, [1, 1, 3, 4]);
   });
 });

@@ -113,6 +113,8 @@ export class MockEngine implements AsyncDisposable {
       this.pulls++;
       return this.onPull(response);
     }
+    // An agent without root uploads secrets and configs, so that the engine sets their owner.
+    if (request.method === "PUT" && url.pathname.endsWith("/archive")) return void response.end();
     if (url.pathname.endsWith("/exec")) return void response.end('{"Id":"e"}');
     if (url.pathname === "/exec/e/start") return this.onExec(response);
     if (url.pathname === "/events") {

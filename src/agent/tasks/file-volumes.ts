@@ -125,7 +125,10 @@ export class FileVolumeWriter implements Disposable {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  /** Writes volumes that share a limit. They get room together, so a waiting task holds none. */
+  /**
+   * Writes volumes that share a size limit. Free space is checked for all new volumes at once, so a
+   * task that does not fit writes none of them.
+   */
   async #writeGroup(state: TaskVolumes, volumes: readonly FileVolume[]): Promise<void> {
     if (volumes.length === 0) return;
     const { work, fields, tokens } = state;

@@ -68,7 +68,8 @@ export class NodeRoomGuard {
     const memory = bytes * ENVIRONMENT_COPIES;
     if (memory <= LARGE_DEMAND_BYTES) return create();
     return this.#environments.run(async () => {
-      // The runtime keeps a copy in /run, which usually also holds the files.
+      // The container runtime stores the variables in /run, which is usually the file system that
+      // also holds the tasks' files.
       await this.#check("environment variables", { memory, space: bytes, inodes: 0 });
       await create();
     });

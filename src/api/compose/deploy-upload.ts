@@ -46,7 +46,8 @@ export async function planComposeDeployment(
   workload: TranslatedProject,
   removesOrphans: boolean,
 ): Promise<ComposeDeploymentPlan> {
-  // The leader would refuse such a service too, but only after decoding it in one long step.
+  // Reject the service here, because decoding it would block the leader's event loop before its
+  // size check runs.
   for (const { spec, at } of workload.services)
     if ((spec.EndpointSpec?.Ports?.length ?? 0) > MAX_DEPLOYED_PORTS)
       throw createComposeError(

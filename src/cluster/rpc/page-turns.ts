@@ -33,7 +33,7 @@ export class PageTurns {
   readonly #waiting = new Map<PageRequest, () => void>();
   #nextRank = 0;
 
-  /** A read that has waited for `maxWaitMs` gets a page out of turn. */
+  /** `maxWaitMs` prevents starvation: a read that has waited that long bypasses the queue. */
   constructor(clock: Pick<Clock, "now">, maxWaitMs: number) {
     this.#clock = clock;
     this.#maxWaitMs = maxWaitMs;

@@ -56,7 +56,8 @@ export class IncomingPages implements PageStream<unknown> {
     const page = this.#encoded.shift();
     if (page === undefined) return undefined;
     if (!this.#ended) this.#peer.grant();
-    // If this agent is slower than the server, the server's order has no effect.
+    // Prioritize older lists here too, because pages queue up on this agent if it decodes them more
+    // slowly than the server sends them.
     return this.#ticket.run(() => runPageStep(this.#clock, () => decodeMsgpack(page)));
   }
 

@@ -61,7 +61,10 @@ export class StallDetector {
     response.then(onSettled, onSettled);
   }
 
-  /** Probes a server if reads are pending on it. Blocking queries alone never reveal a stall. */
+  /**
+   * Probes a server if reads are pending on it. A blocking query is expected to wait, so its
+   * latency does not show whether the server is unresponsive.
+   */
   suspect(name: string): void {
     const server = this.#options.servers.all.find((known) => known.name === name);
     if (server !== undefined && this.#findReads(server).length > 0)

@@ -43,7 +43,7 @@ class Parser {
     return yield* this.#items("end", 0);
   }
 
-  /** Counts an item, and reports whether it completes a step. */
+  /** Counts a parsed item, and returns true if the parser should now yield. */
   #countItem(): boolean {
     return ++this.#itemCount % ITEMS_PER_STEP === 0;
   }

@@ -61,7 +61,8 @@ export function* reconcileCronJob(pass: ReconcileContext, cronJob: CronJob): Ste
   const lastScheduleTime = hasStarted ? formatTime(dueAt) : cronJob.status?.lastScheduleTime;
   const isDueRun = (job: Job): boolean =>
     job.metadata.annotations?.[SCHEDULED_TIME_ANNOTATION] === lastScheduleTime;
-  // The event waits too, because the quota can admit it and refuse the larger Job.
+  // Record the event only after the Job is stored, because the quota can admit the event and refuse
+  // the larger Job.
   if (hasStarted && jobs.some(isDueRun))
     recordEvent(pass, cronJob, {
       type: "Normal",

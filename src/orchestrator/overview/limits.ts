@@ -10,7 +10,7 @@ export const CRASH_LOOP_RESET_AFTER_MS = 2 * 60_000;
 export const RECOVERED_AFTER_MS = 30_000;
 /** Maximum number of problems that get remedies. Finding them examines every node. */
 export const MAX_PROBLEMS_WITH_REMEDIES = 50;
-/** The replicas of a service share this many lookups to find the nodes of their claims. */
+/** Maximum number of claims per service that the overview reads to find their nodes. */
 export const MAX_CLAIM_LOOKUPS = 4_000;
 /** How long a summary of unchanged state is reused. Problems also appear and expire with time. */
 export const MAX_SUMMARY_AGE_MS = 5_000;

@@ -130,5 +130,8 @@ export const MAX_REMEMBERED_DELETIONS = 1_000;
 
 /** How often a held update checks for room. Deleting keys frees room but wakes no planner. */
 export const HELD_UPDATE_RECHECK_INTERVAL_MS = 5_000;
-/** How long a service waits for room before that is reported. Dropping history takes less. */
+/**
+ * Delay before a service is reported as blocked by the quota. It gives the planner time to free
+ * space by deleting the service's old tasks.
+ */
 export const QUOTA_WAIT_REPORT_DELAY_MS = 3_000;

@@ -55,7 +55,7 @@ export async function registerInCatalog(
     if (isQuotaError(error) && origin === "agent") await writeCheckStatuses(context, normalized);
     throw error;
   }
-  // An agent registers its node alone only as the last step of a sync.
+  // An agent signals the end of a sync with a registration that has no service or checks.
   if (origin === "agent" && normalized.service === undefined && normalized.checks.length === 0)
     context.members.reportSync(normalized.node.node);
   context.metrics.catalogRegister.observe(clock.now() - startedAt);

@@ -15,7 +15,10 @@ const MAX_SYNC_WAIT_MS = 3_000;
 export class ReturningMemberTracker {
   readonly #context: ServerContext;
   readonly #waiting = new Map<string, { readonly since: number; isSyncRequested: boolean }>();
-  /** When each critical node last synced. Its report can arrive before gossip finds it alive. */
+  /**
+   * The time of each critical node's last anti-entropy sync. An agent can report a sync before
+   * gossip marks its node as alive.
+   */
   readonly #syncedAt = new Map<string, number>();
 
   constructor(context: ServerContext) {

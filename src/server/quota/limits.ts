@@ -39,7 +39,10 @@ export const RESERVE_SHARES: Readonly<Record<Exclude<GrowthPriority, "data">, nu
 export const MAX_FREE_SPEC_GROWTH_BYTES = 1024;
 /** How much larger than its predecessor a task is assumed to be, apart from its spec. */
 export const TASK_SIZE_MARGIN_BYTES = 1024;
-/** Fraction of the reserve up to which the specs of deleted tasks keep room for successors. */
+/**
+ * Maximum total spec size of the deleted tasks whose replacements are exempt from the quota, as a
+ * fraction of the reserve.
+ */
 export const VACANCY_RESERVE_RATIO = 0.25;
 /** With ACLs, the fractions of the reserve that elections divide among tokens, and give to each. */
 export const ELECTION_TOKEN_SHARES = { divided: 0.05, perToken: 0.0125 } as const;

@@ -64,7 +64,7 @@ export class TaskReplacements {
       if (!task || refilled.has(key) || !slot.every((each) => deleted.has(each))) continue;
       const old = this.#vacancies.get(task.serviceId) ?? { count: 0, specBytes: 0 };
       const specs = slot.map(({ spec }) => spec);
-      // No row may remain from which the planner could copy the version that ran.
+      // With the old task deleted, the planner may have to use the service's current spec.
       const service = task.nodeId === "" ? undefined : view.services.get(task.serviceId);
       if (service !== undefined) specs.push(service.spec.TaskTemplate);
       const specBytes = Math.max(old.specBytes, ...specs.map((spec) => estimateSize(spec)));

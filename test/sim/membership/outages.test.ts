@@ -68,7 +68,7 @@ describe("a failed node that returns", () => {
 
 describe("a server that loses power", () => {
   for (const at of [0, 1, 2])
-    it(`delays no blocking query until the connection times out, server ${at + 1}`, async () => {
+    it(`causes blocking queries to fail over before the connection times out, server ${at + 1}`, async () => {
       const world = await startWorld(1);
       const lost = world.agents[at] ?? assert.fail();
       const others = world.agents.filter((agent) => agent !== lost);

@@ -58,7 +58,7 @@ describe("a server in the gossip pool but not in the Raft configuration", () => 
     assert.deepEqual(added, ["add-learner id of b"]);
   });
 
-  it("is marked as left instead of added if the pool has missed its leave", async () => {
+  it("is force-left instead of added to Raft if it reports that it has left the pool", async () => {
     const { context, other, added, stats } = createLoneLeader({});
     Object.assign(stats, { hasLeft: true });
     const left: string[] = [];

@@ -25,7 +25,8 @@ export function convertCustomObjects(
       return client.convertOnLeader(target, apiVersion, objects);
     if (objects.length === 0) return objects;
     const steps = applySchema(objects, custom);
-    // A page is long work, which pauses for the store's writes and must not delay request bodies.
+    // Convert list pages in the shared time slice, where they yield to KV writes. In the input
+    // queue they would delay the parsing of request bodies.
     return objects.length > OBJECTS_PER_CHANGE
       ? new TimeSlicer(clock).drive(steps, "custom objects")
       : inputQueue.run(steps);

@@ -4,7 +4,7 @@ import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { LARGE_OBJECT_BYTES } from "./limits.ts";
 
-/** Returns the server's queue, which the write windows of the APIs bound. */
+/** Returns the server's queue. The APIs' limits on writes in flight bound its length. */
 const getQueue = memoizeByObject((_clock: Clock) => new SerialQueue(Number.POSITIVE_INFINITY));
 
 export function isLargeObject(object: unknown): boolean {

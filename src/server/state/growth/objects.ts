@@ -77,7 +77,7 @@ const MEMBERSHIP: TableRule<unknown> = {
   create: () => "upkeep",
   update: (_row, _old, { origin }) => (origin === "client" ? "upkeep" : undefined),
 };
-/** A full store must still be able to say so. The leader limits the number of these rows. */
+/** Always admit the event that reports a quota refusal. Each workload has at most one. */
 const NOTIFICATIONS: TableRule<unknown> = { create: () => undefined, update: () => undefined };
 
 const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> } = {
@@ -212,7 +212,7 @@ function classifyNewResource(
   { tables, origin }: BatchContext,
 ): GrowthPriority | undefined {
   if (origin === "client") return "data";
-  // A full store must still be able to say so. Each workload has at most one such event.
+  // Always admit the event that reports a quota refusal. Each workload has at most one.
   if (object.kind === "Event" && object.message === QUOTA_REFUSAL_MESSAGE) return undefined;
   if (UPKEEP_KINDS.has(object.kind)) return "upkeep";
   return object.kind === "Pod" ? classifyControllerPodWrite(tables, object) : "generated";

@@ -4,7 +4,7 @@ import { planComposeDeployment } from "../../../../src/api/compose/deploy-upload
 import { translateUploadedProject } from "../../../../src/api/compose/upload.ts";
 
 describe("planComposeDeployment", () => {
-  it("refuses ports that cannot fit in a service without calling the leader", async () => {
+  it("rejects a service with too many ports before it calls the leader", async () => {
     const compose = "services: { web: { image: web, ports: [1-6000] } }";
     const workload = await translateUploadedProject({ name: "shop", compose });
     const fail = (): never => assert.fail("The leader was called");

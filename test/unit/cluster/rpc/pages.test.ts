@@ -11,7 +11,7 @@ import { ManualClock } from "../../../support/manual-clock.ts";
 const LISTS = 40;
 const PAGES = 40;
 
-it("a caller that is slower than its server finishes older lists first", async () => {
+it("finishes older lists first when the client decodes pages slowly", async () => {
   const clock: Clock = Object.assign(new ManualClock(), { soon: setImmediate });
   const outbox = new RpcSendQueue({ write: () => true });
   const calls = new OutgoingCalls(outbox, new DeadlineScheduler(clock), clock);

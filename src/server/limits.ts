@@ -30,7 +30,7 @@ export const WATCH_NOTIFY_MIN_COUNTED_ROWS = 16;
  */
 export const MAX_READ_STREAMS = 256;
 export const MAX_READ_STREAMS_PER_METHOD = 128;
-/** `maxWaitMs` prevents starvation: a read that has waited that long bypasses the queue. */
+/** How long a read waits before it gets a page out of turn, which prevents idle timeouts. */
 export const MAX_PAGE_WAIT_MS = 4_000;
 /** How long a large read waits for its turn. It must be shorter than the RPC timeout. */
 export const READ_STREAM_QUEUE_MS = 20_000;

@@ -77,7 +77,7 @@ const MEMBERSHIP: TableRule<unknown> = {
   create: () => "upkeep",
   update: (_row, _old, { origin }) => (origin === "client" ? "upkeep" : undefined),
 };
-/** Always admit the event that reports a quota refusal. Each workload has at most one. */
+/** A full store must still be able to say so. The leader limits the number of these rows. */
 const NOTIFICATIONS: TableRule<unknown> = { create: () => undefined, update: () => undefined };
 
 const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> } = {

@@ -1,0 +1,4 @@
+import type { Feature } from "./interfaces.ts";
+
+/** All features, in the order in which their hooks run. */
+export const FEATURES: readonly Feature[] = [];

@@ -1,0 +1,200 @@
+import type { IncomingHttpHeaders } from "node:http";
+import type { DecodedPacket, RecordType } from "dns-packet";
+import type { AgentProcessOptions } from "../../../src/daemon/lifecycle/start.ts";
+import type { RunningClient, RunningServer } from "../../../src/daemon/roles/index.ts";
+import type { JsonValue } from "../../../src/lib/util/json.ts";
+import type { SimProcess } from "../engine/process.ts";
+import type { SimRandom } from "../engine/random.ts";
+import type { Scheduler } from "../engine/scheduler.ts";
+import type { FaultProfile } from "../fault-profile.ts";
+import type { SimFiles } from "../platform/files.ts";
+
+/** The cluster that a seed chose. */
+export interface WorldPlan {
+  readonly seed: number;
+  readonly servers: number;
+  readonly clients: number;
+  /** Whether agents form the cluster with init and join, rather than from their configuration. */
+  readonly swarm: boolean;
+  /** Whether agents have an engine and run tasks. Implied by `swarm`. */
+  readonly workloads: boolean;
+  /** Whether ACLs are enabled, with a default policy of deny. */
+  readonly acls: boolean;
+  /** The store's quota, if it is small enough to fill. */
+  readonly quotaBytes: number | undefined;
+  /** The log version of some servers until they are upgraded, if any run an older one. */
+  readonly oldLogVersion: number | undefined;
+  /** Whether snapshots are restored during the faults. */
+  readonly restores: boolean;
+  readonly faults: FaultProfile;
+  /** How long faults are injected. */
+  readonly stormMs: number;
+}
+
+/** Operations and invariants that plug into the world. `features.ts` lists them. */
+export interface Feature {
+  /** The name for `--with` and `--without`. */
+  readonly name: string;
+  /** The fraction of eligible seeds that run the feature. */
+  readonly share: number;
+  /** Choices or earlier features that must be on. Forcing this feature on forces them too. */
+  readonly requires?: readonly string[];
+  /** Called before any agent starts. `random` belongs to the feature. */
+  create(world: World, random: SimRandom): FeatureRun;
+}
+
+export type AgentPlatform = AgentProcessOptions["platform"];
+
+/** Settings in the format of a JSON configuration file. */
+export type Settings = { readonly [name: string]: JsonValue };
+
+/**
+ * A feature's hooks, in the order of their calls. The world advances time while a hook's promise is
+ * pending, so hooks never call `scheduler.run`. An exception fails the seed.
+ */
+export interface FeatureRun {
+  /** Returns an additional configuration file for an agent. */
+  settings?(agent: WorldAgent): Settings;
+  /** Called at each start of a process. Returns the parts of the platform to replace. */
+  extendPlatform?(run: AgentRun, platform: AgentPlatform): Partial<AgentPlatform>;
+  /** Called when a process has ended. On power loss, the machine is off until the next start. */
+  onExit?(run: AgentRun, powerLoss: boolean): void;
+  /** Runs on the formed cluster before any fault, one feature at a time. */
+  setUp?(): Promise<void>;
+  /** Runs during the faults. `signal` aborts shortly after they end, and the world then waits. */
+  run?(signal: AbortSignal): Promise<void>;
+  /** Describes what has not converged yet. Polled each virtual second, for a limited time. */
+  findDivergence?(): string | undefined | Promise<string | undefined>;
+  /** Runs the final checks on the converged cluster, one feature at a time. */
+  check?(): void | Promise<void>;
+}
+
+/** One process of an agent, from its start to its exit. */
+export interface AgentRun {
+  readonly agent: WorldAgent;
+  /** Counts the agent's runs from 1. */
+  readonly number: number;
+  readonly process: SimProcess;
+  readonly files: SimFiles;
+  readonly startedMs: number;
+  readonly endedMs: number | undefined;
+}
+
+export interface HttpRequestOptions {
+  /** Strings and bytes are sent as they are, and other values as JSON. */
+  readonly body?: unknown;
+  /** Defaults to the management token. An empty string sends none. */
+  readonly token?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Defaults to 15 seconds. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+}
+
+export interface HttpResult {
+  /** `refused`: the request was never sent. `unknown`: it timed out or its connection broke. */
+  readonly outcome: "answered" | "refused" | "unknown";
+  /** 0 unless the agent answered. */
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Buffer;
+  readonly text: string;
+  /** Parses the body, without validating it. */
+  json<T>(): T;
+}
+
+/** A machine with one agent. Its callers run on the machine, so partitions do not affect them. */
+export interface WorldAgent {
+  readonly name: string;
+  readonly host: string;
+  /** The address for the real client library, which runs on virtual sockets and time. */
+  readonly httpAddress: string;
+  /** The current process, if any. */
+  readonly run: AgentRun | undefined;
+  readonly runs: readonly AgentRun[];
+  /** The agent once it has started, for typed calls and inspection. A role change replaces it. */
+  readonly running: RunningServer | RunningClient | undefined;
+  /** The same as `running`, if the agent is a server. */
+  readonly server: RunningServer | undefined;
+  /** Calls the HTTP API. Never rejects. */
+  http(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult>;
+  /** Calls a server's Kubernetes API with a bearer token. Never rejects. */
+  kubernetes(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult>;
+  /** Sends a DNS query. Resolves with `undefined` if the agent does not answer. */
+  dns(name: string, type: RecordType): Promise<DecodedPacket | undefined>;
+  /** Starts the agent unless it runs. The world starts all agents when the faults end. */
+  start(): void;
+  crash(powerLoss: boolean): void;
+  /** Stops the agent gracefully and starts it again. */
+  restart(): void;
+}
+
+/** A fault or an operator's action. Times are those of `scheduler.now`. */
+export interface FaultRecord {
+  readonly kind:
+    | "crash"
+    | "power-loss"
+    | "restart"
+    | "pause"
+    | "partition"
+    | "reset"
+    | "clock-jump"
+    | "slow-disk"
+    | "full-disk"
+    | "transfer"
+    | "leave"
+    | "force-leave"
+    | "promote"
+    | "demote"
+    | "replace"
+    | "upgrade";
+  /** The names of the affected agents. For a partition, those on one side. */
+  readonly agents: readonly string[];
+  readonly fromMs: number;
+  /** Infinite while the fault lasts. */
+  toMs: number;
+}
+
+export interface SavedSnapshot {
+  readonly archive: Buffer;
+  readonly index: number;
+  /** The interval of the request that saved it. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** A restore, recorded before its request is sent. */
+export interface RestoreRecord {
+  readonly snapshot: SavedSnapshot;
+  readonly fromMs: number;
+  /** Infinite while the request is pending. An `unknown` restore can take effect later. */
+  toMs: number;
+  outcome: "ok" | "refused" | "unknown";
+}
+
+export interface World {
+  readonly plan: WorldPlan;
+  /** Provides `now`, `sleep`, `stamp`, `trace` and `fail`. */
+  readonly scheduler: Scheduler;
+  /** The initial servers, then the initial clients. */
+  readonly agents: readonly WorldAgent[];
+  /** Empty without ACLs. */
+  readonly managementToken: string;
+  readonly faults: readonly FaultRecord[];
+  readonly restores: readonly RestoreRecord[];
+  /** When the faults ended, or `undefined` until then. */
+  readonly calmSinceMs: number | undefined;
+  /** Returns whether a choice or a feature is on. */
+  has(name: string): boolean;
+  /** Returns the running leader with the highest term. */
+  leader(): WorldAgent | undefined;
+  /** Polls `condition` every 100 ms. Resolves with false after `withinMs`. */
+  until(condition: () => boolean | Promise<boolean>, withinMs: number): Promise<boolean>;
+  /** Cuts the links between two groups, until the result is disposed or the faults end. */
+  partition(side: readonly WorldAgent[], others: readonly WorldAgent[]): Disposable;
+  pause(agent: WorldAgent, ms: number): void;
+  /** Resolves with `undefined` if the request fails. */
+  saveSnapshot(via: WorldAgent): Promise<SavedSnapshot | undefined>;
+  /** Restores a snapshot. Allowed only if `plan.restores` is set. */
+  restoreSnapshot(via: WorldAgent, snapshot: SavedSnapshot): Promise<RestoreRecord>;
+}

@@ -50,6 +50,7 @@ export class CommandTimers implements CommandObserver {
       case "kv.write":
         return this.#getTimer("kvs", body.verb);
       case "kv.reap":
+      case "kv.compact":
       case "catalog.reap":
         return this.#getTimer("tombstone", "reap");
       case "session.create":

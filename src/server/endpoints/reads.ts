@@ -87,8 +87,11 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
       state.catalog.serviceNodes(request, watch, scan),
       nodeName,
     ),
-  "Catalog.NodeServices": (state, { node }, watch, scan) =>
-    state.catalog.nodeServices(node, watch, scan),
+  "Catalog.NodeServices": (state, { node, options }, watch, scan) => {
+    const found = state.catalog.nodeServices(node, watch, scan);
+    // Consul reports index 1 for an unknown node, but a watcher needs the index of the removal.
+    return found.value === undefined && options.minIndex <= 1 ? { ...found, index: 1 } : found;
+  },
   "Health.Node": (state, { node }, watch, scan) => state.health.node(node, watch, scan),
   "Health.Checks": (state, { service, nodeMeta, near }, watch, scan) =>
     sortIfNear(

@@ -1,10 +1,11 @@
 import { RecurringTask } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { propose, type ServerContext } from "../context.ts";
+import type { ServerContext } from "../context.ts";
+import { freeTombstones } from "../free-tombstones.ts";
 import { TOMBSTONE_GRANULARITY_MS, TOMBSTONE_TTL_MS } from "../limits.ts";
 
-/** The tombstones that expire at about the same time, which one command reaps. */
+/** The tombstones that expire at about the same time. */
 interface Bin {
   /** Monotonic time in milliseconds. */
   readonly dueAt: number;
@@ -12,7 +13,7 @@ interface Bin {
 }
 
 /**
- * Reaps KV tombstones after their TTL. Uses a Raft command so that all servers delete the same
+ * Reaps KV tombstones after their TTL. Uses Raft commands so that all servers delete the same
  * ones. Followers also track the age of tombstones, so an election does not restart their TTL.
  */
 export class TombstoneGc {
@@ -64,13 +65,13 @@ export class TombstoneGc {
   }
 
   async #reap(): Promise<void> {
-    const { platform, state, metrics } = this.#context;
+    const { platform, state, metrics, raft, logVersions } = this.#context;
     const startedAt = platform.clock.now();
     this.#mergeDueBins(startedAt);
     const [bin] = this.#bins;
     if (bin === undefined || bin.dueAt > startedAt) return;
     if (state.tables.tombstones.rows.size > 0) {
-      await propose(this.#context, "kv.reap", { upTo: bin.upTo });
+      await freeTombstones(raft, logVersions.common, bin.upTo);
       metrics.reap.observe(platform.clock.now() - startedAt);
     }
     if (this.#bins[0] === bin) this.#bins.shift();

@@ -5,6 +5,7 @@ import { getErrorMessage, type KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { KvWriteOp, ServerStats, StoreCapacity } from "../../model/index.ts";
 import type { TaskRow, TaskSpec, WorkloadChange } from "../../model/workload/index.ts";
+import { freeTombstones } from "../free-tombstones.ts";
 import type { ServerSettings } from "../interfaces.ts";
 import {
   type CommandBodies,
@@ -439,13 +440,13 @@ export class StoreQuota implements Disposable {
 
   /** Frees the memory of deleted keys now, if it matters, instead of after the tombstones' TTL. */
   #reapTombstonesEarly(): void {
-    const { raft, state } = this.#options;
+    const { raft, state, logVersions } = this.#options;
     if (!this.#isLeading || this.#isReaping) return;
     if (state.tombstoneBytes <= this.#quota.bytes * EARLY_REAP_RATIO) return;
     this.#isReaping = true;
     const reap = async (): Promise<void> => {
       try {
-        await raft.propose(encodeCommand({ type: "kv.reap", body: { upTo: state.lastIndex } }));
+        await freeTombstones(raft, logVersions.common, state.lastIndex);
       } finally {
         this.#isReaping = false;
       }

@@ -8,7 +8,8 @@
  * - 3: the extended workload model, Kubernetes resources, and newer Consul objects.
  * - 4: volume objects for all front ends, with holds and stale copies.
  * - 5: custom resources, webhooks, service account tokens, and notifications.
+ * - 6: indexes that cover compacted KV tombstones and moved checks.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 5;
+export const LOG_VERSION = 6;

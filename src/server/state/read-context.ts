@@ -10,6 +10,7 @@ import type { WatchHub, WatchSet } from "./watch.ts";
 export interface TableReadContext {
   readonly tables: StateTables;
   readonly hub: WatchHub;
+  readonly clusterVersion: number;
 }
 
 /** Adds the topics to the watch set, if there is one. */

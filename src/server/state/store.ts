@@ -363,7 +363,8 @@ export class StateStore implements TableReadContext {
 
   #advanceTo(index: number, type: CommandType): void {
     this.#lastIndex = index;
-    if (type !== "kv.write" && type !== "kv.reap") this.#catalogIndex = index;
+    if (type !== "kv.write" && type !== "kv.reap" && type !== "kv.compact")
+      this.#catalogIndex = index;
   }
 
   *#restoreStep(index: number, step: RestoreStep): Steps<CommandResults["restore"]> {

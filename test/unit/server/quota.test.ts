@@ -163,6 +163,7 @@ const AT_QUOTA: {
       { ...set("old", "x".repeat(5_000)), verb: "unlock", session: SESSION },
     ],
   },
+  "kv.compact": { admitted: [{ upTo: 1, from: "" }] },
   "kv.reap": { admitted: [{ upTo: 1 }] },
   txn: {
     admitted: [

@@ -38,6 +38,7 @@ const estimateBatch: GrowthRule<
 const GROWTH_RULES: { readonly [T in CommandType]: GrowthRule<CommandBodies[T]> } = {
   "kv.write": (tables, op) => estimateKvGrowth(tables, op, false),
   "kv.reap": alwaysAdmitted,
+  "kv.compact": alwaysAdmitted,
   txn: estimateTxn,
   "txn.remove": estimateTxn,
   "session.create": (tables, { session }) => estimateSessionGrowth(tables, session),

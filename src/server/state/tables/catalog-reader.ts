@@ -1,5 +1,6 @@
 import type { CowTree } from "../../../lib/util/cow-tree.ts";
 import { estimateSize } from "../../../lib/util/estimate-size.ts";
+import { isUuid } from "../../../lib/util/uuid.ts";
 import type { CatalogNode, ServiceInstance, ServiceWithNode } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { MIN_LIGHT_ROW_BYTES } from "../limits.ts";
@@ -142,9 +143,7 @@ export class CatalogReader {
     return node && findService(this.#source.tables, node.node, id);
   }
 
-  /**
-   * Returns a node and its services, by node name or ID. An unknown node has index 1, as in Consul.
-   */
+  /** Returns a node and its services, by node name or ID. */
   nodeServices(
     nameOrId: string,
     watch?: WatchSet,
@@ -154,12 +153,11 @@ export class CatalogReader {
   > {
     const { tables } = this.#source;
     const node = this.findNodeByNameOrId(nameOrId);
-    watchTopics(
-      this.#source,
-      watch,
-      node === undefined ? WATCH_TOPICS.nodes : WATCH_TOPICS.node(normalizeNameCase(node.node)),
-    );
-    if (node === undefined) return createIndexedResult(0, undefined);
+    const mayBeUnknownId = node === undefined && isUuid(nameOrId);
+    const ownTopic = WATCH_TOPICS.node(normalizeNameCase(node?.node ?? nameOrId));
+    watchTopics(this.#source, watch, mayBeUnknownId ? WATCH_TOPICS.nodes : ownTopic);
+    if (node === undefined)
+      return createIndexedResult(getNodeIndex(tables, "node", nameOrId, []), undefined);
     const tableNames = ["nodes", "services"] as const;
     const index = getNodeIndex(tables, "node", node.node, tableNames);
     return createResultWithTableIndex(index, tables.indexOf(...tableNames), {

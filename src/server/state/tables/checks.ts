@@ -8,7 +8,11 @@ import type { WriteTx } from "../tx.ts";
 import { clearCatalogTombstone } from "./catalog-tombstones.ts";
 import { buildCompoundKey, normalizeNameCase } from "./keys.ts";
 import { bumpNodeIndex } from "./node-index.ts";
-import { bumpNodeServiceIndexes, bumpServiceIndex } from "./service-index.ts";
+import {
+  bumpNodeServiceIndexes,
+  bumpServiceChecksIndex,
+  bumpServiceIndex,
+} from "./service-index.ts";
 import { invalidateCheckSessions } from "./sessions.ts";
 import type { StateTables } from "./tables.ts";
 
@@ -18,6 +22,9 @@ import type { StateTables } from "./tables.ts";
  */
 const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical"]);
 const stateIndexName = (status: string): string => `checks.${status}`;
+
+/** The log version from which a check also advances the index of the service that it has left. */
+const MOVED_CHECK_LOG_VERSION = 6;
 
 export type CatalogCheckInput = Omit<Check, "createIndex" | "modifyIndex">;
 
@@ -59,8 +66,9 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
     modifyIndex: tx.index,
   };
   const modified = old === undefined || !sameCheck(old, check);
-  if (modified && service !== undefined) bumpServiceIndex(tx, service, "checks");
-  if (modified && service === undefined) bumpNodeServiceIndexes(tx, input.node, "checks");
+  if (modified) bumpOwnerIndexes(tx, check);
+  const isMoved = old !== undefined && old.serviceId !== check.serviceId;
+  if (isMoved && tx.recordedVersion >= MOVED_CHECK_LOG_VERSION) bumpOwnerIndexes(tx, old);
   if (check.status === "critical") invalidateCheckSessions(tx, input.node, input.checkId);
   if (!modified) {
     // Advance the table's index without waking watchers. This matches Consul, which rewrites a
@@ -99,18 +107,9 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
   const { tables } = tx;
   const check = findCheck(tables, node, checkId);
   if (check === undefined) return;
-  const service =
-    check.serviceId === ""
-      ? undefined
-      : tables.services.rows.get(
-          buildCompoundKey(normalizeNameCase(node), normalizeNameCase(check.serviceId)),
-        );
-  if (service !== undefined) bumpServiceIndex(tx, service, "checks");
-  else if (check.serviceId === "") {
-    bumpNodeServiceIndexes(tx, node, "checks");
-    // Advance the services table's index to match Consul, even though no service changed.
-    tx.bump("services");
-  }
+  bumpOwnerIndexes(tx, check);
+  // Advance the services table's index to match Consul, even though no service changed.
+  if (check.serviceId === "") tx.bump("services");
   tables.checks.remove(buildCompoundKey(normalizeNameCase(node), normalizeNameCase(checkId)));
   recordChange(tx, check);
   invalidateCheckSessions(tx, node, checkId);
@@ -121,7 +120,16 @@ export function deleteCheck(tx: WriteTx, node: string, checkId: string): void {
  * checks with another status do not advance the index.
  */
 export function getCheckStatusIndex(tables: StateTables, status: string): number {
-  return tables.indexes.rows.get(stateIndexName(status)) ?? tables.indexOf("checks");
+  if (!STATUSES.has(status)) return tables.indexOf("checks");
+  return tables.indexes.rows.get(stateIndexName(status)) ?? 0;
+}
+
+/** Advances the index of the check's service, or of all services on the node for a node check. */
+function bumpOwnerIndexes(tx: WriteTx, { node, serviceId }: Check): void {
+  if (serviceId === "") return bumpNodeServiceIndexes(tx, node, "checks");
+  const key = buildCompoundKey(normalizeNameCase(node), normalizeNameCase(serviceId));
+  const service = tx.tables.services.rows.get(key);
+  if (service !== undefined) bumpServiceIndex(tx, service, "checks");
 }
 
 function recordChange(tx: WriteTx, check: Check): void {
@@ -132,8 +140,9 @@ function recordChange(tx: WriteTx, check: Check): void {
   tx.changedTopic(WATCH_TOPICS.checks);
   tx.changedTopic(WATCH_TOPICS.checksOfNode(normalizeNameCase(check.node)));
   tx.changedTopic(WATCH_TOPICS.checksInState(check.status));
-  if (check.serviceName !== "")
-    tx.changedTopic(WATCH_TOPICS.checksOfService(normalizeNameCase(check.serviceName)));
+  if (check.serviceName === "") return;
+  tx.changedTopic(WATCH_TOPICS.checksOfService(normalizeNameCase(check.serviceName)));
+  if (tx.recordedVersion >= MOVED_CHECK_LOG_VERSION) bumpServiceChecksIndex(tx, check.serviceName);
 }
 
 /** Compares two checks, ignoring their indexes and, as Consul does, their type. */

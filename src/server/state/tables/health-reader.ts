@@ -15,7 +15,12 @@ import { findCheck, getCheckStatusIndex } from "./checks.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import { getNodeChecksIndex } from "./node-index.ts";
 import { findNode } from "./nodes.ts";
-import { getConnectServiceIndex, getServiceChecksIndex, getServiceIndex } from "./service-index.ts";
+import {
+  getConnectServiceIndex,
+  getServiceChecksIndex,
+  getServiceExtinctionIndex,
+  getServiceIndex,
+} from "./service-index.ts";
 import type { StateTables } from "./tables.ts";
 
 const ALL_TABLES = ["nodes", "services", "checks"] as const;
@@ -69,8 +74,18 @@ export class HealthReader {
         tables.indexOf("checks"),
         checks,
       );
-    watchTopics(this.#source, watch, WATCH_TOPICS.service(normalizeNameCase(service)));
-    return createIndexedResult(index, this.#filterByNodeMeta(checks, nodeMeta));
+    // The node of a renamed instance's check no longer advances this service's index.
+    const indexWithNodes = checks.reduce(
+      (highest, { node }) => Math.max(highest, findNode(tables, node)?.modifyIndex ?? 0),
+      index,
+    );
+    watchTopics(
+      this.#source,
+      watch,
+      WATCH_TOPICS.service(normalizeNameCase(service)),
+      WATCH_TOPICS.nodes,
+    );
+    return createIndexedResult(indexWithNodes, this.#filterByNodeMeta(checks, nodeMeta));
   }
 
   /** Returns the checks with this status, or all checks for `any`. */
@@ -116,11 +131,11 @@ export class HealthReader {
         return node && { service, node, checks: listInstanceChecks(tables, service) };
       },
     });
-    if (!connect)
-      return createIndexedResult(
-        getServiceIndex(tables, name, range.hasInstances, ALL_TABLES),
-        found,
-      );
+    if (!connect) {
+      const index = getServiceIndex(tables, name, range.hasInstances, ALL_TABLES);
+      if (range.hasInstances) return createIndexedResult(index, found);
+      return createResultWithTableIndex(getServiceExtinctionIndex(tables), index, found);
+    }
     return createResultWithTableIndex(
       getConnectServiceIndex(tables, name, ALL_TABLES),
       // Only the first page of a list reports an index.

@@ -1,12 +1,17 @@
 import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
 import type { KeyRange, KvEntry, KvWriteOp } from "../../../model/index.ts";
-import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES } from "../limits.ts";
 import type { PageScan } from "../page-scan.ts";
 import type { TableReadContext } from "../read-context.ts";
 import type { WatchSet } from "../watch.ts";
 import { failsKvCondition } from "./kv.ts";
+import {
+  getCoveringDeletionIndex,
+  getPrefixIndex,
+  TOMBSTONE_COMPACTION_LOG_VERSION,
+} from "./kv-tombstones.ts";
 
 /** A key range with an ACL filter. Hidden keys do not count toward the limit. */
 export interface AclFilteredKeyRange extends KeyRange {
@@ -20,11 +25,9 @@ const EVERYTHING: AclFilteredKeyRange = {
 };
 
 /**
- * Reads KV entries. Reading a key returns the key's modify index, or the table's index if the key
- * is missing. Reading a prefix returns the index of the latest write or deletion under that prefix.
- *
- * As in Consul, a watch on a missing key covers the longest prefix that the missing key shares with
- * any existing key.
+ * Reads KV entries. A key has its modify index, and a prefix the index of the last write or deletion
+ * under it. As in Consul, a missing key or an unused prefix reports the table's index, but its
+ * blocking queries wait only for that key or prefix.
  */
 export class KvReader {
   readonly #source: TableReadContext;
@@ -35,11 +38,8 @@ export class KvReader {
 
   get(key: ByteString, watch?: WatchSet): IndexedResult<KvEntry | undefined> {
     const entry = this.#source.tables.kv.rows.get(key);
-    if (entry === undefined) {
-      this.#watchMissing(key, watch);
-      return createIndexedResult(this.#tableIndex(), undefined);
-    }
     watch?.add(this.#source.hub, "key", key);
+    if (entry === undefined) return this.#createMissingResult(key, undefined);
     return createIndexedResult(entry.modifyIndex, entry);
   }
 
@@ -56,7 +56,7 @@ export class KvReader {
     scan?: PageScan,
   ): IndexedResult<readonly KvEntry[]> {
     const entries = this.#entries(prefix, range, scan, measureKvEntry);
-    return createIndexedResult(this.#prefixIndex(prefix, watch), entries);
+    return this.#createPrefixResult(prefix, watch, entries);
   }
 
   /**
@@ -74,7 +74,7 @@ export class KvReader {
       separator === ""
         ? this.#entries(prefix, range, scan, measureKey).map(({ key }) => key)
         : this.#listDirectories(prefix, separator, range ?? EVERYTHING, scan);
-    return createIndexedResult(this.#prefixIndex(prefix, watch), keys);
+    return this.#createPrefixResult(prefix, watch, keys);
   }
 
   #entries(
@@ -142,28 +142,32 @@ export class KvReader {
     return scan?.finish(names) ?? names;
   }
 
-  #prefixIndex(prefix: ByteString, watch: WatchSet | undefined): number {
-    const { kv, tombstones } = this.#source.tables;
-    if (watch !== undefined && kv.rows.ceiling(prefix)?.startsWith(prefix))
-      watch.add(this.#source.hub, "prefix", prefix);
-    else this.#watchMissing(prefix, watch);
-    if (prefix === "") return this.#tableIndex();
-    const index = Math.max(kv.rows.maxUnder(prefix), tombstones.rows.maxUnder(prefix));
-    return index === 0 ? this.#tableIndex() : index;
+  #createPrefixResult<T>(
+    prefix: ByteString,
+    watch: WatchSet | undefined,
+    value: T,
+  ): IndexedResult<T> {
+    const { tables, hub } = this.#source;
+    watch?.add(hub, "prefix", prefix);
+    if (prefix === "") return createIndexedResult(this.#tableIndex(), value);
+    const index = getPrefixIndex(tables, prefix);
+    if (index === 0) return this.#createMissingResult(prefix, value);
+    // A prefix that has keys got them after any deletion of an enclosing prefix.
+    const hasKeys = tables.kv.rows.ceiling(prefix)?.startsWith(prefix) === true;
+    const coveringIndex = hasKeys ? 0 : getCoveringDeletionIndex(tables, prefix);
+    return createIndexedResult(Math.max(index, coveringIndex), value);
+  }
+
+  #createMissingResult<T>(name: ByteString, value: T): IndexedResult<T> {
+    const { tables, clusterVersion } = this.#source;
+    const tableIndex = this.#tableIndex();
+    const knowsDeletions = clusterVersion >= TOMBSTONE_COMPACTION_LOG_VERSION;
+    const index = knowsDeletions ? getCoveringDeletionIndex(tables, name) : tableIndex;
+    return createResultWithTableIndex(index, tableIndex, value);
   }
 
   #tableIndex(): number {
     return this.#source.tables.indexOf("kvs", "tombstones");
-  }
-
-  #watchMissing(key: ByteString, watch: WatchSet | undefined): void {
-    if (watch === undefined) return;
-    const { rows } = this.#source.tables.kv;
-    const shared = Math.max(
-      commonPrefixLength(key, rows.below(key)),
-      commonPrefixLength(key, rows.ceiling(key)),
-    );
-    watch.add(this.#source.hub, "prefix", key.slice(0, shared));
   }
 }
 
@@ -178,12 +182,4 @@ function measureKey({ key }: KvEntry): number {
 
 function getScanStart(prefix: string, { after }: KeyRange): string {
   return after === "" || after < prefix ? prefix : `${after}\0`;
-}
-
-function commonPrefixLength(a: string, b: string | undefined): number {
-  if (b === undefined) return 0;
-  let length = 0;
-  while (length < a.length && length < b.length && a.charCodeAt(length) === b.charCodeAt(length))
-    length += 1;
-  return length;
 }

@@ -2,15 +2,14 @@ import { assertNever } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
 import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
 import { quoteGoString } from "../../../lib/util/go-quote.ts";
-import { integerSchema, record } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWriteOp } from "../../../model/index.ts";
-import { defineCommand, wrapVoidCommand } from "../command.ts";
-import { TOMBSTONES_PER_REAP_STEP } from "../limits.ts";
+import { defineCommand } from "../command.ts";
 import { COMMAND_RESULT_FALSE, COMMAND_RESULT_TRUE, CommandRejectedError } from "../outcome.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix } from "./keys.ts";
+import { addTombstone, addTreeTombstone } from "./kv-tombstones.ts";
 import { packKvWrite, unpackKvWrite } from "./kv-write.ts";
 import { normalizeSessionId, validateSessionId } from "./session-id.ts";
 import type { StateTables } from "./tables.ts";
@@ -24,13 +23,6 @@ export const KV_COMMANDS = {
     unchecked: true,
     apply: (tx, write: KvWriteOp) =>
       applyKvWrite(tx, write) ? COMMAND_RESULT_TRUE : COMMAND_RESULT_FALSE,
-  }),
-  /** Deletes tombstones up to this index, so that they do not accumulate. */
-  "kv.reap": defineCommand({
-    number: 2,
-    since: 0,
-    body: record<{ readonly upTo: number }>({ upTo: integerSchema }),
-    apply: wrapVoidCommand((tx, { upTo }) => tx.defer(reapTombstones(tx.tables, upTo))),
   }),
 };
 
@@ -86,15 +78,6 @@ export function failsKvCondition({ kv, sessions }: StateTables, write: KvWriteOp
     default:
       return false;
   }
-}
-
-/**
- * Deletes the tombstones whose index is at most `upTo`. Prefix reads then derive their index from
- * the remaining keys.
- */
-function* reapTombstones({ tombstones }: StateTables, upTo: number): Steps {
-  while (!tombstones.rows.deleteUpToWeight(upTo, TOMBSTONES_PER_REAP_STEP))
-    yield TOMBSTONES_PER_REAP_STEP;
 }
 
 /** Releases the lock on a key whose session has ended. */
@@ -170,10 +153,6 @@ function deleteCas(
   return true;
 }
 
-/**
- * Deletes all keys under a prefix and leaves a single tombstone for that prefix. A later read of a
- * longer prefix does not see this tombstone, so it reports the table's index.
- */
 function deleteTree(tx: WriteTx, prefix: ByteString): void {
   const { kv } = tx.tables;
   const locks = kv.by.session;
@@ -188,7 +167,7 @@ function deleteTree(tx: WriteTx, prefix: ByteString): void {
         : locks.freeze().entries();
     tx.defer(unindexLocks(kv, candidates, prefix));
   }
-  if (prefix !== "") addTombstone(tx, prefix);
+  addTreeTombstone(tx, prefix);
   tx.bump("kvs");
   tx.changedUnder(prefix);
   tx.emit({
@@ -218,13 +197,6 @@ function* unindexLocks(
       by.session.delete(buildCompoundKey(session, key));
     yield 1;
   }
-}
-
-function addTombstone(tx: WriteTx, key: ByteString): void {
-  tx.tables.tombstones.rows.set(key, tx.index);
-  tx.bump("tombstones");
-  const last = tx.events.at(-1);
-  if (last?.kind !== "tombstone") tx.emit({ kind: "tombstone", index: tx.index });
 }
 
 function buildEntry(

@@ -51,6 +51,21 @@ export function bumpServiceIndex(
 }
 
 /**
+ * Advances the index of the checks that carry this service name. A check keeps the name after its
+ * instance is renamed, so the service may no longer exist.
+ */
+export function bumpServiceChecksIndex(tx: WriteTx, service: string): void {
+  const { rows } = tx.tables.indexes;
+  const name = indexName(service);
+  rows.set(rows.get(name) === undefined ? EXTINCTION : name, tx.index);
+}
+
+/** Returns the index at which a service last lost its last instance, or 0. */
+export function getServiceExtinctionIndex(tables: StateTables): number {
+  return tables.indexes.rows.get(EXTINCTION) ?? 0;
+}
+
+/**
  * Deletes the indexes of a service that lost its last instance, and advances the shared index for
  * missing services.
  */
@@ -113,7 +128,8 @@ export function getServiceInstancesIndex(
   found: boolean,
   wholeCatalog: readonly TableName[],
 ): number {
-  const own = found ? tables.indexes.rows.get(instancesName(service)) : undefined;
+  if (!found) return getServiceExtinctionIndex(tables);
+  const own = tables.indexes.rows.get(instancesName(service));
   return own ?? getServiceIndex(tables, service, found, wholeCatalog);
 }
 

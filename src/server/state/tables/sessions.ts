@@ -5,7 +5,7 @@ import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import type { StateEvent } from "../events.ts";
-import { createIndexedResult, type IndexedResult } from "../indexed.ts";
+import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import { collectRows, type PageScan } from "../page-scan.ts";
 import { type TableReadContext, WATCH_TOPICS, watchTopics } from "../read-context.ts";
@@ -179,7 +179,10 @@ export class SessionReader {
     const problem = validateSessionId(id);
     if (problem !== undefined) throw new KvorumError("internal", problem);
     watchTopics(this.#source, watch, WATCH_TOPICS.session(normalizeSessionId(id)));
-    return this.#indexed(this.#source.tables.sessions.rows.get(normalizeSessionId(id)));
+    const { tables } = this.#source;
+    const session = tables.sessions.rows.get(normalizeSessionId(id));
+    const tableIndex = tables.indexOf("sessions");
+    return createResultWithTableIndex(session?.modifyIndex ?? tableIndex, tableIndex, session);
   }
 
   list(watch?: WatchSet, scan?: PageScan): IndexedResult<readonly Session[]> {

@@ -38,6 +38,8 @@ export class StateTables {
   readonly autopilot = new Table(AUTOPILOT_TABLE);
   /** Maps a deleted key or prefix to the index of the deletion. */
   readonly tombstones = new IndexTable(10, { weighed: true });
+  /** Maps a key prefix to the index of the last deletion under it whose tombstone was compacted. */
+  readonly prefixIndexes = new IndexTable(15, { weighed: true });
   readonly removals = new Table(CATALOG_TOMBSTONES_TABLE);
   /** The orchestrator and ACL tables (see `objects/`). */
   readonly objects = new ObjectTableStore();

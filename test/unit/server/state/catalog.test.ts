@@ -177,10 +177,11 @@ describe("service indexes (compared with Consul 1.8.7)", () => {
   const index = (bench: StoreHarness, name: string): number => {
     const [asked, checked] = [
       bench.store.catalog.serviceNodes(of(name)),
-      bench.store.health.serviceNodes(of(name)).index,
+      bench.store.health.serviceNodes(of(name)),
     ];
-    assert.equal(asked.shown, checked);
-    return checked;
+    const reported = checked.shown ?? checked.index;
+    assert.equal(asked.shown, reported);
+    return reported;
   };
 
   it("uses the catalog index for an unknown service if no service was ever removed", () => {

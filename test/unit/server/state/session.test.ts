@@ -85,7 +85,7 @@ describe("sessions", () => {
       () => setUp().store.sessions.get("11111111-2222-3333-4444-55555555555g"),
       /Invalid UUID: encoding\/hex: invalid byte: U\+0067 'g'/,
     );
-    assert.deepEqual(setUp().store.sessions.get(OTHER), { index: 1, value: undefined });
+    assert.deepEqual(setUp().store.sessions.get(OTHER), { index: 1, shown: 1, value: undefined });
     assertDone(setUp().run("session.destroy", { id: OTHER }));
   });
 

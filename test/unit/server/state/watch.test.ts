@@ -99,7 +99,7 @@ const CASES: readonly (readonly [say: string, read: Read, change: Change, wakes:
   ["a value changes under a watched key listing", keys("d/"), set("d/2"), true],
   ["any key is written under the empty prefix", list(""), set("e/1"), true],
   ["an unused prefix gets its first key", list("x/"), set("x/1"), true],
-  ["any key is written and the watched prefix has no neighbors", list("x/"), set("e/1"), true],
+  ["a write is unrelated to an unused prefix", list("x/"), set("e/1"), false],
   ["an emptied prefix gets a key again", list("gone/"), set("gone/1"), true],
   ["a node is registered while a key is watched", get("d/1"), (bench) => bench.node("n3"), false],
 

@@ -1,8 +1,8 @@
 import {
+  BOOT_ID_PATH,
   type Clock,
   type FileSystem,
   type ProcessRunner,
-  readBootId,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -85,7 +85,7 @@ export class HostShutdownTracker {
 /** Creates the probe for Linux. Only systemd announces a shutdown. */
 export function createHostProbe(files: FileSystem, processes: ProcessRunner): HostProbe {
   return {
-    getBootId: readBootId,
+    getBootId: async () => (await files.read(BOOT_ID_PATH))?.toString("utf8").trim() ?? "",
     async isShuttingDown() {
       try {
         if (!(await files.list("/run/systemd")).includes("system")) return false;

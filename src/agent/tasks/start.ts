@@ -1,8 +1,8 @@
 import { setMaxListeners } from "node:events";
 import { resolve } from "node:path";
 import {
-  DockerClient,
-  parseDockerHost,
+  createDockerClient,
+  type DockerClient,
   validateDockerHost,
 } from "../../lib/docker-client/index.ts";
 import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
@@ -76,6 +76,7 @@ export interface TaskRunnerOptions {
     | "web"
     | "grpc"
     | "metrics"
+    | "engineTransport"
   >;
   readonly logger: Logger;
   readonly port: TaskDispatcherClient;
@@ -366,7 +367,7 @@ function connectEngine(
   readonly pulledImages: PulledImageStore;
 } {
   const { clock, files, random } = platform;
-  const engine = scope.use(new DockerClient(parseDockerHost(address), clock));
+  const engine = scope.use(createDockerClient(address, platform));
   const findUnused = async (images: readonly string[]): Promise<readonly string[] | undefined> =>
     (await port.report({ nodeId, statuses: [], images })).unusedImages;
   const owner = resolve(directory);

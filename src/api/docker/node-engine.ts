@@ -1,9 +1,9 @@
 import {
-  DockerClient,
+  createDockerClient,
+  type DockerClient,
+  type DockerPlatform,
   type EngineAddress,
-  parseDockerHost,
 } from "../../lib/docker-client/index.ts";
-import type { Clock } from "../../lib/platform/index.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { asJsonObject } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
@@ -27,9 +27,9 @@ export class LocalDockerEngine implements Disposable {
   readonly client: DockerClient;
   #serverInfo: ApiServerInfo | undefined;
 
-  constructor(host: string, clock: Clock) {
-    this.address = parseDockerHost(host);
-    this.client = new DockerClient(this.address, clock);
+  constructor(host: string, platform: DockerPlatform) {
+    this.client = createDockerClient(host, platform);
+    this.address = this.client.address;
   }
 
   [Symbol.dispose](): void {

@@ -69,7 +69,7 @@ export async function startEngineApiServer({
   const engine =
     host === "" || validateDockerHost(host) !== undefined
       ? undefined
-      : new LocalDockerEngine(host, platform.clock);
+      : new LocalDockerEngine(host, platform);
   const events = new EventLog(platform.clock);
   port.onEvent((event) => events.add(event));
   const writes = new RequestQueue(platform.clock);

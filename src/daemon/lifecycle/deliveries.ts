@@ -7,11 +7,7 @@ import {
   fetchSpareCopies,
 } from "../../agent/delivery/index.ts";
 import type { TaskDeliveries } from "../../agent/tasks/index.ts";
-import {
-  DockerClient,
-  parseDockerHost,
-  validateDockerHost,
-} from "../../lib/docker-client/index.ts";
+import { createDockerClient, validateDockerHost } from "../../lib/docker-client/index.ts";
 import type { Logger, Platform } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
@@ -25,7 +21,7 @@ export interface DeliveryOptions {
   readonly agent: RunningServer | RunningClient;
   readonly nodeId: string;
   readonly engine: string | undefined;
-  readonly platform: Pick<Platform, "clock" | "files">;
+  readonly platform: Pick<Platform, "clock" | "files" | "engineTransport">;
   /** The agent's private directory for task state. */
   readonly directory: string;
   readonly logger: Logger;
@@ -42,7 +38,7 @@ export function startDeliveries(
   const engine =
     options.engine === undefined || validateDockerHost(options.engine) !== undefined
       ? undefined
-      : scope.use(new DockerClient(parseDockerHost(options.engine), clock));
+      : scope.use(createDockerClient(options.engine, options.platform));
   const files = new DeliveredFileStore(options.platform.files, options.directory, engine);
   const stores = engine === undefined ? [files] : [files, new DeliveredImageStore(engine)];
   const common = { stores, clock, logger };

@@ -15,16 +15,18 @@ export interface LocalOverlayOptions {
   readonly engine: string | undefined;
 }
 
-/** The node's overlay networks, or the reason why they are unavailable. */
+/** The node's overlay networks, or the reason why they are unavailable. Neither, if simulated. */
 export type OverlayStatus =
   | { readonly overlay: OverlayNetworkManager; readonly overlayError: undefined }
-  | { readonly overlay: undefined; readonly overlayError: string };
+  | { readonly overlay: undefined; readonly overlayError: string | undefined };
 
 /** Sets up overlay networks if the agent's privileges, tools and kernel allow it. */
 export async function openLocalOverlay(
   scope: Scope,
   { platform, environment, dataDir, engine }: LocalOverlayOptions,
 ): Promise<OverlayStatus> {
+  if (platform.engineTransport !== undefined)
+    return { overlay: undefined, overlayError: undefined };
   if (engine === undefined || !engine.startsWith("unix:"))
     return {
       overlay: undefined,

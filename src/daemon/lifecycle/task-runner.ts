@@ -6,17 +6,13 @@ import type { PortForwardingMode, TrafficRouter } from "../../agent/network/prox
 import { startTaskRunner, type TaskRunner } from "../../agent/tasks/index.ts";
 import type { UsageMonitor } from "../../agent/usage/index.ts";
 import type { SwarmNodeApi } from "../../api/docker/index.ts";
-import {
-  DEFAULT_DOCKER_HOST,
-  DockerClient,
-  parseDockerHost,
-} from "../../lib/docker-client/index.ts";
+import { createDockerClient, DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
 import { type Logger, type RealPlatform, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { stripPrefixLength } from "../../lib/util/subnet.ts";
-import type { NodeDescription, TaskRow } from "../../model/workload/index.ts";
+import type { MissingCapabilities, NodeDescription, TaskRow } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { getTaskDirectory } from "./activation.ts";
 import type { AssignmentWatcher } from "./assignment-watcher.ts";
@@ -177,8 +173,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     deliveries,
     isVolumeHidden: (name) =>
       isDeliveryVolume(name) || transfers?.runner.isPendingCopy(name) === true,
-    missingCapabilities: () =>
-      overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
+    missingCapabilities: () => listMissingCapabilities(options),
     sharedNetworks: overlay && {
       nameServers,
       namespace: overlay.namespace,
@@ -234,6 +229,14 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       await platform.files.remove(directory);
     },
   };
+}
+
+async function listMissingCapabilities({
+  overlay,
+  overlayError,
+}: RunTasksOptions): Promise<MissingCapabilities> {
+  if (overlayError !== undefined) return { overlay: { reason: overlayError } };
+  return overlay?.missingCapabilities() ?? {};
 }
 
 /** Opens the fence against stale nodes, unless the agent leaves the host's firewall alone. */
@@ -301,7 +304,7 @@ async function followNetworks(
   if (engine !== undefined)
     overlay?.enforcePolicies(scope, {
       nodeId,
-      engine: scope.use(new DockerClient(parseDockerHost(engine), platform.clock)),
+      engine: scope.use(createDockerClient(engine, platform)),
       nameServers: nameServers ?? [],
       traffic,
       fetch: async (request) =>

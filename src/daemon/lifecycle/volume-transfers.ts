@@ -4,11 +4,7 @@ import {
   VolumeTransferRunner,
   VolumeWorkerLauncher,
 } from "../../agent/transfer/index.ts";
-import {
-  DockerClient,
-  parseDockerHost,
-  validateDockerHost,
-} from "../../lib/docker-client/index.ts";
+import { createDockerClient, validateDockerHost } from "../../lib/docker-client/index.ts";
 import type { Logger, Platform } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
@@ -20,7 +16,7 @@ export interface VolumeTransferOptions {
   readonly engine: string | undefined;
   /** The agent's private directory for task state. */
   readonly directory: string;
-  readonly platform: Pick<Platform, "clock" | "random" | "files">;
+  readonly platform: Pick<Platform, "clock" | "random" | "files" | "engineTransport">;
   readonly logger: Logger;
   readonly refreshInventory: () => Promise<void>;
   readonly whileReleased: (volume: string, remove: () => Promise<unknown>) => Promise<unknown>;
@@ -37,7 +33,7 @@ export async function startVolumeTransfers(
   const { clock, random, files } = platform;
   if (options.engine === undefined || validateDockerHost(options.engine) !== undefined)
     return undefined;
-  const engine = scope.use(new DockerClient(parseDockerHost(options.engine), clock));
+  const engine = scope.use(createDockerClient(options.engine, platform));
   const request = { nodeId, options: { datacenter: "", token: "" } };
   const launcher = new VolumeWorkerLauncher({ engine, random, node, whileReleased });
   const runner = new VolumeTransferRunner(scope, {

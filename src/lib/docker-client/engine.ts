@@ -1,28 +1,28 @@
-import { Agent, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
-import type { Duplex } from "node:stream";
-import { type Clock, Deadline, waitForTimeSlice } from "../platform/index.ts";
+import type { IncomingHttpHeaders } from "node:http";
+import {
+  type Clock,
+  Deadline,
+  type EngineRequest,
+  type EngineResponse,
+  type EngineTransport,
+  type HijackedConnection,
+  type Platform,
+  waitForTimeSlice,
+} from "../platform/index.ts";
 import { KvorumError } from "../util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../util/json.ts";
 import { parseJson } from "../util/json-parse.ts";
-import type { EngineAddress } from "./address.ts";
+import { type EngineAddress, parseDockerHost } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
 import { API_VERSION, DOCKER_REQUEST_TIMEOUT_MS, UNPACED_OUTPUT_BYTES } from "./limits.ts";
-import {
-  createDockerHttpRequest,
-  createUnreachableError,
-  type DockerRequestBody,
-  type DockerRequestOptions,
-  readResponseBody,
-  sendDockerRequest,
-  sendRequestBody,
-} from "./transport.ts";
+import { createUnreachableError, HttpEngineTransport, readResponseBody } from "./transport.ts";
 
 export interface DockerRequest {
   readonly method: string;
   /** The path with its query string, without the API version prefix. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: DockerRequestBody;
+  readonly body?: EngineRequest["body"];
   /**
    * Timeout for the whole request, or for the response headers of a stream. Defaults to one minute.
    */
@@ -40,12 +40,11 @@ export interface DockerResponse {
   readonly body: Buffer;
 }
 
-/** A hijacked connection, which carries raw bytes in both directions. */
-export interface HijackedConnection {
-  readonly head: IncomingMessage;
-  readonly connection: Duplex;
-  /** Bytes that arrived together with the response headers. */
-  readonly first: Buffer;
+export type DockerPlatform = Pick<Platform, "clock" | "engineTransport">;
+
+/** Creates the client for a node's engine. Throws like `parseDockerHost`. */
+export function createDockerClient(host: string, platform: DockerPlatform): DockerClient {
+  return new DockerClient(parseDockerHost(host), platform.clock, platform.engineTransport);
 }
 
 /**
@@ -56,7 +55,8 @@ export interface HijackedConnection {
 export class DockerClient implements Disposable {
   readonly address: EngineAddress;
   readonly #clock: Clock;
-  readonly #keepAliveAgent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
+  readonly #http: HttpEngineTransport;
+  readonly #transport: EngineTransport;
   #version: Promise<string> | undefined;
   /**
    * The oldest API version that the engine supports. It is used if the engine no longer supports
@@ -68,14 +68,22 @@ export class DockerClient implements Disposable {
   /** One cancel function for each request that is waiting for a response. */
   readonly #pending = new Set<(error: KvorumError) => void>();
 
-  constructor(address: EngineAddress, clock: Clock) {
+  constructor(address: EngineAddress, clock: Clock, transport?: EngineTransport) {
     this.address = address;
     this.#clock = clock;
+    this.#http = new HttpEngineTransport(address);
+    this.#transport = transport ?? this.#http;
+  }
+
+  /** Returns a client for the same engine that shares neither connections nor a suspension. */
+  clone(): DockerClient {
+    const injected = this.#transport === this.#http ? undefined : this.#transport;
+    return new DockerClient(this.address, this.#clock, injected);
   }
 
   /** Closes keep-alive connections. Open streams continue. */
   [Symbol.dispose](): void {
-    this.#keepAliveAgent.destroy();
+    this.#http[Symbol.dispose]();
   }
 
   /** Fails pending and future requests with `error` until `resume`. Open streams continue. */
@@ -163,7 +171,7 @@ export class DockerClient implements Disposable {
    * Resolves when the response headers arrive. The caller must consume or destroy the body. The
    * request's signal aborts the stream at any time.
    */
-  async stream(call: DockerRequest): Promise<IncomingMessage> {
+  async stream(call: DockerRequest): Promise<EngineResponse> {
     const prefix = `/v${await this.version()}`;
     const controller = new AbortController();
     const end = (): void => controller.abort();
@@ -172,9 +180,9 @@ export class DockerClient implements Disposable {
     try {
       return await this.#withDeadline(call, undefined, async (signal) => {
         signal.addEventListener("abort", end, { once: true });
-        const message = await sendDockerRequest(this.address, {
+        const message = await this.#transport.send({
           ...toSendOptions(call, prefix),
-          agent: false,
+          isPooled: false,
           signal: controller.signal,
         });
         message.once("close", () => call.signal?.removeEventListener("abort", end));
@@ -190,28 +198,10 @@ export class DockerClient implements Disposable {
 
   /** Upgrades the connection to a raw stream, for `attach` and `exec`. */
   async hijack(call: DockerRequest): Promise<HijackedConnection> {
-    const { headers, ...rest } = toSendOptions(call, `/v${await this.version()}`);
-    return this.#withDeadline(call, call.signal, (signal) => {
-      return new Promise<HijackedConnection>((resolve, reject) => {
-        const sent = createDockerHttpRequest(this.address, {
-          ...rest,
-          headers: { ...headers, Connection: "Upgrade", Upgrade: "tcp" },
-          agent: false,
-          signal,
-        });
-        sent.on("error", (error) => reject(createUnreachableError(this.address, error)));
-        sent.on("upgrade", (head, connection, first) => resolve({ head, connection, first }));
-        sent.on(
-          "response",
-          (message) =>
-            void readResponseBody(message).then(
-              (body) => reject(parseDockerError(message.statusCode ?? 0, body)),
-              reject,
-            ),
-        );
-        sendRequestBody(sent, call.body);
-      });
-    });
+    const options = toSendOptions(call, `/v${await this.version()}`);
+    return this.#withDeadline(call, call.signal, (signal) =>
+      this.#transport.hijack({ ...options, isPooled: false, signal }),
+    );
   }
 
   async #negotiate(headers: IncomingHttpHeaders, timeoutMs: number): Promise<string> {
@@ -260,9 +250,9 @@ export class DockerClient implements Disposable {
 
   async #sendBuffered(call: DockerRequest, prefix: string): Promise<DockerResponse> {
     return this.#withDeadline(call, call.signal, async (signal) => {
-      const message = await sendDockerRequest(this.address, {
+      const message = await this.#transport.send({
         ...toSendOptions(call, prefix),
-        agent: this.#keepAliveAgent,
+        isPooled: true,
         signal,
       });
       const status = message.statusCode ?? 0;
@@ -290,8 +280,8 @@ export class DockerClient implements Disposable {
 function toSendOptions(
   { method, path, headers, body }: DockerRequest,
   prefix: string,
-): Omit<DockerRequestOptions, "agent" | "signal"> & { readonly signal: undefined } {
-  return { method, path: prefix + path, headers: headers ?? {}, body, signal: undefined };
+): Omit<EngineRequest, "isPooled" | "signal"> {
+  return { method, path: prefix + path, headers: headers ?? {}, body };
 }
 
 function isOlder(one: string, other: string): boolean {

@@ -5,7 +5,9 @@ export {
   validateDockerHost,
 } from "./address.ts";
 export {
+  createDockerClient,
   DockerClient,
+  type DockerPlatform,
   type DockerRequest,
 } from "./engine.ts";
 export { DockerApiError } from "./errors.ts";

@@ -1,55 +1,68 @@
-import type { Agent, ClientRequest, IncomingMessage } from "node:http";
-import { request } from "node:http";
+import { Agent, type ClientRequest, request } from "node:http";
 import { pipeline } from "node:stream/promises";
+import type {
+  EngineRequest,
+  EngineResponse,
+  EngineTransport,
+  HijackedConnection,
+} from "../platform/index.ts";
 import { collectBytes } from "../util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import type { EngineAddress } from "./address.ts";
+import { parseDockerError } from "./errors.ts";
 import { RESPONSE_MAX_BYTES } from "./limits.ts";
 
-/** A request body. Objects are encoded as JSON; bytes are sent unchanged. */
-export type DockerRequestBody = JsonObject | Uint8Array | AsyncIterable<Uint8Array>;
+/** Reaches an engine over HTTP. Disposing closes the keep-alive connections. */
+export class HttpEngineTransport implements EngineTransport, Disposable {
+  readonly #address: EngineAddress;
+  readonly #keepAliveAgent = new Agent({ keepAlive: true, maxFreeSockets: 8 });
 
-export interface DockerRequestOptions {
-  readonly method: string;
-  /** Includes the API version prefix and the query string. */
-  readonly path: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: DockerRequestBody | undefined;
-  readonly signal: AbortSignal | undefined;
-  /** `false` opens a dedicated connection. */
-  readonly agent: Agent | false;
-}
+  constructor(address: EngineAddress) {
+    this.#address = address;
+  }
 
-/**
- * Sends a request and resolves when the response headers arrive. Rejects with code `unavailable`.
- */
-export function sendDockerRequest(
-  to: EngineAddress,
-  options: DockerRequestOptions,
-): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const sent = createDockerHttpRequest(to, options);
-    sent.on("response", resolve);
-    sent.on("error", (error) => {
-      // The engine may close an idle keep-alive connection at the moment when the client reuses it.
-      // The engine has not processed the request in that case, so retrying is safe.
-      const stale =
-        sent.reusedSocket &&
-        "code" in error &&
-        error.code === "ECONNRESET" &&
-        !isStream(options.body);
-      if (stale) sendDockerRequest(to, { ...options, agent: false }).then(resolve, reject);
-      else reject(createUnreachableError(to, error));
+  [Symbol.dispose](): void {
+    this.#keepAliveAgent.destroy();
+  }
+
+  send(call: EngineRequest): Promise<EngineResponse> {
+    return new Promise((resolve, reject) => {
+      const sent = createHttpRequest(this.#address, call, call.isPooled && this.#keepAliveAgent);
+      sent.on("response", resolve);
+      sent.on("error", (error) => {
+        // The engine may close an idle keep-alive connection at the moment when the client reuses
+        // it. The engine has not processed the request in that case, so retrying is safe.
+        const isReset = "code" in error && error.code === "ECONNRESET";
+        if (sent.reusedSocket && isReset && !isStream(call.body))
+          this.send({ ...call, isPooled: false }).then(resolve, reject);
+        else reject(createUnreachableError(this.#address, error));
+      });
+      sendRequestBody(sent, call.body);
     });
-    sendRequestBody(sent, options.body);
-  });
+  }
+
+  hijack(call: EngineRequest): Promise<HijackedConnection> {
+    return new Promise((resolve, reject) => {
+      const headers = { ...call.headers, Connection: "Upgrade", Upgrade: "tcp" };
+      const sent = createHttpRequest(this.#address, { ...call, headers }, false);
+      sent.on("error", (error) => reject(createUnreachableError(this.#address, error)));
+      sent.on("upgrade", (_head, connection, first) => resolve({ connection, first }));
+      sent.on("response", (message) => {
+        const refuse = (body: Buffer): void =>
+          reject(parseDockerError(message.statusCode ?? 0, body));
+        readResponseBody(message).then(refuse, reject);
+      });
+      sendRequestBody(sent, call.body);
+    });
+  }
 }
 
 /** Creates the request with its headers. `sendRequestBody` sends the body. */
-export function createDockerHttpRequest(
+function createHttpRequest(
   { socketPath, url }: EngineAddress,
-  { method, path, headers, body, signal, agent }: DockerRequestOptions,
+  { method, path, headers, body, signal }: EngineRequest,
+  agent: Agent | false,
 ): ClientRequest {
   const { hostname, port } = new URL(url);
   const target =
@@ -62,11 +75,11 @@ export function createDockerHttpRequest(
     agent,
     ...target,
     headers: { ...bodyHeaders(body), ...headers },
-    ...(signal === undefined ? {} : { signal }),
+    signal,
   });
 }
 
-export function sendRequestBody(sent: ClientRequest, body: DockerRequestBody | undefined): void {
+function sendRequestBody(sent: ClientRequest, body: EngineRequest["body"]): void {
   if (isStream(body))
     pipeline(body, sent).catch((error: unknown) =>
       sent.destroy(error instanceof Error ? error : new Error(String(error))),
@@ -75,7 +88,7 @@ export function sendRequestBody(sent: ClientRequest, body: DockerRequestBody | u
 }
 
 /** Reads the whole response body. Rejects with code `too-large` if it exceeds the limit. */
-export async function readResponseBody(message: IncomingMessage): Promise<Buffer> {
+export async function readResponseBody(message: EngineResponse): Promise<Buffer> {
   return collectBytes(
     message,
     RESPONSE_MAX_BYTES,
@@ -95,7 +108,7 @@ export function createUnreachableError(to: EngineAddress, error: unknown): Kvoru
   );
 }
 
-function bodyHeaders(body: DockerRequestBody | undefined): Readonly<Record<string, string>> {
+function bodyHeaders(body: EngineRequest["body"]): Readonly<Record<string, string>> {
   if (body === undefined || isStream(body)) return {};
   const length = { "Content-Length": String(encodeBody(body).length) };
   return body instanceof Uint8Array ? length : { "Content-Type": "application/json", ...length };
@@ -105,6 +118,6 @@ function encodeBody(body: JsonObject | Uint8Array): Uint8Array {
   return body instanceof Uint8Array ? body : Buffer.from(writeJson(body));
 }
 
-function isStream(body: DockerRequestBody | undefined): body is AsyncIterable<Uint8Array> {
+function isStream(body: EngineRequest["body"]): body is AsyncIterable<Uint8Array> {
   return body !== undefined && Symbol.asyncIterator in body;
 }

@@ -25,6 +25,7 @@ export {
 } from "./dial/index.ts";
 export { runAsDirectoryOwner } from "./directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./disk-space.ts";
+export type * from "./engine-transport.ts";
 export { requireInPath } from "./executable.ts";
 export { measureDiskSpace } from "./files.ts";
 export { createFrameSocket } from "./frame-socket.ts";
@@ -65,7 +66,7 @@ export { runPageStep, runPageSteps, streamPages } from "./page-scheduler.ts";
 export { ProcessPauseTracker } from "./pause-tracker.ts";
 export { getDelayUntilNextPeriodMs } from "./period-delay.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
-export { readBootId } from "./process-identity.ts";
+export { BOOT_ID_PATH } from "./process-identity.ts";
 export { getCurrentProcessInfo } from "./process-info.ts";
 export { withoutAdminCapabilities } from "./process-launch.ts";
 export { formatProcessMetrics } from "./process-metrics.ts";

@@ -1,4 +1,5 @@
 import type { Brand } from "../util/brand.ts";
+import type { EngineTransport } from "./engine-transport.ts";
 import type { TlsContext, TlsPeer } from "./tls-context.ts";
 
 /** Monotonic time in milliseconds since an arbitrary origin. May be fractional. */
@@ -400,6 +401,11 @@ export interface Platform {
   readonly metrics: Metrics;
   /** Undefined in simulations, where memory is unlimited. */
   readonly memory?: MemoryLimits | undefined;
+  /**
+   * Leads to a simulated Docker Engine, whose networks span all nodes. If undefined, the agent
+   * reaches its engine over HTTP.
+   */
+  readonly engineTransport?: EngineTransport | undefined;
   /** Writes an audit record. Undefined if audit logging is disabled. */
   readonly audit?: ((record: AuditRecord) => void) | undefined;
 }

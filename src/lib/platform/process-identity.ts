@@ -1,5 +1,7 @@
 import { readFile } from "node:fs/promises";
 
+export const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
+
 /**
  * Returns an identity that survives PID reuse: `pid start boot`, where `start` is the start time in
  * clock ticks since boot and `boot` is the boot ID. Both are 0 on systems without /proc.
@@ -14,8 +16,8 @@ export async function getProcessIdentity(pid: number): Promise<string> {
 }
 
 /** Returns the ID of the current boot, or an empty string on systems without /proc. */
-export async function readBootId(): Promise<string> {
-  return (await readText("/proc/sys/kernel/random/boot_id"))?.trim() ?? "";
+async function readBootId(): Promise<string> {
+  return (await readText(BOOT_ID_PATH))?.trim() ?? "";
 }
 
 /** Reports whether the process with this identity is still running. */

@@ -1,7 +1,7 @@
 // An engine that shuts down sends each container its stop signal, and many servers then exit with
 // status 0. This file tells such an exit from a completion or a crash.
-import { DockerClient } from "../../../lib/docker-client/index.ts";
-import { type Clock, parseJsonTime } from "../../../lib/platform/index.ts";
+import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { parseJsonTime } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getTaskView, type TaskRow } from "../../../model/workload/index.ts";
 import { isTransient } from "../errors.ts";
@@ -9,9 +9,8 @@ import type { TaskExit } from "../interfaces.ts";
 import type { EngineMonitor } from "./monitor.ts";
 
 interface EngineProbeOptions {
-  readonly engine: Pick<DockerClient, "address">;
+  readonly engine: Pick<DockerClient, "clone">;
   readonly monitor: Pick<EngineMonitor, "info">;
-  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
@@ -52,11 +51,11 @@ async function hasEngineRestartedSince(
   finishedAt: number,
   options: EngineProbeOptions,
 ): Promise<boolean> {
-  const { engine, monitor, clock, signal } = options;
+  const { engine, monitor, signal } = options;
   // With live restore, the engine leaves containers running, so they exit by themselves.
   if (monitor.info?.info["LiveRestoreEnabled"] === true || monitor.info?.isPodman) return false;
   // An engine that shuts down refuses new connections, but may still answer on open ones.
-  using client = new DockerClient(engine.address, clock);
+  using client = engine.clone();
   try {
     // The API does not report the engine's start time, but each start recreates this network.
     const bridge = await client.object({ method: "GET", path: "/networks/bridge", signal });

@@ -1,4 +1,4 @@
-import { DockerApiError, DockerClient } from "../../../lib/docker-client/index.ts";
+import { DockerApiError, type DockerClient } from "../../../lib/docker-client/index.ts";
 import {
   type Clock,
   getDelayUntilNextPeriodMs,
@@ -67,7 +67,7 @@ export class EngineMonitor {
   constructor(scope: Scope, options: EngineMonitorOptions) {
     const { engine, clock } = options;
     this.#options = options;
-    this.#client = scope.use(new DockerClient(engine.address, clock));
+    this.#client = scope.use(engine.clone());
     const firstProbe = new AbortController();
     // Pending requests to a hung engine must not delay the agent's shutdown.
     const stop = (): void => {

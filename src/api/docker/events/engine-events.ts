@@ -1,4 +1,3 @@
-import type { IncomingMessage } from "node:http";
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
@@ -26,7 +25,7 @@ export async function* streamEngineEvents(
     ...(until === undefined ? {} : { until: formatEngineTimestamp(until) }),
     ...(filters === "" ? {} : { filters }),
   });
-  const stream: IncomingMessage = await engine.stream({
+  const stream = await engine.stream({
     method: "GET",
     path: `/events?${query}`,
     signal,

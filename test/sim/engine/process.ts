@@ -7,7 +7,7 @@ import type { Scheduler } from "./scheduler.ts";
  * timer appear to fire early.
  */
 const TIMER_LATE_MS = 0.01;
-const WALL_START = Date.UTC(2030, 0, 1);
+export const WALL_START = Date.UTC(2030, 0, 1);
 const KIND_ORDER = { world: 0, timer: 1, io: 2, soon: 3 } as const;
 
 /**

@@ -1,4 +1,5 @@
+import { engineFaultsFeature, engineFeature } from "../docker/feature.ts";
 import type { Feature } from "./interfaces.ts";
 
 /** All features, in the order in which their hooks run. */
-export const FEATURES: readonly Feature[] = [];
+export const FEATURES: readonly Feature[] = [engineFeature, engineFaultsFeature];

@@ -9,6 +9,7 @@ import { type Endpoint, parseEndpoint } from "./address.ts";
 import { HttpConnectionPool, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
 import { createTransportError, StatusError } from "./errors.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
+import { hideCredentials, hideRequest, hideTokenParameter } from "./secrets.ts";
 import { validateBody } from "./values.ts";
 
 export type { TlsClientOptions };
@@ -55,12 +56,20 @@ export interface Answer {
  */
 export class Client implements Disposable {
   readonly endpoint: Endpoint;
-  protected readonly options: ClientOptions;
+  /** For subclasses to read. The client does not, so a subclass may use the name otherwise. */
+  declare protected readonly options: ClientOptions;
+  readonly #options: ClientOptions;
   readonly #agent: Agent;
 
   /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions = {}) {
-    this.options = options;
+    this.#options = hideCredentials(options);
+    if (!Reflect.has(this, "options"))
+      Object.defineProperty(this, "options", {
+        value: this.#options,
+        writable: true,
+        configurable: true,
+      });
     this.endpoint = parseEndpoint(options.address ?? "127.0.0.1:8500", options.ssl);
     const { endpoint } = this;
     this.#agent =
@@ -75,7 +84,7 @@ export class Client implements Disposable {
 
   /** Returns a new client for the same agent that uses the given ACL token. */
   withToken(token: string): Client {
-    return new Client({ ...this.options, token });
+    return new Client({ ...this.#options, token });
   }
 
   /**
@@ -145,7 +154,7 @@ export class Client implements Disposable {
           : { host: endpoint.host, port: endpoint.port, defaultPort: endpoint.secure ? 443 : 80 }),
         ...buildSignalOption(options),
       });
-      sent.on("response", resolve);
+      sent.on("response", (response) => resolve(hideRequest(response)));
       sent.on("error", (error) =>
         reject(createTransportError(error, { method, url: this.#displayUrl(url), endpoint })),
       );
@@ -183,7 +192,7 @@ export class Client implements Disposable {
   #url(path: string, query: Query = {}): string {
     const all: Query = {
       ...query,
-      ...(this.options.datacenter && !query["dc"] ? { dc: this.options.datacenter } : {}),
+      ...(this.#options.datacenter && !query["dc"] ? { dc: this.#options.datacenter } : {}),
     };
     const parts = Object.entries(all)
       .filter(([, value]) => value !== undefined && value !== false)
@@ -200,11 +209,11 @@ export class Client implements Disposable {
 
   /** Returns the full URL for error messages. */
   #displayUrl(url: string): string {
-    return this.endpoint.origin + this.endpoint.basePath + url;
+    return this.endpoint.origin + this.endpoint.basePath + hideTokenParameter(url);
   }
 
   #headers(body: CallOptions["body"]): Record<string, string | number> {
-    const { token, auth } = this.options;
+    const { token, auth } = this.#options;
     const headers: Record<string, string | number> = { "user-agent": "kvorum" };
     if (token) headers["x-consul-token"] = token;
     if (auth) headers["authorization"] = `Basic ${Buffer.from(auth).toString("base64")}`;
@@ -215,7 +224,7 @@ export class Client implements Disposable {
 
   /** Query parameters to add to every read. */
   get readQuery(): Query {
-    return this.options.stale ? { stale: true } : {};
+    return this.#options.stale ? { stale: true } : {};
   }
 }
 

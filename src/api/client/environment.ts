@@ -1,4 +1,5 @@
 import type { ClientOptions } from "./client.ts";
+import { hideCredentials } from "./secrets.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -19,13 +20,13 @@ export function clientOptionsOf(
   const tokenFile = getEnvVariable(env, "HTTP_TOKEN_FILE");
   const auth = getEnvVariable(env, "HTTP_AUTH");
   const ssl = getEnvVariable(env, "HTTP_SSL");
-  return {
+  return hideCredentials({
     ...(address === undefined ? {} : { address }),
     ...(token === undefined ? {} : { token }),
     ...(tokenFile === undefined ? {} : { tokenFile }),
     ...(auth === undefined ? {} : { auth }),
     ...(ssl !== undefined && /^(1|t|true)$/i.test(ssl) ? { ssl: true } : {}),
-  };
+  });
 }
 
 /** File paths and options for HTTPS. An empty string means unset. */

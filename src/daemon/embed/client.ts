@@ -34,22 +34,37 @@ import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
  */
 export class Client extends HttpClient {
   readonly kv: KvClient = new KvClient(this);
-  readonly agent: AgentApi = new AgentApi(this);
-  readonly catalog: CatalogApi = new CatalogApi(this);
-  readonly health: HealthApi = new HealthApi(this);
-  readonly sessions: SessionApi = new SessionApi(this);
-  readonly events: EventApi = new EventApi(this);
-  readonly status: StatusApi = new StatusApi(this);
-  readonly workloads: WorkloadApi = new WorkloadApi(this);
+  declare readonly agent: AgentApi;
+  declare readonly catalog: CatalogApi;
+  declare readonly health: HealthApi;
+  declare readonly sessions: SessionApi;
+  declare readonly events: EventApi;
+  declare readonly status: StatusApi;
+  declare readonly workloads: WorkloadApi;
+  readonly #apis = {
+    agent: new AgentApi(this),
+    catalog: new CatalogApi(this),
+    health: new HealthApi(this),
+    sessions: new SessionApi(this),
+    events: new EventApi(this),
+    status: new StatusApi(this),
+    workloads: new WorkloadApi(this),
+  };
+  readonly #options: ClientOptions;
 
   /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions & { readonly tokenFile?: string } = {}) {
-    super(resolveClientOptions(options));
+    const resolved = resolveClientOptions(options);
+    super(resolved);
+    this.#options = resolved;
+    // A class field would hide a subclass's method of the same name.
+    for (const [name, api] of Object.entries(this.#apis))
+      if (!(name in this)) Reflect.set(this, name, api);
   }
 
   /** Returns a new client for the same agent that uses the given ACL token. */
   override withToken(token: string): Client {
-    return new Client({ ...this.options, token });
+    return new Client({ ...this.#options, token });
   }
 
   /**
@@ -59,7 +74,7 @@ export class Client extends HttpClient {
    * Example: `await using registration = await client.register({ Name: "web", Port: 8080 });`
    */
   register(service: ServiceDefinition, options: RegistrationOptions = {}): Promise<Registration> {
-    return registerWithHeartbeat(this.agent, service, options);
+    return registerWithHeartbeat(this.#apis.agent, service, options);
   }
 
   /**
@@ -69,7 +84,7 @@ export class Client extends HttpClient {
    * Example: `await using database = await client.resolve("db"); connect(database.pick());`
    */
   resolve(service: string, options: ResolverOptions = {}): Promise<Resolver> {
-    return resolveService(this.health, service, options);
+    return resolveService(this.#apis.health, service, options);
   }
 
   /**

@@ -51,9 +51,13 @@ export async function acquireLock(
   lockOptions: LockOptions = {},
 ): Promise<Lock> {
   warnOfUnknownFields("A lock or election", lockOptions, ["signal", "value", "limit", "name"]);
-  const { signal, value = "", limit = 1, name = `Lock of ${key}` } = lockOptions;
+  const { signal, value = "", name = `Lock of ${key}` } = lockOptions;
+  const limit = Number(lockOptions.limit ?? 1);
   if (!Number.isInteger(limit) || limit < 1)
-    throw new KvorumError("bad-request", `The limit must be a positive integer, not ${limit}`);
+    throw new KvorumError(
+      "bad-request",
+      `The limit must be a positive integer, not ${lockOptions.limit}`,
+    );
   for (;;) {
     signal?.throwIfAborted();
     const session = await RenewingSession.create(

@@ -66,6 +66,7 @@ export const readOptionsSchema = record<ReadOptions>({
   consistency: oneOf("default", "stale", "consistent"),
   maxStaleMs: optional(finiteNumberSchema),
   minIndex: nonNegativeIntSchema,
+  minAppliedIndex: optional(nonNegativeIntSchema),
   maxWaitMs: finiteNumberSchema,
   filter: stringSchema,
   acceptsPages: optional(booleanSchema),

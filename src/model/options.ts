@@ -19,6 +19,11 @@ export interface ReadOptions {
    * to the largest safe integer.
    */
   readonly minIndex: number;
+  /**
+   * The index that a server must have applied to serve the read. Agents set it to keep their reads
+   * monotonic. Older servers ignore it.
+   */
+  readonly minAppliedIndex?: number;
   /** Maximum time to block. 0 selects the default of 5 minutes. */
   readonly maxWaitMs: number;
   /** A filter expression, or empty for none. */
@@ -40,6 +45,8 @@ export interface WriteOptions {
 /** Metadata returned with every read. */
 export interface ReadMeta {
   readonly index: number;
+  /** The index that the result depends on, if `index` is a constant, as for a prepared query. */
+  readonly dataIndex?: number;
   /** Milliseconds since the responding server last heard from the leader, or 0 on the leader. */
   readonly lastContactMs: number;
   readonly knownLeader: boolean;

@@ -72,6 +72,11 @@ export const MAX_QUERY_WAIT_MS = 600_000;
  * in lockstep.
  */
 export const WAIT_JITTER_DIVISOR = 16;
+/**
+ * How long a stale read waits for this server to reach the read's floor before it is forwarded. A
+ * healthy follower learns of a commit within a few milliseconds.
+ */
+export const READ_FLOOR_WAIT_MS = 50;
 /** Maximum random delay before retrying a call that was interrupted by a leader change. */
 export const FORWARD_RETRY_DELAY_MS = 100;
 /**

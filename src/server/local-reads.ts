@@ -22,7 +22,7 @@ interface LocalReadResult<M extends ReadMethodName> {
  * and wait options.
  */
 export interface LocalStateReader {
-  /** Returns `undefined` if the read would take too long for one step, or the log is replaying. */
+  /** Returns `undefined` if the read would take too long for one step, or the state is behind. */
   read<M extends ReadMethodName>(
     method: M,
     request: MethodRequest<M>,
@@ -33,6 +33,8 @@ export interface LocalStateReader {
     request: MethodRequest<M>,
     changed: () => void,
   ): Disposable;
+  /** Returns true if this server has returned catalog data that its own state still lacks. */
+  isCatalogBehind(): boolean;
   /** The time since the last leader contact is the maximum value if there has been none. */
   contact(): Omit<ReadMeta, "index">;
   /**
@@ -55,13 +57,15 @@ interface LocalReadsOptions {
 /** Creates the local state reader. */
 export function createLocalStateReader(
   { state, access }: LocalReadsOptions,
-  router: Pick<ReadRouter, "contact" | "lacksDataFor">,
+  router: Pick<ReadRouter, "contact" | "lacksDataFor" | "isBehind">,
   executions: PreparedQueryExecutor,
 ): LocalStateReader {
   const contact = (): Omit<ReadMeta, "index"> => router.contact();
   // The caller falls back to an RPC, which compiles large policies in time slices.
   const isReady = (method: ReadMethodName, request: object): boolean =>
-    !router.lacksDataFor(method) && access.prepare(request) === undefined;
+    !router.lacksDataFor(method) &&
+    !router.isBehind(method) &&
+    access.prepare(request) === undefined;
   return {
     read(method, request) {
       if (!isReady(method, request)) return undefined;
@@ -84,6 +88,7 @@ export function createLocalStateReader(
       return watch.wait(changed);
     },
     contact,
+    isCatalogBehind: () => router.isBehind("Catalog.Nodes"),
     isGuarded: access.settings.enabled,
     execute: (request) =>
       isReady("Query.Resolve", request) ? executions.now(request, contact()) : undefined,

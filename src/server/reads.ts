@@ -1,7 +1,9 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
 import { type Clock, getListBudget } from "../lib/platform/index.ts";
+import { crashOnBug } from "../lib/util/assert.ts";
 import { KvorumError } from "../lib/util/errors.ts";
+import { asLogIndex } from "../lib/util/ids.ts";
 import { type MaybeAsync, SyncFuture } from "../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import { FilterCache } from "../model/filter/index.ts";
@@ -23,9 +25,10 @@ import { compileFilterAndPagination, supportsFilterOrPagination } from "./endpoi
 import type { LeaderForwarder } from "./forward.ts";
 import { type LargeRead, readLargeList } from "./large-reads.ts";
 import type { LeadershipTracker } from "./leadership.ts";
-import { MAX_QUERY_WAIT_MS } from "./limits.ts";
+import { MAX_QUERY_WAIT_MS, READ_FLOOR_WAIT_MS } from "./limits.ts";
 import { ListQueue } from "./list-queue.ts";
 import type { ServerMetrics } from "./metrics.ts";
+import { createUnknownIndexError, ReadFloor } from "./read-floor.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
 import {
   type IndexedResult,
@@ -57,13 +60,14 @@ export interface ReadRouterOptions {
  * Routes reads according to Consul's consistency modes. The leader serves `default` reads under its
  * lease, or after confirming leadership with a quorum. It always confirms for `consistent` reads.
  * Any server serves `stale` reads, unless its last leader contact is older than `maxStaleMs` or it
- * is replaying its log.
+ * is replaying its log. No server serves a read from a state below its floor (see `ReadFloor`).
  */
 export class ReadRouter {
   readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
   readonly #shared: CatalogReadCache;
   readonly #lists: ListQueue;
+  readonly #floor: ReadFloor;
   #lastResponse: ReadResponse<unknown> | undefined;
   /** The end of the log at startup, or 0 once that has been applied. */
   #replayEndIndex: number;
@@ -73,6 +77,7 @@ export class ReadRouter {
     this.#deps = options;
     this.#shared = new CatalogReadCache(options.state);
     this.#lists = new ListQueue(options.clock);
+    this.#floor = new ReadFloor(options.rpc.self.datacenter);
     this.#replayEndIndex = options.raft.status().lastLogIndex;
   }
 
@@ -110,6 +115,17 @@ export class ReadRouter {
     return this.#replayEndIndex !== 0 && this.#deps.access.tokens.isUnknown(secret);
   }
 
+  /** Returns true if this server or the caller has returned data that the local state lacks. */
+  isBehind(method: ReadMethodName, callerFloor = 0): boolean {
+    return !this.#hasApplied(Math.max(callerFloor, this.#floor.get(method)));
+  }
+
+  #hasApplied(index: number): boolean {
+    const { state, raft } = this.#deps;
+    // The state does not count Raft's own entries, unless it was loaded from a snapshot.
+    return state.lastIndex >= index || raft.status().appliedIndex >= state.toLogIndex(index);
+  }
+
   /**
    * Handles a read. `forwarded` is true if another server forwarded the read here because it
    * considers this server the leader. Such a read is not forwarded again.
@@ -141,6 +157,7 @@ export class ReadRouter {
     const { consistency } = options;
     if (
       consistency === "consistent" ||
+      this.isBehind(method, options.minAppliedIndex) ||
       (consistency === "stale" ? !this.#freshEnough(method, options) : !this.#holdsLease()) ||
       this.#mustDefer(method)
     )
@@ -303,15 +320,48 @@ export class ReadRouter {
     return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 
-  async #route<M extends ReadMethodName>(
+  #route<M extends ReadMethodName>(call: RoutedRead<M>): Promise<ReadResponse<ReadMethodValue<M>>> {
+    if (call.options.consistency !== "stale" || !this.#freshEnough(call.method, call.options))
+      return this.#routeToLeader(call);
+    return this.isBehind(call.method, call.options.minAppliedIndex)
+      ? this.#routeWhenBehind(call)
+      : this.#readStale(call);
+  }
+
+  /** Serves a stale read if this server reaches its floor soon, and otherwise passes it on. */
+  async #routeWhenBehind<M extends ReadMethodName>(
     call: RoutedRead<M>,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
-    if (call.options.consistency === "stale" && this.#freshEnough(call.method, call.options))
-      return this.#readStale(call);
+    const { state, raft, leadership } = this.#deps;
+    const { fire, onCancel } = new CallCancellation();
+    call.onCancel?.(fire);
+    const callerFloor = call.options.minAppliedIndex;
+    const floor = Math.max(callerFloor ?? 0, this.#floor.get(call.method));
+    await raft
+      .waitApplied(asLogIndex(state.toLogIndex(floor)), READ_FLOOR_WAIT_MS)
+      .catch(crashOnBug);
+    if (this.#hasApplied(floor)) return this.#readStale({ ...call, onCancel });
+    // Another agent need not wait for an election, because it can ask the next server.
+    if (callerFloor !== undefined && leadership.view.leader === undefined)
+      throw new KvorumError(
+        "unavailable",
+        "No cluster leader, and this server lacks data that the agent has already returned",
+      );
+    return this.#routeToLeader({ ...call, onCancel });
+  }
+
+  async #routeToLeader<M extends ReadMethodName>(
+    call: RoutedRead<M>,
+  ): Promise<ReadResponse<ReadMethodValue<M>>> {
     if (call.forwarded) return this.#readAsLeader(call, call.options, call.onCancel);
     const { clock, forwarder, rpc, blocking } = this.#deps;
     // Fast path that bypasses the forwarder: this server is the leader and the read does not block.
-    if (call.options.consistency !== "consistent" && this.#holdsLease()) {
+    const { consistency, minAppliedIndex } = call.options;
+    if (
+      consistency !== "consistent" &&
+      this.#holdsLease() &&
+      !this.isBehind(call.method, minAppliedIndex)
+    ) {
       const result = blocking.now(call.options.minIndex, call.read);
       if (result !== undefined) return this.#respond(call, result, this.#toLeaderResponse);
     }
@@ -360,7 +410,10 @@ export class ReadRouter {
     onCancel: CancelCallbackRegistrar,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
     const consistent = options.consistency === "consistent";
-    await this.confirmLeadership(consistent);
+    const { minAppliedIndex = 0 } = options;
+    // A follower can apply an entry before the leader does. The read barrier waits for that entry.
+    await this.confirmLeadership(consistent || this.isBehind(call.method, minAppliedIndex));
+    if (!this.#hasApplied(minAppliedIndex)) throw createUnknownIndexError(minAppliedIndex);
     // Reads that were forwarded or confirmed together all continue here in one tick.
     if (this.#mustDefer(call.method)) await this.#lists.waitForTurn(call.method, call.request);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
@@ -386,8 +439,8 @@ export class ReadRouter {
    */
   readonly #toLeaderResponse = <T>(result: IndexedResult<T>): ReadResponse<T> => {
     const index = getReportedIndex(result);
-    if (result.filteredByAcls === true)
-      return { value: result.value, meta: { index, ...LEADER_CONTACT, filteredByAcls: true } };
+    if (result.filteredByAcls === true || result.dataIndex !== undefined)
+      return buildResponse(result, { index, ...LEADER_CONTACT });
     const last = this.#lastResponse;
     if (last !== undefined && last.value === result.value && last.meta.index === index)
       return last as ReadResponse<T>;
@@ -400,10 +453,7 @@ export class ReadRouter {
     const { lastContactMs, knownLeader } = this.contact();
     const shownMs = lastContactMs === Number.MAX_SAFE_INTEGER ? 0 : lastContactMs;
     const meta = { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader };
-    return {
-      value: result.value,
-      meta: result.filteredByAcls === true ? { ...meta, filteredByAcls: true } : meta,
-    };
+    return buildResponse(result, meta);
   };
 
   /**
@@ -477,6 +527,13 @@ function settleFuture<T>(future: SyncFuture<T>, outcome: T | Promise<T>): void {
 function isFullyVisible(request: object, requester: AuthorizationContext | undefined): boolean {
   const { prefix } = request as Partial<MethodRequest<"KV.List">>;
   return prefix !== undefined && requester?.authorizer.allowsWriteUnder(prefix) === true;
+}
+
+/** Builds a response, adding the metadata that only some results have. */
+function buildResponse<T>(result: IndexedResult<T>, common: ReadMeta): ReadResponse<T> {
+  const { value, dataIndex, filteredByAcls } = result;
+  const meta = dataIndex === undefined ? common : { ...V8_SPREAD_WORKAROUND, ...common, dataIndex };
+  return { value, meta: filteredByAcls === true ? { ...meta, filteredByAcls } : meta };
 }
 
 /** Returns the index to report to the client. */

@@ -47,6 +47,8 @@ export interface DnsLocalStateReader {
    * code `not-found`.
    */
   execute(request: MethodRequest<"Query.Execute">): LocalPreparedQueryResult | undefined;
+  /** Returns true if the server has returned catalog data that its own state still lacks. */
+  isCatalogBehind?(): boolean;
   /** Whether ACLs filter the results. Defaults to false. */
   readonly isGuarded?: boolean;
 }

@@ -80,6 +80,11 @@ export class LookupResolver {
     return this.#options.local?.isGuarded === true;
   }
 
+  /** Whether an answer from the local state, or from a cache of it, could go back in time. */
+  get isBehind(): boolean {
+    return this.#options.local?.isCatalogBehind?.() === true;
+  }
+
   /** Returns whether the local state is recent enough to serve without counting as stale. */
   isFresh({ maxStaleMs }: DnsSettings): boolean {
     const { local } = this.#options;
@@ -120,6 +125,7 @@ export class LookupResolver {
       local === undefined ||
       !settings.allowStale ||
       settings.useCache ||
+      this.isBehind ||
       lookup.kind === "elsewhere"
     )
       return undefined;

@@ -108,7 +108,7 @@ export class DnsResponder {
       this.#checkLeaderContact(startedAt);
     const cached =
       cacheKey === undefined ? undefined : this.#cache.get(cacheKey.key, startedAt, place.chance);
-    if (cached !== undefined) {
+    if (cached !== undefined && !this.#options.resolver.isBehind) {
       const copy = Buffer.allocUnsafe(cached.message.length);
       cached.message.copy(copy);
       copy[0] = bytes[0] ?? 0;

@@ -198,6 +198,7 @@ export class PreparedQueryExecutor {
         token,
         datacenter,
         minIndex: 0,
+        minAppliedIndex: 0,
         filter: "",
         acceptsPages: false,
       };

@@ -25,7 +25,7 @@ export function resolveQuery(
     throw new KvorumError("internal", BY_NAME_ONLY);
   const query = stored.template.type === "" ? stored : renderQueryTemplate(stored, idOrName);
   const instances = findInstances(state, { query, connect }, watch, scan);
-  return { index: 1, value: { query, instances } };
+  return { index: 1, dataIndex: state.catalogIndex, value: { query, instances } };
 }
 
 export function createQueryNotFoundError(): KvorumError {

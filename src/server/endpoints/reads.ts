@@ -175,6 +175,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "Query.Resolve": (state, request, _watch, scan) => resolveQuery(state, request, undefined, scan),
   "Query.Instances": (state, { query, connect }, _watch, scan) => ({
     index: 1,
+    dataIndex: state.catalogIndex,
     value: findQueryResults(state, query, connect, scan),
   }),
 };

@@ -5,6 +5,8 @@
 export interface IndexedResult<T> {
   readonly index: number;
   readonly value: T;
+  /** See `ReadMeta.dataIndex`. */
+  readonly dataIndex?: number;
   /**
    * The index to report to the client, for reads where Consul reports a table-wide index. It is
    * never lower than `index`, which covers only the data that was read. Blocking queries still wait

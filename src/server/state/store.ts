@@ -151,6 +151,11 @@ export class StateStore implements TableReadContext {
     return this.#lastIndex;
   }
 
+  /** Converts an index of the state to that of its log entry. They can differ after a restore. */
+  toLogIndex(index: number): number {
+    return index - this.#indexOffset;
+  }
+
   /** Index of the last command that may have changed anything other than KV data. */
   get catalogIndex(): number {
     return this.#catalogIndex;
@@ -350,6 +355,7 @@ export class StateStore implements TableReadContext {
     tables.objects.resourceHistory.startAt(this.#lastIndex);
     this.#tables = tables;
     this.#generation += 1;
+    this.#catalogIndex = this.#lastIndex;
     this.hub.invalidateAll();
     this.#options.onEvents?.([{ kind: "restored" }]);
   }

@@ -67,10 +67,11 @@ export async function createAclBackends({
       nodeName,
       isServer: server,
     }),
-    guardReads: ({ read, execute, contact }) => ({
+    guardReads: ({ read, execute, contact, isCatalogBehind }) => ({
       read: (method, request) => read(method, applyDefaultToken(request, tokens.forDns)),
       execute: (request) => execute(applyDefaultToken(request, tokens.forDns)),
       contact,
+      ...(isCatalogBehind && { isCatalogBehind }),
       isGuarded: true,
     }),
   };

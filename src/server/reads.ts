@@ -376,10 +376,10 @@ export class ReadRouter {
         const options = remainingOptions();
         const request = { ...V8_SPREAD_WORKAROUND, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;
-        return (await rpc.call(leader, call.method, request as MethodRequest<M>, {
-          waitMs,
-          onCancel,
-        })) as ReadResponse<ReadMethodValue<M>>;
+        const response = await this.#floor.call(call.method, request as MethodRequest<M>, (sent) =>
+          rpc.call(leader, call.method, sent, { waitMs, onCancel }),
+        );
+        return response as ReadResponse<ReadMethodValue<M>>;
       },
       reads: true,
       cancel,

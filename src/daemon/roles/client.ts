@@ -58,7 +58,6 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     scope.use(pools.lan);
     stopping.checkpoint();
     const servers = new ServerList(platform.random);
-    scope.use(trackServers(pools, servers, options));
     const remote = new RemoteBackend({
       rpc,
       servers,
@@ -69,6 +68,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
       defaultWaitMs: config.defaultQueryTimeMs,
       noServersError: () => new KvorumError("internal", "No known Consul servers"),
     });
+    scope.use(trackServers(pools, servers, remote, options));
     scope.use(pools.lan.onSuspicion(({ name }) => remote.suspect(name)));
     const client = createRunningClient(options, {
       id,
@@ -117,6 +117,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
 function trackServers(
   { lan }: GossipPools,
   servers: ServerList,
+  remote: RemoteBackend,
   { config, platform }: NodeOptions,
 ): Disposable {
   const { clock, random } = platform;
@@ -131,7 +132,7 @@ function trackServers(
   };
   let timer: Disposable;
   const rebalance = (): void => {
-    servers.shuffle();
+    remote.rebalance();
     timer = clock.after(
       SERVER_REBALANCE_INTERVAL_MS + random.int(SERVER_REBALANCE_JITTER_MS),
       rebalance,

@@ -5,13 +5,14 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
+  type ReadMeta,
   type ReadOptions,
   RPC_METHODS,
   RPC_TIMEOUT_MS,
   type RpcBackend,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
-import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
+import { MAX_QUERY_WAIT_MS, ReadFloor } from "../../server/index.ts";
 import { MAX_RPC_RETRY_DELAY_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { StallDetector } from "./stall-detector.ts";
@@ -55,10 +56,12 @@ export class RemoteBackend implements RpcBackend {
   readonly look = undefined;
   readonly #options: RemoteBackendOptions;
   readonly #stalls: StallDetector;
+  readonly #floor: ReadFloor;
 
   constructor(options: RemoteBackendOptions) {
     this.#options = options;
     this.#stalls = new StallDetector(options);
+    this.#floor = new ReadFloor(options.datacenter);
   }
 
   call<M extends MethodName>(
@@ -73,15 +76,18 @@ export class RemoteBackend implements RpcBackend {
     return this.#callWithRetries({ isIdempotent, gone }, (server, isFirst) => {
       const { address } = server;
       const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
-      const response = rpc.call({ address, datacenter }, method, adjusted.request, {
-        waitMs: adjusted.waitMs,
-        ...this.#getTimeoutOverride(method, adjusted.waitMs),
-        onCancel: registerCancel,
-      });
+      const response = this.#floor.call(method, adjusted.request, (sent) =>
+        rpc.call({ address, datacenter }, method, sent, {
+          waitMs: adjusted.waitMs,
+          ...this.#getTimeoutOverride(method, adjusted.waitMs),
+          onCancel: registerCancel,
+        }),
+      );
       const isBlocking = adjusted.waitMs > 0;
       if (!isBlocking) this.#stalls.watch(server, response);
       // A read moves only once, so that a costly one cannot keep stalling one server after another.
-      if (isIdempotent && isFirst && timeoutMs === RPC_TIMEOUT_MS)
+      // A blocking query lasts long enough to meet several failures.
+      if (isIdempotent && (isFirst || isBlocking) && timeoutMs === RPC_TIMEOUT_MS)
         this.#stalls.trackRead({ server, isBlocking, interrupt: cancelAttempt }, response);
       return response;
     });
@@ -90,6 +96,13 @@ export class RemoteBackend implements RpcBackend {
   /** Moves the pending reads away from the named member if it is a server that does not respond. */
   suspect(name: string): void {
     this.#stalls.suspect(name);
+  }
+
+  /** Shuffles the servers, and moves on if the new first one is silent or has no leader. */
+  rebalance(): void {
+    const { servers } = this.#options;
+    servers.shuffle();
+    if (servers.first !== undefined) this.#stalls.check(servers.first);
   }
 
   saveSnapshot(
@@ -136,10 +149,13 @@ export class RemoteBackend implements RpcBackend {
       if (server === undefined) throw noServersError();
       const began = platform.clock.now();
       try {
-        return await run(server, tried === 1);
+        const response = await run(server, tried === 1);
+        const meta = (response as { readonly meta?: ReadMeta } | undefined)?.meta;
+        if (meta?.knownLeader === false) this.#stalls.check(server);
+        return response;
       } catch (error) {
         const isInterrupted = error instanceof CancelledError && !call.gone();
-        if (isInterrupted && call.isIdempotent && tried === 1) continue;
+        if (isInterrupted && call.isIdempotent) continue;
         if (!(error instanceof KvorumError)) throw error;
         const unsent = error.code === "unavailable" || error.detail === SERVER_STARTING_DETAIL;
         const broken = error instanceof ConnectionLostError;

@@ -52,6 +52,12 @@ export class ServerList {
     if (at >= 0) this.#servers.push(...this.#servers.splice(at, 1));
   }
 
+  /** Moves a server to the start of the list. */
+  prefer({ name }: KnownServer): void {
+    const at = this.#servers.findIndex((server) => server.name === name);
+    if (at >= 0) this.#servers.unshift(...this.#servers.splice(at, 1));
+  }
+
   /** Shuffles the servers uniformly. */
   shuffle(): void {
     for (let at = this.#servers.length - 1; at > 0; at--) {

@@ -12,6 +12,10 @@ const PROBE_TIMEOUT_MS = 500;
  * short pause of their server must not send them all to the next one.
  */
 const CONFIRMATION_TIMEOUT_MS = 1_000;
+/** Interval at which the servers of pending reads are probed. A blocking query is never late. */
+const POLL_INTERVAL_MS = 5_000;
+
+type ServerHealth = "healthy" | "leaderless" | "silent";
 
 interface PendingRead {
   readonly server: KnownServer;
@@ -26,14 +30,15 @@ interface StallDetectorOptions {
 }
 
 /**
- * Sends new calls elsewhere when a server stops responding without closing its connection, as after
- * a power failure. Gossip and the connection's idle timeout take several seconds to detect that.
+ * Sends calls elsewhere when a server loses its leader, or stops responding without closing its
+ * connection. Gossip and the idle timeout miss the former, and take seconds to detect the latter.
  * Only idempotent calls are interrupted, so suspecting a healthy server fails no request.
  */
 export class StallDetector {
   readonly #options: StallDetectorOptions;
   /** True while a call is being timed. One sample at a time is enough. */
   #isWatching = false;
+  #isPollScheduled = false;
   readonly #reads = new Set<PendingRead>();
   /** The names of the servers that are being probed. */
   readonly #probed = new Set<string>();
@@ -51,7 +56,7 @@ export class StallDetector {
     const deadline = rpc.deadlines.add(PROBE_AFTER_MS, () => {
       isLate = true;
       this.#isWatching = false;
-      runInBackground(this.#failOverIfStalled(server), crashOnBug);
+      this.check(server);
     });
     const onSettled = (): void => {
       if (isLate) return;
@@ -67,13 +72,13 @@ export class StallDetector {
    */
   suspect(name: string): void {
     const server = this.#options.servers.all.find((known) => known.name === name);
-    if (server !== undefined && this.#findReads(server).length > 0)
-      runInBackground(this.#failOverIfStalled(server), crashOnBug);
+    if (server !== undefined && this.#findReads(server).length > 0) this.check(server);
   }
 
   /** Interrupts the read if the agent fails over to another server before `response` settles. */
   trackRead(read: PendingRead, response: Promise<unknown>): void {
     this.#reads.add(read);
+    if (read.isBlocking) this.#schedulePoll();
     const forget = (): void => void this.#reads.delete(read);
     response.then(forget, forget);
   }
@@ -82,34 +87,80 @@ export class StallDetector {
     return [...this.#reads].filter(({ server }) => server.name === name);
   }
 
-  /** Moves only to a server that responds in time, so that a slow network causes no rotation. */
-  async #failOverIfStalled(server: KnownServer): Promise<void> {
-    const { servers } = this.#options;
-    if (this.#probed.has(server.name)) return;
-    this.#probed.add(server.name);
-    try {
-      if (await this.#probe(server)) return;
-      const next = servers.all.find(({ name }) => name !== server.name);
-      if (next === undefined) return;
-      if (!(await this.#probe(next))) return servers.markFailed(next);
-      servers.markFailed(server);
-      for (const read of this.#findReads(server)) if (!read.isBlocking) read.interrupt();
-      if (await this.#probe(server, CONFIRMATION_TIMEOUT_MS)) return;
-      for (const read of this.#findReads(server)) read.interrupt();
-    } finally {
-      this.#probed.delete(server.name);
-    }
+  #schedulePoll(): void {
+    if (this.#isPollScheduled) return;
+    this.#isPollScheduled = true;
+    this.#options.rpc.deadlines.add(POLL_INTERVAL_MS, () => {
+      this.#isPollScheduled = false;
+      for (const { server } of this.#reads) this.check(server);
+      if (this.#reads.size > 0) this.#schedulePoll();
+    });
   }
 
-  /** Returns whether the server answers a call that needs neither a leader nor a token. */
-  async #probe({ address }: KnownServer, timeoutMs = PROBE_TIMEOUT_MS): Promise<boolean> {
-    const { rpc, datacenter } = this.#options;
-    try {
-      await rpc.call({ address, datacenter }, "Status.Leader", { datacenter: "" }, { timeoutMs });
-      return true;
-    } catch (error) {
-      crashOnBug(error);
-      return false;
+  /** Probes a server, and moves its calls if another server is in better health. */
+  check(server: KnownServer): void {
+    const { servers } = this.#options;
+    const hasAlternative = servers.size > 1 || servers.first?.name !== server.name;
+    if (!hasAlternative || this.#probed.has(server.name)) return;
+    this.#probed.add(server.name);
+    const done = this.#failOverIfStalled(server).finally(() => this.#probed.delete(server.name));
+    runInBackground(done, crashOnBug);
+  }
+
+  async #failOverIfStalled(server: KnownServer): Promise<void> {
+    const { servers, rpc } = this.#options;
+    const health = await this.#probe(server);
+    if (health === "healthy") return;
+    const next = await this.#findReplacement(server, health);
+    if (next !== undefined) {
+      servers.markFailed(server);
+      servers.prefer(next);
+      for (const read of this.#findReads(server)) if (!read.isBlocking) read.interrupt();
     }
+    // The delay lets an election finish, and limits the probes while no server has a leader.
+    if (health === "leaderless")
+      await new Promise<void>((resolve) => rpc.deadlines.add(CONFIRMATION_TIMEOUT_MS, resolve));
+    if (next === undefined) return;
+    if ((await this.#probe(server, CONFIRMATION_TIMEOUT_MS)) === "healthy") return;
+    for (const read of this.#findReads(server)) read.interrupt();
+  }
+
+  /**
+   * Returns the first other server that has a leader. Failing that, a silent server is replaced by
+   * the one that had a leader last, which is more likely to be in an election than to be cut off.
+   */
+  async #findReplacement(
+    current: KnownServer,
+    health: ServerHealth,
+  ): Promise<KnownServer | undefined> {
+    const others = this.#options.servers.all.filter(({ name }) => name !== current.name);
+    const probes = others.map((server) => ({ server, result: this.#probe(server) }));
+    const leaderless: KnownServer[] = [];
+    for (const { server, result } of probes) {
+      const otherHealth = await result;
+      if (otherHealth === "healthy") return server;
+      if (otherHealth === "leaderless") leaderless.push(server);
+    }
+    if (health !== "silent") return undefined;
+    const contactsMs = await Promise.all(leaderless.map((one) => this.#fetchLastContactMs(one)));
+    return leaderless[contactsMs.indexOf(Math.min(...contactsMs))];
+  }
+
+  /** Asks a server for its leader, which needs no token. */
+  async #probe({ address }: KnownServer, timeoutMs = PROBE_TIMEOUT_MS): Promise<ServerHealth> {
+    const { rpc, datacenter } = this.#options;
+    const leader = await rpc
+      .call({ address, datacenter }, "Status.Leader", { datacenter: "" }, { timeoutMs })
+      .catch(crashOnBug);
+    if (leader === undefined) return "silent";
+    return leader === "" ? "leaderless" : "healthy";
+  }
+
+  async #fetchLastContactMs({ address }: KnownServer): Promise<number> {
+    const { rpc, datacenter } = this.#options;
+    const stats = await rpc
+      .call({ address, datacenter }, "Status.Server", {}, { timeoutMs: PROBE_TIMEOUT_MS })
+      .catch(crashOnBug);
+    return stats?.lastContactMs ?? Number.POSITIVE_INFINITY;
   }
 }

@@ -1,0 +1,96 @@
+import type { Change, Read } from "../history.ts";
+import {
+  changesKey,
+  describeCall,
+  describeRead,
+  type Evidence,
+  type Findings,
+  formatResult,
+  isDelete,
+  isOk,
+  readsKey,
+} from "./rule.ts";
+
+/** A real timer can fire this much before the recorder's clock says that it is due. */
+const TIMER_TOLERANCE_MS = 20;
+/** How many queries in a row may return early because the tombstones of old deletes were reaped. */
+const MAX_REAPS_IN_A_ROW = 2;
+
+/** Checks that each watcher's last result is the final state. */
+export function* checkWatchersEndCurrent(evidence: Evidence): Findings {
+  for (const { delivered, current } of evidence.history.watchEnds) {
+    if (delivered === undefined) {
+      yield `a watcher of ${current.key} never got a result`;
+      continue;
+    }
+    if (delivered.toMs < evidence.conditions.mixedVersionsUntilMs) continue;
+    const isCurrent = formatResult(delivered) === formatResult(current);
+    yield isCurrent
+      ? undefined
+      : `a watcher ended when a ${describeRead(delivered)}, but a ${describeRead(current)}`;
+  }
+}
+
+/** Checks that a change in a calm cluster promptly ends the queries that wait for it. */
+export function* checkWatchersWake(evidence: Evidence): Findings {
+  const { wakeWithinMs, mixedVersionsUntilMs } = evidence.conditions;
+  for (const read of evidence.history.reads) {
+    if (read.blocking === undefined) continue;
+    const { entries } = read.blocking.previous;
+    const tracksDeletes = read.fromMs >= mixedVersionsUntilMs;
+    const altersResult = (change: Change): boolean =>
+      isDelete(change)
+        ? tracksDeletes && entries.some(({ key }) => changesKey(change, key))
+        : readsKey(read, change.key);
+    const write = evidence.writes.find(
+      (each) =>
+        isOk(each) &&
+        each.fromMs > read.fromMs &&
+        each.fromMs < read.toMs &&
+        each.changes.some(altersResult) &&
+        evidence.isCalm(each.fromMs, each.toMs + wakeWithinMs),
+    );
+    if (write === undefined) continue;
+    yield read.toMs <= write.toMs + wakeWithinMs
+      ? undefined
+      : `a watcher of ${read.key} (${describeCall(read)}) slept through a write (${describeCall(write)})`;
+  }
+}
+
+/** Checks that a blocking query waits for its full time unless its own data is written. */
+export function* checkWatchersSleep(evidence: Evidence): Findings {
+  for (const read of evidence.reads) {
+    if (read.blocking === undefined) continue;
+    const isWrong = isNeedlessReturn(evidence, read) && !mayFollowReap(evidence, read);
+    yield isWrong ? `a blocking ${describeRead(read)} early, with nothing new` : undefined;
+  }
+}
+
+function isNeedlessReturn(evidence: Evidence, read: Read): boolean {
+  if (read.blocking === undefined) return false;
+  const { previous, waitMs } = read.blocking;
+  if (read.toMs - read.fromMs >= waitMs - TIMER_TOLERANCE_MS) return false;
+  if (formatResult(read) !== formatResult(previous)) return false;
+  const sinceMs = evidence.getFreshnessMs(previous);
+  if (evidence.mayHaveRestored(sinceMs, read.toMs)) return false;
+  if (read.index === previous.index) return true;
+  if (sinceMs < evidence.conditions.mixedVersionsUntilMs) return false;
+  const isOwnData = (change: Change): boolean =>
+    readsKey(read, change.key) || changesKey(change, read.key);
+  return !evidence.mayHaveChanged(sinceMs, read.toMs, isOwnData);
+}
+
+/**
+ * Reports whether reaped tombstones can explain the higher index of an empty result. Clients cannot
+ * see a reap, but a series of reaps needs new deletes.
+ */
+function mayFollowReap(evidence: Evidence, read: Read): boolean {
+  if (read.entries.length > 0 || read.index === read.blocking?.previous.index) return false;
+  let first = read;
+  for (let count = 0; count < MAX_REAPS_IN_A_ROW; count++) {
+    const previous = first.blocking?.previous;
+    if (previous === undefined || !isNeedlessReturn(evidence, previous)) return true;
+    first = previous;
+  }
+  return first.fromMs < evidence.history.deletesEndedMs;
+}

@@ -1,24 +1,45 @@
 import { parseArgs } from "node:util";
 import { getErrorMessage } from "../src/lib/util/errors.ts";
-import {
-  replayCommand,
-  runSeed,
-  type SeedRun,
-  serversFor,
-  WORLD_KINDS,
-  type WorldKind,
-} from "../test/sim/run-seed.ts";
+import { replayCommand, runSeed, type SeedRun, WORLD_KINDS } from "../test/sim/run-seed.ts";
 
-const USAGE = `npm run sim -- [--seeds N] [--first S] [--servers K] [--world ${WORLD_KINDS.join("|")}] [--storm-ms MS] [--trace] [--keep-going]
-Runs N seeds from S on. A failure prints the seed and the command that replays it.`;
+const USAGE = `npm run sim -- [OPTIONS]
+Runs simulated clusters. A failure prints the command that replays it.
+
+  --seed S                 Run one seed
+  --first S, --seeds N     Run N seeds from S on (100 from 1)
+  --cpu-seconds N          Start no further seed after this much CPU time
+  --keep-going             Continue after a failure, and print one line for each
+  --trace                  Print logs, requests and faults
+  --with A,B, --without C  Force features on or off; an unknown name lists them
+  --only A,B               Run these features and no others
+  --servers N, --clients N, --storm-ms MS
+  --world ${WORLD_KINDS.join("|")}
+  --coverage               Report the share of functions that ran, by directory
+  --uncovered DIR,DIR      Report the functions that did not run, by file`;
+
+const COVERED_DIRECTORIES = [
+  "src/server",
+  "src/agent/discovery",
+  "src/agent/tasks",
+  "src/orchestrator/plan",
+  "src/orchestrator/kubernetes",
+];
 
 const { values } = parseArgs({
   options: {
-    seeds: { type: "string", default: "100" },
-    first: { type: "string", default: "1" },
+    seed: { type: "string" },
+    seeds: { type: "string" },
+    first: { type: "string" },
+    "cpu-seconds": { type: "string" },
     servers: { type: "string" },
-    world: { type: "string" },
-    "storm-ms": { type: "string", default: "8000" },
+    clients: { type: "string" },
+    world: { type: "string", default: "agents" },
+    "storm-ms": { type: "string" },
+    with: { type: "string" },
+    without: { type: "string" },
+    only: { type: "string" },
+    uncovered: { type: "string" },
+    coverage: { type: "boolean", default: false },
     trace: { type: "boolean", default: false },
     "keep-going": { type: "boolean", default: false },
     help: { type: "boolean", default: false },
@@ -26,54 +47,76 @@ const { values } = parseArgs({
 });
 
 if (values.help) console.log(USAGE);
-else process.exitCode = (await runAll()) === 0 ? 0 : 1;
+else if (values.coverage || values.uncovered !== undefined) {
+  const { startCoverage } = await import("../test/sim/sandbox/coverage.ts");
+  const report = await startCoverage();
+  await runAll();
+  const uncovered = parseList(values.uncovered);
+  console.log(await report(uncovered ?? COVERED_DIRECTORIES, uncovered !== undefined));
+} else await runAll();
 
-/** Runs all seeds and returns the number of failures. */
-async function runAll(): Promise<number> {
-  const first = wholeNumber("first", values.first);
-  const count = wholeNumber("seeds", values.seeds);
-  const totals = { events: 0, operations: 0, virtualMs: 0, failed: 0 };
-  const began = Date.now();
-  for (let seed = first; seed < first + count; seed++) {
-    for (const world of worlds()) {
-      const run: SeedRun = {
-        seed,
-        world,
-        servers:
-          values.servers === undefined ? serversFor(seed) : wholeNumber("servers", values.servers),
-        stormMs: wholeNumber("storm-ms", values["storm-ms"]),
-        onLine: values.trace ? (line) => console.log(line) : undefined,
-      };
-      try {
-        const result = await runSeed(run);
-        totals.events += result.events;
-        totals.operations += result.operations;
-        totals.virtualMs += result.virtualMs;
-        if (count === 1) console.log(result);
-      } catch (error) {
-        totals.failed++;
-        console.error(
-          `seed ${seed} (${world}) FAILED ${getErrorMessage(error)}\n  replay: ${replayCommand(run)}`,
-        );
-        if (!values["keep-going"]) return totals.failed;
-      }
+async function runAll(): Promise<void> {
+  const first = readNumber("seed") ?? readNumber("first") ?? 1;
+  const maxCpuSeconds = readNumber("cpu-seconds") ?? Number.POSITIVE_INFINITY;
+  const defaultCount = Number.isFinite(maxCpuSeconds) ? Number.POSITIVE_INFINITY : 100;
+  const count = values.seed === undefined ? (readNumber("seeds") ?? defaultCount) : 1;
+  const totals = { seeds: 0, failed: 0, events: 0, virtualMs: 0 };
+  while (totals.seeds < count && getCpuSeconds() < maxCpuSeconds) {
+    const run = describeRun(first + totals.seeds++);
+    try {
+      const result = await runSeed(run);
+      totals.events += result.events;
+      totals.virtualMs += result.virtualMs;
+      if (count === 1) console.log(JSON.stringify(result));
+    } catch (error) {
+      totals.failed++;
+      process.exitCode = 1;
+      console.log(formatFailure(run, getErrorMessage(error)));
+      if (!values["keep-going"]) break;
     }
   }
-  const seconds = (Date.now() - began) / 1000;
   console.log(
-    `${count} seeds, ${totals.failed} failed; ${(totals.virtualMs / 1000).toFixed(0)} s of virtual time, ${totals.events} events, ${totals.operations} operations in ${seconds.toFixed(1)} s`,
+    `${totals.seeds} seeds from ${first}, ${totals.failed} failed; ${totals.events} events in ` +
+      `${(totals.virtualMs / 1000).toFixed(0)} s of virtual time; ${getCpuSeconds().toFixed(1)} CPU seconds`,
   );
-  return totals.failed;
 }
 
-function worlds(): readonly WorldKind[] {
-  const chosen = WORLD_KINDS.filter((kind) => kind === values.world);
-  return values.world === undefined || chosen.length === 0 ? WORLD_KINDS : chosen;
+function describeRun(seed: number): SeedRun {
+  const world = WORLD_KINDS.find((kind) => kind === values.world);
+  if (world === undefined) throw new Error(`There is no world "${values.world}"\n${USAGE}`);
+  return {
+    seed,
+    world,
+    servers: readNumber("servers"),
+    clients: readNumber("clients"),
+    stormMs: readNumber("storm-ms"),
+    with: parseList(values.with),
+    without: parseList(values.without),
+    only: parseList(values.only),
+    onLine: values.trace ? (line) => console.log(line) : undefined,
+  };
 }
 
-function wholeNumber(name: string, text: string): number {
-  const number = Number(text);
+function formatFailure(run: SeedRun, message: string): string {
+  const text = values["keep-going"]
+    ? `${message.replace(/\s+/g, " ").slice(0, 360)};`
+    : `${message}\n`;
+  return `seed ${run.seed} FAILED ${text} replay: ${replayCommand(run)}`;
+}
+
+function getCpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
+
+function parseList(text: string | undefined): readonly string[] | undefined {
+  return text?.split(",").filter((item) => item !== "");
+}
+
+function readNumber(name: keyof typeof values): number | undefined {
+  if (values[name] === undefined) return undefined;
+  const number = Number(values[name]);
   if (!Number.isSafeInteger(number) || number < 0)
-    throw new Error(`--${name} is not a whole number: "${text}"\n${USAGE}`);
+    throw new Error(`--${name} is not a whole number: "${values[name]}"\n${USAGE}`);
   return number;
 }

@@ -94,6 +94,8 @@ export interface ServerSettings {
   readonly datacenter: string;
   /** The version that is published in the catalog. */
   readonly version: string;
+  /** The log version to report, if it is older than that of this build. */
+  readonly logVersion?: number | undefined;
   /** Minimum session TTL. */
   readonly sessionTtlMinMs: number;
   readonly defaultQueryTimeMs: number;

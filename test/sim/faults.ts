@@ -22,6 +22,12 @@ export interface FaultTarget {
   reset(): void;
 }
 
+/** Records the start of a fault, and returns a function that records its end. */
+type FaultListener = (
+  kind: "partition" | "pause" | "clock-jump" | "slow-disk" | "full-disk",
+  targets: readonly FaultTarget[],
+) => () => void;
+
 /** Injects random faults into servers according to a fault profile. */
 export class FaultInjector {
   readonly #scheduler: Scheduler;
@@ -30,6 +36,7 @@ export class FaultInjector {
   readonly #weather: FaultProfile;
   readonly #targets: readonly FaultTarget[];
   readonly #repairs = new Set<() => void>();
+  readonly #onFault: FaultListener | undefined;
   #active = false;
 
   constructor(parts: {
@@ -38,7 +45,9 @@ export class FaultInjector {
     readonly links: Links;
     readonly weather: FaultProfile;
     readonly victims: readonly FaultTarget[];
+    readonly onFault?: FaultListener;
   }) {
+    this.#onFault = parts.onFault;
     this.#scheduler = parts.scheduler;
     this.#random = parts.random;
     this.#links = parts.links;
@@ -77,7 +86,8 @@ export class FaultInjector {
     for (const target of this.#targets) target.start();
   }
 
-  #repairAfter(ms: number, repair: () => void): void {
+  /** Calls `repair` after `ms`, or when fault injection ends if that is earlier. */
+  repairAfter(ms: number, repair: () => void): void {
     const once = (): void => {
       if (this.#repairs.delete(once)) repair();
     };
@@ -92,14 +102,14 @@ export class FaultInjector {
     const powerLoss = this.#random.chance(this.#weather.powerLossShare);
     this.#scheduler.trace(`${target.name} crashes${powerLoss ? " (power)" : ""}`);
     target.crash(powerLoss);
-    this.#repairAfter(this.#random.between(...this.#weather.downMs), () => target.start());
+    this.repairAfter(this.#random.between(...this.#weather.downMs), () => target.start());
   }
 
   #blackout(): void {
     this.#scheduler.trace("all crash");
     for (const target of this.#targets) {
       target.crash(true);
-      this.#repairAfter(this.#random.between(...this.#weather.downMs), () => target.start());
+      this.repairAfter(this.#random.between(...this.#weather.downMs), () => target.start());
     }
   }
 
@@ -114,7 +124,12 @@ export class FaultInjector {
         )
         .map((to) => this.#links.cut(from.host, to.host)),
     );
-    this.#repairAfter(this.#random.between(...this.#weather.partitionMs), () => {
+    const recordEnd = this.#onFault?.(
+      "partition",
+      this.#targets.filter(({ host }) => side.has(host)),
+    );
+    this.repairAfter(this.#random.between(...this.#weather.partitionMs), () => {
+      recordEnd?.();
       this.#scheduler.trace("mended");
       for (const cut of cuts) cut[Symbol.dispose]();
     });
@@ -133,31 +148,47 @@ export class FaultInjector {
 
   #stall(): void {
     const target = this.#random.pick(this.#targets);
-    const ms = this.#random.between(...this.#weather.stallMs);
+    this.pause(target, this.#random.between(...this.#weather.stallMs));
+  }
+
+  pause(target: FaultTarget, ms: number): void {
+    const recordEnd = this.#onFault?.("pause", [target]);
+    if (recordEnd !== undefined) this.#scheduler.scheduleGlobal(ms, recordEnd);
     this.#scheduler.trace(`${target.name} stalls ${ms.toFixed(0)} ms`);
     target.process?.stall(ms);
   }
 
   #stepWall(): void {
     const far = this.#weather.wallStepMs;
-    this.#random.pick(this.#targets).process?.stepWall(this.#random.between(-far, far));
+    const target = this.#random.pick(this.#targets);
+    if (target.process === undefined) return;
+    const ms = this.#random.between(-far, far);
+    this.#scheduler.trace(`${target.name} clock jumps ${ms.toFixed(0)} ms`);
+    target.process.stepWall(ms);
+    this.#onFault?.("clock-jump", [target])();
   }
 
   #slowDisk(): void {
-    const { disk, name } = this.#random.pick(this.#targets);
+    const target = this.#random.pick(this.#targets);
+    const { disk, name } = target;
+    const recordEnd = this.#onFault?.("slow-disk", [target]);
     disk.slowMs = this.#random.between(...this.#weather.slowDiskMs);
     this.#scheduler.trace(`${name} disk slow by ${disk.slowMs.toFixed(0)} ms`);
-    this.#repairAfter(this.#random.between(300, 3_000), () => {
+    this.repairAfter(this.#random.between(300, 3_000), () => {
       disk.slowMs = 0;
+      recordEnd?.();
     });
   }
 
   #fullDisk(): void {
-    const { disk, name } = this.#random.pick(this.#targets);
+    const target = this.#random.pick(this.#targets);
+    const { disk, name } = target;
+    const recordEnd = this.#onFault?.("full-disk", [target]);
     this.#scheduler.trace(`${name} disk full`);
     disk.full = true;
-    this.#repairAfter(this.#random.between(...this.#weather.fullDiskMs), () => {
+    this.repairAfter(this.#random.between(...this.#weather.fullDiskMs), () => {
       disk.full = false;
+      recordEnd?.();
     });
   }
 }

@@ -1,17 +1,12 @@
-import type { History } from "./checkers/history.ts";
-import type { RaftInvariants } from "./checkers/raft-rules.ts";
-import type { Scheduler } from "./engine/scheduler.ts";
 import { RaftWorld } from "./raft/raft-world.ts";
+import { runInSandbox } from "./sandbox/sandbox.ts";
+import type { PlanOptions } from "./world/plan.ts";
 
-export const WORLD_KINDS = ["raft", "server", "membership"] as const;
+export const WORLD_KINDS = ["agents", "raft"] as const;
 export type WorldKind = (typeof WORLD_KINDS)[number];
 
-export interface SeedRun {
-  readonly seed: number;
+export interface SeedRun extends PlanOptions {
   readonly world: WorldKind;
-  readonly servers: number;
-  /** Duration of fault injection, in virtual milliseconds. */
-  readonly stormMs: number;
   /** Receives each line of the trace. */
   readonly onLine?: ((line: string) => void) | undefined;
 }
@@ -20,81 +15,56 @@ export interface SeedResult {
   readonly events: number;
   readonly traceHash: number;
   readonly virtualMs: number;
-  readonly operations: number;
-  /** The remaining counts exist only in worlds that record a history. */
-  readonly acknowledged?: number;
-  readonly terms?: number;
-  readonly committed?: number;
+  readonly terms: number;
+  readonly committed: number;
 }
 
-interface World {
-  readonly scheduler: Scheduler;
-  readonly rules: RaftInvariants;
-  run(forMs: number): Promise<void>;
-  calm(): Promise<void>;
-  untilConverged(withinMs: number): Promise<void>;
-  /** Runs additional checks after the history has been verified. */
-  afterwards(withinMs: number): Promise<void>;
-}
-
-const CONVERGE_WITHIN_MS = 15_000;
+const RAFT_STORM_MS = 8_000;
+const RAFT_CONVERGES_WITHIN_MS = 15_000;
+const RAFT_CLUSTER_SIZES = [3, 3, 3, 5, 3, 3, 4, 3, 5, 3, 1, 3, 2];
 
 /** Runs the simulation for one seed. Rejects with a `SimFailure` if an invariant is violated. */
-export async function runSeed({
-  seed,
-  world,
-  servers,
-  stormMs,
-  onLine,
-}: SeedRun): Promise<SeedResult> {
-  switch (world) {
-    case "raft": {
-      const created = new RaftWorld({ seed, servers, onLine });
-      return runWorld(created, created.clients.history, stormMs);
-    }
-    case "server": {
-      const { ServerWorld } = await import("./server/server-world.ts");
-      const created = new ServerWorld({ seed, servers, onLine });
-      return runWorld(created, created.client.history, stormMs);
-    }
-    case "membership": {
-      const { MembershipWorld } = await import("./membership/membership-world.ts");
-      const created = new MembershipWorld({ seed, servers, onLine });
-      await created.run(stormMs);
-      const { events, traceHash, now } = created.scheduler;
-      return { events, traceHash, virtualMs: now, operations: created.actions };
-    }
-  }
+export function runSeed(run: SeedRun): Promise<SeedResult> {
+  if (run.world === "raft") return runRaftSeed(run);
+  return runInSandbox(run, async ({ AgentWorld }, sandbox) => {
+    const world = new AgentWorld(sandbox, run);
+    await world.run();
+    return summarize(world);
+  });
 }
 
-async function runWorld<Input, Output>(
-  world: World,
-  { operations }: History<Input, Output>,
-  stormMs: number,
-): Promise<SeedResult> {
+async function runRaftSeed(run: SeedRun): Promise<SeedResult> {
+  const { seed, onLine, stormMs = RAFT_STORM_MS } = run;
+  const servers = run.servers ?? serversFor(seed);
+  const world = new RaftWorld({ seed, servers, onLine });
   await world.run(stormMs);
   await world.calm();
-  await world.untilConverged(CONVERGE_WITHIN_MS);
-  // Take the hash before creating snapshot archives, because tar headers contain the real time.
-  const { traceHash } = world.scheduler;
-  await world.afterwards(CONVERGE_WITHIN_MS);
-  return {
-    events: world.scheduler.events,
-    traceHash,
-    virtualMs: world.scheduler.now,
-    operations: operations.length,
-    acknowledged: operations.filter(({ outcome }) => outcome === "ok").length,
-    terms: world.rules.terms,
-    committed: world.rules.committedUpTo,
-  };
+  await world.untilConverged(RAFT_CONVERGES_WITHIN_MS);
+  return summarize(world);
 }
 
-/** Returns the default cluster size for a seed: usually 3, otherwise 1, 2, 4 or 5. */
+/** Returns the size of a seed's cluster in the Raft world. */
 export function serversFor(seed: number): number {
-  return [3, 3, 3, 5, 3, 3, 4, 3, 5, 3, 1, 3, 2][seed % 13] ?? 3;
+  return RAFT_CLUSTER_SIZES[seed % RAFT_CLUSTER_SIZES.length] ?? 3;
+}
+
+function summarize({ scheduler, rules }: Pick<RaftWorld, "scheduler" | "rules">): SeedResult {
+  const { events, traceHash, now: virtualMs } = scheduler;
+  return { events, traceHash, virtualMs, terms: rules.terms, committed: rules.committedUpTo };
 }
 
 /** Returns the command that reproduces a run. */
-export function replayCommand({ seed, world, servers, stormMs }: Omit<SeedRun, "onLine">): string {
-  return `npm run sim -- --world ${world} --servers ${servers} --storm-ms ${stormMs} --first ${seed} --seeds 1 --trace`;
+export function replayCommand(run: SeedRun): string {
+  const flags = {
+    world: run.world === "agents" ? undefined : run.world,
+    seed: run.seed,
+    servers: run.servers,
+    clients: run.clients,
+    "storm-ms": run.stormMs,
+    with: run.with,
+    without: run.without,
+    only: run.only,
+  };
+  const given = Object.entries(flags).filter(([, value]) => value !== undefined);
+  return `npm run sim -- ${given.map(([name, value]) => `--${name}=${value}`).join(" ")} --trace`;
 }

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getErrorMessage } from "../../src/lib/util/errors.ts";
-import { replayCommand, runSeed, type SeedRun, serversFor, type WorldKind } from "./run-seed.ts";
+import { replayCommand, runSeed, type SeedRun, type WorldKind } from "./run-seed.ts";
 
 /** Fault injection time per seed. Many short runs cover more scenarios than a few long ones. */
 const STORM_MS = 4_000;
 /**
- * The number of seeds that each simulation runs. The full-server simulation runs fewer seeds
+ * The number of seeds that each simulation runs. The world of agents runs fewer seeds
  * because it is several times slower than the Raft-only simulation.
  */
-const SEEDS = { raft: 60, server: 6 } as const;
+const SEEDS = { raft: 60, agents: 2 } as const;
 /** The number of seeds that one test runs. Grouping seeds keeps the test report short. */
 const BATCH = 10;
 
@@ -27,8 +27,9 @@ export function seedTests(
     it("produces identical runs for the same seed and different runs for different seeds", async () => {
       const run = (seed: number): Promise<unknown> =>
         runSeed({ seed, world, servers: 3, stormMs: STORM_MS });
-      assert.deepEqual(await run(7), await run(7));
-      assert.notDeepEqual(await run(7), await run(8));
+      const first = await run(7);
+      assert.notDeepEqual(await run(8), first);
+      assert.deepEqual(await run(7), first);
     });
 
     for (const run of pinned)
@@ -43,7 +44,7 @@ export function seedRangeTests(world: WorldKind, from: number, to: number): void
     const last = Math.min(to, first + BATCH - 1);
     it(`maintains its invariants, seeds ${first} to ${last}`, async () => {
       for (let seed = first; seed <= last; seed++)
-        await runOrFail({ seed, world, servers: serversFor(seed), stormMs: STORM_MS });
+        await runOrFail({ seed, world, stormMs: STORM_MS });
     });
   }
 }

@@ -104,6 +104,8 @@ export interface NodeOptions {
    * observe commands.
    */
   readonly machineOf?: (hub: StateEventPublisher) => StateMachine;
+  /** Makes a simulated server report an older log version, as one that awaits its upgrade. */
+  readonly logVersion?: number | undefined;
   /**
    * Creates the orchestrator that schedules services and tasks while this server is the leader. If
    * absent, nothing is scheduled.

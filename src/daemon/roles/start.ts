@@ -224,7 +224,7 @@ interface ServerComponents {
 }
 
 function buildServer(
-  { config, platform, orchestrator, identity }: NodeOptions,
+  { config, platform, orchestrator, identity, logVersion }: NodeOptions,
   {
     storage,
     rpc,
@@ -253,6 +253,7 @@ function buildServer(
     settings: {
       ...buildServerSettings(config, { id: storage.id, files: platform.files, replicationToken }),
       usesSwarmCertificates: identity !== undefined,
+      logVersion,
     },
     platform,
     raft,

@@ -26,7 +26,7 @@ export function getServerStats(context: ServerContext): ServerStats {
     name: settings.nodeName,
     datacenter: settings.datacenter,
     version: settings.version,
-    logVersion: LOG_VERSION,
+    logVersion: settings.logVersion ?? LOG_VERSION,
     lastTerm: status.lastLogTerm,
     lastIndex: status.lastLogIndex,
     lastContactMs:

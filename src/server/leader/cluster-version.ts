@@ -88,7 +88,7 @@ async function queryVersion(
   { rpc, settings }: ServerContext,
   { id, address }: RaftConfigurationServer,
 ): Promise<number> {
-  if (id === settings.id) return LOG_VERSION;
+  if (id === settings.id) return settings.logVersion ?? LOG_VERSION;
   const { logVersion = 0 } = await rpc.call({ id, address }, "Status.Server", {});
   return logVersion;
 }

@@ -4,7 +4,4 @@ import { seedRangeTests } from "../../sim/seeds.ts";
 // `npm test` runs the seeds below these ranges.
 describe("Raft under random faults", () => seedRangeTests("raft", 61, 150));
 
-describe("a cluster of full servers under random faults", () => seedRangeTests("server", 7, 60));
-
-describe("agents that leave, crash, are removed and restart", () =>
-  seedRangeTests("membership", 4, 33));
+describe("whole agents under random faults", () => seedRangeTests("agents", 3, 20));

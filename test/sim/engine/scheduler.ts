@@ -3,6 +3,9 @@ import { Heap } from "../../../src/lib/util/heap.ts";
 import { type EventKind, type EventOwner, earlier, type SimEvent } from "./event.ts";
 import { hashText } from "./random.ts";
 
+/** Node drains promises between immediates, so a batch of them saves polling for I/O each time. */
+const TURNS_PER_BATCH = 64;
+
 /** Reports which invariant a simulation violated, and when. */
 export class SimFailure extends Error {
   override readonly name = "SimFailure";
@@ -109,6 +112,11 @@ export class Scheduler {
     this.trace(`FAILED ${this.#failure.message}`);
   }
 
+  /** Fails the run with an exception and its stack. */
+  failWith(rule: string, error: unknown): void {
+    this.fail(rule, (error instanceof Error && error.stack) || getErrorMessage(error));
+  }
+
   get failure(): SimFailure | undefined {
     return this.#failure;
   }
@@ -120,16 +128,25 @@ export class Scheduler {
   run(forMs: number, done?: () => boolean): Promise<void> {
     const until = this.#now + forMs;
     return new Promise((resolve, reject) => {
+      let queuedTurns = 0;
+      let isOver = false;
+      const queueTurns = (): void => {
+        for (; queuedTurns < TURNS_PER_BATCH; queuedTurns++) setImmediate(turn);
+      };
       const turn = (): void => {
+        if (isOver) return;
+        isOver = true;
         if (this.#failure !== undefined) reject(this.#failure);
         else if (done?.() === true) resolve();
-        else if (this.#runNext(until)) setImmediate(turn);
-        else {
+        else if (this.#runNext(until)) {
+          isOver = false;
+          if (--queuedTurns === 0) queueTurns();
+        } else {
           this.#now = until;
           resolve();
         }
       };
-      setImmediate(turn);
+      queueTurns();
     });
   }
 
@@ -153,8 +170,7 @@ export class Scheduler {
     try {
       run();
     } catch (error) {
-      const stack = error instanceof Error ? (error.stack ?? "") : "";
-      this.fail("uncaught error", `${getErrorMessage(error)}\n${stack}`);
+      this.failWith("uncaught error", error);
     }
   }
 }

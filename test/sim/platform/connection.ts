@@ -1,14 +1,19 @@
 import type { Connection, ConnectionHandlers } from "../../../src/lib/platform/index.ts";
+import type { TlsHandshakeOptions } from "../../../src/lib/platform/interfaces.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { hashBytes } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
 import type { Links } from "./links.ts";
+import type { TlsContext } from "./tls.ts";
 
 const HIGH_WATER_BYTES = 64 * 1024;
 /** The simulated bandwidth, equivalent to 1 Gbit/s. */
 const BYTES_PER_MS = 125_000;
 /** Time without progress after which the sender's connection times out. */
 const SEND_TIMEOUT_MS = 20_000;
+
+/** Stands for each side's part of a TLS handshake. */
+const TLS_HELLO = Buffer.of(0x16, 3, 1, 0, 0);
 
 /** The simulated network that carries all connections. */
 interface Carrier {
@@ -54,6 +59,9 @@ export class SimConnection implements Connection {
   #closed = false;
   #error: Error | undefined;
   #heldSince: number | undefined;
+  #tls: TlsContext | undefined;
+  /** Set while this end waits for the server's part of a TLS handshake. */
+  #onServerHello: (() => void) | undefined;
 
   constructor(net: Carrier, ends: Ends) {
     this.#net = net;
@@ -104,6 +112,21 @@ export class SimConnection implements Connection {
     if (this.#buffered < HIGH_WATER_BYTES) return true;
     this.#wantsDrain = true;
     return false;
+  }
+
+  /** Exchanges identities in one round trip, without encryption. Works only in the sandbox. */
+  secure({ context, first, onSecure }: TlsHandshakeOptions): void {
+    const own = context as unknown as TlsContext;
+    this.#tls = own;
+    const finish = (): void => {
+      this.#onServerHello = undefined;
+      const other = this.#peer && this.#peer.#tls;
+      if (other === undefined) this.#close(new Error("TLS handshake failed"));
+      else if (!this.#closed) onSecure(own.identify(other));
+    };
+    this.write(TLS_HELLO);
+    if (first === undefined) this.#onServerHello = finish;
+    else queueMicrotask(finish);
   }
 
   end(): void {
@@ -223,6 +246,8 @@ export class SimConnection implements Connection {
 
   #read(): void {
     if (this.#handlers === undefined || this.#paused || this.#closed) return;
+    if (this.#onServerHello !== undefined && this.#arrived.shift() !== undefined)
+      this.#onServerHello();
     const bytes = Buffer.concat(this.#arrived);
     this.#arrived = [];
     if (bytes.length > 0) this.#handlers.onData(bytes);

@@ -141,10 +141,6 @@ export class RaftWorld {
     if (this.scheduler.failure !== undefined) throw this.scheduler.failure;
   }
 
-  afterwards(): Promise<void> {
-    return Promise.resolve();
-  }
-
   /** Reads every key to verify that acknowledged writes survived. */
   async #readAll(): Promise<void> {
     let left = this.clients.keys.length;

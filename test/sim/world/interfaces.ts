@@ -3,6 +3,7 @@ import type { DecodedPacket, RecordType } from "dns-packet";
 import type { AgentProcessOptions } from "../../../src/daemon/lifecycle/start.ts";
 import type { RunningClient, RunningServer } from "../../../src/daemon/roles/index.ts";
 import type { JsonValue } from "../../../src/lib/util/json.ts";
+import type { StateStore } from "../../../src/server/state/index.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
@@ -26,6 +27,8 @@ export interface WorldPlan {
   readonly oldLogVersion: number | undefined;
   /** Whether snapshots are restored during the faults. */
   readonly restores: boolean;
+  /** Whether agents leave, are forced to leave, are replaced or change their role. */
+  readonly membershipChanges: boolean;
   readonly faults: FaultProfile;
   /** How long faults are injected. */
   readonly stormMs: number;
@@ -59,6 +62,8 @@ export interface FeatureRun {
   extendPlatform?(run: AgentRun, platform: AgentPlatform): Partial<AgentPlatform>;
   /** Called when a process has ended. On power loss, the machine is off until the next start. */
   onExit?(run: AgentRun, powerLoss: boolean): void;
+  /** Called after a server has applied a batch of log entries. */
+  onApplied?(agent: WorldAgent, state: StateStore): void;
   /** Runs on the formed cluster before any fault, one feature at a time. */
   setUp?(): Promise<void>;
   /** Runs during the faults. `signal` aborts shortly after they end, and the world then waits. */
@@ -107,6 +112,8 @@ export interface HttpResult {
 export interface WorldAgent {
   readonly name: string;
   readonly host: string;
+  /** The node ID, which changes if the machine is replaced. */
+  readonly id: string;
   /** The address for the real client library, which runs on virtual sockets and time. */
   readonly httpAddress: string;
   /** The current process, if any. */
@@ -127,6 +134,10 @@ export interface WorldAgent {
   crash(powerLoss: boolean): void;
   /** Stops the agent gracefully and starts it again. */
   restart(): void;
+  /** Stops the agent gracefully, with or without leaving the cluster. */
+  stop(leaves: boolean): void;
+  /** Powers the machine off, empties the data directory and gives the agent a new ID. */
+  wipe(): void;
 }
 
 /** A fault or an operator's action. Times are those of `scheduler.now`. */

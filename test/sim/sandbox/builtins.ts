@@ -1,0 +1,118 @@
+import childProcess from "node:child_process";
+import dgram from "node:dgram";
+import dns from "node:dns/promises";
+import fs from "node:fs";
+import http from "node:http";
+import http2 from "node:http2";
+import net from "node:net";
+import os from "node:os";
+import tls from "node:tls";
+import { createSystemError, type VirtualSocket } from "./socket.ts";
+import type { SocketNetwork } from "./socket-network.ts";
+import type { TimeGlobals } from "./time.ts";
+import { SYNCHRONOUS_ZLIB } from "./zlib.ts";
+
+/** The first byte of a TLS handshake, which is all that a simulated client sends of it. */
+const CLIENT_HELLO = Buffer.of(0x16);
+
+interface ConnectOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly socket?: VirtualSocket;
+}
+
+/** An HTTPS server that presents its certificate, but does not encrypt. */
+class HttpsServer extends http.Server {
+  #chain = "";
+
+  constructor(options: http.ServerOptions, listener?: http.RequestListener) {
+    super(options, listener);
+    for (const accept of this.listeners("connection"))
+      this.on("secureConnection", (socket) => accept.call(this, socket));
+    this.removeAllListeners("connection");
+    this.on("connection", (socket) => this.#shakeHands(socket as unknown as VirtualSocket));
+  }
+
+  setSecureContext({ cert }: { readonly cert: string }): void {
+    this.#chain = cert;
+  }
+
+  #shakeHands(socket: VirtualSocket): void {
+    socket.resume().once("data", () => {
+      socket.presentCertificates(this.#chain);
+      this.emit("secureConnection", socket);
+    });
+  }
+}
+
+/** Creates the replacements for Node's modules that would reach the machine, keyed by name. */
+export function createBuiltins(parts: {
+  readonly sockets: SocketNetwork;
+  readonly time: TimeGlobals;
+  readonly crypto: object;
+}): Readonly<Record<string, object>> {
+  const { sockets, time, crypto } = parts;
+  return {
+    ...createNetworkModules(sockets),
+    crypto,
+    zlib: SYNCHRONOUS_ZLIB,
+    perf_hooks: { performance: time.performance },
+    os: { ...os, hostname: () => "machine", networkInterfaces: () => ({}), tmpdir: () => "/tmp" },
+    fs: { ...replaceFunctions(fs, refuse), existsSync: () => false },
+    "fs/promises": replaceFunctions(fs.promises, async () => refuse()),
+    "dns/promises": replaceFunctions(dns, refuse),
+    child_process: replaceFunctions(childProcess, refuse),
+    dgram: replaceFunctions(dgram, refuse),
+    http2: replaceFunctions(http2, refuse),
+  };
+}
+
+function createNetworkModules(sockets: SocketNetwork): Readonly<Record<string, object>> {
+  const connect = (options: ConnectOptions): VirtualSocket => sockets.connect(options);
+  const connectTls = (options: ConnectOptions): VirtualSocket => {
+    const socket = options.socket ?? connect(options);
+    socket.write(CLIENT_HELLO);
+    return socket;
+  };
+  class Agent extends http.Agent {}
+  Object.assign(Agent.prototype, { createConnection: connect });
+  const request = (options: http.RequestOptions, onResponse?: () => void): http.ClientRequest => {
+    const hasTransport = options.agent || options.createConnection;
+    return http.request(hasTransport ? options : { ...options, agent: new Agent() }, onResponse);
+  };
+  return {
+    net: {
+      ...net,
+      connect,
+      createConnection: connect,
+      createServer: (...args: []) => sockets.adopt(net.createServer(...args)),
+    },
+    tls: { ...tls, connect: connectTls, createServer: refuse },
+    http: {
+      ...http,
+      Agent,
+      request,
+      get: refuse,
+      createServer: (...args: []) => sockets.adopt(http.createServer(...args)),
+    },
+    https: {
+      Agent,
+      Server: HttpsServer,
+      request: refuse,
+      get: refuse,
+      createServer: (options: http.ServerOptions, listener?: http.RequestListener) =>
+        sockets.adopt(new HttpsServer(options, listener)),
+    },
+  };
+}
+
+function refuse(): never {
+  throw createSystemError("simulated call", "ENOENT");
+}
+
+function replaceFunctions(module: object, replacement: () => unknown): object {
+  const entries = Object.entries(module);
+  return Object.fromEntries(
+    entries.map(([name, value]) => [name, typeof value === "function" ? replacement : value]),
+  );
+}

@@ -1,0 +1,46 @@
+import { join } from "node:path";
+import { build, type Plugin } from "esbuild";
+
+export const ROOT = join(import.meta.dirname, "../../..");
+
+/** Packages that read the time, use WebCrypto or keep a registry. The others load once. */
+const BUNDLED_PACKAGES = /^(@peculiar\/x509|tsyringe|jose|croner|tar-stream)$/;
+
+const substitutions: Plugin = {
+  name: "substitutions",
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/tls-context\.ts$/ }, () => ({
+      path: join(ROOT, "test/sim/platform/tls.ts"),
+    }));
+    onResolve({ filter: /^[^./]/ }, ({ path }) =>
+      BUNDLED_PACKAGES.test(path) ? undefined : { path, external: true },
+    );
+  },
+};
+
+/**
+ * Bundles the world and the product as one CommonJS module, in which a dynamic import takes no real
+ * time. A comment with its path precedes the code of each source file.
+ */
+export async function bundleWorld(): Promise<string> {
+  const { outputFiles } = await build({
+    absWorkingDir: ROOT,
+    entryPoints: ["./test/sim/world/index.ts"],
+    bundle: true,
+    write: false,
+    format: "cjs",
+    platform: "node",
+    target: "node20",
+    supported: { "dynamic-import": false },
+    define: { "process.env": "{}", "import.meta.url": '"file:///kvorum/agent.mjs"' },
+    plugins: [substitutions],
+    logLevel: "error",
+  });
+  return outputFiles.map(({ text }) => text).join("");
+}
+
+/** Returns the offset at which the code of each source file begins, in ascending order. */
+export function listSections(code: string): readonly { path: string; offset: number }[] {
+  const comments = code.matchAll(/^\/\/ ((?:src|test|node_modules)\/\S+)$/gm);
+  return Array.from(comments, ({ 1: path = "", index }) => ({ path, offset: index }));
+}

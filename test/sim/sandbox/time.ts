@@ -1,0 +1,43 @@
+import type { SimEvent } from "../engine/event.ts";
+import { WALL_START } from "../engine/process.ts";
+import type { Scheduler } from "../engine/scheduler.ts";
+
+class VirtualTimer {
+  readonly #event: SimEvent;
+
+  constructor(event: SimEvent) {
+    this.#event = event;
+  }
+
+  cancel(): void {
+    this.#event.run = undefined;
+  }
+
+  unref(): this {
+    return this;
+  }
+
+  hasRef(): boolean {
+    return false;
+  }
+}
+
+export type TimeGlobals = ReturnType<typeof createTimeGlobals>;
+
+/** Creates the globals for code that has no platform clock, such as the client library. */
+export function createTimeGlobals(scheduler: Scheduler) {
+  const now = (): number => WALL_START + Math.floor(scheduler.now);
+  const cancel = (timer: VirtualTimer | undefined): void => timer?.cancel();
+  return {
+    setTimeout: (run: () => void, ms = 1) =>
+      new VirtualTimer(scheduler.scheduleGlobal(Math.max(1, ms), run)),
+    setImmediate: (run: () => void) => new VirtualTimer(scheduler.scheduleGlobal(0, run)),
+    clearTimeout: cancel,
+    clearImmediate: cancel,
+    performance: { now: () => scheduler.now },
+    Date: new Proxy(Date, {
+      construct: (target, args) => Reflect.construct(target, args.length === 0 ? [now()] : args),
+      get: (target, name) => (name === "now" ? now : Reflect.get(target, name)),
+    }),
+  };
+}

@@ -1,0 +1,309 @@
+import { connect } from "node:net";
+import { connect as connectTls } from "node:tls";
+import type { DecodedPacket, RecordType } from "dns-packet";
+import type { StateMachine } from "../../../src/cluster/raft/index.ts";
+import { openDataDirectory } from "../../../src/cluster/storage/index.ts";
+import type { ConfigOverride, RuntimeConfig } from "../../../src/daemon/config/index.ts";
+import { type AgentProcess, startAgentProcess } from "../../../src/daemon/lifecycle/start.ts";
+import type { RunningClient, RunningServer } from "../../../src/daemon/roles/index.ts";
+import type { OpenedStorage, OpenStorageOptions } from "../../../src/daemon/roles/options.ts";
+import type { Network, StopSignal } from "../../../src/lib/platform/interfaces.ts";
+import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
+import { generateUuid, type StateEventPublisher } from "../../../src/server/index.ts";
+import { getEntryLogVersion } from "../../../src/server/state/index.ts";
+import { SimProcess } from "../engine/process.ts";
+import type { SimRandom } from "../engine/random.ts";
+import type { FaultTarget } from "../faults.ts";
+import { SimDisk } from "../platform/disk.ts";
+import { FileImage, SimFiles } from "../platform/files.ts";
+import { NO_METRICS, simLog } from "../platform/log.ts";
+import { RaftImage } from "../platform/raft-image.ts";
+import { SimRaftStorage } from "../platform/raft-storage.ts";
+import { createHostServices } from "./host.ts";
+import type {
+  AgentPlatform,
+  AgentRun,
+  FaultRecord,
+  HttpRequestOptions,
+  HttpResult,
+  WorldAgent,
+} from "./interfaces.ts";
+import { observeMachine } from "./observed-machine.ts";
+import { sendDnsQuery, sendHttpRequest } from "./requests.ts";
+import { buildSettings, DATA_DIR, listInterfaces, loadSettings, PORTS } from "./settings.ts";
+import type { AgentWorld } from "./world.ts";
+
+/** Covers a leave, a leadership transfer, a slow disk and pauses. */
+const STOP_WITHIN_MS = 90_000;
+/** Stands for the Raft log among the files, so that deleting its directory deletes the log. */
+const RAFT_MARKER = `${DATA_DIR}/raft/simulated`;
+
+interface Run extends AgentRun {
+  endedMs: number | undefined;
+  readonly signalListeners: Set<(signal: StopSignal) => void>;
+  started?: AgentProcess;
+  /** What follows the graceful stop that is in progress. */
+  afterStop?: "restart" | "stay-down";
+}
+
+/** A machine that runs an agent through its real lifecycle. Its disk survives restarts. */
+export class SimAgent implements WorldAgent, FaultTarget {
+  readonly name: string;
+  readonly host: string;
+  readonly httpAddress: string;
+  readonly disk: SimDisk;
+  readonly runs: Run[] = [];
+  id: NodeId;
+  run: Run | undefined;
+  /** The log version of the installed build, if it is an older one. Applies from the next start. */
+  logVersion: number | undefined;
+  readonly #world: AgentWorld;
+  readonly #number: number;
+  readonly #random: SimRandom;
+  readonly #callerNetwork: Network;
+  #files = new FileImage();
+  #observed: RunningServer | undefined;
+  /** Ends the records of the faults that took the agent down. */
+  readonly #onUp: (() => void)[] = [];
+
+  constructor(world: AgentWorld, name: string, number: number, random: SimRandom) {
+    this.#world = world;
+    this.#number = number;
+    this.#random = random;
+    this.name = name;
+    this.host = `10.0.0.${number}`;
+    this.httpAddress = `${this.host}:${PORTS.http}`;
+    this.id = asNodeId(generateUuid(random));
+    this.disk = new SimDisk(random.fork("disk"), world.plan.faults);
+    const caller = new SimProcess(world.scheduler, "caller", 0);
+    this.#callerNetwork = world.internet.network(caller, this.host);
+  }
+
+  get process(): SimProcess | undefined {
+    return this.run?.process;
+  }
+
+  get running(): RunningServer | RunningClient | undefined {
+    if (this.run?.afterStop !== undefined) return undefined;
+    return this.run?.started?.agent as RunningServer | RunningClient | undefined;
+  }
+
+  get server(): RunningServer | undefined {
+    const { running } = this;
+    return running !== undefined && "raft" in running ? running : undefined;
+  }
+
+  http(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult> {
+    const { scheduler, managementToken: token } = this.#world;
+    const { host } = this;
+    const socket = connect({ host, port: PORTS.http });
+    return sendHttpRequest(scheduler, socket, { host, method, path, token, ...options });
+  }
+
+  kubernetes(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult> {
+    const { scheduler, managementToken } = this.#world;
+    const { host } = this;
+    const cluster = this.server?.state.workloads.cluster().value;
+    const token = managementToken || (cluster?.kubernetes?.token ?? "");
+    const socket = connectTls({ host, port: PORTS.kubernetes });
+    return sendHttpRequest(scheduler, socket, { host, method, path, token, ...options });
+  }
+
+  dns(name: string, type: RecordType): Promise<DecodedPacket | undefined> {
+    return sendDnsQuery(this.#world.scheduler, this.#callerNetwork, {
+      host: this.host,
+      name,
+      type,
+    });
+  }
+
+  start(): void {
+    if (this.run?.afterStop !== undefined) this.run.afterStop = "restart";
+    if (this.run !== undefined) return;
+    const { scheduler, internet, sockets } = this.#world;
+    const process = new SimProcess(scheduler, this.name, this.#number);
+    const run: Run = {
+      agent: this,
+      number: this.runs.length + 1,
+      process,
+      files: new SimFiles(this.#files, this.disk, process),
+      startedMs: scheduler.now,
+      endedMs: undefined,
+      signalListeners: new Set(),
+    };
+    this.run = run;
+    this.runs.push(run);
+    internet.links.powerOn(this.host);
+    sockets.attach(this.host, process);
+    scheduler.trace(`${this.name} starts`);
+    process.schedule(1, "io", () => this.#world.spawn("agent", this.#supervise(run)));
+  }
+
+  crash(powerLoss: boolean): void {
+    if (this.run === undefined) return;
+    this.#recordOutage(powerLoss ? "power-loss" : "crash");
+    this.#exit(this.run, powerLoss);
+  }
+
+  restart(): void {
+    if (this.running === undefined) return;
+    this.stop(false);
+    this.start();
+  }
+
+  stop(leaves: boolean): void {
+    const { run, running } = this;
+    if (run === undefined || running === undefined) return;
+    const { scheduler } = this.#world;
+    scheduler.trace(`${this.name} ${leaves ? "leaves" : "stops"}`);
+    this.#recordOutage(leaves ? "leave" : "restart");
+    run.afterStop = "stay-down";
+    run.process.schedule(0, "io", () => {
+      if (leaves) this.#world.spawn("leave", running.leave());
+      else for (const listener of [...run.signalListeners]) listener("SIGTERM");
+    });
+    run.process.after(STOP_WITHIN_MS, () =>
+      scheduler.fail("stop", `${this.name} did not stop within ${STOP_WITHIN_MS} ms`),
+    );
+  }
+
+  reset(): void {
+    this.#world.recordFault("reset", [this])();
+    this.#world.internet.breakOne(this.host, (count) => this.#random.int(Math.max(1, count)));
+  }
+
+  /** Replaces the machine with a stopped one that has an empty disk and a new ID. */
+  wipe(): void {
+    this.#recordOutage("replace");
+    this.crash(true);
+    this.#files = new FileImage();
+    this.id = asNodeId(generateUuid(this.#random));
+  }
+
+  #recordOutage(kind: FaultRecord["kind"]): void {
+    this.#onUp.push(this.#world.recordFault(kind, [this]));
+  }
+
+  #exit(run: Run, powerLoss: boolean): void {
+    const { scheduler, internet, features } = this.#world;
+    scheduler.trace(`${this.name} is down`);
+    run.process.kill();
+    run.endedMs = scheduler.now;
+    if (powerLoss) internet.links.powerOff(this.host);
+    internet.closeAll(this.host);
+    this.run = undefined;
+    for (const feature of features.values()) feature.onExit?.(run, powerLoss);
+  }
+
+  /** Runs the process to its end, and starts the next one as a service manager would. */
+  async #supervise(run: Run): Promise<void> {
+    const { scheduler } = this.#world;
+    try {
+      await using started = await this.#boot(run);
+      run.started = started;
+      this.#observeRaft();
+      for (const recordEnd of this.#onUp.splice(0)) recordEnd();
+      scheduler.trace(`${this.name} has stopped: ${await started.stopped}`);
+    } catch (error) {
+      if (!(error instanceof KvorumError && error.code === "disk")) throw error;
+      scheduler.trace(`${this.name} fails: ${error.message}`);
+    }
+    if (this.run !== run) return;
+    if (run.afterStop === undefined) this.#recordOutage("crash");
+    this.#exit(run, false);
+    if (run.afterStop !== "stay-down")
+      scheduler.scheduleGlobal(this.#random.between(50, 500), () => this.start());
+  }
+
+  async #boot(run: Run): Promise<AgentProcess> {
+    const { logVersion } = this;
+    const platform = this.#createPlatform(run);
+    const { engine } = await this.#readConfig(undefined);
+    return startAgentProcess({
+      platform,
+      engine,
+      logVersion,
+      dataDir: DATA_DIR,
+      dataKeyFile: "",
+      environment: { env: {}, workingDirectory: "/", userId: 1000, processId: run.number },
+      interfaces: () => listInterfaces(this),
+      readConfig: (override) => this.#readConfig(override),
+      openStorage: (options) => this.#openStorage(run, options),
+      machineOf: (hub) => this.#createMachine(run, hub, logVersion),
+    });
+  }
+
+  #readConfig(override: ConfigOverride | undefined): Promise<RuntimeConfig> {
+    const own = { ...buildSettings(this.#world, this), node_id: this.id };
+    const added = [...this.#world.features.values()].flatMap((each) => each.settings?.(this) ?? []);
+    return loadSettings(this, [own, ...added], override);
+  }
+
+  #createPlatform(run: Run): AgentPlatform {
+    const { scheduler, internet, features } = this.#world;
+    const { process, files, signalListeners } = run;
+    let platform = {
+      ...createHostServices(this.name),
+      clock: process,
+      random: this.#random.fork("platform"),
+      network: internet.network(process, this.host),
+      files,
+      log: simLog(scheduler, process),
+      metrics: NO_METRICS,
+      signals: {
+        onSignal(listener) {
+          signalListeners.add(listener);
+          return { [Symbol.dispose]: () => void signalListeners.delete(listener) };
+        },
+      },
+    } as AgentPlatform;
+    for (const feature of features.values())
+      platform = { ...platform, ...feature.extendPlatform?.(run, platform) };
+    return platform;
+  }
+
+  async #openStorage({ process, files }: Run, options: OpenStorageOptions): Promise<OpenedStorage> {
+    const { images, rules } = this.#world;
+    await using directory = await openDataDirectory(options);
+    const id = await directory.nodeId(options.wantedId);
+    const stored = this.#files.files.has(RAFT_MARKER) ? images.get(id) : undefined;
+    const image = stored ?? new RaftImage();
+    images.set(id, image);
+    if (stored === undefined) await files.replace(RAFT_MARKER, Buffer.alloc(0));
+    const raft = new SimRaftStorage({ image, disk: this.disk, process, watcher: rules });
+    return { id, raft, [Symbol.asyncDispose]: () => raft[Symbol.asyncDispose]() };
+  }
+
+  #createMachine(run: Run, hub: StateEventPublisher, logVersion: number | undefined): StateMachine {
+    const { scheduler, rules, features } = this.#world;
+    const machine = observeMachine(hub.state, run.process, rules);
+    return {
+      ...machine,
+      apply: (index, data) => {
+        if (logVersion !== undefined && getEntryLogVersion(data) > logVersion)
+          scheduler.fail(
+            "log version",
+            `${this.name} cannot read entry ${index} before its upgrade`,
+          );
+        return machine.apply(index, data);
+      },
+      applied: (upTo) => {
+        machine.applied(upTo);
+        this.#observeRaft();
+        for (const feature of features.values()) feature.onApplied?.(this, hub.state);
+      },
+    };
+  }
+
+  /** Reports the current server's elections to Raft's invariants. A role change replaces it. */
+  #observeRaft(): void {
+    const { server, id } = this;
+    if (server === undefined || server === this.#observed) return;
+    this.#observed = server;
+    const { rules } = this.#world;
+    server.raft.onLeadership(({ role, term }) => role === "leader" && rules.leads(id, term));
+    rules.configured(id, server.raft.status().configuration);
+    server.raft.onConfiguration((configuration) => rules.configured(id, configuration));
+  }
+}

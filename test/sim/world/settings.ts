@@ -1,0 +1,77 @@
+import {
+  type ConfigOverride,
+  loadConfig,
+  type NetInterface,
+  type RuntimeConfig,
+} from "../../../src/daemon/config/index.ts";
+import { SimRandom } from "../engine/random.ts";
+import { CALLER_HOST } from "../sandbox/socket-network.ts";
+import type { Settings, World, WorldAgent } from "./interfaces.ts";
+
+export const DATA_DIR = "/data";
+export const PORTS = { http: 8500, dns: 8600, kubernetes: 6443 } as const;
+
+/** Returns an agent's main configuration file. Most timeouts are those of production. */
+export function buildSettings(world: World, agent: WorldAgent): Settings {
+  const { plan, managementToken: token } = world;
+  const random = new SimRandom(plan.seed, "settings");
+  return {
+    node_name: agent.name,
+    data_dir: DATA_DIR,
+    bind_addr: agent.host,
+    client_addr: agent.host,
+    ports: { ...PORTS, kubelet: -1, serf_wan: random.chance(0.3) ? 8302 : -1 },
+    engine: "none",
+    http_config: { allow_admin_from: [`${CALLER_HOST}/32`] },
+    leave_on_terminate: false,
+    performance: { raft_multiplier: random.pick([1, 2, 5]) },
+    raft_snapshot_threshold: 120,
+    raft_trailing_logs: 30,
+    session_ttl_min: "1s",
+    ...(plan.quotaBytes !== undefined && { limits: { store_quota_bytes: plan.quotaBytes } }),
+    ...(plan.acls && { acl: { tokens: { dns: token } } }),
+    ...(!plan.swarm && buildClusterSettings(world, agent, random)),
+  };
+}
+
+/** Returns the settings that init and join would otherwise provide. */
+function buildClusterSettings(world: World, agent: WorldAgent, random: SimRandom): Settings {
+  const { plan, managementToken: token } = world;
+  const servers = world.agents.slice(0, plan.servers);
+  const tokens = { master: token, agent: token, dns: token };
+  return {
+    ...(servers.some(({ name }) => name === agent.name) && {
+      server: true,
+      bootstrap_expect: plan.servers,
+    }),
+    retry_join: servers.filter((server) => server !== agent).map(({ host }) => host),
+    retry_interval: "2s",
+    autopilot: { cleanup_dead_servers: random.chance(0.5), server_stabilization_time: "1s" },
+    ...(plan.acls && { acl: { enabled: true, default_policy: "deny", tokens } }),
+  };
+}
+
+export function listInterfaces({ host: address }: WorldAgent): readonly NetInterface[] {
+  return [
+    { name: "eth0", address, family: 4, prefixLength: 24, loopback: false, defaultRoute: true },
+  ];
+}
+
+/** Loads configuration files with the product's loader. Later files take precedence. */
+export function loadSettings(
+  agent: WorldAgent,
+  files: readonly Settings[],
+  override: ConfigOverride | undefined,
+): Promise<RuntimeConfig> {
+  const texts = new Map(files.map((file, at) => [`/etc/${at}.json`, JSON.stringify(file)]));
+  return loadConfig({
+    flags: new Map([["config-file", [...texts.keys()]]]),
+    files: {
+      kind: async (path) => (texts.has(path) ? "file" : "none"),
+      read: async (path) => Buffer.from(texts.get(path) ?? ""),
+      list: async () => [],
+    },
+    host: { hostName: () => agent.name, interfaces: () => listInterfaces(agent) },
+    override,
+  });
+}

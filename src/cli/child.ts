@@ -22,6 +22,8 @@ export type ChildProcessResult =
   | { readonly kind: "failed"; readonly reason: string };
 
 export interface ChildProcessHandle {
+  /** `undefined` if the child did not start. */
+  readonly pid: number | undefined;
   readonly ended: Promise<ChildProcessResult>;
   /** Sends a signal to the child and to any processes that its shell started. */
   kill(signal: "SIGTERM" | "SIGKILL"): void;
@@ -51,6 +53,7 @@ export function startChildProcess({
     child.stdin.end(input);
   }
   return {
+    pid: child.pid,
     ended: waitForExit(child, program),
     kill: (signal) => (input === "inherit" ? void child.kill(signal) : killGroup(child, signal)),
   };

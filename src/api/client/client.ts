@@ -42,6 +42,8 @@ export interface CallOptions {
   /** Timeout for the entire request. By default there is no timeout. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Uses the connections that are reserved for renewals, ahead of queued requests. */
+  readonly urgent?: boolean | undefined;
 }
 
 export interface Answer {

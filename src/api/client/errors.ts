@@ -32,6 +32,20 @@ export class TransportError extends KvorumError {
   }
 }
 
+/** Reports whether a request failed because the agent or the servers are unavailable for now. */
+export function isTransient(error: unknown): boolean {
+  if (error instanceof StatusError) return isRateLimited(error) || error.status >= 500;
+  return error instanceof TransportError || isTimeout(error);
+}
+
+export function isRateLimited(error: unknown): boolean {
+  return error instanceof StatusError && error.status === 429;
+}
+
+export function isTimeout(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "timeout";
+}
+
 /** Reports whether a request failed because no process listens at the agent's address. */
 export function isConnectionRefused(error: unknown): boolean {
   return (

@@ -24,7 +24,13 @@ export {
   readTlsFilesFromEnv,
   type TlsFiles,
 } from "./environment.ts";
-export { isAgentAbsent, isConnectionRefused, StatusError, TransportError } from "./errors.ts";
+export {
+  isAgentAbsent,
+  isConnectionRefused,
+  isTransient,
+  StatusError,
+  TransportError,
+} from "./errors.ts";
 export {
   decodeKvPair,
   type Indexed,
@@ -33,9 +39,9 @@ export {
   type KvPair,
   type KvReadOptions,
 } from "./kv.ts";
-export type { DistributedLock } from "./lock/distributed-lock.ts";
-export { LOCK_FLAGS, Mutex } from "./lock/mutex.ts";
+export { acquireLock } from "./lock/acquire.ts";
+export type { HeldLock } from "./lock/held-lock.ts";
+export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
-export { Semaphore } from "./lock/semaphore.ts";
 export { sleepUnlessAborted } from "./sleep.ts";
 export { toBytes } from "./values.ts";

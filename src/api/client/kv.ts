@@ -3,7 +3,13 @@ import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.t
 import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { buildKvUrlPath } from "../../lib/util/kv-url-path.ts";
 import { warnOfUnknownFields } from "./arguments.ts";
-import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
+import {
+  type Answer,
+  type CallOptions,
+  type Client,
+  createStatusError,
+  type Query,
+} from "./client.ts";
 import { parseArrayInBatches } from "./split-array.ts";
 
 /**
@@ -44,12 +50,9 @@ const WRITE_PARAMETERS = ["cas", "flags", "acquire", "release", "recurse", "dc",
 /** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
 export class KvClient {
   readonly #client: Client;
-  readonly #defaultSignal: AbortSignal | undefined;
 
-  /** `defaultSignal` cancels the single reads and writes that have no signal of their own. */
-  constructor(client: Client, defaultSignal?: AbortSignal) {
+  constructor(client: Client) {
     this.#client = client;
-    this.#defaultSignal = defaultSignal;
   }
 
   /** Reads a key. The value is `undefined` if the key does not exist. */
@@ -108,8 +111,7 @@ export class KvClient {
     query: Query = {},
     options: KvCallOptions = {},
   ): Promise<boolean> {
-    if (key.startsWith("/"))
-      throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
+    validateKey(key);
     const response = await this.#client.ask("PUT", buildKvUrlPath(key), {
       ...this.#buildWriteOptions(query, options),
       body: value,
@@ -136,7 +138,7 @@ export class KvClient {
     const isRecursive = recurse === "" || (Boolean(recurse) && !/^(0|false)$/i.test(`${recurse}`));
     const { cas, datacenter: dc = datacenter } = options as Query;
     return {
-      signal: signal ?? this.#defaultSignal,
+      signal,
       timeoutMs,
       ...options,
       query: { cas, dc, recurse: isRecursive, ...rest },
@@ -160,7 +162,7 @@ export class KvClient {
     options: KvReadOptions,
   ): Promise<Indexed<readonly JsonValue[]>> {
     warnOfUnknownFields("A read of keys", options, READ_OPTIONS);
-    const { index, wait, datacenter, signal = this.#defaultSignal, timeoutMs } = options;
+    const { index, wait, datacenter, signal, timeoutMs } = options;
     const consistent = options.consistent === true;
     const stale = !consistent && (options.stale ?? "stale" in this.#client.readQuery);
     const response = await this.#client.call("GET", buildKvUrlPath(key), {
@@ -168,12 +170,23 @@ export class KvClient {
       signal,
       timeoutMs,
     });
-    const newest = String(response.headers["x-consul-index"] ?? "0");
-    if (response.status === 404) return { value: [], index: newest };
-    if (response.status !== 200) throw createStatusError(response);
-    const value = parseSingleJsonValue(response.body.toString("utf8"));
-    return { value: isJsonArray(value) ? value : [], index: newest };
+    return parseKvResponse(response);
   }
+}
+
+/** Throws `BadRequestError` for a key that cannot be written. */
+export function validateKey(key: string): void {
+  if (key.startsWith("/"))
+    throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
+}
+
+/** Returns the rows of a read, or none after a 404. Throws `StatusError` for other failures. */
+export function parseKvResponse(response: Answer): Indexed<readonly JsonValue[]> {
+  const newest = String(response.headers["x-consul-index"] ?? "0");
+  if (response.status === 404) return { value: [], index: newest };
+  if (response.status !== 200) throw createStatusError(response);
+  const value = parseSingleJsonValue(response.body.toString("utf8"));
+  return { value: isJsonArray(value) ? value : [], index: newest };
 }
 
 /** Decodes a KV entry from the API's JSON. */

@@ -4,6 +4,7 @@ import {
   RenewingSession,
   sleepUnlessAborted,
 } from "../../api/client/index.ts";
+import { realClock } from "../../lib/platform/index.ts";
 import { durationToMs } from "../../lib/util/duration.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, writeJson } from "../../lib/util/json.ts";
@@ -186,11 +187,12 @@ class ExecRun {
   async #createSession(): Promise<RenewingSession> {
     const { flags, terminal, self } = this.#options;
     const datacenter = flags.string("datacenter");
+    const environment = { clock: realClock, transport: this.#client };
     if (datacenter === "" || datacenter === self.datacenter)
-      return RenewingSession.create(this.#client, { name: "Remote Exec", behavior: "delete" });
+      return RenewingSession.create(environment, { name: "Remote Exec", behavior: "delete" });
     const node = await findRemoteServer(this.#client);
     terminal.print("Remote exec in foreign datacenter, using Session TTL");
-    return RenewingSession.create(this.#client, {
+    return RenewingSession.create(environment, {
       name: `Remote Exec via ${self.node}@${self.datacenter}`,
       behavior: "delete",
       node,

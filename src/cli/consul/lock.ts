@@ -1,24 +1,15 @@
-import {
-  type Client,
-  type DistributedLock,
-  KvClient,
-  Mutex,
-  RenewingSession,
-  Semaphore,
-  sleepUnlessAborted,
-} from "../../api/client/index.ts";
-import { createTimeoutSignal } from "../../lib/platform/index.ts";
+import { acquireLock, type Client, type HeldLock } from "../../api/client/index.ts";
+import { createTimeoutSignal, realClock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { waitForAbort } from "../../lib/util/wait-for-abort.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { type ChildProcessHandle, type ChildProcessResult, startChildProcess } from "../child.ts";
+import { startChildProcess } from "../child.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
+import { STOP_GRACE_MS, stopProcessTree } from "./lock/process-tree.ts";
+import { startWatchdog } from "./lock/watchdog.ts";
 
-/** Grace period between SIGTERM and SIGKILL for the child process. Matches Consul. */
-const CHILD_GRACE_MS = 5_000;
-const DEFAULT_MONITOR_RETRIES = 3;
 const CHILD_FAILED = 2;
 const NS_PER_MS = 1_000_000n;
 
@@ -31,7 +22,7 @@ const FLAGS: readonly FlagSpec[] = [
   {
     name: "monitor-retry",
     kind: "int",
-    help: "Number of consecutive errors to retry, one second apart, while monitoring the lock. Defaults to 3; 0 disables retries.",
+    help: "Number of consecutive errors to retry, one second apart, while monitoring the lock. By default, retries until the lock has been unconfirmed for 14 seconds; 0 disables retries.",
   },
   {
     name: "n",
@@ -83,8 +74,7 @@ function validateFlags(flags: FlagSet): string | undefined {
   if (flags.rest.length < 2) return "Key prefix and child command must be specified";
   if (flags.int("n", 1) < 1) return "Lock holder limit must be positive";
   if ((flags.big("timeout") ?? flags.big("try") ?? 0n) < 0n) return "Timeout must be positive";
-  if (flags.int("monitor-retry", DEFAULT_MONITOR_RETRIES) < 0)
-    return "Number for 'monitor-retry' must be >= 0";
+  if (flags.int("monitor-retry", 0) < 0) return "Number for 'monitor-retry' must be >= 0";
   return undefined;
 }
 
@@ -112,116 +102,82 @@ class LockRun {
       "name",
       `Consul lock for '${this.#words.join(" ")}' at '${this.#prefix}'`,
     );
-    await using session = await RenewingSession.create(this.#client, {
-      name,
-      behavior: limit === 1 ? "release" : "delete",
-    });
-    const options = {
-      kv: new KvClient(this.#client),
-      session,
-      retries: this.#flags.int("monitor-retry", DEFAULT_MONITOR_RETRIES),
-    };
+    const key = limit === 1 ? `${this.#prefix}/.lock` : this.#prefix;
     this.#printVerbose(
       limit === 1
-        ? `Setting up lock at path: ${this.#prefix}/.lock`
-        : `Setting up semaphore (limit ${limit}) at prefix: ${this.#prefix}`,
+        ? `Setting up lock at path: ${key}`
+        : `Setting up semaphore (limit ${limit}) at prefix: ${key}`,
     );
-    const holder: DistributedLock =
-      limit === 1
-        ? new Mutex(`${this.#prefix}/.lock`, options)
-        : new Semaphore(this.#prefix, limit, options);
     this.#printVerbose("Attempting lock acquisition");
+    const signal = this.#createWaitSignal();
+    const retries = this.#flags.has("monitor-retry")
+      ? this.#flags.int("monitor-retry", 0)
+      : undefined;
+    const request = { key, name, limit, retries, signal, stopMs: STOP_GRACE_MS };
+    let lock: HeldLock;
     try {
-      if (!(await this.#acquire(holder)))
-        return failCommand(this.#terminal, "Shutdown triggered or timeout during lock acquisition");
+      lock = await acquireLock({ clock: realClock, transport: this.#client }, request);
     } catch (error) {
+      if (signal.aborted)
+        return failCommand(this.#terminal, "Shutdown triggered or timeout during lock acquisition");
       if (!(error instanceof KvorumError)) throw error;
       return failCommand(this.#terminal, `Lock acquisition failed: ${error.message}`);
     }
-    const failed = await this.#runChild(holder, session.lost);
-    const code = await this.#release(holder);
+    await using held = lock;
+    const failed = await this.#runChild(held);
+    const code = await this.#release(held);
     return code === 0 && failed && this.#flags.bool("child-exit-code") ? CHILD_FAILED : code;
   }
 
-  async #acquire(holder: DistributedLock): Promise<boolean> {
+  #createWaitSignal(): AbortSignal {
     const timeout = this.#flags.big("timeout") ?? this.#flags.big("try") ?? 0n;
-    const signals =
-      timeout === 0n
-        ? [this.#stop.signal]
-        : [this.#stop.signal, createTimeoutSignal(Number(timeout / NS_PER_MS))];
-    const signal = AbortSignal.any(signals);
-    try {
-      return await holder.acquire(signal);
-    } catch (error) {
-      if (signal.aborted) return false;
-      throw error;
-    }
+    if (timeout === 0n) return this.#stop.signal;
+    return AbortSignal.any([this.#stop.signal, createTimeoutSignal(Number(timeout / NS_PER_MS))]);
   }
 
   /**
    * Runs the child until it exits, the lock is lost or the user interrupts. Returns true if the
    * child failed.
    */
-  async #runChild(holder: DistributedLock, sessionLost: AbortSignal): Promise<boolean> {
+  async #runChild(lock: HeldLock): Promise<boolean> {
     this.#printVerbose("Starting handler");
-    const child = startChildProcess({
+    using watchdog = startWatchdog((error) =>
+      this.#terminal.error(`Warning: the lock's watchdog failed: ${error.message}`),
+    );
+    const { pid, ended } = startChildProcess({
       words: this.#words,
       shell: this.#flags.bool("shell", true),
       env: { ...this.#terminal.env, CONSUL_LOCK_HELD: "true", KVORUM_LOCK_HELD: "true" },
       input: this.#flags.bool("pass-stdin") ? "inherit" : "none",
     });
-    const controller = new AbortController();
-    const lost = holder
-      .lost(AbortSignal.any([controller.signal, sessionLost]))
-      .then(() => "lost" as const);
-    const stopped = waitForAbort(this.#stop.signal).then(() => "stopped" as const);
-    const first = await Promise.race([child.ended, lost, stopped]);
-    const end = typeof first === "object" ? first : await this.#terminateChild(child, first);
-    controller.abort();
-    if (end.kind === "done") return false;
-    // Do not report an error for a child that this process terminated.
-    if (typeof first === "object")
+    if (pid !== undefined)
+      lock.watchLease((remainingMs) => watchdog.arm(pid, remainingMs + STOP_GRACE_MS));
+    const first = await Promise.race([
+      ended,
+      waitForAbort(lock.lost).then(() => "Lock lost"),
+      waitForAbort(this.#stop.signal).then(() => "Shutdown triggered"),
+    ]);
+    if (typeof first === "string") this.#printVerbose(`${first}, killing child`);
+    // A command that succeeds may have started a daemon on purpose.
+    else if (first.kind === "done") return false;
+    else
       this.#terminal.error(
-        `Error ${end.kind === "failed" ? "running" : "starting"} handler: ${end.reason}`,
+        `Error ${first.kind === "failed" ? "running" : "starting"} handler: ${first.reason}`,
       );
-    return true;
+    if (pid !== undefined) await stopProcessTree(pid, STOP_GRACE_MS);
+    return (await ended).kind !== "done";
   }
 
-  async #terminateChild(
-    child: ChildProcessHandle,
-    why: "lost" | "stopped",
-  ): Promise<ChildProcessResult> {
-    this.#printVerbose(
-      why === "lost" ? "Lock lost, killing child" : "Shutdown triggered, killing child",
-    );
-    child.kill("SIGTERM");
-    const controller = new AbortController();
-    const killTimer = sleepUnlessAborted(CHILD_GRACE_MS, controller.signal).then(() =>
-      child.kill("SIGKILL"),
-    );
-    const end = await child.ended;
-    controller.abort();
-    await killTimer;
-    return end;
-  }
-
-  async #release(holder: DistributedLock): Promise<number> {
+  async #release(lock: HeldLock): Promise<number> {
     this.#printVerbose("Child terminated, releasing lock");
-    try {
-      await holder.release();
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      return failCommand(this.#terminal, `Lock release failed: ${error.message}`);
-    }
-    try {
-      this.#printVerbose(
-        (await holder.cleanup()) ? "Cleanup succeeded" : "Cleanup aborted, lock in use",
+    const result = await lock.release();
+    if ("error" in result)
+      return failCommand(
+        this.#terminal,
+        `Lock ${result.failedStep} failed: ${result.error.message}`,
       );
-      return 0;
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      return failCommand(this.#terminal, `Lock cleanup failed: ${error.message}`);
-    }
+    this.#printVerbose(result.isDeleted ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+    return 0;
   }
 
   #printVerbose(line: string): void {

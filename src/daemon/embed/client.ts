@@ -18,7 +18,7 @@ import { WorkloadApi } from "./apis/workloads.ts";
 import { startCancelable } from "./cancelable.ts";
 import { resolveClientOptions } from "./client-options.ts";
 import { campaign, type ElectionOptions, proclaim, selectLeaders } from "./election.ts";
-import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
+import { type Lock, type LockOptions, lockKey } from "./lock.ts";
 import {
   type Registration,
   type RegistrationOptions,
@@ -183,7 +183,7 @@ export class Client extends HttpClient {
    * Example: `await using lock = await client.lock("jobs/cleanup");`
    */
   lock(key: string, options: LockOptions = {}): Promise<Lock> {
-    return acquireLock(this, key, options);
+    return lockKey(this, key, options);
   }
 
   #watch<T>(

@@ -1,8 +1,8 @@
-import { type Client, type KvPair, LOCK_FLAGS } from "../../api/client/index.ts";
+import { type Client, isTransient, type KvPair, LOCK_FLAGS } from "../../api/client/index.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { runTransaction } from "./apis/transactions.ts";
-import { acquireLock, type Lock, type LockOptions } from "./lock.ts";
-import { isTransient, waitToRetry } from "./retry.ts";
+import { type Lock, type LockOptions, lockKey } from "./lock.ts";
+import { waitToRetry } from "./retry.ts";
 
 export type ElectionOptions = Omit<LockOptions, "limit">;
 
@@ -17,7 +17,7 @@ export async function campaign(
 ): Promise<Lock> {
   for (;;) {
     try {
-      return await acquireLock(client, key, { name: `Election of ${key}`, ...options });
+      return await lockKey(client, key, { name: `Election of ${key}`, ...options });
     } catch (error) {
       options.signal?.throwIfAborted();
       if (!isTransient(error)) throw error;

@@ -1,4 +1,5 @@
 import {
+  isTransient,
   normalizeFieldCase,
   StatusError,
   sleepUnlessAborted,
@@ -8,7 +9,7 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AgentApi } from "./apis/agent.ts";
 import type { CheckStatus, ServiceDefinition } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
-import { isTransient, RETRY_DELAY_MS } from "./retry.ts";
+import { RETRY_DELAY_MS } from "./retry.ts";
 
 export interface RegistrationOptions {
   /** Cancels the initial registration. To end a registration, dispose of it. */

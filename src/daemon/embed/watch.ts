@@ -8,6 +8,7 @@ import {
 } from "../../agent/watch/index.ts";
 import {
   type Client,
+  isTransient,
   runBlockingQuery,
   sleepUnlessAborted,
   warnOfUnknownFields,
@@ -17,7 +18,7 @@ import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { runCallback } from "./callbacks.ts";
-import { isTransient, waitToRetry } from "./retry.ts";
+import { waitToRetry } from "./retry.ts";
 
 /** A watch specification, with the same parameters as `kvorum watch`. */
 export type WatchRequest = {

@@ -70,6 +70,7 @@ describe("signals", { timeout: 120_000 }, () => {
   async function lock(
     name: string,
     before: readonly string[] = [],
+    wrap = (script: string) => script,
   ): Promise<{ readonly holder: RunningProgram; readonly program: number }> {
     const pidFile = join(directory, name);
     const words = [
@@ -79,7 +80,7 @@ describe("signals", { timeout: 120_000 }, () => {
       `-http-addr=${agent.address}:8500`,
       "-token=s3cret",
       `jobs/${name}`,
-      `echo $$ >${pidFile}; exec sleep 60`,
+      wrap(`echo $$ >${pidFile}; exec sleep 600`),
     ];
     const holder = new RunningProgram({
       command: "/usr/bin/env",
@@ -107,6 +108,16 @@ describe("signals", { timeout: 120_000 }, () => {
       );
     });
   }
+
+  for (const signal of ["SIGTERM", "SIGKILL"] as const)
+    it(`${signal} to lock stops a grandchild in another session`, async () => {
+      const ignoreTerm = signal === "SIGTERM" ? 'trap "" TERM;' : "";
+      const wrap = (script: string) => `setsid sh -c '${ignoreTerm} ${script}' & wait`;
+      const { holder, program } = await lock(`tree-${signal}`, [], wrap);
+      holder.signal(signal);
+      await holder.exited;
+      await until("the grandchild has exited", () => !isAlive(program));
+    });
 
   it("the process list shows the command line with the token redacted", async () => {
     const { holder, program } = await lock("listed");

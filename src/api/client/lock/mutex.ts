@@ -1,13 +1,11 @@
-import type { KvClient, KvPair } from "../kv.ts";
-import { sleepUnlessAborted } from "../sleep.ts";
+import type { Indexed, KvPair } from "../kv.ts";
 import {
   type DistributedLock,
-  LOCK_QUERY_WAIT_TIME,
+  LOCK_QUERY_WAIT_MS,
   LOCK_RETRY_MS,
   LockConflictError,
-  watchWhile,
 } from "./distributed-lock.ts";
-import type { RenewingSession } from "./renewing-session.ts";
+import type { Blocking, LockApi } from "./lock-api.ts";
 
 /**
  * Flags value that marks a key as a lock. It matches Consul's, so that both clients can share a
@@ -17,78 +15,59 @@ export const LOCK_FLAGS = 0x2ddccbc058a50c18n;
 /** The pause after another contender has taken and released the lock between two requests. */
 const LOST_RACE_RETRY_MS = 100;
 
-export interface DistributedLockOptions {
-  readonly kv: KvClient;
-  readonly session: RenewingSession;
-  /** Number of consecutive 5xx errors to tolerate while holding the lock. */
-  readonly retries: number;
-  /** Value of the mutex key while the lock is held. Defaults to empty. */
-  readonly value?: string;
-}
-
 /** An exclusive lock on one key. Follows Consul's recipe for leader election with sessions. */
 export class Mutex implements DistributedLock {
+  mayBeHeld = false;
   readonly #key: string;
-  readonly #kv: KvClient;
-  readonly #session: RenewingSession;
-  readonly #retries: number;
+  readonly #session: string;
   readonly #value: string;
 
-  constructor(key: string, { kv, session, retries, value = "" }: DistributedLockOptions) {
+  constructor(key: string, session: string, value: string) {
     this.#key = key;
-    this.#kv = kv;
     this.#session = session;
-    this.#retries = retries;
     this.#value = value;
   }
 
-  async acquire(signal: AbortSignal): Promise<boolean> {
-    let index: string | undefined;
-    while (!signal.aborted) {
-      const { value: pair, index: newest } = await this.#kv.get(this.#key, {
-        signal,
-        wait: LOCK_QUERY_WAIT_TIME,
-        ...(index === undefined ? {} : { index }),
-      });
+  async acquire(api: LockApi): Promise<number> {
+    let blocking: Blocking | undefined;
+    for (;;) {
+      api.signal.throwIfAborted();
+      const readAt = api.clock.now();
+      const { value: pairs, index } = await api.read(this.#key, {}, blocking);
+      const [pair] = pairs;
       if (pair !== undefined) checkIsLock(pair);
-      if (pair !== undefined && pair.session === this.#session.id) return true;
-      if (pair !== undefined && pair.session !== "") {
-        index = newest;
+      if (pair?.session === this.#session) return readAt;
+      if (pair?.session) {
+        blocking = { index, waitMs: LOCK_QUERY_WAIT_MS };
         continue;
       }
-      if (
-        await this.#kv.put(this.#key, this.#value, { acquire: this.#session.id, flags: LOCK_FLAGS })
-      )
-        return true;
-      index = undefined;
-      // If the key is unchanged, it is in a lock-delay period. The end of that period does not wake
-      // blocking queries, so poll instead.
-      const after = await this.#kv.get(this.#key, { signal });
-      if (after.value?.session) continue;
-      const isUnchanged = after.index === newest;
-      await sleepUnlessAborted(isUnchanged ? LOCK_RETRY_MS : LOST_RACE_RETRY_MS, signal);
+      const writtenAt = api.clock.now();
+      const query = { acquire: this.#session, flags: LOCK_FLAGS };
+      this.mayBeHeld = true;
+      if (await api.put(this.#key, this.#value, query)) return writtenAt;
+      this.mayBeHeld = false;
+      blocking = undefined;
+      const after = await api.read(this.#key);
+      if (after.value[0]?.session) continue;
+      const isInLockDelay = after.index === index;
+      await api.pause(isInLockDelay ? LOCK_RETRY_MS : LOST_RACE_RETRY_MS);
     }
-    return false;
   }
 
-  lost(signal: AbortSignal): Promise<void> {
-    const isHeld = (pair: KvPair | undefined): boolean => pair?.session === this.#session.id;
-    return watchWhile((options) => this.#kv.get(this.#key, options), {
-      holds: isHeld,
-      retries: this.#retries,
-      signal,
-    });
+  async isHeld(api: LockApi, blocking: Blocking | undefined): Promise<Indexed<boolean>> {
+    const { value: pairs, index } = await api.read(this.#key, {}, blocking);
+    return { value: pairs[0]?.session === this.#session, index };
   }
 
-  async release(): Promise<void> {
-    await this.#kv.put(this.#key, "", { release: this.#session.id, flags: LOCK_FLAGS });
+  async release(api: LockApi): Promise<void> {
+    await api.put(this.#key, "", { release: this.#session, flags: LOCK_FLAGS });
   }
 
-  async cleanup(): Promise<boolean> {
-    const { value: pair } = await this.#kv.get(this.#key);
+  async cleanup(api: LockApi): Promise<boolean> {
+    const [pair] = (await api.read(this.#key)).value;
     if (pair === undefined) return true;
     checkIsLock(pair);
-    return pair.session === "" && (await this.#kv.delete(this.#key, { cas: pair.modifyIndex }));
+    return pair.session === "" && (await api.delete(this.#key, { cas: pair.modifyIndex }));
   }
 }
 

@@ -1,93 +1,87 @@
-import { Timer } from "../../../lib/platform/dial/index.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
-import type { Client } from "../client.ts";
-import { createSession, destroySession, renewSession, type SessionRequest } from "../sessions.ts";
-import { sleepUnlessAborted } from "../sleep.ts";
+import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
+import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
+import { StatusError } from "../errors.ts";
+import { ignoreRequestError, LockApi, type LockEnvironment } from "./lock-api.ts";
 
 /** TTL of lock sessions. Matches Consul. */
 const TTL_MS = 15_000;
 const RENEW_EVERY_MS = TTL_MS / 2;
-/** Retry interval after a failed renewal. It is short because only half of the TTL remains. */
-const RETRY_EVERY_MS = 1_000;
-/** A session that is not destroyed in this time expires by itself. */
-const REQUEST_TIMEOUT_MS = 10_000;
 
-export interface RenewalOptions {
-  /** Cancels the creation of the session. */
-  readonly signal?: AbortSignal | undefined;
-  /**
-   * Treats the session as lost when no renewal was confirmed for a TTL. Servers wait for two, so
-   * this happens before another session can get its locks, even if the agent does not respond.
-   */
-  readonly expiresLocally?: boolean;
+export interface SessionRequest {
+  readonly name: string;
+  readonly behavior: "release" | "delete";
+  /** The node that owns the session. Defaults to the agent's node. */
+  readonly node?: string;
+  /** Health checks that the session depends on. If omitted, the servers use their defaults. */
+  readonly checks?: readonly string[];
+  /** A Go duration. */
+  readonly lockDelay?: string;
 }
 
 /** A session that is renewed until it is closed; closing destroys it. */
 export class RenewingSession implements AsyncDisposable {
   readonly id: string;
-  readonly #client: Client;
-  readonly #lost = new AbortController();
+  readonly #environment: LockEnvironment;
   readonly #stop = new AbortController();
-  readonly #renewing: Promise<void>;
-  #expiry: Timer | undefined;
 
-  private constructor(client: Client, id: string, expiresLocally: boolean) {
-    this.#client = client;
+  private constructor(environment: LockEnvironment, id: string) {
+    this.#environment = environment;
     this.id = id;
-    if (expiresLocally) this.#extend();
-    this.#renewing = this.#renew();
+    void this.#keepRenewing();
   }
 
   static async create(
-    client: Client,
-    request: Omit<SessionRequest, "ttl">,
-    { signal, expiresLocally = false }: RenewalOptions = {},
+    environment: LockEnvironment,
+    request: SessionRequest,
+    signal?: AbortSignal,
   ): Promise<RenewingSession> {
-    const ttl = `${TTL_MS / 1_000}s`;
-    const id = await createSession(client, { ...request, ttl }, signal && { signal });
-    return new RenewingSession(client, id, expiresLocally);
+    const body = writeJson({
+      Name: request.name,
+      TTL: `${TTL_MS / 1_000}s`,
+      Behavior: request.behavior,
+      Node: request.node,
+      Checks: request.checks,
+      LockDelay: request.lockDelay,
+    });
+    const api = new LockApi(environment, signal);
+    const response = parseSingleJsonValue(await api.send("PUT", "/v1/session/create", { body }));
+    const id = isJsonObject(response) ? response["ID"] : undefined;
+    if (typeof id !== "string") throw new StatusError(200, "no session ID in the response");
+    return new RenewingSession(environment, id);
   }
 
-  /** Aborted if the session is invalidated before it is closed. */
-  get lost(): AbortSignal {
-    return this.#lost.signal;
+  /** Restarts the TTL. The result is `unknown` if the request failed. */
+  async renew(api: LockApi): Promise<"renewed" | "ended" | "unknown"> {
+    try {
+      await api.send("PUT", `/v1/session/renew/${this.id}`);
+      return "renewed";
+    } catch (error) {
+      ignoreRequestError(error);
+      return error instanceof StatusError && error.status === 404 ? "ended" : "unknown";
+    }
   }
 
-  /** Asks the servers whether the session has ended. Returns false if they do not respond. */
-  async hasEnded(signal: AbortSignal | undefined): Promise<boolean> {
-    if (this.lost.aborted) return true;
-    const options = { signal, timeoutMs: REQUEST_TIMEOUT_MS };
-    return !(await renewSession(this.#client, this.id, options).catch(() => true));
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
+  stopRenewing(): void {
     this.#stop.abort();
-    await this.#renewing;
-    this.#expiry?.[Symbol.dispose]();
-    // Ignore failures. If the agent is unreachable, the session expires when its TTL elapses.
-    const options = { timeoutMs: REQUEST_TIMEOUT_MS };
-    await destroySession(this.#client, this.id, options).catch(getErrorMessage);
   }
 
-  #extend(): void {
-    this.#expiry?.[Symbol.dispose]();
-    this.#expiry = new Timer(TTL_MS, () => this.#lost.abort());
+  /** Stops the renewals and destroys the session. If that fails, it expires with its TTL. */
+  async destroy(api: LockApi): Promise<void> {
+    this.stopRenewing();
+    await api.send("PUT", `/v1/session/destroy/${this.id}`);
   }
 
-  async #renew(): Promise<void> {
-    const { signal } = this.#stop;
-    let waitMs = RENEW_EVERY_MS;
-    for (;;) {
-      await sleepUnlessAborted(waitMs, signal);
-      if (signal.aborted || this.lost.aborted) return;
-      try {
-        if (!(await renewSession(this.#client, this.id, { signal }))) return this.#lost.abort();
-        if (this.#expiry !== undefined) this.#extend();
-        waitMs = RENEW_EVERY_MS;
-      } catch {
-        // Ignore failures. If the session was lost, the watch on the lock key detects the loss.
-        waitMs = RETRY_EVERY_MS;
-      }
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.destroy(new LockApi(this.#environment)).catch(ignoreRequestError);
+  }
+
+  async #keepRenewing(): Promise<void> {
+    const api = new LockApi(this.#environment, this.#stop.signal);
+    await api.pause(RENEW_EVERY_MS);
+    while (!api.signal.aborted) {
+      const result = await this.renew(api);
+      if (result === "ended") return;
+      await (result === "renewed" ? api.pause(RENEW_EVERY_MS) : api.pause());
     }
   }
 }

@@ -1,16 +1,13 @@
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
-import type { KvClient, KvPair } from "../kv.ts";
-import { sleepUnlessAborted } from "../sleep.ts";
+import type { Indexed, KvPair } from "../kv.ts";
 import {
   type DistributedLock,
-  LOCK_QUERY_WAIT_TIME,
+  LOCK_QUERY_WAIT_MS,
   LOCK_RETRY_MS,
   LockConflictError,
-  watchWhile,
 } from "./distributed-lock.ts";
-import type { DistributedLockOptions } from "./mutex.ts";
-import type { RenewingSession } from "./renewing-session.ts";
+import type { Blocking, LockApi } from "./lock-api.ts";
 
 /** Flags value that marks a key as part of a semaphore. Matches Consul. */
 const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
@@ -30,90 +27,70 @@ interface SemaphoreState {
  * check-and-set.
  */
 export class Semaphore implements DistributedLock {
+  mayBeHeld = false;
   readonly #prefix: string;
+  readonly #stateKey: string;
+  readonly #session: string;
   readonly #limit: number;
-  readonly #kv: KvClient;
-  readonly #session: RenewingSession;
-  readonly #retries: number;
 
-  constructor(prefix: string, limit: number, { kv, session, retries }: DistributedLockOptions) {
-    this.#prefix = prefix;
-    this.#limit = limit;
-    this.#kv = kv;
+  constructor(prefix: string, session: string, limit: number) {
+    this.#prefix = `${prefix}/`;
+    this.#stateKey = `${prefix}/.lock`;
     this.#session = session;
-    this.#retries = retries;
+    this.#limit = limit;
   }
 
-  get #stateKey(): string {
-    return `${this.#prefix}/.lock`;
-  }
-
-  async acquire(signal: AbortSignal): Promise<boolean> {
-    const contender = `${this.#prefix}/${this.#session.id}`;
-    while (
-      !(await this.#kv.put(contender, "", { acquire: this.#session.id, flags: SEMAPHORE_FLAGS }))
-    ) {
-      await sleepUnlessAborted(LOCK_RETRY_MS, signal);
-      if (signal.aborted) return false;
-    }
-    let index: string | undefined;
-    while (!signal.aborted) {
-      const { value: pairs, index: newest } = await this.#kv.list(`${this.#prefix}/`, {
-        signal,
-        consistent: true,
-        wait: LOCK_QUERY_WAIT_TIME,
-        ...(index === undefined ? {} : { index }),
-      });
+  async acquire(api: LockApi): Promise<number> {
+    let blocking: Blocking | undefined;
+    for (;;) {
+      api.signal.throwIfAborted();
+      const readAt = api.clock.now();
+      const { value: pairs, index } = await api.read(this.#prefix, { recurse: true }, blocking);
+      blocking = undefined;
       const state = this.#read(pairs);
       if (state.limit !== this.#limit)
         throw new LockConflictError(
           `semaphore limit conflict (lock: ${state.limit}, local: ${this.#limit})`,
         );
-      // Other contenders count a holder only while its session locks its key.
-      if (!pairs.some(({ session }) => session === this.#session.id)) return this.acquire(signal);
-      const liveHolders = this.#liveHolders(state, pairs);
-      if (liveHolders.length >= state.limit) index = newest;
-      else if (await this.#write({ ...state, holders: [...liveHolders, this.#session.id] }))
-        return true;
-      else index = undefined;
+      if (!isAlive(this.#session, pairs)) {
+        if (!(await this.#lockContenderKey(api, this.#session))) await api.pause(LOCK_RETRY_MS);
+        continue;
+      }
+      // The write that adds a holder does not check its session, so only this read confirms the slot.
+      if (state.holders.includes(this.#session)) return readAt;
+      const holders = await this.#omitExpired(api, state.holders, pairs);
+      if (holders.length < state.limit) {
+        this.mayBeHeld = true;
+        const isAdded = await this.#write(api, { ...state, holders: [...holders, this.#session] });
+        if (!isAdded) this.mayBeHeld = false;
+      } else {
+        const isInLockDelay = holders.some((id) => !isAlive(id, pairs));
+        blocking = { index, waitMs: isInLockDelay ? LOCK_RETRY_MS : LOCK_QUERY_WAIT_MS };
+      }
     }
-    return false;
   }
 
-  lost(signal: AbortSignal): Promise<void> {
-    const isHeld = (pairs: readonly KvPair[]): boolean => {
-      const state = this.#read(pairs);
-      return this.#liveHolders(state, pairs).includes(this.#session.id);
-    };
-    return watchWhile((options) => this.#kv.list(`${this.#prefix}/`, options), {
-      holds: isHeld,
-      retries: this.#retries,
-      signal,
-    });
+  async isHeld(api: LockApi, blocking: Blocking | undefined): Promise<Indexed<boolean>> {
+    const { value: pairs, index } = await api.read(this.#prefix, { recurse: true }, blocking);
+    const isListed = this.#read(pairs).holders.includes(this.#session);
+    return { value: isListed && isAlive(this.#session, pairs), index };
   }
 
-  async release(): Promise<void> {
+  async release(api: LockApi): Promise<void> {
     for (;;) {
-      const { value: pair } = await this.#kv.get(this.#stateKey);
-      const state = this.#read(pair === undefined ? [] : [pair]);
-      if (!state.holders.includes(this.#session.id)) break;
-      if (
-        await this.#write({
-          ...state,
-          holders: state.holders.filter((id) => id !== this.#session.id),
-        })
-      )
-        break;
+      const state = this.#read((await api.read(this.#stateKey)).value);
+      if (!state.holders.includes(this.#session)) break;
+      const holders = state.holders.filter((id) => id !== this.#session);
+      if (await this.#write(api, { ...state, holders })) break;
     }
-    await this.#kv.delete(`${this.#prefix}/${this.#session.id}`);
+    await api.delete(this.#prefix + this.#session);
   }
 
-  async cleanup(): Promise<boolean> {
-    const { value: pairs } = await this.#kv.list(`${this.#prefix}/`);
-    const pair = pairs.find(({ key }) => key === this.#stateKey);
-    if (pair === undefined) return true;
-    if (this.#liveHolders(this.#read(pairs), pairs).length > 0) return false;
-    return this.#kv.delete(this.#stateKey, { cas: pair.modifyIndex });
+  async cleanup(api: LockApi): Promise<boolean> {
+    const { holders, modifyIndex } = this.#read((await api.read(this.#stateKey)).value);
+    if (modifyIndex === 0) return true;
+    // A holder whose session has ended may still be stopping its work.
+    return holders.length === 0 && (await api.delete(this.#stateKey, { cas: modifyIndex }));
   }
 
   #read(pairs: readonly KvPair[]): SemaphoreState {
@@ -124,21 +101,40 @@ export class Semaphore implements DistributedLock {
     return { ...decodeState(pair.value.toString("utf8")), modifyIndex: pair.modifyIndex };
   }
 
-  /** Returns the holders whose sessions still lock their contender keys. */
-  #liveHolders({ holders }: SemaphoreState, pairs: readonly KvPair[]): readonly string[] {
-    const alive = new Set(
-      pairs.filter(({ session }) => session !== "").map(({ session }) => session),
-    );
-    return holders.filter((id) => alive.has(id));
+  /**
+   * Omits the holders whose session has ended and whose lock delay has passed. The servers apply the
+   * delay to the holder's own key, so it has passed when that key can be locked.
+   */
+  async #omitExpired(
+    api: LockApi,
+    holders: readonly string[],
+    pairs: readonly KvPair[],
+  ): Promise<readonly string[]> {
+    const remaining: string[] = [];
+    for (const id of holders) {
+      const hasExpired = !isAlive(id, pairs) && (await this.#lockContenderKey(api, id));
+      if (hasExpired) await api.delete(this.#prefix + id);
+      else remaining.push(id);
+    }
+    return remaining;
   }
 
-  #write({ limit, holders, modifyIndex }: SemaphoreState): Promise<boolean> {
+  #lockContenderKey(api: LockApi, id: string): Promise<boolean> {
+    return api.put(this.#prefix + id, "", { acquire: this.#session, flags: SEMAPHORE_FLAGS });
+  }
+
+  #write(api: LockApi, { limit, holders, modifyIndex }: SemaphoreState): Promise<boolean> {
     const text = writeJson({
       Limit: limit,
       Holders: Object.fromEntries(holders.map((id) => [id, true])),
     });
-    return this.#kv.put(this.#stateKey, text, { cas: modifyIndex, flags: SEMAPHORE_FLAGS });
+    return api.put(this.#stateKey, text, { cas: modifyIndex, flags: SEMAPHORE_FLAGS });
   }
+}
+
+/** Reports whether a contender's session still locks its key. */
+function isAlive(id: string, pairs: readonly KvPair[]): boolean {
+  return pairs.some(({ session }) => session === id);
 }
 
 function decodeState(text: string): Omit<SemaphoreState, "modifyIndex"> {

@@ -172,7 +172,7 @@ describe("the typed client", () => {
       return response;
     });
     await assert.rejects(own.lock("undone", { signal: cancel.signal }), { name: "AbortError" });
-    assert.equal((await client.kv.get("undone")).value?.session, "");
+    assert.equal((await client.kv.get("undone")).value, undefined);
     cancel = new AbortController();
     await assert.rejects(own.register({ Name: "undone" }, { signal: cancel.signal }));
     assert.equal((await client.agent.services())["undone"], undefined);

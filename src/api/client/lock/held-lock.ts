@@ -1,0 +1,149 @@
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { isRateLimited } from "../errors.ts";
+import { type DistributedLock, LockConflictError } from "./distributed-lock.ts";
+import {
+  type Blocking,
+  ignoreRequestError,
+  LockApi,
+  type LockEnvironment,
+  RETRY_DELAY_MS,
+} from "./lock-api.ts";
+import type { RenewingSession } from "./renewing-session.ts";
+
+/** A blocking read confirms the lock only as of its start, so it must be short. */
+const CONFIRM_EVERY_MS = 2_000;
+/** Leaves time within the lease to repeat a read that gets no response. */
+const CONFIRM_TIMEOUT_MS = 5_000;
+/** With the lease, this covers the time in which a session outlives its last renewal. */
+const RELEASE_TIMEOUT_MS = 15_000;
+
+/** One session's claim to a lock. */
+export interface Claim {
+  readonly environment: LockEnvironment;
+  readonly key: string;
+  readonly lock: DistributedLock;
+  readonly session: RenewingSession;
+  /** How long the holder may work after it sent a request that confirmed the lock. */
+  readonly leaseMs: number;
+  /** Maximum number of consecutive failed confirmations. A 429 does not count. */
+  readonly retries: number;
+}
+
+export type ReleaseResult =
+  | { readonly isDeleted: boolean }
+  | { readonly failedStep: "release" | "cleanup"; readonly error: KvorumError };
+
+/** Returns the lease that lets a holder retry a failed confirmation so many times. */
+export function getRetryTimeMs(retries: number): number {
+  const maxConfirmationAgeMs = 2 * CONFIRM_EVERY_MS;
+  return maxConfirmationAgeMs + (retries + 1) * RETRY_DELAY_MS;
+}
+
+/** A lock that is confirmed continuously, until it is released or lost. */
+export class HeldLock implements AsyncDisposable {
+  readonly #claim: Claim;
+  readonly #lost = new AbortController();
+  readonly #monitoring = new AbortController();
+  #expiresAt = 0;
+  #expiry: Disposable | undefined;
+  #onLease: ((remainingMs: number) => void) | undefined;
+  #releasing: Promise<ReleaseResult> | undefined;
+  readonly key: string;
+
+  constructor(claim: Claim, confirmedAt: number) {
+    this.#claim = claim;
+    this.key = claim.key;
+    this.#extendLease(confirmedAt);
+    void this.#monitor().then(() => this.#lose());
+  }
+
+  get session(): string {
+    return this.#claim.session.id;
+  }
+
+  /** Aborted when the lock is known to be lost, or its lease ends. */
+  get lost(): AbortSignal {
+    return this.#lost.signal;
+  }
+
+  /** Reports the rest of the lease now, and whenever it is extended. */
+  watchLease(listener: (remainingMs: number) => void): void {
+    this.#onLease = listener;
+    listener(this.#expiresAt - this.#claim.environment.clock.now());
+  }
+
+  /** Releases the lock, also a lost one. The protected work must have stopped. */
+  release(): Promise<ReleaseResult> {
+    this.#stopMonitoring();
+    this.#releasing ??= releaseClaim(this.#claim);
+    return this.#releasing;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release();
+  }
+
+  async #monitor(): Promise<void> {
+    const { environment, lock, retries } = this.#claim;
+    const api = new LockApi(environment, this.#monitoring.signal, CONFIRM_TIMEOUT_MS);
+    let blocking: Blocking | undefined;
+    let failures = 0;
+    while (!api.signal.aborted) {
+      const sentAt = api.clock.now();
+      try {
+        const { value: isHeld, index } = await lock.isHeld(api, blocking);
+        if (!isHeld || api.signal.aborted) return;
+        this.#extendLease(sentAt);
+        blocking = { index, waitMs: CONFIRM_EVERY_MS };
+        failures = 0;
+      } catch (error) {
+        if (!isRateLimited(error)) failures += 1;
+        if (error instanceof LockConflictError || failures > retries) return;
+        blocking = undefined;
+        await api.pause();
+      }
+    }
+  }
+
+  #extendLease(confirmedAt: number): void {
+    const { environment, leaseMs } = this.#claim;
+    this.#expiresAt = confirmedAt + leaseMs;
+    const remainingMs = Math.max(0, this.#expiresAt - environment.clock.now());
+    this.#expiry?.[Symbol.dispose]();
+    this.#expiry = environment.clock.after(remainingMs, () => this.#lose());
+    this.#onLease?.(remainingMs);
+  }
+
+  #lose(): void {
+    if (this.#monitoring.signal.aborted) return;
+    this.#stopMonitoring();
+    this.#claim.session.stopRenewing();
+    this.#lost.abort(new KvorumError("conflict", `The lock of ${this.key} was lost`));
+  }
+
+  #stopMonitoring(): void {
+    this.#monitoring.abort();
+    this.#expiry?.[Symbol.dispose]();
+  }
+}
+
+/**
+ * Releases a lock, deletes its unused key and destroys the session, retrying through an outage.
+ * Destroying the session alone would start a lock delay.
+ */
+export async function releaseClaim({ environment, lock, session }: Claim): Promise<ReleaseResult> {
+  const timeout = new AbortController();
+  using _timer = environment.clock.after(RELEASE_TIMEOUT_MS, () => timeout.abort());
+  const api = new LockApi(environment, timeout.signal);
+  let step: "release" | "cleanup" = "release";
+  try {
+    await api.retry(() => lock.release(api));
+    step = "cleanup";
+    return { isDeleted: await api.retry(() => lock.cleanup(api)) };
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    return { failedStep: step, error };
+  } finally {
+    await api.retry(() => session.destroy(api)).catch(ignoreRequestError);
+  }
+}

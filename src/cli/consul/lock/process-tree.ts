@@ -1,0 +1,62 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { realClock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+
+/** Grace period between SIGTERM and SIGKILL. Matches Consul. */
+export const STOP_GRACE_MS = 5_000;
+const POLL_INTERVAL_MS = 100;
+
+interface ProcessEntry {
+  readonly pid: number;
+  readonly parent: number;
+  readonly session: number;
+}
+
+/**
+ * Stops a process, its descendants and the members of their sessions, and waits until all have
+ * exited. Sends SIGTERM, and SIGKILL after `graceMs`.
+ */
+export async function stopProcessTree(root: number, graceMs: number): Promise<void> {
+  const killAt = realClock.now() + graceMs;
+  let members = findMembers(root, []);
+  for (const pid of members) sendSignal(pid, "SIGTERM");
+  while (members.length > 0) {
+    if (realClock.now() >= killAt) for (const pid of members) sendSignal(pid, "SIGKILL");
+    await sleepUnlessAborted(realClock, POLL_INTERVAL_MS);
+    members = findMembers(root, members);
+  }
+}
+
+/** Lists the tree's running processes. Those in `known` still belong to it as orphans. */
+function findMembers(root: number, known: readonly number[]): readonly number[] {
+  // Without /proc, only the process group or the process itself can be found.
+  if (!existsSync("/proc/self/stat"))
+    return [-root, root].filter((pid) => sendSignal(pid, 0)).slice(0, 1);
+  const running = readdirSync("/proc").flatMap((name) => readRunningProcess(name) ?? []);
+  const members = new Set([root, ...known]);
+  for (const member of members)
+    for (const { pid, parent, session } of running)
+      if (parent === member || session === member) members.add(pid);
+  return running.map(({ pid }) => pid).filter((pid) => members.has(pid));
+}
+
+function readRunningProcess(name: string): ProcessEntry | undefined {
+  if (!/^\d+$/.test(name)) return undefined;
+  try {
+    const text = readFileSync(`/proc/${name}/stat`, "latin1");
+    // The command name, in parentheses, can contain any character.
+    const [state, parent, , session] = text.slice(text.lastIndexOf(")") + 2).split(" ", 4);
+    if (state === "Z") return undefined;
+    return { pid: Number(name), parent: Number(parent), session: Number(session) };
+  } catch {
+    return undefined; // The process has exited.
+  }
+}
+
+/** Returns false if the process has exited or belongs to another user. */
+function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(pid, signal);
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,22 @@
+// The entry point of the lock's watchdog, which the build bundles as dist/lock-watchdog.mjs. Each
+// line of its input is `PID DEADLINE`, in milliseconds of the system's monotonic clock.
+import { createInterface } from "node:readline";
+import { realClock } from "../../../lib/platform/index.ts";
+import { STOP_GRACE_MS, stopProcessTree } from "./process-tree.ts";
+import { readSystemClockMs } from "./watchdog.ts";
+
+// The watchdog must outlive a signal to all processes of a service. SIGUSR1 would open the debugger.
+for (const signal of ["SIGHUP", "SIGINT", "SIGTERM", "SIGUSR1"])
+  process.on(signal, () => undefined);
+
+const lines = createInterface({ input: process.stdin });
+let pid = 0;
+let deadline = 0;
+let expiry: Disposable | undefined;
+for await (const line of lines) {
+  [pid = 0, deadline = 0] = line.split(" ").map(Number);
+  expiry?.[Symbol.dispose]();
+  expiry = realClock.after(deadline - readSystemClockMs(), () => lines.close());
+}
+if (pid > 0) await stopProcessTree(pid, Math.min(STOP_GRACE_MS, deadline - readSystemClockMs()));
+process.exit();

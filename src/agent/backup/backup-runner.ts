@@ -52,8 +52,6 @@ export class VolumeBackupRunner {
       restore: new SerialQueue(MAX_QUEUED_JOBS),
     };
     this.#options = { ...options, queues, latestSets: new Map() };
-    // restic can detect that a lock's process has died only on the machine that took the lock.
-    scope.spawn("backup locks", (signal) => options.repository.removeStaleLocks(signal));
     scope.spawn("backup schedule", async (signal) => {
       while (!signal.aborted) {
         this.#check();
@@ -128,7 +126,7 @@ export class VolumeBackupRunner {
   }
 
   async #run(grant: BackupGrant, lease: JobLease): Promise<void> {
-    const { logger, repository } = this.#options;
+    const { logger } = this.#options;
     const { volume, job } = grant;
     const { signal } = this.#scope;
     const fields = { volume: getVolumeDisplayName(volume), kind: job.kind };
@@ -149,9 +147,6 @@ export class VolumeBackupRunner {
     }
     if (job.kind === "restore") await this.#options.refreshInventory().catch(crashOnBug);
     await lease.finish(result);
-    // A killed restic leaves a lock, which other machines would honor for half an hour.
-    if (result.error !== undefined && job.kind === "backup")
-      this.#scope.spawn("backup locks", () => repository.removeStaleLocks(signal));
   }
 
   /** Ends a job that an earlier run of the agent began, or that a restored snapshot shows. */

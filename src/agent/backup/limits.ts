@@ -9,7 +9,7 @@ export const RESTIC_PRUNE_TIMEOUT_MS = 3_600_000;
 /** Time allowed for checking the repository's structure. */
 export const RESTIC_CHECK_TIMEOUT_MS = 3_600_000;
 /** Time that restic gets to remove its lock after an interrupt. */
-export const RESTIC_STOP_GRACE_MS = 2_000;
+export const RESTIC_STOP_GRACE_MS = 5_000;
 /** Maximum length of restic's standard error that is kept for a message. */
 export const MAX_RESTIC_STDERR_BYTES = 4_096;
 /** Maximum size of a listing, which has about 700 bytes for each backup. */
@@ -20,6 +20,10 @@ export const LOCK_RETRY_DELAY_MS = 3_000;
 export const LONG_LOCK_WAIT_MS = 600_000;
 /** Time for which a transfer waits for a lock. Tasks may be stopped meanwhile. */
 export const SHORT_LOCK_WAIT_MS = 60_000;
+/** Restic gives up before its lock has gone this long without a renewal. */
+export const STALE_LOCK_AGE_MS = 1_800_000;
+/** A running restic writes a new lock every five minutes, and so within this time. */
+export const LOCK_RENEWAL_WAIT_MS = 420_000;
 /** A backup that is dated further ahead than this came from a wrong clock. */
 export const MAX_CLOCK_SKEW_MS = 600_000;
 

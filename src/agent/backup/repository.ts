@@ -6,12 +6,14 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, isJsonArray, type JsonValue } from "../../lib/util/json.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 import {
+  LOCK_RENEWAL_WAIT_MS,
   LOCK_RETRY_DELAY_MS,
   LONG_LOCK_WAIT_MS,
   RESTIC_CHECK_TIMEOUT_MS,
   RESTIC_PRUNE_TIMEOUT_MS,
   RESTIC_QUERY_TIMEOUT_MS,
   SHORT_LOCK_WAIT_MS,
+  STALE_LOCK_AGE_MS,
 } from "./limits.ts";
 import { type ArchiveProducer, ResticClient, ResticError, type ResticOptions } from "./restic.ts";
 
@@ -29,6 +31,10 @@ type LockListener = (holder: string) => Promise<void>;
 export class BackupRepository {
   readonly #restic: ResticClient;
   readonly #options: ResticOptions;
+  /** The locks at the last conflict by ID, each with the monotonic time of its discovery. */
+  #lockDiscoveries: ReadonlyMap<string, number> = new Map();
+  /** The monotonic time before which nothing is deleted. */
+  #nextRemovalAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: ResticOptions) {
     this.#restic = new ResticClient(options);
@@ -95,6 +101,8 @@ export class BackupRepository {
    * this fail with code `conflict` while a backup or another prune runs.
    */
   async remove(ids: readonly string[], prunes: boolean, signal: AbortSignal): Promise<void> {
+    if (this.#options.platform.clock.now() < this.#nextRemovalAt)
+      throw new KvorumError("conflict", "waiting for running backups to renew their locks");
     const args = ["forget", "--quiet", "--cleanup-cache", ...(prunes ? ["--prune"] : []), ...ids];
     await this.#retryWhileLocked(0, signal, () =>
       this.#restic.run(args, RESTIC_PRUNE_TIMEOUT_MS, signal),
@@ -107,29 +115,50 @@ export class BackupRepository {
     await this.#restic.run(["check", "--no-lock", "--quiet"], RESTIC_CHECK_TIMEOUT_MS, signal);
   }
 
-  /** Removes the locks of this machine's dead processes, and any that is 30 minutes old. */
-  async removeStaleLocks(signal: AbortSignal): Promise<void> {
-    await this.#restic.run(["unlock"], RESTIC_QUERY_TIMEOUT_MS, signal).catch(crashOnBug);
-  }
-
   /**
    * Returns the ID of the lock that a deletion holds, if there is one. A running restic replaces its
    * lock every five minutes, which changes the ID.
    */
   async findExclusiveLock(signal: AbortSignal): Promise<string | undefined> {
-    const query = (...args: string[]): Promise<string> =>
-      this.#restic.run([...args, "--no-lock", "--quiet"], RESTIC_QUERY_TIMEOUT_MS, signal);
     // An exclusive lock admits no other, so several locks belong to backups or to a live process.
-    const [id, ...others] = (await query("list", "locks")).match(/^[0-9a-f]{64}$/gm) ?? [];
+    const [id, ...others] = await this.#listLocks(signal);
     if (id === undefined || others.length > 0) return undefined;
     // The lock may have been released since the listing.
-    const lock = await query("cat", "lock", id).catch(crashOnBug);
+    const lock = await this.#query(["cat", "lock", id], signal).catch(crashOnBug);
     return /"exclusive":\s*true/.test(lock ?? "") ? id : undefined;
   }
 
   /** Removes every lock. This is safe only while the exclusive lock of a dead process exists. */
   async removeAllLocks(signal: AbortSignal): Promise<void> {
     await this.#restic.run(["unlock", "--remove-all"], RESTIC_QUERY_TIMEOUT_MS, signal);
+  }
+
+  #query(args: readonly string[], signal: AbortSignal): Promise<string> {
+    return this.#restic.run([...args, "--no-lock", "--quiet"], RESTIC_QUERY_TIMEOUT_MS, signal);
+  }
+
+  async #listLocks(signal: AbortSignal): Promise<readonly string[]> {
+    const output = await this.#query(["list", "locks"], signal);
+    return output.match(/^[0-9a-f]{64}$/gm) ?? [];
+  }
+
+  /**
+   * Removes the locks once none of them is renewed. `restic unlock` is unsafe beside a live lock: it
+   * judges one with this host name by its PID, which may be that of another machine or user.
+   */
+  async #removeStaleLocks(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options.platform;
+    const ids = await this.#listLocks(signal);
+    const now = clock.now();
+    this.#lockDiscoveries = new Map(ids.map((id) => [id, this.#lockDiscoveries.get(id) ?? now]));
+    const ages = [...this.#lockDiscoveries.values()].map((discoveredAt) => now - discoveredAt);
+    if (ages.length === 0 || ages.some((age) => age < STALE_LOCK_AGE_MS)) return;
+    try {
+      await this.#restic.run(["unlock"], RESTIC_QUERY_TIMEOUT_MS, signal);
+    } finally {
+      // A backup that has started since the listing may have lost its lock.
+      this.#nextRemovalAt = clock.now() + LOCK_RENEWAL_WAIT_MS;
+    }
   }
 
   async #retryWhileLocked<T>(
@@ -140,16 +169,17 @@ export class BackupRepository {
   ): Promise<T> {
     const { clock } = this.#options.platform;
     const deadline = clock.now() + waitMs;
-    for (let attempt = 0; ; attempt++) {
+    for (;;) {
       try {
         return await run();
       } catch (error) {
         const isLocked = error instanceof ResticError && error.code === "conflict";
-        if (!isLocked || (attempt > 0 && clock.now() >= deadline)) throw error;
+        if (!isLocked) throw error;
+        await this.#removeStaleLocks(signal).catch(crashOnBug);
+        if (clock.now() >= deadline) throw error;
         await onLocked?.(/PID \d+ on \S+/.exec(error.message)?.[0] ?? "unknown holder");
       }
-      if (attempt > 0) await sleepUnlessAborted(clock, LOCK_RETRY_DELAY_MS, signal);
-      await this.removeStaleLocks(signal);
+      await sleepUnlessAborted(clock, LOCK_RETRY_DELAY_MS, signal);
     }
   }
 

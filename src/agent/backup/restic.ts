@@ -16,11 +16,21 @@ import {
 
 const RUN = 'exec restic "$@"';
 /**
+ * Interrupts restic with its input still open, so that it releases its lock and saves nothing. The
+ * zeros end a pending read, and `echo` fails once restic has exited.
+ */
+const CANCEL = `
+  trap '' PIPE; exec 2>/dev/null
+  kill -INT 0
+  head -c 33554432 /dev/zero &
+  for _ in $(seq ${RESTIC_STOP_GRACE_MS / 100}); do echo || break; sleep 0.1; done
+  kill -KILL 0`;
+/**
  * Restic saves a snapshot when its input ends, even if the agent has crashed. This script therefore
- * ends the input only after a line on descriptor 3, and otherwise kills restic. Status 141 means
+ * ends the input only after a line on descriptor 3, and otherwise cancels restic. Status 141 means
  * that restic has already exited.
  */
-const RUN_WITH_CONFIRMATION = `{ trap '' HUP INT TERM; cat; case $? in 0) read -r _ <&3 && exit;; 141) exit;; esac; kill -KILL 0; } | ${RUN}`;
+const RUN_WITH_CONFIRMATION = `{ trap '' HUP INT TERM; cat; case $? in 0) read -r _ <&3 && exit;; 141) exit;; esac; ${CANCEL}; } | ${RUN}`;
 /** Restic retries these errors for minutes when it opens a repository, although they are final. */
 const REFUSED_OPEN =
   /<config\/\w*>.* retrying after [^:]+: .*(Access Key Id|signature we calculated|Access Denied|Bucket name)/i;
@@ -70,7 +80,7 @@ export class ResticClient {
     await restic.checkExit();
   }
 
-  /** Returns the output of a command that reads an archive. It sees all of it, or is killed. */
+  /** Returns the output of a command that reads an archive. It sees all of it, or is stopped. */
   async feed(
     args: readonly string[],
     produce: ArchiveProducer,
@@ -122,9 +132,8 @@ export class ResticClient {
         ? [value]
         : [],
     );
-    // After an interrupt, restic could still see its input end and save a truncated archive.
-    const stopSignal = script === RUN ? "SIGINT" : "SIGKILL";
-    return new ResticProcess(child, { ...platform, timeoutMs, signal, secrets, stopSignal });
+    const isFed = script === RUN_WITH_CONFIRMATION;
+    return new ResticProcess(child, { ...platform, timeoutMs, signal, secrets, isFed });
   }
 
   /** Reads the environment file for every command, so that credentials can be rotated. */
@@ -159,7 +168,8 @@ interface ProcessOptions extends Pick<Platform, "clock"> {
   readonly signal: AbortSignal;
   /** The values to remove from messages. */
   readonly secrets: readonly string[];
-  readonly stopSignal: "SIGINT" | "SIGKILL";
+  /** Whether restic reads an archive. Its script then stops it when the pipes close. */
+  readonly isFed: boolean;
 }
 
 /** One run of restic, in a process group of its own. Disposing of it stops the group. */
@@ -235,7 +245,7 @@ class ResticProcess implements AsyncDisposable {
   async stopUnlessEnded(): Promise<boolean> {
     this.#stop();
     await this.#closed;
-    const hasComplained = /Fatal|already locked/.test(
+    const hasComplained = /Fatal(?!.*context canceled)|already locked/.test(
       Buffer.from(this.#stderr.take().retained).toString(),
     );
     return this.#hasTimedOut || this.#wasRefused || hasComplained || this.#child.exitCode !== null;
@@ -259,8 +269,11 @@ class ResticProcess implements AsyncDisposable {
   readonly #stop = (): void => {
     const { pid } = this.#child;
     if (this.#isClosed || pid === undefined) return;
-    const { clock, stopSignal } = this.#options;
-    signalGroup(pid, stopSignal);
+    const { clock, isFed } = this.#options;
+    if (isFed) {
+      this.stdin.destroy();
+      this.confirmation.destroy();
+    } else signalGroup(pid, "SIGINT");
     const timer = clock.after(RESTIC_STOP_GRACE_MS, () => signalGroup(pid, "SIGKILL"));
     void this.#closed.then(() => timer[Symbol.dispose]());
   };

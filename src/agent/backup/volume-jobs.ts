@@ -33,10 +33,7 @@ export interface JobContext {
   readonly nodeName: string;
   /** The number of backups to keep of a volume without a label for it. */
   readonly retain: number;
-  readonly repository: Pick<
-    BackupRepository,
-    "isDirectory" | "list" | "save" | "read" | "removeStaleLocks"
-  >;
+  readonly repository: Pick<BackupRepository, "isDirectory" | "list" | "save" | "read">;
   readonly volumes: Pick<
     VolumeWorkerLauncher,
     | "prepare"

@@ -40,13 +40,7 @@ export interface RepositorySchedulerOptions
   readonly nodeName: string;
   readonly repository: Pick<
     BackupRepository,
-    | "list"
-    | "save"
-    | "verify"
-    | "remove"
-    | "findExclusiveLock"
-    | "removeStaleLocks"
-    | "removeAllLocks"
+    "list" | "save" | "verify" | "remove" | "findExclusiveLock" | "removeAllLocks"
   >;
   /** Returns `undefined` until the first leader has created the cluster. */
   readonly getClusterId: () => string | undefined;
@@ -178,12 +172,8 @@ export class RepositoryScheduler {
     if (id !== this.#exclusiveLock?.id)
       this.#exclusiveLock = id === undefined ? undefined : { id, since: platform.clock.now() };
     if (this.#exclusiveLock === undefined) return;
-    if (now - this.#exclusiveLock.since < ABANDONED_LOCK_AGE_MS || !isLeader()) {
-      // This frees the repository at once if the process ran on this machine.
-      await repository.removeStaleLocks(signal);
-      if ((await repository.findExclusiveLock(signal)) === undefined) return;
+    if (now - this.#exclusiveLock.since < ABANDONED_LOCK_AGE_MS || !isLeader())
       throw new KvorumError("conflict", `another process holds the exclusive lock ${id}`);
-    }
     await repository.removeAllLocks(signal);
     this.#logger.warn("Removed an abandoned lock from the backup repository", { lock: id });
   }

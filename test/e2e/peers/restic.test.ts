@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
+import { LOCK_RENEWAL_WAIT_MS, STALE_LOCK_AGE_MS } from "../../../src/agent/backup/limits.ts";
 import { type BackupDescription, BackupRepository } from "../../../src/agent/backup/repository.ts";
 import type { ResticOptions } from "../../../src/agent/backup/restic.ts";
 import { decryptBackup } from "../../../src/cluster/storage/index.ts";
@@ -110,9 +111,10 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     );
     await assert.rejects(failed, /the hold has lapsed/);
     assert.equal(countFiles("snapshots"), 1);
+    assert.equal(countFiles("locks"), 0);
   });
 
-  it("saves nothing if the agent is killed, and the lock blocks deletion only until then", async (t) => {
+  it("saves nothing if the agent is killed during a backup, which blocks deletion", async (t) => {
     if (RESTIC === undefined) return cannotRun(t, "restic");
     await save(Buffer.from("second"));
     const [oldest = assert.fail()] = await repository.list(signal);
@@ -140,12 +142,39 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     await assert.rejects(repository.remove([oldest.id], true, signal), { code: "conflict" });
 
     agent.kill("SIGKILL");
-    await until("the stale lock is removed", async () => {
+    await until("restic has exited, so that an operator can remove its lock", async () => {
+      const location = ["--repo", settings.repository, "--password-file", settings.passwordFile];
+      execFileSync(RESTIC, [...location, "--no-cache", "unlock"]);
       await repository.remove([oldest.id], true, signal);
       return true;
     });
     assert.equal(countFiles("snapshots"), 1);
     assert.equal(countFiles("locks"), 0);
+  });
+
+  it("keeps the lock of a machine with the same host name until it is no longer renewed", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    const holder = spawn(RESTIC, ["--no-cache", "backup", "--stdin"], {
+      env: { RESTIC_REPOSITORY: settings.repository, RESTIC_PASSWORD_FILE: settings.passwordFile },
+      stdio: ["pipe", "ignore", "ignore"],
+    });
+    t.after(() => holder.kill("SIGKILL"));
+    await new Promise((resolve) => holder.stdin.write(Buffer.alloc(1_000_000), resolve));
+    // The lock now looks like that of a running clone: this host name, and an unknown PID.
+    holder.kill("SIGKILL");
+    await once(holder, "exit");
+
+    const clock = new ManualClock();
+    const leader = open({ platform: { ...platform, clock } });
+    const prune = (): Promise<void> => leader.remove(["--keep-last=9"], true, signal);
+    await assert.rejects(prune(), { code: "conflict" });
+    assert.equal(countFiles("locks"), 1);
+    clock.advanceTo(clock.now() + STALE_LOCK_AGE_MS);
+    await assert.rejects(prune(), { code: "conflict" });
+    assert.equal(countFiles("locks"), 0);
+    await assert.rejects(prune(), /renew their locks/);
+    clock.advanceTo(clock.now() + LOCK_RENEWAL_WAIT_MS);
+    await prune();
   });
 
   it("is unlocked by the leader once another machine's exclusive lock is no longer renewed", async (t) => {

@@ -52,7 +52,6 @@ class Fixture implements AsyncDisposable {
   /** The data ID that the worker finds. */
   dataId: string | undefined;
   isLocked = false;
-  unlocks = 0;
   #agent = new Scope();
   #runner: VolumeBackupRunner | undefined;
   #engineLabels: Labels = {};
@@ -160,7 +159,6 @@ class Fixture implements AsyncDisposable {
         await this.onList();
         return backups;
       },
-      removeStaleLocks: async () => void this.unlocks++,
       async save(description, produce) {
         let data = "";
         await produce(async (archive) => {
@@ -743,7 +741,6 @@ describe("a restore", () => {
     await using fixture = await Fixture.create(STOP);
     const { swarm, host } = fixture;
     const { id } = fixture.row;
-    assert.equal(fixture.unlocks, 1);
     await fixture.request("backup");
     const constraints = [`node.hostname==${host}`];
     await swarm.deploy("web", { mounts: [volume("files")], constraints });

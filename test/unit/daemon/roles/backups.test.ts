@@ -194,7 +194,6 @@ describe("the repository's scheduler", () => {
         verify: async () => undefined,
         remove: async () => undefined,
         findExclusiveLock: async () => lock,
-        removeStaleLocks: async () => undefined,
         removeAllLocks: async () => {
           lock = undefined;
         },

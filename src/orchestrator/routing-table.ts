@@ -9,6 +9,7 @@ import {
   type RoutingTableUpdate,
   type ServiceRoutingInfo,
   type ServiceRow,
+  STACK_NAMESPACE_LABEL,
   type TaskBackendPorts,
   type TaskRoutingInfo,
   type TaskRow,
@@ -466,12 +467,14 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
   const labels = Object.fromEntries(
     Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
   );
+  const project = spec.Labels[STACK_NAMESPACE_LABEL];
   return {
     id,
     name: spec.Name,
     labels,
     ports,
     virtualIps: endpoint.virtualIps,
+    ...(project !== undefined && { project }),
     ...(networkOwner && { networkOwner }),
     ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),
     ...(spec.Owner?.FrontEnd === "compose" && {

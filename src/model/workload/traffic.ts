@@ -21,6 +21,8 @@ export interface ServiceRoutingInfo {
   readonly tasks: readonly TaskRoutingInfo[];
   /** The names of a Compose service on each network. They resolve even if it has no task. */
   readonly aliases?: readonly { readonly networkId: string; readonly names: readonly string[] }[];
+  /** The Compose project or stack. Older leaders omit this field. */
+  readonly project?: string;
   /** Set for a sidecar, whose name and aliases resolve like the name of `Service`. */
   readonly networkOwner?: TaskSpec["NetworkOwner"];
   /** Set if the service runs Kubernetes pods. */

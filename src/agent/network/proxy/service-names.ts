@@ -19,7 +19,7 @@ const TASKS_PREFIX = "tasks.";
  */
 const POD_SEARCH_SUFFIX = `.${ENDPOINT_DOMAIN}`;
 
-/** A task on this node. The saved routing table does not record its service or state. */
+/** A task on this node. The saved routing table does not record its state. */
 interface LocalTask extends Pick<TaskRoutingInfo, "networks"> {
   readonly serviceId?: string;
   readonly status?: { readonly state: TaskState };
@@ -41,7 +41,7 @@ export interface NameState {
 
 /**
  * Resolves service names, task names and aliases for containers. Results contain only addresses on
- * networks that the client shares with the target. A service name resolves to the service's virtual
+ * one of the client's networks: see `chooseNetwork`. A service name resolves to the service's virtual
  * IP. If there is no virtual IP or this node cannot load-balance, the name resolves to all task
  * addresses. Standalone containers resolve by their own names.
  *
@@ -151,12 +151,15 @@ export class ServiceNameResolver {
     const client = this.#clients.get(address);
     const networks =
       client?.networks.map(({ networkId }) => networkId) ?? this.#findNetworksContaining(address);
-    const found = new Set(
-      (attached ?? [])
-        .filter(({ networkId }) => networks.includes(networkId))
-        .map((one) => stripPrefixLength(one.address)),
-    );
-    let isKnown = found.size > 0;
+    const project = this.#services.get(client?.serviceId ?? "")?.project;
+    const holders: NameHolder[] = (attached ?? [])
+      .filter(({ networkId }) => networks.includes(networkId))
+      .map((one) => ({
+        networkId: one.networkId,
+        addresses: [stripPrefixLength(one.address)],
+        isInProject: false,
+      }));
+    let isKnown = holders.length > 0;
     for (const id of ids?.keys() ?? []) {
       const named = this.#services.get(id);
       const ownerName = named?.networkOwner?.Service.toLowerCase();
@@ -171,12 +174,19 @@ export class ServiceNameResolver {
       if (isPodSearch && service.runsPods) continue;
       isKnown = true;
       const isService = service.name.toLowerCase() === (ownerName ?? plain);
-      const nameQuery = { networks, name: plain, isService };
+      const isInProject = project !== undefined && service.project === project;
       const self =
         client?.serviceId === service.id && service.aliases !== undefined ? client : undefined;
-      for (const one of this.#match(service, nameQuery, { wantsTasks, self })) found.add(one);
+      for (const networkId of networks) {
+        const nameQuery = { networkId, name: plain, isService };
+        const addresses = this.#match(service, nameQuery, { wantsTasks, self });
+        // A stopped service keeps its name, so that its clients do not move to another project's.
+        if (addresses.length > 0 || declaresName(service, nameQuery))
+          holders.push({ networkId, addresses, isInProject });
+      }
     }
-    return isKnown ? [...found] : undefined;
+    if (!isKnown) return undefined;
+    return [...new Set(chooseNetwork(networks, holders).flatMap(({ addresses }) => addresses))];
   }
 
   #findService(name: string): ServiceRoutingInfo | undefined {
@@ -249,16 +259,51 @@ function listNetworkIds({
   );
 }
 
+/** A service or standalone container that has the queried name on one network. */
+interface NameHolder {
+  readonly networkId: string;
+  readonly addresses: readonly string[];
+  /** Whether it belongs to the client's project. */
+  readonly isInProject: boolean;
+}
+
+/**
+ * Returns the holders on the first network that has any. Prefers a network on which the client's
+ * project has the name to itself, and then one on which it shares the name.
+ */
+function chooseNetwork(
+  networkIds: readonly string[],
+  holders: readonly NameHolder[],
+): readonly NameHolder[] {
+  const groups = networkIds
+    .map((id) => holders.filter(({ networkId }) => networkId === id))
+    .filter((group) => group.length > 0);
+  return (
+    groups.find((group) => group.every(({ isInProject }) => isInProject)) ??
+    groups.find((group) => group.some(({ isInProject }) => isInProject)) ??
+    groups[0] ??
+    []
+  );
+}
+
+/** Reports whether a Compose service has the name on the network, with or without tasks. */
+function declaresName({ aliases = [] }: ServiceRoutingInfo, query: NameQuery): boolean {
+  return aliases.some(
+    ({ networkId, names }) =>
+      networkId === query.networkId && (query.isService || includesName(names, query.name)),
+  );
+}
+
 interface NameQuery {
-  /** Network IDs of the querying container. */
-  readonly networks: readonly string[];
+  /** One network of the querying container. */
+  readonly networkId: string;
   readonly name: string;
   /** Whether the queried name is the service's name. */
   readonly isService: boolean;
 }
 
 /**
- * Returns the matching virtual IPs of a service on the client's networks. The result is empty if
+ * Returns the matching virtual IPs of a service on the queried network. The result is empty if
  * the name refers to individual tasks.
  */
 function matchVirtualIps(
@@ -274,12 +319,12 @@ function matchVirtualIps(
       ),
     );
   return virtualIps
-    .filter(({ networkId }) => query.networks.includes(networkId) && matches(networkId))
+    .filter(({ networkId }) => networkId === query.networkId && matches(networkId))
     .map(({ address }) => stripPrefixLength(address));
 }
 
 /**
- * Returns the matching addresses of a task on the client's networks. An alias is valid only on its
+ * Returns the matching addresses of a task on the queried network. An alias is valid only on its
  * own network.
  */
 function matchTaskAddresses(
@@ -291,7 +336,7 @@ function matchTaskAddresses(
   return networks
     .filter(
       (network) =>
-        query.networks.includes(network.networkId) &&
+        network.networkId === query.networkId &&
         (matches || includesName(network.aliases, query.name)),
     )
     .flatMap(({ addresses }) => addresses.map(stripPrefixLength));

@@ -407,7 +407,9 @@ export class TrafficRouter implements AsyncDisposable {
     await this.#options.virtualAddresses?.update(changes, saved.nodeId);
     if (this.#hasUpdate) return;
     this.#apply(changes, saved.nodeId);
-    const savedTasks = saved.services.flatMap(({ tasks }) => tasks);
+    const savedTasks = saved.services.flatMap(({ id, tasks }) =>
+      tasks.map((task) => ({ ...task, serviceId: id })),
+    );
     if (this.#missingNameInputs.has("tasks"))
       this.#setClients(savedTasks.filter(({ nodeId }) => nodeId === saved.nodeId));
     await this.#updateDataPaths("disk");

@@ -16,6 +16,7 @@ import { MAX_APPLY_OBJECTS } from "../limits.ts";
 import { checkOwner, withOwnership } from "../ownership.ts";
 import { findByName, isCurrentVersion } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
+import { warnAboutAmbiguousAliases } from "./ambiguous-aliases.ts";
 import {
   applyNetwork,
   applyRoute,
@@ -82,9 +83,10 @@ export function* applyWorkload(
   yield* applyAll("route", request.routes, applyRoute);
   yield* removeAll("network", "secret", "config", "volume");
   yield* checkAppliedServices(tx, objects);
+  const results = yield* warnAboutAmbiguousAliases(tx.view, objects);
   const hideNewId = (object: AppliedObject): AppliedObject =>
     object.action === "create" || object.action === "replace" ? { ...object, id: "" } : object;
-  return { objects: tx.isDryRun ? objects.map(hideNewId) : objects };
+  return { objects: tx.isDryRun ? results.map(hideNewId) : results };
 }
 
 function checkRequest(request: ApplyRequest): void {

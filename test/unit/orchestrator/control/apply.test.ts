@@ -80,6 +80,31 @@ describe("Workload.Apply", () => {
     assert.equal(spec.TaskTemplate.Networks?.[0]?.Target, swarm.view.idOf("networks", "back"));
   });
 
+  it("warns both projects of an alias once a service can see it in each", async () => {
+    await using swarm = await createSwarm();
+    await swarm.requestOk("POST /networks/create", { Name: "web", Driver: "overlay" });
+    const deploy = async (project: string, members: Record<string, string[]>): Promise<string> => {
+      const Labels = { "com.docker.stack.namespace": project };
+      const services = Object.entries(members).map(([name, targets]) => {
+        const Networks = targets.map((Target) => ({ Target, Aliases: [name] }));
+        return service(`${project}_${name}`, {}, { Networks }, { Labels });
+      });
+      const request = applyRequestSchema({ networks: [{ Name: project }], services }, "request");
+      const { objects } = unwrapControlResult(
+        await handleControlRequest(swarm.context, "Workload.Apply", { apply: request }),
+      );
+      return objects.flatMap(({ warnings }) => warnings).join();
+    };
+    assert.equal(await deploy("wiki", { db: ["web"] }), "");
+    assert.equal(await deploy("live", { app: ["live"], db: ["live"] }), "");
+    const warning = await deploy("live", { app: ["live", "web"], db: ["live"] });
+    assert.match(
+      warning,
+      /^the name db is ambiguous, because service wiki_db has it on network web/,
+    );
+    assert.match(await deploy("wiki", { db: ["web"] }), /live_db has it on network live/);
+  });
+
   it("writes nothing when the specs are unchanged", async () => {
     await using swarm = await createSwarm();
     await apply(swarm, PROJECT);

@@ -74,6 +74,27 @@ describe("ServiceNameResolver", () => {
     assert.equal(names.find("web", "10.1.0.4"), undefined);
   });
 
+  it("answers from one network, and prefers the client's project even while it has no task", () => {
+    const names = new ServiceNameResolver();
+    const addDatabase = (project: string, networkId: string, ...addresses: string[]): void => {
+      const tasks = addresses.map((address) => task(project, [networkId, address, "db"]));
+      const aliases = [{ networkId, names: ["db"] }];
+      names.update(project, { ...service(project, `${project}_db`, ...tasks), project, aliases });
+    };
+    addDatabase("wiki", "front", "10.1.0.3");
+    addDatabase("live", "own", "10.2.0.3");
+    names.update("app", { ...service("app", "live_app"), project: "live" });
+    names.clients = [
+      { ...task("a", ["front", "10.1.0.8"], ["own", "10.2.0.8"]), serviceId: "app" },
+      task("proxy", ["front", "10.1.0.9"], ["own", "10.2.0.9"]),
+    ];
+    assert.deepEqual(names.find("db", "10.1.0.8"), ["10.2.0.3"]);
+    assert.deepEqual(names.find("wiki_db", "10.1.0.8"), ["10.1.0.3"]);
+    assert.deepEqual(names.find("db", "10.2.0.9"), ["10.1.0.3"]);
+    addDatabase("live", "own");
+    assert.deepEqual(names.find("db", "10.1.0.8"), []);
+  });
+
   it("does not resolve the host name that a pod has chosen", () => {
     const names = new ServiceNameResolver();
     const pod = { ...task("a", ["front", "10.1.0.3"]), hostname: "vault.service.consul" };
@@ -218,7 +239,7 @@ describe("ServiceNameResolver", () => {
       client: string,
       found: readonly string[] | undefined,
     ])[] = [
-      ["guest", "10.1.0.9", ["10.1.0.5", "10.2.0.5"]],
+      ["guest", "10.1.0.9", ["10.1.0.5"]],
       ["VISITOR", "10.1.0.9", ["10.1.0.5", "10.1.0.3"]],
       ["guest", "10.2.0.77", ["10.2.0.5"]], // the client is a standalone container too
       ["web", "10.9.0.2", ["10.1.0.3"]], // the only container in another subnet of the network

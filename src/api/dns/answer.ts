@@ -4,18 +4,17 @@ import { formatIpBytes } from "../../lib/util/ip.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";
-import { MAX_CNAME_DEPTH, MAX_NS_RECORDS, MAX_SMALL_LOOKUP_ROWS } from "./limits.ts";
+import { MAX_CNAME_DEPTH, MAX_NS_RECORDS } from "./limits.ts";
 import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import { getSubdomainLabels, type ParsedQueryName, parseQueryName } from "./names.ts";
 import { buildNodeMetaRecords, buildNodeRecords } from "./node-records.ts";
 import { buildCnameTargetQuestion, type DnsQuestion } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { buildEdnsReply, createEmptyReply, type DnsReply } from "./reply.ts";
-import {
-  type CnameResolveContext,
-  type DnsLookupGenerator,
-  type DnsResponseContext,
-  shuffleCopy,
+import type {
+  CnameResolveContext,
+  DnsLookupGenerator,
+  DnsResponseContext,
 } from "./response-context.ts";
 import { buildServiceRecords, filterHealthyInstances } from "./service-records.ts";
 import { getServiceTtlSeconds } from "./settings.ts";
@@ -45,10 +44,10 @@ export function* resolveDomainQuery(
   else if (question.type === RECORD_TYPE.SOA) {
     reply.answers = [soaRecord(context)];
     [reply.authorities, reply.additionals] = yield* nameServers(answering);
-    reply.randomized = reply.authorities.length > 1;
+    reply.shuffledCount = reply.authorities.length;
   } else if (question.type === RECORD_TYPE.NS) {
     [reply.answers, reply.additionals] = yield* nameServers(answering);
-    reply.randomized = reply.answers.length > 1;
+    reply.shuffledCount = reply.answers.length;
   } else yield* fillReply(reply, question, answering);
   reply.edns = buildEdnsReply(question, reply);
   return reply;
@@ -226,12 +225,11 @@ function* fillInstances(
   context: CnameResolveContext,
 ): DnsLookupGenerator<void> {
   if (instances.length === 0) return setNegativeResponse(reply, RCODE.nameError, context);
-  const shuffle = instances.length > MAX_SMALL_LOOKUP_ROWS ? shuffleOnDemand : shuffleCopy;
-  const ordered = needsShuffle ? shuffle(instances, context.randomInt) : instances;
+  const ordered = needsShuffle ? shuffleOnDemand(instances, context) : instances;
   const records = yield* buildServiceRecords(ordered, question, ttl, context);
   reply.answers = records.answers;
   reply.additionals = records.additionals;
-  reply.randomized = instances.length > 1;
+  reply.shuffledCount = instances.length;
   truncateReply(reply, question, context);
   if (reply.answers.length === 0 && !reply.truncated)
     setNegativeResponse(reply, RCODE.noError, context);
@@ -240,11 +238,11 @@ function* fillInstances(
 /** Yields the items in random order. It shuffles only as many as a response has room for. */
 function* shuffleOnDemand<T>(
   list: readonly T[],
-  randomInt: (below: number) => number,
+  { chance, randomInt }: DnsResponseContext,
 ): Generator<T> {
   const rest = list.slice();
   for (let size = rest.length; size > 0; size--) {
-    const at = randomInt(size);
+    const at = size === list.length ? chance % size : randomInt(size);
     yield rest[at] as T;
     rest[at] = rest[size - 1] as T;
   }
@@ -315,9 +313,9 @@ function* nameServers(
   const servers: DnsRecord[] = [];
   const glue: DnsRecord[] = [];
   if (found.kind !== "instances") return [servers, glue];
-  for (const { node } of shuffleCopy(
+  for (const { node } of shuffleOnDemand(
     filterHealthyInstances(found.instances, context.settings.onlyPassing),
-    context.randomInt,
+    context,
   )) {
     // Skip node names that are not valid host names, since clients could not query them.
     if (!/^[A-Za-z0-9-]+$/.test(node.node)) continue;

@@ -83,10 +83,10 @@ export const MAX_RESPONSE_CACHE_BYTES = 16 * 1024 * 1024;
 export const MAX_CACHEABLE_QUERY_BYTES = 512;
 
 /**
- * Number of differently shuffled copies that are cached for each response. Each copy is reshuffled
+ * Minimum number of shuffled copies that are cached for each response. Each copy is reshuffled
  * after it has been served `MAX_HITS_PER_SHUFFLED_COPY` times.
  */
-export const SHUFFLED_COPIES_PER_RESPONSE = 8;
+export const MIN_SHUFFLED_COPIES = 8;
 export const MAX_HITS_PER_SHUFFLED_COPY = 64;
 
 /**

@@ -19,8 +19,8 @@ export interface DnsReply {
    * §7.2.1).
    */
   isShareable: boolean;
-  /** Whether the records were selected or ordered at random. */
-  randomized: boolean;
+  /** The number of instances or servers from which the records were drawn in random order. */
+  shuffledCount: number;
 }
 
 export interface EdnsReply {
@@ -45,7 +45,7 @@ export function createEmptyReply(
     additionals: [],
     edns: undefined,
     isShareable: true,
-    randomized: false,
+    shuffledCount: 0,
   };
 }
 

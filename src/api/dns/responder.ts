@@ -103,7 +103,7 @@ export class DnsResponder {
     const { clock, random } = this.#options.platform;
     const startedAt = clock.now();
     const cacheKey = buildResponseCacheKey(bytes, client.transport);
-    const place = { key: cacheKey?.key, chance: random.int(256) };
+    const place = { key: cacheKey?.key, chance: random.int(CHANCE_RANGE) };
     if (startedAt - this.#contactCheckedAt >= SHORT_CACHE_TTL_MS)
       this.#checkLeaderContact(startedAt);
     const cached =
@@ -163,7 +163,7 @@ export class DnsResponder {
     const startedAt = this.#options.platform.clock.now();
     const sources = new ResponseDependencyTracker();
     const result = this.#run(
-      resolveDomainQuery(question, this.#createContext(client)),
+      resolveDomainQuery(question, this.#createContext(client, place.chance)),
       this.#settings,
       sources,
     );
@@ -217,11 +217,11 @@ export class DnsResponder {
         { ...V8_SPREAD_WORKAROUND, ...written, reverse },
         {
           sources,
-          varies: reply.randomized,
+          shuffledCount: reply.shuffledCount,
           now: startedAt,
           chance,
           ttlMs:
-            reply.randomized || this.#options.resolver.isGuarded
+            reply.shuffledCount > 1 || this.#options.resolver.isGuarded
               ? SHORT_CACHE_TTL_MS
               : LONG_CACHE_TTL_MS,
         },
@@ -279,7 +279,7 @@ export class DnsResponder {
     return Math.floor(this.#options.platform.clock.wall() / 1000);
   }
 
-  #createContext(client: DnsClientInfo): DnsResponseContext {
+  #createContext(client: DnsClientInfo, chance?: number): DnsResponseContext {
     const { identity: place, platform } = this.#options;
     return {
       identity: place,
@@ -287,6 +287,7 @@ export class DnsResponder {
       transport: client.transport,
       clientIp: client.ip.replace(MAPPED, ""),
       nowS: this.#nowS(),
+      chance: chance ?? platform.random.int(CHANCE_RANGE),
       randomInt: (below) => platform.random.int(below),
     };
   }
@@ -332,6 +333,8 @@ function fitToUdp(answer: Buffer, { edns, questionBytes }: DnsQuestion): Buffer 
   return short;
 }
 
+/** Far above any number of instances, so that the remainder has no noticeable bias. */
+const CHANCE_RANGE = 2 ** 30;
 const HEADER_BYTES = 12;
 /** Prefix of an IPv4-mapped address, as reported by a dual-stack socket. */
 const MAPPED = /^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/i;

@@ -6,8 +6,8 @@ import {
   MAX_CACHED_RESPONSES,
   MAX_HITS_PER_SHUFFLED_COPY,
   MAX_RESPONSE_CACHE_BYTES,
+  MIN_SHUFFLED_COPIES,
   SHORT_CACHE_TTL_MS,
-  SHUFFLED_COPIES_PER_RESPONSE,
 } from "./limits.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
 
@@ -34,6 +34,8 @@ interface Entry {
 
 /** Estimated overhead per message for its key, entry and watches. */
 const ENTRY_BYTES = 512;
+/** Estimated overhead per variant, apart from its message. */
+const VARIANT_BYTES = 32;
 
 /**
  * Cache of encoded responses. A response is cached only if the same query arrives twice within the
@@ -70,21 +72,20 @@ export class ResponseCache {
 
   /**
    * Caches a response for up to `ttlMs`. `chance` must be the random value passed to `get`.
-   * `varies` means that the record order is random.
    */
   put(
     key: string,
     answer: CachedDnsResponse,
     options: {
       readonly sources: ResponseDependencyTracker;
-      readonly varies: boolean;
+      readonly shuffledCount: number;
       readonly now: MonotonicMs;
       readonly chance: number;
       readonly ttlMs: number;
     },
   ): void {
     const { message } = answer;
-    const { varies, now, chance } = options;
+    const { shuffledCount, now, chance } = options;
     const known = this.#entries.get(key);
     if (known === undefined && !this.#repeats.isRepeat(key, now, options.ttlMs)) return;
     if (!this.#makeSpace(message.length + ENTRY_BYTES + key.length, now)) return;
@@ -94,7 +95,7 @@ export class ResponseCache {
     entry.variants[at] = {
       ...V8_SPREAD_WORKAROUND,
       ...answer,
-      uses: varies ? MAX_HITS_PER_SHUFFLED_COPY : Number.POSITIVE_INFINITY,
+      uses: shuffledCount > 1 ? MAX_HITS_PER_SHUFFLED_COPY : Number.POSITIVE_INFINITY,
     };
     entry.bytes += message.length - before;
     this.#bytes += message.length - before;
@@ -119,13 +120,14 @@ export class ResponseCache {
 
   #createEntry(
     key: string,
-    { sources, varies, now, ttlMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">,
+    { sources, shuffledCount, now, ttlMs }: Omit<Parameters<ResponseCache["put"]>[2], "chance">,
   ): Entry {
-    const bytes = key.length + ENTRY_BYTES;
+    const variantCount = countVariants(shuffledCount);
+    const bytes = key.length + ENTRY_BYTES + variantCount * VARIANT_BYTES;
     const entry: Entry = {
       createdAt: now,
       ttlMs,
-      variants: Array.from({ length: varies ? SHUFFLED_COPIES_PER_RESPONSE : 1 }),
+      variants: new Array(variantCount),
       bytes,
       armed: undefined,
     };
@@ -141,4 +143,10 @@ export class ResponseCache {
     this.#entries.delete(key);
     this.#bytes -= entry.bytes;
   }
+}
+
+/** Returns a multiple of the number of instances, so that each is first in as many variants. */
+function countVariants(shuffledCount: number): number {
+  if (shuffledCount <= 1) return 1;
+  return Math.ceil(MIN_SHUFFLED_COPIES / shuffledCount) * shuffledCount;
 }

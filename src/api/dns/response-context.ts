@@ -17,6 +17,8 @@ export interface DnsResponseContext {
   readonly clientIp: string;
   /** Unix time in seconds, used as the SOA serial number. */
   readonly nowS: number;
+  /** A large random integer that selects both the first instance and the cached variant. */
+  readonly chance: number;
   /** Returns a uniformly random integer in [0, below). */
   readonly randomInt: (below: number) => number;
 }
@@ -25,17 +27,4 @@ export interface DnsResponseContext {
 export interface CnameResolveContext extends DnsResponseContext {
   /** Resolves a CNAME target: locally if it is in our domain, otherwise through the recursors. */
   readonly follow: (name: string) => DnsLookupGenerator<readonly DnsRecord[]>;
-}
-
-/** Returns a uniformly shuffled copy of the list. */
-export function shuffleCopy<T>(
-  list: readonly T[],
-  randomInt: DnsResponseContext["randomInt"],
-): readonly T[] {
-  const copy = [...list];
-  for (let at = copy.length - 1; at > 0; at--) {
-    const other = randomInt(at + 1);
-    [copy[at], copy[other]] = [copy[other] as T, copy[at] as T];
-  }
-  return copy;
 }

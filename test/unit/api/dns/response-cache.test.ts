@@ -19,7 +19,7 @@ describe("ResponseCache", () => {
       const put = (now: number): void =>
         cache.put("q", answer, {
           sources: new ResponseDependencyTracker(),
-          varies: false,
+          shuffledCount: 0,
           now: at(now),
           chance: 0,
           ttlMs,
@@ -65,7 +65,7 @@ describe("ResponseCache", () => {
       });
       cache.put("q", answer, {
         sources,
-        varies: false,
+        shuffledCount: 0,
         now: at(now),
         chance: 0,
         ttlMs: LONG_CACHE_TTL_MS,

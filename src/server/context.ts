@@ -72,6 +72,8 @@ export async function propose<T extends CommandType>(
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
   const reservedBytes = context.quota.reserve(type, body, origin, token);
+  if (reservedBytes === undefined)
+    return (await context.quota.proposeUnlessGrowing(type, body)) as CommandResults[T];
   try {
     // The cast is safe because `CommandResults` describes what the state machine returns for each
     // command.

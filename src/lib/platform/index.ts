@@ -54,7 +54,7 @@ export {
   writeChunk,
 } from "./json-stream.ts";
 export { enableTcpKeepAlive } from "./keep-alive.ts";
-export { MAX_LOG_COMPACTION_BYTES } from "./limits.ts";
+export { MAX_LOG_COMPACTION_BYTES, WRITE_WINDOW_BYTES } from "./limits.ts";
 export { deferListStep, getListBudget } from "./list-budget.ts";
 export { formatLogJson, formatLogLine } from "./log-format.ts";
 export type { MetricFilterRules } from "./metric-filter.ts";

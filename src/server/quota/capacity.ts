@@ -3,6 +3,8 @@ import type { StoreCapacity } from "../../model/index.ts";
 import {
   HEAP_BYTES_PER_STATE_BYTE,
   HEAP_OVERHEAD_BYTES,
+  INHERITED_GROWTH_RATIO,
+  MAX_INHERITED_SHARES,
   MEMORY_BYTES_PER_STATE_BYTE,
   MEMORY_OVERHEAD_BYTES,
   MIN_DEFAULT_QUOTA_BYTES,
@@ -23,14 +25,25 @@ export function getReserveBytes(quotaBytes: number): number {
   return Math.max(MIN_RESERVE_BYTES, Math.floor(quotaBytes * RESERVE_RATIO));
 }
 
-/** Returns a server's capacity. `configuredBytes` is its quota setting, or 0 for the default. */
+/**
+ * Returns a server's capacity. `configuredBytes` is its quota setting, or 0 for the default.
+ * `inheritedBytes` raises the defaults as far as the memory allows, at the cost of their margin.
+ */
 export function getStoreCapacity(
   memory: Platform["memory"],
   configuredBytes: number,
+  inheritedBytes = 0,
 ): StoreCapacity {
   const defaultBytes = getDefaultQuotaBytes(memory);
+  const getRestoreBytes = (bytes: number): number => 2 * (bytes + getReserveBytes(bytes));
+  const maxBytes = Math.min(
+    (memory?.heapBytes ?? 0) * MAX_INHERITED_SHARES.heap,
+    (memory?.totalBytes ?? 0) * MAX_INHERITED_SHARES.memory,
+  );
+  const raisedBytes = Math.floor(Math.min(inheritedBytes * INHERITED_GROWTH_RATIO, maxBytes));
+  const raisedRestoreBytes = Math.floor(Math.min(getRestoreBytes(raisedBytes), maxBytes));
   return {
-    quotaBytes: configuredBytes > 0 ? configuredBytes : defaultBytes,
-    restoreBytes: 2 * (defaultBytes + getReserveBytes(defaultBytes)),
+    quotaBytes: configuredBytes > 0 ? configuredBytes : Math.max(defaultBytes, raisedBytes),
+    restoreBytes: Math.max(getRestoreBytes(defaultBytes), raisedRestoreBytes),
   };
 }

@@ -20,6 +20,13 @@ export const HEAP_OVERHEAD_BYTES = 64 * MIB;
 export const MEMORY_OVERHEAD_BYTES = 256 * MIB;
 /** The default quota of a server that is smaller than these overheads allow. */
 export const MIN_DEFAULT_QUOTA_BYTES = 16 * MIB;
+/** The default quota of a store from before quotas existed, as a multiple of its size then. */
+export const INHERITED_GROWTH_RATIO = 1.5;
+/** The fractions of the heap and of the memory that such a store and a restore may fill together. */
+export const MAX_INHERITED_SHARES = { heap: 0.8, memory: 0.5 } as const;
+
+/** How long a transaction waits for its turn at a full quota. It is below the timeout of an RPC. */
+export const NON_GROWING_WRITE_WAIT_MS = 5000;
 
 /** Size of the reserve above the quota, as a fraction of the quota. */
 export const RESERVE_RATIO = 0.1;

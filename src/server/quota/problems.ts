@@ -17,7 +17,7 @@ export function listQuotaProblems(quota: StoreQuota): readonly ClusterProblem[] 
     Count: 1,
   };
   if (status.level === "full") return [{ ...warning, Code: "store-full", Severity: "critical" }];
-  if (status.level === "nearly-full") return [warning];
+  if (status.level === "nearly-full" || quota.usesInheritedRoom) return [warning];
   const name = quota.findFullTenant();
   if (name === undefined) return [];
   const Reason = explain("store-tenant-share", { name });

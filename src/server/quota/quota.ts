@@ -10,8 +10,10 @@ import type { ServerSettings } from "../interfaces.ts";
 import {
   type CommandBodies,
   type CommandType,
+  type ConditionalCommandType,
   encodeCommand,
   type Growth,
+  isConditionalCommand,
   measureKvEntry,
   type StateStore,
   sumGrowth,
@@ -20,6 +22,7 @@ import {
 import { QuotaAlarm, type QuotaLevel } from "./alarm.ts";
 import { getDefaultQuotaBytes, getReserveBytes, getStoreCapacity } from "./capacity.ts";
 import { ElectionShare } from "./election-share.ts";
+import { findInheritedBytes } from "./inherited-size.ts";
 import {
   ALARM_HYSTERESIS_RATIO,
   EARLY_REAP_RATIO,
@@ -39,18 +42,20 @@ import {
   createTenantShareError,
   type QuotaUsage,
 } from "./messages.ts";
-import { countGrowingTasks, omitUnreplacedStops, TaskReplacements } from "./replacements.ts";
+import { NonGrowingWrites } from "./non-growing-writes.ts";
 import {
-  buildReserveRecord,
-  RESERVE_RECORD_LOG_VERSION,
-  readReserveStart,
-} from "./reserve-record.ts";
+  buildQuotaRecord,
+  QUOTA_RECORD_LOG_VERSION,
+  type QuotaRecordName,
+  readQuotaRecord,
+} from "./records.ts";
+import { countGrowingTasks, omitUnreplacedStops, TaskReplacements } from "./replacements.ts";
 import { TenantShare } from "./tenant-share.ts";
 
 export interface StoreQuotaOptions {
   readonly settings: Pick<ServerSettings, "id" | "nodeName" | "storeQuotaBytes" | "access">;
   readonly platform: Pick<Platform, "log" | "metrics" | "memory" | "clock">;
-  readonly raft: Pick<RaftNode, "status" | "propose" | "getDiskShortage">;
+  readonly raft: Pick<RaftNode, "status" | "propose" | "readBarrier" | "getDiskShortage">;
   readonly state: StateStore;
   readonly logVersions: { readonly common: number };
 }
@@ -77,7 +82,11 @@ export class StoreQuota implements Disposable {
   readonly #gauges: Disposable | undefined;
   /** The last capacity that each other server reported to this leader, by ID. */
   readonly #reported = new Map<string, StoreCapacity & { readonly name: string }>();
-  #own: StoreCapacity;
+  readonly #nonGrowing: NonGrowingWrites;
+  /** The quota setting, or 0 for the default. */
+  #configuredBytes = 0;
+  /** See `findInheritedBytes`. It is remembered, because restoring a backup drops its record. */
+  #inheritedBytes = 0;
   #quota: ServerLimit = { bytes: 0, server: "" };
   #restoreLimit: ServerLimit = { bytes: 0, server: "" };
   /**
@@ -105,7 +114,7 @@ export class StoreQuota implements Disposable {
     this.#lowDisk = new LowDiskPolicy(options.state, platform.clock);
     this.#tenants = new TenantShare(options.state);
     this.#replacements = new TaskReplacements(options.state);
-    this.#own = getStoreCapacity(platform.memory, 0);
+    this.#nonGrowing = new NonGrowingWrites(options.state, options.raft, platform.clock);
     const { metrics } = platform;
     this.#refusals = metrics.counter("store.quota_refused", "Writes refused by the store quota");
     const size = metrics.gauge("store.size_bytes", "Estimated memory of the store in bytes");
@@ -122,7 +131,16 @@ export class StoreQuota implements Disposable {
 
   /** This server's capacity, which it reports to the leader. */
   get ownCapacity(): StoreCapacity {
-    return this.#own;
+    const { state, platform } = this.#options;
+    const defaultBytes = getDefaultQuotaBytes(platform.memory);
+    this.#inheritedBytes = findInheritedBytes(state, defaultBytes) ?? this.#inheritedBytes;
+    return getStoreCapacity(platform.memory, this.#configuredBytes, this.#inheritedBytes);
+  }
+
+  /** Whether the store exceeds the default quota only because it predates quotas. */
+  get usesInheritedRoom(): boolean {
+    if (this.#configuredBytes > 0 || this.#inheritedBytes === 0) return false;
+    return this.#options.state.sizeBytes > getDefaultQuotaBytes(this.#options.platform.memory);
   }
 
   /** Size of the largest state that every server can restore beside the current one. */
@@ -133,6 +151,7 @@ export class StoreQuota implements Disposable {
 
   /** Returns the current usage. A follower knows only its own quota. */
   getStatus(): QuotaUsage & { readonly level: QuotaLevel } {
+    this.#updateLimits();
     const usage = this.#getUsage();
     this.#alarm.update(usage);
     return { ...usage, level: this.#alarm.level };
@@ -156,7 +175,7 @@ export class StoreQuota implements Disposable {
         "limits.store_quota_bytes is too high for this server's memory: a full store may be unable to restore its backup, or run out of memory",
         { quota: quotaBytes, safe: safeBytes },
       );
-    this.#own = getStoreCapacity(memory, quotaBytes);
+    this.#configuredBytes = quotaBytes;
     this.#updateLimits();
   }
 
@@ -187,14 +206,15 @@ export class StoreQuota implements Disposable {
   /**
    * Reserves room for a command and returns its size, which the caller passes to `release` when the
    * proposal settles. Throws an error with code `quota` if the command does not fit. `token`
-   * is the ACL token of a command that can belong to a leader election.
+   * is the ACL token of a command that can belong to a leader election. Returns `undefined`
+   * if only the command's estimate exceeds the quota; the caller then uses `proposeUnlessGrowing`.
    */
   reserve<T extends CommandType>(
     type: T,
     body: CommandBodies[T],
     origin: WriteOrigin,
     token?: string,
-  ): number {
+  ): number | undefined {
     const shortage = this.#options.raft.getDiskShortage();
     const usedBytes = this.#options.state.sizeBytes + this.#pendingBytes;
     if (shortage === undefined) this.#lowDisk.reset();
@@ -211,14 +231,31 @@ export class StoreQuota implements Disposable {
       growth = sumGrowth(
         this.#estimateChanges((body as CommandBodies["swarm.write"]).changes, origin),
       );
-    if (!this.#fits(usedBytes, growth) || !this.#fitsTokenShare(usedBytes, growth, token))
+    if (!this.#fits(usedBytes, growth) || !this.#fitsTokenShare(usedBytes, growth, token)) {
+      if (this.#mayNotGrow(type, body)) return undefined;
       throw this.#refuse();
+    }
     if (type === "swarm.write" && this.#exceedsTenantShare(growth))
       this.#checkTenants((body as CommandBodies["swarm.write"]).changes, origin);
     if (type === "swarm.write" && origin === "leader")
       this.#trackVacancies((body as CommandBodies["swarm.write"]).changes, usedBytes);
     this.#pendingBytes += growth.bytes;
     return growth.bytes;
+  }
+
+  /** Returns the result of a command for which `reserve` returned `undefined`. */
+  async proposeUnlessGrowing<T extends CommandType>(
+    type: T,
+    body: CommandBodies[T],
+  ): Promise<unknown> {
+    const { raft, logVersions } = this.#options;
+    const result = await this.#nonGrowing.run({
+      body: body as CommandBodies[ConditionalCommandType],
+      commit: () => raft.propose(encodeCommand({ type, body }, logVersions.common)),
+      refuse: () => this.#refuse(),
+    });
+    this.#check();
+    return result;
   }
 
   release(reservedBytes: number): void {
@@ -283,6 +320,16 @@ export class StoreQuota implements Disposable {
 
   [Symbol.dispose](): void {
     this.#gauges?.[Symbol.dispose]();
+  }
+
+  #mayNotGrow<T extends CommandType>(type: T, body: CommandBodies[T]): boolean {
+    if (!isConditionalCommand(type)) return false;
+    const { state } = this.#options;
+    const { kind } = state.preview(body as CommandBodies[ConditionalCommandType]);
+    // An overwrite in flight can undo a deletion. The ceiling bounds what such races add up to.
+    const marginBytes = getReserveBytes(this.#quota.bytes) * RESERVE_RESET_RATIO;
+    const isBelowCeiling = state.sizeBytes <= this.#reserveStartBytes + marginBytes;
+    return kind === "fails" || (kind === "fits" && isBelowCeiling);
   }
 
   /** Estimates a batch that may not fit. This reads all tasks of the services that it extends. */
@@ -381,7 +428,10 @@ export class StoreQuota implements Disposable {
     const { servers } = raft.status().configuration;
     for (const id of this.#reported.keys())
       if (!servers.some((server) => server.id === id)) this.#reported.delete(id);
-    const capacities = [{ ...this.#own, name: settings.nodeName }, ...this.#reported.values()];
+    const capacities = [
+      { ...this.ownCapacity, name: settings.nodeName },
+      ...this.#reported.values(),
+    ];
     const findLowest = (field: keyof StoreCapacity): ServerLimit => {
       const lowest = capacities.reduce((a, b) => (b[field] < a[field] ? b : a));
       return { bytes: lowest[field], server: lowest.name };
@@ -399,22 +449,25 @@ export class StoreQuota implements Disposable {
     const { state, logVersions } = this.#options;
     // Without a record, a store above the quota has not used a reserve yet, unless the cluster
     // cannot store the record.
-    const unrecordedBytes = logVersions.common < RESERVE_RECORD_LOG_VERSION ? 0 : sizeBytes;
-    const startBytes = Math.max(quotaBytes, readReserveStart(state) ?? unrecordedBytes);
+    const unrecordedBytes = logVersions.common < QUOTA_RECORD_LOG_VERSION ? 0 : sizeBytes;
+    const startBytes = Math.max(
+      quotaBytes,
+      readQuotaRecord(state, "quota-reserve") ?? unrecordedBytes,
+    );
     const isFarAbove = sizeBytes > startBytes + getReserveBytes(quotaBytes) * RESERVE_RESET_RATIO;
     this.#reserveStartBytes = isFarAbove ? sizeBytes : startBytes;
   }
 
-  /** Replicates the start of the reserve if the record is missing or out of date. */
-  #recordReserveStart(): void {
+  /** Replicates a size if its record is missing or out of date. */
+  #record(name: QuotaRecordName, bytes: number): void {
     const { raft, state, platform, logVersions } = this.#options;
     if (!this.#isLeading || this.#isRecording) return;
     const version = logVersions.common;
-    if (version < RESERVE_RECORD_LOG_VERSION) return;
-    const movedBytes = Math.abs((readReserveStart(state) ?? 0) - this.#reserveStartBytes);
+    if (version < QUOTA_RECORD_LOG_VERSION) return;
+    const movedBytes = Math.abs((readQuotaRecord(state, name) ?? 0) - bytes);
     if (movedBytes <= getReserveBytes(this.#quota.bytes) * RESERVE_RECORD_RATIO) return;
     this.#isRecording = true;
-    const body = buildReserveRecord(this.#reserveStartBytes, Math.floor(platform.clock.wall()));
+    const body = buildQuotaRecord(name, bytes, Math.floor(platform.clock.wall()));
     const record = async (): Promise<void> => {
       try {
         await raft.propose(encodeCommand({ type: "config.write", body }, version));
@@ -423,7 +476,7 @@ export class StoreQuota implements Disposable {
       }
     };
     runInBackground(record(), (error) =>
-      this.#logger.warn("Failed to record the quota's reserve", { error: getErrorMessage(error) }),
+      this.#logger.warn("Failed to write a quota record", { name, error: getErrorMessage(error) }),
     );
   }
 
@@ -434,7 +487,8 @@ export class StoreQuota implements Disposable {
     this.#alarm.update(usage);
     const { sizeBytes, quotaBytes } = usage;
     this.#reserveStartBytes = Math.max(quotaBytes, Math.min(this.#reserveStartBytes, sizeBytes));
-    if (sizeBytes > quotaBytes) this.#recordReserveStart();
+    if (this.#inheritedBytes > 0) this.#record("quota-inherited", this.#inheritedBytes);
+    if (sizeBytes > quotaBytes) this.#record("quota-reserve", this.#reserveStartBytes);
     if (this.#alarm.level !== "ok") this.#reapTombstonesEarly();
   }
 

@@ -4,6 +4,7 @@ export type { Command, CommandBodies, CommandResults, CommandType } from "./comm
 export { createUpgradeRequiredError } from "./downgrade.ts";
 export type { StateEvent } from "./events.ts";
 export { type Growth, type GrowthPriority, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
+export { type ConditionalCommandType, isConditionalCommand } from "./growth/preview.ts";
 export type { IndexedResult } from "./indexed.ts";
 export {
   MAX_UPKEEP_NOTES_LENGTH,

@@ -16,6 +16,7 @@ import type { StateEvent } from "./events.ts";
 import { estimateGrowth } from "./growth/commands.ts";
 import type { Growth, WriteOrigin } from "./growth/growth.ts";
 import { estimateChangesGrowth } from "./growth/objects.ts";
+import { type ConditionalCommandType, previewWrite, type WritePreview } from "./growth/preview.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import { EVENTS_PER_APPLY_PART, RESTORE_ROWS_PER_TICK, ROWS_PER_APPLY_PART } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
@@ -181,6 +182,14 @@ export class StateStore implements TableReadContext {
     origin: WriteOrigin,
   ): Growth {
     return estimateGrowth(this.#tables, type, body, origin);
+  }
+
+  /** Reports what a KV write or a transaction would do if it were applied now. */
+  preview(body: CommandBodies[ConditionalCommandType]): WritePreview {
+    return previewWrite(
+      new WriteTx(this.#tables, this.#lastIndex + 1, this.#recordedVersion),
+      body,
+    );
   }
 
   /** Like `estimateGrowth`, for each change of a batch. */

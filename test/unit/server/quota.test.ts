@@ -52,6 +52,7 @@ class Bench implements AsyncDisposable {
     const platform = createRealPlatform(this.#scope, { log: { level: "info", write } });
     const raft = {
       status: () => ({ configuration: { servers: this.servers } }),
+      readBarrier: async () => harness.index,
       getDiskShortage: () => this.diskShortage,
       propose: async (entry: Uint8Array) => harness.store.apply(++harness.index, entry),
     };
@@ -74,11 +75,12 @@ class Bench implements AsyncDisposable {
     this.quota.start(this.#scope);
   }
 
-  /** Reports whether the quota admits a command, without applying it. */
+  /** Reports whether the quota admits a command by its estimate, without applying it. */
   admits<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin = "client") {
     try {
-      this.quota.release(this.quota.reserve(type, body, origin));
-      return true;
+      const reservedBytes = this.quota.reserve(type, body, origin);
+      this.quota.release(reservedBytes ?? 0);
+      return reservedBytes !== undefined;
     } catch (error) {
       if (isQuotaError(error)) return false;
       throw error;
@@ -346,7 +348,7 @@ describe("the store quota", () => {
     const write = set("big", "x".repeat(3 * MIB));
     const reservedBytes = bench.quota.reserve("kv.write", write, "client");
     assert.equal(bench.admits("kv.write", write), false);
-    bench.quota.release(reservedBytes);
+    bench.quota.release(reservedBytes ?? 0);
     assert.equal(bench.admits("kv.write", write), true);
   });
 
@@ -439,13 +441,13 @@ describe("the store quota", () => {
     populate(bench);
     bench.fill(QUOTA_BYTES);
     const create = (token: string, at: number): void => {
-      const id = `00000000-0000-4000-8000-${String(at).padStart(12, "0")}`;
-      const lock = { ...set(`lock/${at}`, "x".repeat(3000)), verb: "lock", session: id } as const;
-      bench.quota.release(bench.quota.reserve("kv.write", lock, "client", token));
+      const write = set(`lock/${at}`, "x".repeat(3000));
+      const lock = { ...write, verb: "lock", session: SESSION } as const;
+      bench.quota.release(bench.quota.reserve("kv.write", lock, "client", token) ?? 0);
       bench.harness.set(`lock/${at}`, "x".repeat(3000));
     };
     assert.throws(() => {
-      for (let at = 0; ; at++) create("flood", at);
+      for (let at = 0; at < 1000; at++) create("flood", at);
     }, isQuotaError);
     assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES + RESERVE_BYTES * 0.65);
     assert.doesNotThrow(() => create("other", 1e6));

@@ -21,7 +21,7 @@ export function exhaustQuota(swarm: KubeSwarm): Scope {
   swarm.write([{ table: "configs", seen: 0, put: { id: "filler", spec } }]);
   scope.defer(() => void swarm.write([{ table: "configs", seen: undefined, delete: "filler" }]));
   const admit = (changes: readonly WorkloadChange[], whole: boolean) => {
-    quota.release(quota.reserve("swarm.write", { changes, whole, at: 0 }, "leader"));
+    quota.release(quota.reserve("swarm.write", { changes, whole, at: 0 }, "leader") ?? 0);
     return swarm.write(changes, whole);
   };
   const write: OrchestratorContext["write"] = async (changes, { atomic }) => {

@@ -23,7 +23,6 @@ interface Probe {
   indirect: boolean;
   nacksExpected: number;
   nacks: number;
-  done: boolean;
   streamAcked: boolean;
 }
 
@@ -144,7 +143,7 @@ export class Prober {
         rttMs: nowMs - probe.startedMs,
         payload: message.payload,
       });
-    this.#succeeded(probe);
+    this.#succeeded();
   }
 
   nack(message: NackMessage): void {
@@ -179,7 +178,6 @@ export class Prober {
       indirect: false,
       nacksExpected: 0,
       nacks: 0,
-      done: false,
       streamAcked: false,
     };
     const ping = options.encode(this.#buildPing(seqNo, row.name));
@@ -227,8 +225,7 @@ export class Prober {
     });
   }
 
-  #succeeded(probe: Probe): void {
-    probe.done = true;
+  #succeeded(): void {
     this.#shared.awareness.change(-1);
     this.#end();
   }

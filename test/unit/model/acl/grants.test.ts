@@ -103,3 +103,77 @@ describe("AuthorizerFactory", () => {
     assert.ok(factory.evictions > 80);
   });
 });
+
+describe("AuthorizerFactory's compilation", () => {
+  const createFactory = (): AuthorizerFactory => new AuthorizerFactory({ defaultPolicy: "deny" });
+  const buildPolicy = (name: string, length: number): string =>
+    Array.from({ length }, (_, at) => allowKey(`${name}/${at}`)).join("\n");
+
+  it("grants everything to a management token, and combines identities", () => {
+    assert.equal(
+      createFactory().create({ ...NO_GRANTS, isManagement: true }).allowsSnapshots,
+      true,
+    );
+    const authorizer = createFactory().create({ ...NO_GRANTS, services: ["web"], nodes: ["n1"] });
+    assert.deepEqual(
+      [authorizer.allows("service", "web", "write"), authorizer.allows("node", "n1", "write")],
+      [true, true],
+    );
+  });
+
+  it("merges at least two policies of at most 64 rules, besides the three largest", () => {
+    for (const [names, size, merges] of [
+      ["abcd", 1, 0],
+      ["abcde", 64, 1],
+      ["abcde", 65, 0],
+    ] as const) {
+      const factory = createFactory();
+      const rules = [...names].map((name) => buildPolicy(name, size).replace("key", "key_prefix"));
+      factory.create({ ...NO_GRANTS, rules });
+      assert.equal(factory.compilations, names.length + merges);
+    }
+  });
+
+  it("gives derived policies half of the capacity, weighed by their rules", () => {
+    const factory = new AuthorizerFactory({ defaultPolicy: "deny", capacity: 2000 });
+    for (const node of "abc") factory.create({ ...NO_GRANTS, nodes: [node] });
+    assert.equal(factory.evictions, 1);
+  });
+
+  it("asks for precompiling above 16 KiB of uncached text", () => {
+    const factory = createFactory();
+    const rules = [" ".repeat(16 * 1024), " "];
+    assert.deepEqual(
+      [rules.slice(0, 1), rules].map((texts) => factory.needsPrecompiling(texts)),
+      [false, true],
+    );
+    assert.equal([...factory.precompile(["invalid {", ...rules])].length, 3);
+    assert.equal(factory.needsPrecompiling(rules), false);
+  });
+
+  it("yields after every 256 rules, both when it parses and when it indexes them", () => {
+    const countSteps = (size: number): number =>
+      [...createFactory().precompile([buildPolicy("a", size)])].length;
+    const [fewer = 0, more = 0] = [255, 256].map(countSteps);
+    assert.ok(more >= fewer + 2 && more < 50, `${fewer} and ${more} steps`);
+  });
+
+  it("finishes a pending compilation instead of repeating it", () => {
+    const factory = createFactory();
+    const [first, second] = [[buildPolicy("a", 256)], [buildPolicy("b", 256)]];
+    const begin = (rules: string[]): Generator<void> => {
+      const steps = factory.precompile(rules);
+      steps.next();
+      steps.next();
+      return steps;
+    };
+    const pending = begin(first);
+    factory.create({ ...NO_GRANTS, rules: [allowKey("x")] });
+    assert.equal(factory.compilations, 1);
+    factory.create({ ...NO_GRANTS, rules: first });
+    begin(second);
+    assert.deepEqual([[...pending], factory.compilations], [[], 2]);
+    Array.from(factory.precompile([...first, allowKey("y")]));
+    assert.equal(factory.compilations, 4);
+  });
+});

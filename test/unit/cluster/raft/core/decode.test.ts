@@ -108,3 +108,55 @@ describe("decodeConfiguration", () => {
     });
   }
 });
+
+describe("decodeRaftMessage's nested and optional fields", () => {
+  const chunk = {
+    kind: "snapshot",
+    term: 1,
+    meta,
+    sizeBytes: 1e9,
+    offset: 0,
+    data: Buffer.alloc(0),
+  };
+  const heartbeat = { kind: "heartbeat", term: 1, commit: 0, sent: 7, read: 0 };
+  const servers = Array.from({ length: MAX_SERVERS }, (_, at) => server(`n${at}`, "learner"));
+  const ids = servers.map(({ id }) => id);
+
+  it("accepts values at their limits", () => {
+    for (const message of [
+      { ...heartbeat, lowDisks: ids },
+      { ...heartbeat, kind: "heartbeat-ok", lowDisk: true },
+      { ...chunk, data: Buffer.alloc(4 * 1024 * 1024) },
+      { ...chunk, meta: { ...meta, configuration: { servers } } },
+      {
+        ...chunk,
+        meta: { ...meta, configuration: { servers: [{ ...server("a"), name: "x".repeat(1024) }] } },
+      },
+    ])
+      assert.equal(decodeRaftMessage(message), message);
+  });
+
+  it("names the invalid field", () => {
+    const assertInvalid = (field: string, message: unknown): void =>
+      assert.throws(() => decodeRaftMessage(message), {
+        message: `Invalid raft message: bad ${field}`,
+      });
+    for (const lowDisks of ["a", ["a", 1], [...ids, "a"]])
+      assertInvalid("lowDisks", { ...heartbeat, lowDisks });
+    assertInvalid("lowDisk", { ...heartbeat, kind: "heartbeat-ok", lowDisk: 1 });
+    for (const field of Object.keys(meta))
+      assertInvalid(field, { ...chunk, meta: { ...meta, [field]: "1" } });
+    for (const field of ["id", "address", "name"])
+      assertInvalid(field, {
+        ...chunk,
+        meta: { ...meta, configuration: { servers: [{ ...server("a"), [field]: 1 }] } },
+      });
+    const entry = { kind: "config", term: 3, index: 5, configuration: config };
+    for (const field of ["term", "configuration"])
+      assertInvalid(field, { ...append, entries: [{ ...entry, [field]: "3" }] });
+    assertInvalid("term", { ...append, entries: [entry, { ...entry, index: 6, term: 2 }] });
+    for (const field of ["prevIndex", "prevTerm"]) assertInvalid(field, { ...append, [field]: -1 });
+    assertInvalid("entry", { ...append, entries: Array(MAX_ENTRIES_PER_RECEIVED_MESSAGE) });
+    assertInvalid("entries", { ...append, entries: Array(MAX_ENTRIES_PER_RECEIVED_MESSAGE + 1) });
+  });
+});

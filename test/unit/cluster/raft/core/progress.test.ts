@@ -47,6 +47,19 @@ describe("Progress", () => {
     assert.equal(heavy.ready, true);
   });
 
+  it("frees the bytes of each acknowledged append, and all bytes in a new state", () => {
+    const peer = fresh();
+    peer.toReplicate();
+    peer.sentUpTo(asLogIndex(1), MAX_INFLIGHT_BYTES, 0);
+    peer.toReplicate();
+    peer.sentUpTo(asLogIndex(1), 1, 0);
+    peer.sentUpTo(asLogIndex(2), MAX_INFLIGHT_BYTES + 1, 0);
+    peer.acked(asLogIndex(1));
+    assert.equal(peer.ready, false);
+    peer.acked(asLogIndex(2));
+    assert.equal(peer.ready, true);
+  });
+
   it("ignores a stale ack", () => {
     const peer = fresh();
     peer.acked(asLogIndex(9));

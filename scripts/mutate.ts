@@ -1,0 +1,104 @@
+// Plants small bugs, one at a time, and prints those that no test catches. See test/README.md.
+//
+//   npm run mutate [-- [--sample N|all] [--per-area] [--seed TEXT] [--max-test-ms N] [TARGET …]]
+//
+// A target is an area, a source file, FILE:LINE, or the ID of a mutant.
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { parseArgs } from "node:util";
+import { AREAS, type Area } from "./mutate/areas.ts";
+import { writeBundle } from "./mutate/bundle.ts";
+import { drawSample, findMutants, type Mutant } from "./mutate/mutants.ts";
+import { MutantRunner } from "./mutate/runner.ts";
+
+const ROOT = dirname(import.meta.dirname);
+const MAX_EXCERPT_LENGTH = 100;
+
+const { values: options, positionals } = parseArgs({
+  options: {
+    sample: { type: "string", default: "300" },
+    "per-area": { type: "boolean" },
+    seed: { type: "string", default: String(Date.now() % 1_000_000_000) },
+    "max-test-ms": { type: "string", default: "Infinity" },
+  },
+  allowPositionals: true,
+});
+const size = options.sample === "all" ? Number.POSITIVE_INFINITY : Number(options.sample);
+const maxTestMs = Number(options["max-test-ms"]);
+if (!(size >= 1 && maxTestMs > 0)) fail("--sample and --max-test-ms take a positive number");
+
+const areaNames = AREAS.map(({ name }) => name);
+const areas = AREAS.map((area) => ({ ...area, mutants: findAreaMutants(area) }));
+const candidates = new Set((positionals.length > 0 ? positionals : areaNames).flatMap(findTarget));
+const pools = options["per-area"]
+  ? areas.map(({ mutants }) => mutants.filter((mutant) => candidates.has(mutant)))
+  : [[...candidates]];
+const sample = new Set(pools.flatMap((pool) => drawSample(pool, size, options.seed)));
+console.log(`Testing ${sample.size} of ${candidates.size} mutants, with --seed ${options.seed}`);
+
+const directory = mkdtempSync(join(tmpdir(), "kvorum-mutate-"));
+process.on("exit", () => rmSync(directory, { recursive: true, force: true }));
+process.on("SIGINT", () => process.exit(130));
+symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"));
+
+let totalKilled = 0;
+for (const area of areas) totalKilled += await testArea(area, area.mutants);
+printScore("total", totalKilled, sample.size);
+
+/** Tests the sampled mutants of an area, and returns how many were killed. */
+async function testArea(area: Area, mutants: readonly Mutant[]): Promise<number> {
+  const sampled = mutants.filter((mutant) => sample.has(mutant));
+  if (sampled.length === 0) return 0;
+  const outfile = join(directory, `${area.name}.mjs`);
+  const tests = findFiles("test/unit", area.tests, ".test.ts");
+  await writeBundle({ root: ROOT, tests, mutants, outfile });
+  using runner = new MutantRunner(outfile);
+  await runner.measureTests();
+
+  let killed = 0;
+  for (const mutant of sampled) {
+    const verdict = await runner.judge(mutants.indexOf(mutant), maxTestMs);
+    const change = `${formatExcerpt(mutant.original)}  →  ${formatExcerpt(mutant.replacement)}`;
+    if (verdict === "killed") killed++;
+    else console.log(`${verdict} ${mutant.id}  ${change}`);
+  }
+  printScore(area.name, killed, sampled.length);
+  return killed;
+}
+
+function findAreaMutants({ sources }: Area): Mutant[] {
+  const files = findFiles("src", sources, ".ts");
+  return files.flatMap((file) => findMutants(file, readFileSync(join(ROOT, file), "utf8")));
+}
+
+function findTarget(target: string): Mutant[] {
+  const found = areas.flatMap(({ name, mutants }) =>
+    mutants.filter(({ id }) => name === target || `${id}:`.startsWith(`${target}:`)),
+  );
+  if (found.length === 0) fail(`No mutant in "${target}". The areas are ${areaNames.join(", ")}`);
+  return found;
+}
+
+function findFiles(base: string, prefixes: readonly string[], suffix: string): string[] {
+  const paths = readdirSync(join(ROOT, base), { recursive: true, encoding: "utf8" }).sort();
+  return prefixes.flatMap((prefix) => {
+    const found = paths.filter((path) => path.startsWith(prefix) && path.endsWith(suffix));
+    if (found.length === 0) fail(`No file matches ${base}/${prefix}. Edit scripts/mutate/areas.ts`);
+    return found.map((path) => `${base}/${path}`);
+  });
+}
+
+function formatExcerpt(code: string): string {
+  const line = code.replace(/\s+/g, " ");
+  return line.length > MAX_EXCERPT_LENGTH ? `${line.slice(0, MAX_EXCERPT_LENGTH)}…` : line;
+}
+
+function printScore(name: string, killed: number, count: number): void {
+  console.log(`${name}: killed ${killed} of ${count} (${((100 * killed) / count).toFixed(1)}%)`);
+}
+
+function fail(message: string): never {
+  console.error(message);
+  process.exit(2);
+}

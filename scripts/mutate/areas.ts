@@ -1,0 +1,69 @@
+// The code that is mutated, and the tests that must notice.
+
+export interface Area {
+  readonly name: string;
+  /** Prefixes of paths below `src/`. */
+  readonly sources: readonly string[];
+  /** Prefixes of paths below `test/unit/`. */
+  readonly tests: readonly string[];
+}
+
+export const AREAS: readonly Area[] = [
+  { name: "raft", sources: ["cluster/raft/core/"], tests: ["cluster/raft/core/"] },
+  { name: "gossip", sources: ["cluster/gossip/core/"], tests: ["cluster/gossip/core/"] },
+  {
+    name: "autopilot",
+    sources: ["server/leader/autopilot.ts", "server/state/tables/autopilot.ts"],
+    tests: ["server/autopilot"],
+  },
+  {
+    name: "sessions",
+    sources: [
+      "server/state/tables/session",
+      "server/leader/session-ttl.ts",
+      "server/lock-delays.ts",
+    ],
+    tests: ["server/state/session", "server/state/queries", "server/session-timers"],
+  },
+  {
+    name: "kv",
+    sources: ["server/state/tables/kv", "server/state/txn.ts"],
+    tests: [
+      "server/state/kv",
+      "server/state/txn",
+      "server/state/session",
+      "server/state/watch",
+      "server/state/index-rules",
+      "server/state/long-commands",
+    ],
+  },
+  { name: "acl", sources: ["model/acl/"], tests: ["model/acl/"] },
+  {
+    name: "restarts",
+    sources: ["orchestrator/plan/restart"],
+    tests: ["orchestrator/plan/restart"],
+  },
+  {
+    name: "budgets",
+    sources: ["orchestrator/kubernetes/budgets.ts"],
+    tests: ["orchestrator/kubernetes/budgets"],
+  },
+  {
+    name: "probes",
+    sources: ["agent/tasks/supervisor/probes.ts"],
+    tests: ["agent/tasks/probes"],
+  },
+  {
+    name: "volumes",
+    sources: [
+      "agent/tasks/volume-remover.ts",
+      "orchestrator/volume-removal.ts",
+      "orchestrator/control/volumes/remove.ts",
+    ],
+    tests: [
+      "agent/tasks/volume-remover",
+      "orchestrator/volume-removal",
+      "orchestrator/control/volume-removal",
+    ],
+  },
+];

@@ -284,14 +284,18 @@ export class ReadRouter {
 
   /** Builds the response to a read, or starts streaming it if the result is a large list. */
   #respond<M extends ReadMethodName>(
-    { method, request, read, onCancel }: RoutedRead<M>,
+    { method, request, options, read, onCancel }: RoutedRead<M>,
     result: IndexedResult<ReadMethodValue<M>>,
     toResponse: (result: IndexedResult<ReadMethodValue<M>>) => ReadResponse<ReadMethodValue<M>>,
   ): ReadResponse<ReadMethodValue<M>> | Promise<ReadResponse<ReadMethodValue<M>>> {
+    const { raft, state } = this.#deps;
+    // The result raises the caller's floor, which the followers must reach even if this leader dies.
+    if (options.minAppliedIndex !== undefined)
+      raft.announceCommit(state.toLogIndex(result.dataIndex ?? getReportedIndex(result)));
     if (result.next === undefined) return toResponse(result);
     // The cast is safe because only paged methods set `next`.
     const large = { method, request, read, onCancel, toResponse } as LargeRead<ReadMethodValue<M>>;
-    return readLargeList(large, this.#deps.state, this.#deps.streams);
+    return readLargeList(large, state, this.#deps.streams);
   }
 
   /** Returns true for a list read if this event-loop tick's list budget is spent. */

@@ -40,6 +40,14 @@ export class CommitNoticeCoalescer {
     return true;
   }
 
+  /** Sends the queued notifications now, unless an append has announced the commit of `index`. */
+  announce(index: number): void {
+    if (this.#waiting.size === 0) return;
+    if (this.#append?.kind === "append" && this.#append.commit >= index) return;
+    for (const [to, { message }] of this.#waiting) this.#send(to, message);
+    this.#waiting.clear();
+  }
+
   stop(): void {
     this.#timer?.[Symbol.dispose]();
   }

@@ -136,6 +136,10 @@ export class RaftDriver implements RaftNode {
     return applier.appliedIndex >= (core.termStart ?? 0) && core.holdsLease(this.#ticker.since);
   }
 
+  announceCommit(index: number): void {
+    if (this.#ended === undefined) this.#engine.commitCoalescer.announce(index);
+  }
+
   async waitApplied(index: LogIndex, timeoutMs: number): Promise<void> {
     await this.#untilApplied(index, timeoutMs);
   }

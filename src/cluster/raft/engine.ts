@@ -58,7 +58,7 @@ export class RaftEngine {
   readonly space: SpaceManager;
   readonly tracer: RaftEntryTracer;
   readonly #deps: RaftEngineDeps;
-  readonly #commitCoalescer: CommitNoticeCoalescer;
+  readonly commitCoalescer: CommitNoticeCoalescer;
   readonly #sender: SnapshotChunkSender;
   readonly #installer: SnapshotInstaller;
   readonly #stable: IndexWaiters;
@@ -74,7 +74,7 @@ export class RaftEngine {
     const { clock, log, storage } = deps.options;
     this.core = openCore(deps.options, deps.restored);
     this.#stable = new IndexWaiters(clock);
-    this.#commitCoalescer = new CommitNoticeCoalescer(clock, (to, message) =>
+    this.commitCoalescer = new CommitNoticeCoalescer(clock, (to, message) =>
       this.#transmit(to, message),
     );
     this.disk = new LogWriteQueue({
@@ -144,7 +144,7 @@ export class RaftEngine {
   halt(error: Parameters<IndexWaiters["failAll"]>[0]): void {
     this.#stopped = true;
     this.applier.stop();
-    this.#commitCoalescer.stop();
+    this.commitCoalescer.stop();
     this.#stable.failAll(error);
   }
 
@@ -197,7 +197,7 @@ export class RaftEngine {
   }
 
   #send(to: NodeId, message: RaftMessage): void {
-    if (this.#commitCoalescer.shouldSendNow(to, message)) this.#transmit(to, message);
+    if (this.commitCoalescer.shouldSendNow(to, message)) this.#transmit(to, message);
   }
 
   #transmit(to: NodeId, message: RaftMessage): void {

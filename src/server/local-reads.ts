@@ -61,10 +61,11 @@ export function createLocalStateReader(
   executions: PreparedQueryExecutor,
 ): LocalStateReader {
   const contact = (): Omit<ReadMeta, "index"> => router.contact();
-  // The caller falls back to an RPC, which compiles large policies in time slices.
+  // The caller falls back to an RPC, which waits for new tokens and compiles large policies.
   const isReady = (method: ReadMethodName, request: object): boolean =>
     !router.lacksDataFor(method) &&
     !router.isBehind(method) &&
+    !access.lacksToken(request) &&
     access.prepare(request) === undefined;
   return {
     read(method, request) {

@@ -20,6 +20,7 @@ import {
 import { AclEnforcer } from "./access/access.ts";
 import type { KubernetesAuthority } from "./access/kubernetes/authority.ts";
 import { startPolicyPrecompiler } from "./access/policy-precompiler.ts";
+import { TokenSynchronizer } from "./access/token-sync.ts";
 import { ACL_DISABLED_SETTINGS } from "./access/tokens.ts";
 import { NOOP_AUTH_METHOD_SERVICE } from "./auth-method-service.ts";
 import { BlockingQueryManager } from "./blocking.ts";
@@ -279,6 +280,7 @@ class Dispatcher {
   readonly #admit: ServerOptions["admit"];
   readonly #executions: PreparedQueryExecutor;
   readonly #longWork: TickBudget;
+  readonly #tokenSync: TokenSynchronizer;
 
   constructor(options: DispatcherDeps) {
     this.#datacenters = options.datacenters;
@@ -288,6 +290,7 @@ class Dispatcher {
     this.#snapshots = options.snapshots;
     this.#admit = options.admit;
     this.#executions = options.executions;
+    this.#tokenSync = new TokenSynchronizer(options.leaderDeps.context, options.forwarder);
     this.#longWork = getSharedBudget(options.leaderDeps.context.platform.clock);
   }
 
@@ -296,20 +299,20 @@ class Dispatcher {
    * be forwarded again.
    */
   backend(forwarded: boolean): RpcBackend {
-    const { access, platform } = this.#leaderDeps.context;
+    const { access } = this.#leaderDeps.context;
     return {
       call: (method, raw, onCancel) => {
         markActivity("rpc", method);
         const rejection = this.#admit?.(method);
         if (rejection !== undefined) return Promise.reject(rejection);
         const request = normalizeUuids(method, raw);
-        const compilation = access.prepare(request);
-        if (compilation !== undefined) {
+        const preparation = access.settings.enabled
+          ? this.#prepareToken(method, request)
+          : undefined;
+        if (preparation !== undefined) {
           const cancel = new CallCancellation();
           onCancel?.(cancel.fire);
-          return new TimeSlicer(platform.clock)
-            .drive(compilation)
-            .then(() => this.#call(method, request, cancel.onCancel, forwarded));
+          return preparation.then(() => this.#call(method, request, cancel.onCancel, forwarded));
         }
         return (
           (forwarded ? undefined : this.#tryFastRead(method, request, onCancel)) ??
@@ -319,6 +322,28 @@ class Dispatcher {
       saveSnapshot: (request, onCancel) => this.#saveSnapshot(request, onCancel, forwarded),
       restoreSnapshot: (request, onCancel) => this.#restoreSnapshot(request, onCancel, forwarded),
     };
+  }
+
+  /** Returns a promise if the request's token must be awaited or compiled before it is checked. */
+  #prepareToken(method: MethodName | "Snapshot.Save", request: object): Promise<void> | undefined {
+    const { access, raft, settings } = this.#leaderDeps.context;
+    if (!access.lacksToken(request) || raft.holdsLease()) return this.#compileToken(request);
+    const { options } = request as { readonly options: Partial<ReadOptions> };
+    const isOwnDatacenter = ["", settings.datacenter].includes(getRequestDatacenter(request));
+    const isCheckedHere = Object.hasOwn(LOCAL_HANDLERS, method) || this.#allowsStaleRead(request);
+    if (!isOwnDatacenter || !isCheckedHere) return undefined;
+    return this.#tokenSync.catchUp().then((isCurrent) => {
+      // An agent that sends a floor can ask the next server.
+      if (!isCurrent && options.minAppliedIndex !== undefined && access.lacksToken(request))
+        throw new KvorumError("unavailable", "No cluster leader to ask about an unknown ACL token");
+      return this.#compileToken(request);
+    });
+  }
+
+  #compileToken(request: object): Promise<void> | undefined {
+    const { access, platform } = this.#leaderDeps.context;
+    const steps = access.prepare(request);
+    return steps && new TimeSlicer(platform.clock).drive(steps);
   }
 
   async #call<M extends MethodName>(
@@ -467,10 +492,10 @@ class Dispatcher {
   ): Promise<MethodResponse<M>> {
     if (!this.#leaderDeps.context.leadership.isLeader)
       throw new KvorumError("not-leader", "Not the leader");
-    const { access } = this.#leaderDeps.context;
+    const { access, raft } = this.#leaderDeps.context;
     if (!access.settings.enabled) return await this.#runEndpoint(method, request, onCancel);
-    // After a restart, the caller's token may be in the part of the log that is not applied yet.
-    if (this.#reads.isReplaying) await this.#reads.confirmLeadership(true);
+    // On a new leader, the caller's token may be in the part of the log that is not applied yet.
+    if (!raft.holdsLease()) await this.#reads.confirmLeadership(true);
     return await access.call(method, request, () => this.#runEndpoint(method, request, onCancel));
   }
 
@@ -497,6 +522,7 @@ class Dispatcher {
     const isLocal = this.#allowsStaleRead(request) && !this.#reads.lacksDataFor("Snapshot.Save");
     const cancel = new CallCancellation();
     onCancel?.(cancel.fire);
+    if (context.access.lacksToken(request)) await this.#prepareToken("Snapshot.Save", request);
     if (forwarded || isLocal) return this.#snapshots.save(request, cancel);
     return this.#forwarder.run({
       runLocally: () => this.#snapshots.save(request, cancel),

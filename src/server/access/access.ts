@@ -24,7 +24,7 @@ import {
   type ResponseValue,
   requirePermission,
 } from "./authorization.ts";
-import { createDelegatedAuthorizer, decodeDelegation } from "./delegation.ts";
+import { createDelegatedAuthorizer, decodeDelegation, isDelegation } from "./delegation.ts";
 import type { KubernetesAuthority } from "./kubernetes/authority.ts";
 import { METHOD_ACL_CHECKS } from "./method-checks.ts";
 import { canRunHostAccessPods, getObjectWritePrivileges } from "./resources.ts";
@@ -61,6 +61,13 @@ export class AclEnforcer {
   /** Returns the steps to run before a request, if its token has many rules to compile. */
   prepare(request: object): Generator<void, void> | undefined {
     return this.settings.enabled ? this.tokens.prepare(getRequestToken(request)) : undefined;
+  }
+
+  /** Returns true if the request has an ACL token that this server's state lacks. */
+  lacksToken(request: object): boolean {
+    if (!this.settings.enabled) return false;
+    const token = getRequestToken(request);
+    return this.tokens.isUnknown(token) && !isDelegation(token);
   }
 
   /**

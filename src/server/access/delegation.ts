@@ -23,6 +23,10 @@ export function encodeDelegation(accountKey: string, delegation: Delegation): st
   return `${PREFIX}${payload}.${sign(accountKey, payload).toString("base64url")}`;
 }
 
+export function isDelegation(token: string): boolean {
+  return token.startsWith(PREFIX);
+}
+
 /**
  * Returns the delegation in a request's token, or `undefined` for an ACL token. Throws an error with
  * code `permission-denied` if no server of this cluster has signed it.
@@ -31,7 +35,7 @@ export function decodeDelegation(
   state: Pick<StateStore, "workloads">,
   token: string,
 ): Delegation | undefined {
-  if (!token.startsWith(PREFIX)) return undefined;
+  if (!isDelegation(token)) return undefined;
   const accountKey = state.workloads.cluster().value?.kubernetes?.accountKey;
   if (accountKey === undefined) throw createUnknownTokenError();
   const [payload = "", signature = ""] = token.slice(PREFIX.length).split(".");

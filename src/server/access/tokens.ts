@@ -102,6 +102,8 @@ export class TokenResolver {
   /** Returns true if ACLs are enabled and no stored token has this secret. */
   isUnknown(secret: string): boolean {
     if (!this.#settings.enabled || secret === "" || secret === ANONYMOUS_SECRET) return false;
+    this.#invalidateStaleCache();
+    if (this.#findCurrent(secret) !== undefined) return false;
     return this.#state.acl.getByName("aclTokens", secret).value === undefined;
   }
 

@@ -1,10 +1,18 @@
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { DurationError, formatDurationMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { MethodRequest, Session, SessionBehavior } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
-import { MAX_SESSION_TTL_MS } from "../limits.ts";
+import { SERF_CHECK_ID } from "../leader/unlisted-nodes.ts";
+import { CATCH_UP_POLL_MS, MAX_SESSION_TTL_MS } from "../limits.ts";
+import { findCheck, getSessionCheckIds } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
+
+/** How long gossip may take to tell the leader of a join through another member. */
+const JOIN_GOSSIP_WAIT_MS = 2_000;
+/** How long the leader may take to register a live member, including the wait for its sync. */
+const REGISTRATION_WAIT_MS = 5_000;
 
 /**
  * Creates a session and returns its generated ID. Validation errors for the TTL and behavior match
@@ -17,6 +25,7 @@ export async function createSession(
   if (session.node === "") throw new KvorumError("internal", "Must provide Node");
   const behavior = parseBehavior(session.behavior);
   checkTtl(session.ttl, context.settings.sessionTtlMinMs);
+  if (!isNodeReady(context, session)) await waitForNode(context, session);
   const created = { ...session, id: generateSessionId(context), behavior };
   const { clock } = context.platform;
   const startedAt = clock.now();
@@ -25,6 +34,35 @@ export async function createSession(
   );
   context.metrics.sessionApply.observe(clock.now() - startedAt);
   return id;
+}
+
+type SessionInput = MethodRequest<"Session.Create">["session"];
+
+/** Returns whether the catalog has the parts of a member's registration that the session needs. */
+function isNodeReady({ state }: ServerContext, session: SessionInput): boolean {
+  if (!getSessionCheckIds(session).includes(SERF_CHECK_ID))
+    return state.catalog.node(session.node).value !== undefined;
+  const check = findCheck(state.tables, session.node, SERF_CHECK_ID);
+  return check !== undefined && check.status !== "critical";
+}
+
+/** Waits briefly for the leader to register the session's node, which may just have joined. */
+async function waitForNode(context: ServerContext, session: SessionInput): Promise<void> {
+  const { members, leadership } = context;
+  const { clock } = context.platform;
+  const startedAt = clock.now();
+  const waitUpTo = async (limitMs: number): Promise<void> => {
+    while (
+      leadership.isLeader &&
+      !isNodeReady(context, session) &&
+      clock.now() - startedAt < limitMs
+    )
+      await sleepUnlessAborted(clock, CATCH_UP_POLL_MS);
+  };
+  if (members.pooled) await waitUpTo(JOIN_GOSSIP_WAIT_MS);
+  const node = session.node.toLowerCase();
+  const member = members.members().find(({ name }) => name.toLowerCase() === node);
+  if (member?.status === "alive") await waitUpTo(REGISTRATION_WAIT_MS);
 }
 
 function parseBehavior(text: string): SessionBehavior {

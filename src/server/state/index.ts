@@ -32,6 +32,7 @@ export type { PagePosition, StateRead } from "./state-read.ts";
 export { type CommandObserver, StateStore } from "./store.ts";
 export { findCheck } from "./tables/checks.ts";
 export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
+export { getSessionCheckIds } from "./tables/definitions.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { TOMBSTONE_COMPACTION_LOG_VERSION } from "./tables/kv-tombstones.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";

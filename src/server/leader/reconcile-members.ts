@@ -6,6 +6,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/background.ts";
+import { parseDuration } from "../../lib/util/duration.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
@@ -14,6 +15,7 @@ import type {
   CatalogRegistration,
   Check,
   ServiceInstance,
+  Session,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { Member } from "../interfaces.ts";
@@ -24,6 +26,7 @@ import {
   RECONCILE_THROTTLE_MULTIPLIER,
 } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
+import { findCheck, getSessionCheckIds } from "../state/index.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
 import { ReturningMemberTracker } from "./returning-members.ts";
 import { SERF_CHECK_ID, UnlistedNodeTracker } from "./unlisted-nodes.ts";
@@ -162,7 +165,9 @@ export class MemberReconciler {
   #isDepartureUnrecorded(member: Member): boolean {
     if (member.status === "failed") return this.#findNonCriticalNode(member) !== undefined;
     return (
-      member.status === "left" && this.#context.state.catalog.node(member.name).value !== undefined
+      member.status === "left" &&
+      this.#context.state.catalog.node(member.name).value !== undefined &&
+      !this.#isKeptForSessions(member.name)
     );
   }
 
@@ -190,7 +195,7 @@ export class MemberReconciler {
       await Promise.all(pending.slice(first, first + RECONCILE_BATCH_SIZE).map(reconcile));
     }
     for (const name of this.#findFormerMembers(members))
-      if (!term.closed) await this.#deregister(name);
+      if (!term.closed && !this.#isKeptForSessions(name)) await this.#deregister(name);
     this.#context.metrics.reconcile.observe(clock.now() - startedAt);
   }
 
@@ -214,7 +219,7 @@ export class MemberReconciler {
       case "failed":
         return waiting.has(member.name) ? undefined : this.#handleFailed(member);
       case "left":
-        return this.#deregister(member.name);
+        return this.#isKeptForSessions(member.name) ? undefined : this.#deregister(member.name);
       case "leaving":
         return; // Wait until the member has left or failed.
       default:
@@ -326,6 +331,19 @@ export class MemberReconciler {
     );
   }
 
+  /**
+   * Returns true for a failed server that has a session with a TTL and no checks. Autopilot removes
+   * a server within seconds, but the session's holder may only be cut off, and relies on the TTL.
+   */
+  #isKeptForSessions(name: string): boolean {
+    const { tables, catalog, sessions } = this.#context.state;
+    if (findCheck(tables, name, SERF_CHECK_ID)?.status !== "critical") return false;
+    const services = catalog.nodeServices(name).value?.services ?? [];
+    return (
+      services.some(({ id }) => id === "consul") && sessions.node(name).value.some(dependsOnlyOnTtl)
+    );
+  }
+
   async #deregister(name: string): Promise<void> {
     // The leader never deregisters itself.
     if (
@@ -432,6 +450,11 @@ export class MemberReconciler {
       connect: undefined,
     };
   }
+}
+
+function dependsOnlyOnTtl(session: Session): boolean {
+  const hasTtl = session.ttl !== "" && parseDuration(session.ttl) > 0n;
+  return hasTtl && getSessionCheckIds(session).length === 0;
 }
 
 function serfCheck(node: string): Omit<Check, "createIndex" | "modifyIndex"> {

@@ -157,7 +157,9 @@ export function createServer(options: ServerOptions): Server {
     executions,
   });
   const drainer = new WriteDrainer(platform.clock);
-  scope.defer(() => drainer.drain());
+  scope.defer(async () => {
+    await Promise.all([drainer.drain(), rpc.drainStreams()]);
+  });
   rpc.serve(drainer.track(dispatcher.backend(true)), drainer.track(dispatcher.backend(false)));
   scope.use(new PeerDialer(context, options.joins));
   scope.use(new ClusterBootstrapper(context, options.expect ?? 0));

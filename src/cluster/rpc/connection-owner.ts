@@ -27,6 +27,7 @@ export interface RpcConnectionOwner<L> {
    * starting.
    */
   handler(link: L): RpcBackend | undefined;
+  isDraining(): boolean;
   /** Returns the reason to reject the peer, or `undefined` to accept it. */
   refuse(hello: HelloMessage, link: L): string | undefined;
   sign(request: unknown, caller: TlsPeer | undefined): Promise<unknown>;

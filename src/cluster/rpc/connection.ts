@@ -96,6 +96,7 @@ export class RpcConnection {
       handler: () => host.handler(this),
       restriction: () => this.#restriction,
       sign: (request) => host.sign(request, this.#peer),
+      isDraining: () => host.isDraining(),
       fail: (error) => this.fail(error),
     });
     this.#retirement = new ConnectionDrainer({
@@ -130,6 +131,11 @@ export class RpcConnection {
    */
   get purpose(): ConnectionPurpose {
     return this.dialed?.purpose ?? this.#hello?.purpose ?? "client";
+  }
+
+  /** See `IncomingCalls.isStreaming`. */
+  get isStreaming(): boolean {
+    return this.#serving.isStreaming;
   }
 
   get closed(): boolean {
@@ -378,7 +384,8 @@ export class RpcConnection {
     if (kind === FRAME_KIND.ping) this.#outbox.urgent(FRAME_KIND.pong, encodeMsgpack([]));
     else if (kind === FRAME_KIND.book) this.#onAddressBook(fields);
     else if (kind === FRAME_KIND.retire) this.#retirement.onPeerRetire();
-    else if (kind !== FRAME_KIND.pong && !dispatchFrame(this.#frameTargets, kind, fields)) {
+    else if (kind === FRAME_KIND.pong) this.#serving.handlePong();
+    else if (!dispatchFrame(this.#frameTargets, kind, fields)) {
       // Ignore unknown frame kinds. A peer with a newer version may send them and does not require
       // a response.
       this.#host.logger.debug("Frame of unknown kind", { remote: this.remote, kind });

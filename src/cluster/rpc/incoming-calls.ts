@@ -11,6 +11,7 @@ import {
   getMorePages,
   isPagedMethod,
   type PagedMethodName,
+  RPC_METHODS,
   type RpcBackend,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
@@ -41,6 +42,8 @@ export interface IncomingCallsOptions {
    */
   readonly restriction: () => string | undefined;
   readonly sign: (request: unknown) => Promise<unknown>;
+  /** Returns true once the server is stopping, and may start no more large reads. */
+  readonly isDraining: () => boolean;
   /** Closes the connection. */
   readonly fail: (error: KvorumError) => void;
 }
@@ -53,6 +56,8 @@ export class IncomingCalls {
   readonly #downloads = new Map<number, OutgoingStream | OutgoingPages>();
   readonly #replies = new ReplyWriter();
   readonly #pacer: ReplyPacer;
+  /** The downloads that have ended, but whose last bytes may not have reached the peer. */
+  #unconfirmedEnds = 0;
   #closed = false;
 
   constructor(options: IncomingCallsOptions) {
@@ -60,6 +65,23 @@ export class IncomingCalls {
     this.#pacer = new ReplyPacer(options.outbox, options.clock, (id, value) =>
       this.#respond(id, value),
     );
+  }
+
+  /** Whether closing the connection would cut off a large reply or a snapshot. */
+  get isStreaming(): boolean {
+    return this.#downloads.size > 0 || this.#unconfirmedEnds > 0;
+  }
+
+  handlePong(): void {
+    if (this.#unconfirmedEnds > 0) this.#unconfirmedEnds -= 1;
+  }
+
+  /** Ends a download, and sends a ping behind it, whose pong shows that the peer has all of it. */
+  #endDownload(end: readonly unknown[]): void {
+    const { outbox } = this.#options;
+    outbox.bulk(FRAME_KIND.endDown, encodeMsgpack(end));
+    outbox.bulk(FRAME_KIND.ping, encodeMsgpack([]));
+    this.#unconfirmedEnds += 1;
   }
 
   /** Runs a call. `readsPages` is true if the peer can receive a reply in pages. */
@@ -101,7 +123,10 @@ export class IncomingCalls {
         if (!isPagedMethod(method)) this.#respond(id, value);
         else if (more === undefined) this.#respondWithList(id, value);
         else if (!this.#cancels.has(id)) more[Symbol.dispose]();
-        else
+        else if (this.#options.isDraining() && RPC_METHODS[method].isReadOnly) {
+          more[Symbol.dispose]();
+          this.#fail(id, new KvorumError("unavailable", "Server is closing"));
+        } else
           runInBackground(
             readsPages
               ? this.#respondInPages(id, value as object, more)
@@ -141,7 +166,7 @@ export class IncomingCalls {
       end = [id, ...encodeError(error)];
     }
     this.#downloads.delete(id);
-    if (this.#cancels.delete(id)) outbox.bulk(FRAME_KIND.endDown, encodeMsgpack(end));
+    if (this.#cancels.delete(id)) this.#endDownload(end);
   }
 
   async #respondWhole(
@@ -299,7 +324,7 @@ export class IncomingCalls {
       this.#logUnexpectedError(error);
       end = [id, ...encodeError(error)];
     }
-    if (!this.#closed) outbox.bulk(FRAME_KIND.endDown, encodeMsgpack(end));
+    if (!this.#closed) this.#endDownload(end);
   }
 
   #receive(

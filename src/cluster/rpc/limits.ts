@@ -101,3 +101,6 @@ export const MAX_HELD_REPLY_BYTES = 64 * 1024 * 1024;
  * The encoder caches only one frame, because a server has a connection from every client agent.
  */
 export const MAX_REUSED_REPLY_BYTES = 2 * 1024 * 1024;
+/** How long a stopping server lets large replies finish. Docker kills a container after 10 s. */
+export const STREAM_DRAIN_TIMEOUT_MS = 7_000;
+export const STREAM_DRAIN_POLL_MS = 20;

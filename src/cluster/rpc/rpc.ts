@@ -1,9 +1,10 @@
-import type {
-  Clock,
-  Connection,
-  ConnectionHandlers,
-  Listener,
-  Logger,
+import {
+  type Clock,
+  type Connection,
+  type ConnectionHandlers,
+  type Listener,
+  type Logger,
+  sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -70,6 +71,7 @@ export class RpcTransport implements AsyncDisposable {
   readonly #dialer: Dialer;
   readonly #host: RpcConnectionOwner<RpcConnection>;
   #address = "";
+  #isDraining = false;
   #security: RpcTlsConfig;
   #signer: CertificateSigner = () =>
     Promise.reject(new KvorumError("permission-denied", "This agent does not issue certificates"));
@@ -119,6 +121,7 @@ export class RpcTransport implements AsyncDisposable {
       metrics: this.#metrics,
       self: (purpose) => ({ ...this.self, purpose }),
       handler: (link) => this.#getHandler(link),
+      isDraining: () => this.#isDraining,
       refuse: (hello, link) => this.#validatePeer(hello, link),
       sign: async (request, caller) => this.#signer(decodeSigningRequest(request), caller),
       opened: (link, hello) => this.#opened(link, hello),
@@ -178,6 +181,18 @@ export class RpcTransport implements AsyncDisposable {
   serve(handler: RpcBackend, externalHandler: RpcBackend = handler): void {
     this.#handler = handler;
     this.#externalHandler = externalHandler;
+  }
+
+  /**
+   * Refuses new large reads, which makes their callers try another server, and waits for those that
+   * have begun, for up to `STREAM_DRAIN_TIMEOUT_MS`. A caller cannot retry after the first page.
+   */
+  async drainStreams(): Promise<void> {
+    this.#isDraining = true;
+    const { clock } = this.#options.platform;
+    const deadline = clock.now() + limits.STREAM_DRAIN_TIMEOUT_MS;
+    while ([...this.#links.all()].some((link) => link.isStreaming) && clock.now() < deadline)
+      await sleepUnlessAborted(clock, limits.STREAM_DRAIN_POLL_MS);
   }
 
   /** Sets the `PeerAuthorizer` that authorizes all subsequent handshakes and calls. */

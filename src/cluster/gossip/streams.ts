@@ -129,6 +129,8 @@ export class StreamServer {
 
 interface StreamRequestOptions extends GossipTransportDeps {
   readonly timeoutMs: number;
+  /** The address that the pool listens on. */
+  readonly source: string;
   /** Cancel functions of in-flight requests, called when the pool closes. */
   readonly inFlight: Set<() => void>;
 }
@@ -199,6 +201,7 @@ export function sendStreamRequest(
         (cancel) => {
           cancelConnect = cancel;
         },
+        deps.source,
       )
       .then(
         (connection) => {

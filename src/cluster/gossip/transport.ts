@@ -99,6 +99,7 @@ export class GossipTransport implements AsyncDisposable {
     return sendStreamRequest(formatGossipAddress(to), message, {
       ...this.#deps,
       timeoutMs,
+      source: this.address,
       inFlight: this.#inFlight,
     });
   }

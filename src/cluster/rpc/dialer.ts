@@ -3,6 +3,7 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { RpcConnection } from "./connection.ts";
 import type { DialTarget } from "./connection-owner.ts";
 import * as limits from "./limits.ts";
+import type { RpcOptions } from "./options.ts";
 
 interface PendingDial {
   readonly opened: (link: RpcConnection) => void;
@@ -12,6 +13,7 @@ interface PendingDial {
 /** Opens outgoing connections and resolves each dial once its handshake completes. */
 export class Dialer {
   readonly #network: Platform["network"];
+  readonly #pools: RpcOptions["pools"];
   readonly #link: (connection: Connection, to: DialTarget) => RpcConnection;
   /** Connections whose handshake is still pending. */
   readonly #waiting = new Map<RpcConnection, PendingDial>();
@@ -19,10 +21,11 @@ export class Dialer {
   readonly #shared = new Map<string, Promise<RpcConnection>>();
 
   constructor(
-    network: Platform["network"],
+    { platform, pools }: RpcOptions,
     link: (connection: Connection, to: DialTarget) => RpcConnection,
   ) {
-    this.#network = network;
+    this.#network = platform.network;
+    this.#pools = pools;
     this.#link = link;
   }
 
@@ -58,6 +61,8 @@ export class Dialer {
         return link.handlers;
       },
       limits.RPC_CONNECT_TIMEOUT_MS,
+      undefined,
+      this.#pools?.[to.purpose === "datacenter" ? "wan" : "lan"]?.bind,
     );
     return handshake;
   }

@@ -14,6 +14,11 @@ export interface RpcOptions {
   /** The `ip:port` to advertise; port 0 means the bound port. Empty for a client. */
   readonly advertise: string;
   /**
+   * The gossip pools. Connections come from the address of the pool through which the peer is known,
+   * because that address is known to reach it. By default, both use `bind_addr`.
+   */
+  readonly pools?: Readonly<Record<"lan" | "wan", { readonly bind: string } | undefined>>;
+  /**
    * Maximum concurrent connections from one host (`limits.rpc_max_conns_per_client`). Unlimited if
    * 0 or absent.
    */

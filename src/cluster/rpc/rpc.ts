@@ -94,7 +94,7 @@ export class RpcTransport implements AsyncDisposable {
     this.#protocolErrors = new ProtocolErrorLog(platform.clock, this.#logger);
     this.#deadlines = new DeadlineScheduler(platform.clock);
     this.#links = new RpcConnectionTable(options.maxConnectionsPerHost ?? 0, this.#metrics);
-    this.#dialer = new Dialer(platform.network, (connection, to) => {
+    this.#dialer = new Dialer(options, (connection, to) => {
       const link = new RpcConnection(this.#host, connection, to);
       this.#links.dialed(link);
       return link;

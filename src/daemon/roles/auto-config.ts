@@ -55,6 +55,7 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
       datacenter: config.datacenter,
       bind: "",
       advertise: "",
+      pools: config.gossip,
       security: security.current,
     }),
   );

@@ -42,6 +42,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
         datacenter: config.datacenter,
         bind: "",
         advertise: "",
+        pools: config.gossip,
         security: security.current,
       }),
     );

@@ -103,6 +103,7 @@ export async function startServerAgent(options: NodeOptions): Promise<RunningSer
         datacenter: config.datacenter,
         bind: config.rpcBind,
         advertise: config.rpcAdvertise,
+        pools: config.gossip,
         maxConnectionsPerHost: config.limits.rpcMaxConnsPerClient,
         helloTimeoutMs: config.limits.rpcHandshakeTimeoutMs,
         security: security.current,

@@ -146,6 +146,8 @@ export interface Network {
      * implementation that connects immediately may skip this callback.
      */
     onCancel?: (cancel: () => void) => void,
+    /** A listener's `ip:port`. The connection comes from its IP address, if that suits the peer. */
+    source?: string,
   ): Promise<Connection>;
   /**
    * Listens on `ip:port` (port 0 picks a free port). Rejects with code `unavailable` if the address

@@ -20,6 +20,8 @@ import { bindWildcardUdpSocket } from "./wildcard-udp-socket.ts";
 /** Default maximum size of a request datagram. */
 const REQUEST_MAX_BYTES = 4_096;
 
+const WILDCARD_IPS = ["0.0.0.0", "::"];
+
 const SOCKET_OPTIONS = {
   noDelay: true,
   highWaterMark: SEND_HIGH_WATER_BYTES,
@@ -37,9 +39,7 @@ export class RealNetwork implements Network {
   ): Promise<DatagramSocket> {
     const { host, port } = parseAddress(address);
     const calls =
-      repliesOnly && port > 0 && ["0.0.0.0", "::"].includes(host)
-        ? await loadSystemCalls()
-        : undefined;
+      repliesOnly && port > 0 && WILDCARD_IPS.includes(host) ? await loadSystemCalls() : undefined;
     return calls === undefined
       ? bindUdpSocket(address, handlers)
       : bindWildcardUdpSocket(calls, address, { handlers, maxBytes });
@@ -60,8 +60,10 @@ export class RealNetwork implements Network {
     handlers: (connection: Connection) => ConnectionHandlers,
     timeoutMs: number,
     onCancel?: (cancel: () => void) => void,
+    source?: string,
   ): Promise<Connection> {
     const { host, port } = parseAddress(address);
+    const localAddress = source && selectSourceIp(parseAddress(source).host, host);
     const controller = new AbortController();
     onCancel?.(() => controller.abort(new Error("given up")));
     try {
@@ -69,7 +71,7 @@ export class RealNetwork implements Network {
         await connectToHost(host, port, {
           timeoutMs,
           signal: controller.signal,
-          socket: SOCKET_OPTIONS,
+          socket: localAddress ? { ...SOCKET_OPTIONS, localAddress } : SOCKET_OPTIONS,
         }),
         handlers,
       );
@@ -116,6 +118,16 @@ export class RealNetwork implements Network {
       });
     });
   }
+}
+
+/**
+ * Returns `source`, or `undefined` if the kernel must choose: for a wildcard, another address
+ * family, or a connection between a loopback address and any other.
+ */
+function selectSourceIp(source: string, peer: string): string | undefined {
+  if (WILDCARD_IPS.includes(source) || net.isIP(source) !== net.isIP(peer)) return undefined;
+  const isLoopback = (ip: string): boolean => ip === "::1" || ip.startsWith("127.");
+  return isLoopback(source) === isLoopback(peer) ? source : undefined;
 }
 
 class RealListener implements Listener {

@@ -41,11 +41,12 @@ export class TokenSynchronizer {
     const { leader, lastContactMs = Number.POSITIVE_INFINITY } = raft.status();
     // Wait for an election, but not for the end of an outage.
     if (leader === undefined && lastContactMs > LEADER_CONTACT_TIMEOUT_MS) return false;
+    const timeoutMs = settings.rpcHoldTimeoutMs;
     try {
       const index = await this.#forwarder.run({
         runLocally: () => raft.readBarrier(),
         runOnLeader: async (target, onCancel) => {
-          const stats = await rpc.call(target, "Status.Server", {}, { onCancel });
+          const stats = await rpc.call(target, "Status.Server", {}, { onCancel, timeoutMs });
           if (stats.raft !== undefined && stats.raft.role !== "leader")
             throw new KvorumError("not-leader", "Not the leader");
           // A new leader's commit index can be behind, but its log is complete.
@@ -54,7 +55,7 @@ export class TokenSynchronizer {
         reads: true,
         cancel: new CallCancellation(),
       });
-      await raft.waitApplied(index, settings.rpcHoldTimeoutMs);
+      await raft.waitApplied(index, timeoutMs);
       return true;
     } catch (error) {
       crashOnBug(error);

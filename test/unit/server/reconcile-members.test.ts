@@ -28,7 +28,12 @@ function member(id: Member["id"]): Member {
  * Reconciles one member. If `hasAgent` is set, the member's agent registers itself just before the
  * leader's registration of that member is applied.
  */
-async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true): Promise<void> {
+async function reconcile(
+  bench: StoreHarness,
+  id: Member["id"],
+  hasAgent = true,
+  others: readonly Member[] = [],
+): Promise<void> {
   const noop = (): void => {};
   const agentNode = { ...node("n1", { id, address: "10.0.0.1", meta: { rack: "r7" } }) };
   const term = new Scope();
@@ -43,7 +48,7 @@ async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true)
     logVersions: { common: 0 },
     members: {
       pooled: true,
-      members: () => [member(id)],
+      members: () => [...others, member(id)],
       onChange: () => ({ [Symbol.dispose]: noop }),
     },
     raft: {
@@ -78,6 +83,23 @@ async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true)
 }
 
 describe("MemberReconciler", () => {
+  for (const [title, status, ttl, isKept] of [
+    ["keeps a removed dead server that has a TTL session", "critical", "120s", true],
+    ["deregisters a removed dead server whose session has no TTL", "critical", "", false],
+    ["deregisters a server that left, even with a TTL session", "passing", "120s", false],
+  ] as const)
+    it(title, async () => {
+      const bench = new StoreHarness();
+      bench.service("consul", { node: "s2" });
+      bench.check("serfHealth", { node: "s2", status });
+      bench.session({ node: "s2", ttl, nodeChecks: [] });
+      await reconcile(bench, NEW, false, [
+        { ...member(OLD), name: "s2", server: true, status: "left" },
+      ]);
+      assert.equal(bench.store.catalog.node("s2").value !== undefined, isKept);
+      assert.equal(bench.store.sessions.node("s2").value.length, isKept ? 1 : 0);
+    });
+
   it("preserves the metadata of an agent that registers concurrently with the leader", async () => {
     const bench = new StoreHarness();
     await reconcile(bench, NEW);

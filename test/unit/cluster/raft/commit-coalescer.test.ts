@@ -44,6 +44,16 @@ describe("CommitNoticeCoalescer", () => {
     assert.equal(news.shouldSendNow(B, commit(2)), true);
   });
 
+  it("sends a delayed notice on request, unless an append has carried the index", () => {
+    const { news, sent } = setUp();
+    news.shouldSendNow(B, append(2));
+    news.shouldSendNow(B, commit(3));
+    news.announce(2);
+    assert.equal(sent.length, 0);
+    news.announce(3);
+    assert.deepEqual(sent, [[B, commit(3)]]);
+  });
+
   it("delays a commit notice during a burst and drops it if the next append carries the commit index", () => {
     const { clock, news, sent } = setUp();
     clock.advanceTo(100);

@@ -6,9 +6,10 @@ import {
   type RemoteBackendOptions,
 } from "../../../../src/daemon/roles/remote-backend.ts";
 import { ServerList } from "../../../../src/daemon/roles/server-list.ts";
-import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform, streamPages } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import { getMorePages } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ, startRpc, testNodeId, WRITE } from "../../cluster/rpc/helpers.ts";
 
@@ -162,6 +163,74 @@ describe("RemoteBackend", () => {
       await Promise.all(renewals);
       assert.equal(renewed, renewals.length);
     });
+
+  const listAt = (index: number) => ({
+    value: [],
+    meta: { index, lastContactMs: 0, knownLeader: true },
+  });
+
+  it("sends each datacenter the highest index that it has returned", async () => {
+    const floors: unknown[] = [];
+    servers[1]?.serve(
+      createFakeBackend({
+        "Session.List": async (request) =>
+          listAt(10 - floors.push(request.options.minAppliedIndex)),
+      }),
+    );
+    addServers();
+    for (const datacenter of ["", "dc2", "dc1", "dc2", ""])
+      await remote.call("Session.List", { options: { ...READ, datacenter } });
+    assert.deepEqual(floors, [0, 0, 9, 8, 9]);
+  });
+
+  it("moves a blocking query to the server that has a leader", { timeout: 30_000 }, async (t) => {
+    const { deadlines } = options.rpc;
+    const add = deadlines.add.bind(deadlines);
+    servers.push(await startRpc(scope, 3));
+    for (const [at, server] of servers.entries()) {
+      server.serve(
+        createFakeBackend({
+          "Status.Leader": async () => (at === 0 ? "leader" : ""),
+          "Session.List": async () => (at === 0 ? listAt(6) : new Promise(() => undefined)),
+        }),
+      );
+      await options.rpc.greet(server.address);
+    }
+    // Shorten the polling interval.
+    t.mock.method(deadlines, "add", (ms: number, run: () => void) =>
+      add(ms === 5_000 ? 10 : ms, run),
+    );
+    addServers();
+    const { meta } = await remote.call("Session.List", {
+      options: { ...READ, consistency: "stale", minIndex: 5, maxWaitMs: 60_000 },
+    });
+    assert.deepEqual([meta.index, list.first?.name], [6, "s1"]);
+  });
+
+  it("finishes a large list on a stopping server, and starts the next one elsewhere", async () => {
+    for (const [at, server] of servers.entries())
+      server.serve(
+        createFakeBackend({
+          "Status.Leader": async () => "leader",
+          "Session.List": async () => ({
+            ...listAt(at),
+            more: streamPages(
+              options.platform.clock,
+              Array.from({ length: 20 }, () => []),
+            ),
+          }),
+        }),
+      );
+    addServers();
+    const request = { options: { ...READ, acceptsPages: true } };
+    using pages = getMorePages(await remote.call("Session.List", request)) ?? assert.fail();
+    const stopped = servers[1]?.drainStreams().then(() => servers[1]?.[Symbol.asyncDispose]());
+    assert.equal((await remote.call("Session.List", { options: READ })).meta.index, 0);
+    let count = 0;
+    while ((await pages.next()) !== undefined) count++;
+    assert.equal(count, 20);
+    await stopped;
+  });
 
   it("sends a write to the next server when its server is still starting", async () => {
     let destroyed = 0;

@@ -49,6 +49,15 @@ describe("DNS on a server", () => {
     assert.equal(await dns.getCounter("stale_queries"), 0);
   });
 
+  it("bypasses its caches while the local state is behind an earlier answer", async () => {
+    let isBehind = false;
+    const local = { ...state(0), isCatalogBehind: () => isBehind };
+    await using dns = await TestDns.start({ web: REMOTE }, {}, { local });
+    for (let round = 0; round < 50; round++) assert.equal(await countAnswers(dns), 1);
+    isBehind = true;
+    assert.equal(await countAnswers(dns), 2);
+  });
+
   it("counts a response as stale after five seconds without leader contact, as Consul does", async () => {
     await using dns = await TestDns.start({ web: REMOTE }, {}, { local: state(6_000) });
     assert.equal(await countAnswers(dns), 1);

@@ -8,7 +8,7 @@ import type { ByteString } from "../lib/util/byte-string.ts";
  */
 export class LockAttemptCoalescer {
   /**
-   * The in-flight attempt for each key. Resolves to true once its entry is applied on this server.
+   * The in-flight attempt for each key. Resolves to true once it is decided on this server.
    */
   readonly #inFlight = new Map<ByteString, Promise<boolean>>();
 

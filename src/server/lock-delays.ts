@@ -2,6 +2,7 @@ import type { Clock } from "../lib/platform/index.ts";
 import type { ByteString } from "../lib/util/byte-string.ts";
 import { Heap, type HeapItem } from "../lib/util/heap.ts";
 import { MAX_LOCK_DELAYS } from "./limits.ts";
+import type { LockDelay } from "./state/index.ts";
 
 interface Delay extends HeapItem {
   readonly key: ByteString;
@@ -11,7 +12,7 @@ interface Delay extends HeapItem {
 /**
  * Tracks keys under lock-delay, which cannot be locked for a while after their session is
  * invalidated. Every server keeps this in memory as it applies commits, so a new leader already
- * knows the delays.
+ * knows the delays. A snapshot carries those of the commits that it replaces.
  */
 export class LockDelayTracker {
   readonly #clock: Clock;
@@ -39,6 +40,13 @@ export class LockDelayTracker {
   isDelayed(key: ByteString): boolean {
     const delay = this.#byKey.get(key);
     return delay !== undefined && delay.until > this.#clock.now();
+  }
+
+  /** Returns the remaining time of each delay. */
+  list(): readonly LockDelay[] {
+    const now = this.#clock.now();
+    const running = [...this.#byKey.values()].filter(({ until }) => until > now);
+    return running.map(({ key, until }) => ({ key, delayNs: Math.ceil((until - now) * 1e6) }));
   }
 
   /** Ends the delays of the keys that have a holder again, which may then renew its lock. */

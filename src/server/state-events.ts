@@ -16,6 +16,7 @@ export class StateEventPublisher {
     this.state = new StateStore({
       observer,
       onEvents: (events) => this.#emit(events),
+      listLockDelays: () => this.lockDelays.list(),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),
     });
     this.onReplaced(() =>

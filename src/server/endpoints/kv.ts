@@ -74,11 +74,26 @@ async function applyLock(
   token: string,
 ): Promise<boolean> {
   await context.lockHandover.waitForTurn(write.session, context.state.kv.get(write.key).value);
+  const isUnavailable = (): boolean =>
+    context.state.kv.wouldFailCondition(write) || context.lockDelays.isDelayed(write.key);
   return context.lockAttempts.run(
     write.key,
-    async () => unwrapWriteOutcome(await propose(context, "kv.write", write, "client", token)),
-    () => context.state.kv.wouldFailCondition(write),
+    async () => {
+      if (needsBarrier(context, [write])) await context.raft.readBarrier();
+      if (isUnavailable()) return false;
+      return unwrapWriteOutcome(await propose(context, "kv.write", write, "client", token));
+    },
+    isUnavailable,
   );
+}
+
+/**
+ * Reports whether lock attempts must wait for a read barrier. An attempt on a held lock is refused
+ * without the log, where it could follow the end of the holder's session and skip the lock delay.
+ * That refusal is a read, and a new leader may not know the holder yet.
+ */
+function needsBarrier({ raft, state }: ServerContext, locks: readonly KvWriteOp[]): boolean {
+  return locks.some((lock) => !raft.holdsLease() || state.kv.wouldFailCondition(lock));
 }
 
 /**
@@ -131,6 +146,8 @@ async function commitTxn(
 ): Promise<TxnResponse> {
   const { ops, options } = request;
   const normalized = normalizeTxn(ops);
+  const locks = ops.flatMap((op) => (op.kind === "kv" && op.op.verb === "lock" ? op.op : []));
+  if (needsBarrier(context, locks)) await context.raft.readBarrier();
   const errors = [
     ...normalized.errors,
     ...ops.flatMap((op, opIndex) => [
@@ -139,6 +156,10 @@ async function commitTxn(
     ]),
   ].sort((a, b) => a.opIndex - b.opIndex);
   if (errors.length > 0) return { results: [], errors };
+  if (locks.some((lock) => context.state.kv.wouldFailCondition(lock))) {
+    const preview = context.state.preview({ ops: normalized.ops });
+    if (preview.kind === "fails" && "errors" in preview.result) return preview.result;
+  }
   const { clock } = context.platform;
   const startedAt = clock.now();
   const removes = normalized.ops.some(

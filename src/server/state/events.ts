@@ -1,6 +1,12 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { JournalPayload, Session } from "../../model/index.ts";
 
+/** A key that cannot be locked for `delayNs`. */
+export interface LockDelay {
+  readonly key: ByteString;
+  readonly delayNs: number;
+}
+
 /** An event that a commit emits in addition to its result. Every server emits the same events. */
 export type StateEvent =
   /**
@@ -8,7 +14,7 @@ export type StateEvent =
    * for a positive delay, which is at most 60 s. The state machine has no clock, so the server
    * enforces the delay.
    */
-  | { readonly kind: "lock-freed"; readonly key: ByteString; readonly delayNs: number }
+  | ({ readonly kind: "lock-freed" } & LockDelay)
   | { readonly kind: "session-created"; readonly session: Session }
   | { readonly kind: "session-ended"; readonly id: string }
   /** Tombstones were created at this index. `kv.reap` deletes them later. */

@@ -2,7 +2,7 @@ export { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
 export { encodeCommand, getEntryLogVersion, isVersionDependentCommand } from "./command-codec.ts";
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
 export { createUpgradeRequiredError } from "./downgrade.ts";
-export type { StateEvent } from "./events.ts";
+export type { LockDelay, StateEvent } from "./events.ts";
 export { type Growth, type GrowthPriority, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
 export { type ConditionalCommandType, isConditionalCommand } from "./growth/preview.ts";
 export type { IndexedResult } from "./indexed.ts";

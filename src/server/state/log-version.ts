@@ -8,7 +8,7 @@
  * - 3: the extended workload model, Kubernetes resources, and newer Consul objects.
  * - 4: volume objects for all front ends, with holds and stale copies.
  * - 5: custom resources, webhooks, service account tokens, and notifications.
- * - 6: indexes that cover compacted KV tombstones and moved checks.
+ * - 6: indexes that cover compacted KV tombstones and moved checks; lock delays in snapshots.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */

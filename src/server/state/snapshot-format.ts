@@ -20,6 +20,9 @@ export const SNAPSHOT_FORMAT_VERSION = LOG_VERSION;
 export const HEADER_RECORD_TYPE = 1;
 /** Record type of a chunk that belongs to a restore in progress. */
 export const STAGED_RESTORE_RECORD_TYPE = 12;
+/** Record type of a lock delay that had not ended, and the log version that introduced it. */
+export const LOCK_DELAY_RECORD_TYPE = 16;
+export const LOCK_DELAY_LOG_VERSION = 6;
 /** Record type of the final record, which holds the record count so that truncation is detected. */
 export const END_RECORD_TYPE = 255;
 
@@ -27,13 +30,14 @@ export const END_RECORD_TYPE = 255;
 const RECORD_NAMES: ReadonlyMap<number, string> = new Map([
   [HEADER_RECORD_TYPE, "header"],
   [STAGED_RESTORE_RECORD_TYPE, "staged"],
+  [LOCK_DELAY_RECORD_TYPE, "lockDelays"],
   [END_RECORD_TYPE, "end"],
   ...new StateTables().stored.map(([name, { record }]) => [record, name] as const),
 ]);
 
 export interface SnapshotRecord {
   readonly number: number;
-  /** The table name, or `header`, `staged` or `end`. */
+  /** The table name, or `header`, `staged`, `lockDelays` or `end`. */
   readonly name: string;
   readonly body: Buffer;
 }

@@ -1,11 +1,15 @@
+import type { ByteString } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack } from "../../lib/util/msgpack.ts";
 import { bytesSchema, integerSchema, record, stringSchema } from "../../lib/util/schema.ts";
 import { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
+import type { LockDelay } from "./events.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import {
   END_RECORD_TYPE,
   HEADER_RECORD_TYPE,
+  LOCK_DELAY_LOG_VERSION,
+  LOCK_DELAY_RECORD_TYPE,
   SNAPSHOT_FORMAT_VERSION,
   type SnapshotRecord,
   SnapshotRecordReader,
@@ -47,6 +51,10 @@ const headerSchema = record<Header>({
 });
 const formatSchema = record<Pick<Header, "format">>({ format: integerSchema });
 const stagedSchema = record<Staged>({ id: stringSchema, bytes: bytesSchema });
+const lockDelaySchema = record<LockDelay>({
+  key: (value, path) => stringSchema(value, path) as ByteString,
+  delayNs: integerSchema,
+});
 const endSchema = record<{ readonly records: number }>({ records: integerSchema });
 
 /** Takes a snapshot synchronously by freezing the roots of the trees. */
@@ -56,13 +64,15 @@ export function takeSnapshot(
     readonly index: number;
     readonly ahead: number;
     readonly staged: readonly Staged[];
+    readonly lockDelays?: readonly LockDelay[] | undefined;
     readonly clusterVersion: number;
   },
 ): StateSnapshot {
-  const { index, ahead, staged, clusterVersion } = at;
+  const { index, ahead, staged, lockDelays = [], clusterVersion } = at;
   let sections: readonly ((to: SnapshotChunkWriter) => Iterable<unknown>)[] | undefined = [
     ...tables.stored.map(([, table]) => table.freeze()),
-    writeStaged(staged),
+    writeRecords(STAGED_RESTORE_RECORD_TYPE, staged),
+    writeRecords(LOCK_DELAY_RECORD_TYPE, clusterVersion < LOCK_DELAY_LOG_VERSION ? [] : lockDelays),
   ];
   return {
     *chunks() {
@@ -87,10 +97,13 @@ export function takeSnapshot(
   };
 }
 
-function writeStaged(staged: readonly Staged[]): (to: SnapshotChunkWriter) => Iterable<unknown> {
+function writeRecords(
+  type: number,
+  records: readonly unknown[],
+): (to: SnapshotChunkWriter) => Iterable<unknown> {
   return function* (to) {
-    for (const chunk of staged) {
-      to.add(STAGED_RESTORE_RECORD_TYPE, chunk);
+    for (const body of records) {
+      to.add(type, body);
       yield;
     }
   };
@@ -106,9 +119,11 @@ export class SnapshotLoader {
   #header: Header | undefined;
   /** Chunks of a restore that was in progress. */
   readonly staged: Staged[] = [];
+  readonly #onLockDelay: ((delay: LockDelay) => void) | undefined;
   #ended = false;
 
-  constructor(tables: StateTables) {
+  constructor(tables: StateTables, onLockDelay?: (delay: LockDelay) => void) {
+    this.#onLockDelay = onLockDelay;
     this.#tables = new Map(tables.stored.map(([, table]) => [table.record, table]));
   }
 
@@ -122,6 +137,8 @@ export class SnapshotLoader {
     else if (number === HEADER_RECORD_TYPE) this.#header = decodeHeader(body);
     else if (number === STAGED_RESTORE_RECORD_TYPE)
       this.staged.push(stagedSchema(decodeMsgpack(body), "staged"));
+    else if (number === LOCK_DELAY_RECORD_TYPE)
+      this.#onLockDelay?.(lockDelaySchema(decodeMsgpack(body), name));
     else this.#end(body);
   }
 

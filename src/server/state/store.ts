@@ -12,7 +12,7 @@ import {
   STATE_MACHINE_COMMANDS,
   type TableCommandType,
 } from "./commands.ts";
-import type { StateEvent } from "./events.ts";
+import type { LockDelay, StateEvent } from "./events.ts";
 import { estimateGrowth } from "./growth/commands.ts";
 import type { Growth, WriteOrigin } from "./growth/growth.ts";
 import { estimateChangesGrowth } from "./growth/objects.ts";
@@ -69,6 +69,8 @@ export interface StateStoreOptions {
   readonly observer?: CommandObserver | undefined;
   /** Called by `apply` after a command commits, if it emitted events. Must not throw. */
   readonly onEvents?: (events: readonly StateEvent[]) => void;
+  /** Returns the rest of each lock delay. Loading a snapshot emits them as events again. */
+  readonly listLockDelays?: () => readonly LockDelay[];
   /** Yields to the event loop. `restore` awaits it after every millisecond or two of work. */
   readonly pause: () => Promise<void>;
 }
@@ -306,6 +308,7 @@ export class StateStore implements TableReadContext {
       index: this.#lastIndex,
       ahead: this.#indexOffset,
       staged,
+      lockDelays: this.#options.listLockDelays?.(),
       clusterVersion: this.#recordedVersion,
     });
   }
@@ -316,7 +319,9 @@ export class StateStore implements TableReadContext {
    */
   async restore(read: () => Promise<Uint8Array>, meta: { readonly index: number }): Promise<void> {
     const tables = new StateTables();
-    const loader = new SnapshotLoader(tables);
+    const loader = new SnapshotLoader(tables, (delay) =>
+      this.#options.onEvents?.([{ kind: "lock-freed", ...delay }]),
+    );
     const reader = new SnapshotRecordReader();
     let rows = 0;
     for (let chunk = await read(); chunk.length > 0; chunk = await read()) {

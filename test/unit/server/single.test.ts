@@ -361,6 +361,22 @@ describe("a single server", () => {
     await until("the lock delay has ended", () => lock("delayed a little", second));
   });
 
+  it("enforces lock-delay on attempts that arrive while the session's end commits", async () => {
+    const holder = await session({ lockDelayNs: 60_000_000_000 });
+    const rival = await session();
+    for (const name of ["raced", "raced in txn"]) assert.equal(await lock(name, holder), true);
+    const entry = { key: key("raced in txn"), value: Buffer.from("x"), flags: 0n };
+    const op = { kind: "kv", op: { verb: "lock", ...entry, session: rival } } as const;
+
+    const [, isLocked, { errors }] = await Promise.all([
+      node.backend.call("Session.Destroy", { id: holder, options: WRITE }),
+      lock("raced", rival),
+      node.backend.call("Txn.Apply", { ops: [op], options: WRITE }),
+    ]);
+
+    assert.deepEqual([isLocked, errors.length], [false, 1]);
+  });
+
   it("reports its Raft configuration and rejects removing an unknown peer", async () => {
     const { servers } = await node.backend.call("Operator.RaftConfiguration", { options: READ });
     assert.deepEqual(servers, [

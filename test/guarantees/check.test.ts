@@ -118,6 +118,7 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
       "a missing key that keeps waking": (h) => wakeEmptyThrice(h.endDeletes()),
     },
     accepts: {
+      "one early return after a fault": (h) => h.fault().read({}).watch({}),
       "a timeout": (h) => h.read({}).watch({}, { toMs: 2_000 }),
       "a key that came and went": (h) =>
         h.read({ k: 1 }).set("j", 2).delete("j").watch({ k: 1 }, { index: 3 }),

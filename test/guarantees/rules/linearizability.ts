@@ -1,6 +1,14 @@
 import { checkLinearizable, type Interval, type Model } from "../../sim/checkers/linearizable.ts";
 import type { Change, Period, Write } from "../history.ts";
-import { changesKey, type Evidence, type Findings, isDelete, readsKey } from "./rule.ts";
+import {
+  changesKey,
+  type Evidence,
+  type Findings,
+  getSettledMs,
+  isDelete,
+  mayHaveApplied,
+  readsKey,
+} from "./rule.ts";
 
 /** Orders a response before a request that was sent at the same virtual time. */
 const TIE_BREAK_MS = 1e-6;
@@ -33,6 +41,7 @@ const KEY: Model<KeyState, KeyCall> = {
         return matched && { ...matched, values: [call.value] };
       }
       case "mismatch": {
+        if (!state.values.includes(call.value)) return state;
         const values = state.values.filter((value) => value !== call.value);
         if (values.length > 0) return { ...state, values };
         return call.value === undefined ? undefined : observe(state, undefined);
@@ -43,10 +52,13 @@ const KEY: Model<KeyState, KeyCall> = {
         return { ...state, values: call.candidates };
     }
   },
+  isRead: ({ kind }) => kind === "get" || kind === "mismatch",
   keyOf: ({ values, pendingDeletes }) => `${pendingDeletes} ${values.join()}`,
 };
 
-function observe({ values, pendingDeletes }: KeyState, value: Value): KeyState | undefined {
+function observe(state: KeyState, value: Value): KeyState | undefined {
+  const { values, pendingDeletes } = state;
+  if (values.length === 1 && values[0] === value) return state;
   if (values.includes(value)) return { values: [value], pendingDeletes };
   if (value !== undefined || pendingDeletes === 0) return undefined;
   return { values: [undefined], pendingDeletes: pendingDeletes - 1 };
@@ -73,8 +85,19 @@ function listReads(evidence: Evidence, key: string): readonly Interval<KeyCall>[
   const reads = evidence.reads.filter((read) => read.mode !== "stale" && readsKey(read, key));
   return reads.map((read) => {
     const value = read.entries.find((entry) => entry.key === key)?.value;
-    return toInterval({ kind: "get", value }, read);
+    const write = value === undefined ? undefined : evidence.writesByValue.get(value);
+    if (write === undefined || evidence.mayHaveRestored(write.fromMs, read.toMs))
+      return toInterval({ kind: "get", value }, read);
+    // A value never returns, so its read fits at its own start or right after the write.
+    const { toMs } = getEffectPeriod(evidence, write);
+    return toInterval({ kind: "get", value }, { fromMs: read.fromMs, toMs });
   });
+}
+
+/** Returns the period from a write's start until it was acknowledged or first read. */
+function getEffectPeriod(evidence: Evidence, write: Write): Period {
+  const readMs = evidence.firstReadMs.get(write) ?? Number.POSITIVE_INFINITY;
+  return { fromMs: write.fromMs, toMs: Math.min(getSettledMs(write), readMs) };
 }
 
 function* listWrites(evidence: Evidence, key: string): Iterable<Interval<KeyCall>> {
@@ -85,8 +108,7 @@ function* listWrites(evidence: Evidence, key: string): Iterable<Interval<KeyCall
   for (const write of evidence.history.writes) {
     const change = write.changes.findLast((each) => changesKey(each, key));
     if (change === undefined) continue;
-    if (write.outcome === "ok") yield toInterval(toKeyCall(change), write);
-    else if (write.outcome === "unknown") yield* listUnknownWrite(evidence, write, change);
+    if (mayHaveApplied(write)) yield* listEffect(evidence, write, change);
     else if (write.outcome === "false" && change.verb === "cas") {
       const isExplained = unread.some(({ fromMs }) => fromMs < write.toMs);
       if (!isExplained)
@@ -95,10 +117,9 @@ function* listWrites(evidence: Evidence, key: string): Iterable<Interval<KeyCall
   }
 }
 
-function listUnknownWrite(evidence: Evidence, write: Write, change: Change): Interval<KeyCall>[] {
-  const { fromMs } = write;
-  const toMs = evidence.firstReadMs.get(write);
-  if (toMs !== undefined) return [toInterval(toKeyCall(change), { fromMs, toMs })];
+function listEffect(evidence: Evidence, write: Write, change: Change): Interval<KeyCall>[] {
+  const { fromMs, toMs } = getEffectPeriod(evidence, write);
+  if (Number.isFinite(toMs)) return [toInterval(toKeyCall(change), { fromMs, toMs })];
   return isDelete(change) ? [toInterval({ kind: "unknown-delete" }, { fromMs, toMs: fromMs })] : [];
 }
 

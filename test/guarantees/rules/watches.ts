@@ -13,8 +13,7 @@ import {
 
 /** A real timer can fire this much before the recorder's clock says that it is due. */
 const TIMER_TOLERANCE_MS = 20;
-/** How many queries in a row may return early because the tombstones of old deletes were reaped. */
-const MAX_REAPS_IN_A_ROW = 2;
+const MAX_HIDDEN_CAUSES_IN_A_ROW = 2;
 
 /** Checks that each watcher's last result is the final state. */
 export function* checkWatchersEndCurrent(evidence: Evidence): Findings {
@@ -61,7 +60,7 @@ export function* checkWatchersWake(evidence: Evidence): Findings {
 export function* checkWatchersSleep(evidence: Evidence): Findings {
   for (const read of evidence.reads) {
     if (read.blocking === undefined) continue;
-    const isWrong = isNeedlessReturn(evidence, read) && !mayFollowReap(evidence, read);
+    const isWrong = isNeedlessReturn(evidence, read) && !mayHaveHiddenCause(evidence, read);
     yield isWrong ? `a blocking ${describeRead(read)} early, with nothing new` : undefined;
   }
 }
@@ -81,16 +80,20 @@ function isNeedlessReturn(evidence: Evidence, read: Read): boolean {
 }
 
 /**
- * Reports whether reaped tombstones can explain the higher index of an empty result. Clients cannot
- * see a reap, but a series of reaps needs new deletes.
+ * Reports whether an event that clients cannot see may explain an early return. A server that loads
+ * a snapshot after a fault wakes all queries, and reaped tombstones raise an empty result's index.
+ * Neither happens many times in a row, unless new deletes leave more tombstones.
  */
-function mayFollowReap(evidence: Evidence, read: Read): boolean {
-  if (read.entries.length > 0 || read.index === read.blocking?.previous.index) return false;
+function mayHaveHiddenCause(evidence: Evidence, read: Read): boolean {
+  const hasNewIndex = read.index !== read.blocking?.previous.index;
+  const mayFollowReap = hasNewIndex && read.entries.length === 0;
+  const mayFollowSnapshot = !hasNewIndex && !evidence.isCalm(read.fromMs, read.toMs);
+  if (!mayFollowReap && !mayFollowSnapshot) return false;
   let first = read;
-  for (let count = 0; count < MAX_REAPS_IN_A_ROW; count++) {
+  for (let count = 0; count < MAX_HIDDEN_CAUSES_IN_A_ROW; count++) {
     const previous = first.blocking?.previous;
     if (previous === undefined || !isNeedlessReturn(evidence, previous)) return true;
     first = previous;
   }
-  return first.fromMs < evidence.history.deletesEndedMs;
+  return read.entries.length === 0 && first.fromMs < evidence.history.deletesEndedMs;
 }

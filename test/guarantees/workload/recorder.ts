@@ -102,6 +102,22 @@ export class Recorder {
     }
     await Promise.all(actions);
   }
+
+  /** Like `repeat`, with one action at a time on each agent, which keeps the search small. */
+  async repeatOnEach(
+    signal: AbortSignal,
+    paces: number,
+    act: (agent: TargetAgent) => Promise<unknown>,
+  ): Promise<void> {
+    const busy = new Set<TargetAgent>();
+    await this.repeat(signal, paces, async () => {
+      const agent = this.pickAgent();
+      if (busy.has(agent)) return;
+      busy.add(agent);
+      await act(agent);
+      busy.delete(agent);
+    });
+  }
 }
 
 /** Parses the body of a response with status 200, without validating it. */

@@ -76,9 +76,11 @@ export class Workload {
   async run(signal: AbortSignal): Promise<void> {
     const recorder = this.#recorder;
     await Promise.all([
-      recorder.repeat(signal, 2, () => this.#writeRegister()),
-      recorder.repeat(signal, 2, () => this.#writeTree()),
-      recorder.repeat(signal, 5, () => this.#data.moveService(this.#pickCaller("mover"))),
+      recorder.repeatOnEach(signal, 2, (agent) => this.#writeRegister(agent)),
+      recorder.repeatOnEach(signal, 2, (agent) => this.#writeTree(agent)),
+      recorder.repeatOnEach(signal, 5, (agent) =>
+        this.#data.moveService(this.#pickCaller("mover", agent)),
+      ),
       recorder.repeat(signal, 8, () => contendWithSession(recorder, `session-${++this.#sessions}`)),
       recorder.repeat(signal, 1, () => this.#readRepeatedly(recorder.pickAgent())),
       this.#hasAcls() && recorder.repeat(signal, 10, () => this.#useNewToken()),
@@ -110,23 +112,23 @@ export class Workload {
   }
 
   /** Picks a token for a write. A restore can delete the newest one, so not all writes use it. */
-  #pickCaller(client: string): Caller {
+  #pickCaller(client: string, agent: TargetAgent): Caller {
     const usesNewest = this.#recorder.target.random.chance(0.5);
-    return { client, token: usesNewest ? this.#newestToken : undefined };
+    return { client, agent, token: usesNewest ? this.#newestToken : undefined };
   }
 
-  #writeRegister(): Promise<unknown> {
+  #writeRegister(agent: TargetAgent): Promise<unknown> {
     const { random } = this.#recorder.target;
-    const caller = this.#pickCaller("writer");
+    const caller = this.#pickCaller("writer", agent);
     if (random.chance(0.5)) return this.#data.set(caller, random.pick(REGISTERS));
     if (random.chance(0.5)) return this.#swap(caller, random.pick(REGISTERS));
     return this.#data.transact(caller, this.#buildSets(REGISTERS));
   }
 
-  #writeTree(): Promise<unknown> {
+  #writeTree(agent: TargetAgent): Promise<unknown> {
     const { random } = this.#recorder.target;
     const data = this.#data;
-    const caller = this.#pickCaller("tree-writer");
+    const caller = this.#pickCaller("tree-writer", agent);
     const key = random.pick(TREE_KEYS);
     const deleteTree: Change = { verb: "delete-tree", key: random.pick(TREE_PREFIXES) };
     const choice = random.float();

@@ -7,6 +7,8 @@ export interface Model<State, Call> {
   step(state: State, call: Call): State | undefined;
   /** Returns a string that uniquely identifies the state. */
   keyOf(state: State): string;
+  /** Reports whether a call only observes. The search places it as soon as it fits. */
+  isRead?(call: Call): boolean;
 }
 
 /**
@@ -32,6 +34,13 @@ interface HistoryNode<Call> {
   end: HistoryNode<Call> | undefined;
 }
 
+/** A call that the search has placed, the state before it, and the call to try instead. */
+interface Choice<State, Call> {
+  readonly place: HistoryNode<Call>;
+  readonly state: State;
+  readonly alternative: HistoryNode<Call> | undefined;
+}
+
 /**
  * Checks whether the history is linearizable under the model, using the algorithm of Wing and Gong
  * (1993) with Lowe's memoization (2017). Calls that never returned may be omitted.
@@ -45,21 +54,27 @@ export function checkLinearizable<State, Call>(
   let definite = intervals.filter((interval) => interval.returned !== undefined).length;
   const placed = new Uint32Array((intervals.length >> 5) + 1);
   const tried = new Set<string>();
-  const stack: { readonly place: HistoryNode<Call>; readonly state: State }[] = [];
+  const stack: Choice<State, Call>[] = [];
   let state = model.initial;
-  let node = head.next;
+  let fittingRead = findFittingRead(model, state, head);
+  let node = fittingRead ?? head.next;
   for (let steps = 0; definite > 0; steps++) {
     if (steps > maxSteps) return "undecided";
     if (node?.interval !== undefined && !node.isReturn) {
       const after = model.step(state, node.interval.call);
-      if (after !== undefined && isNew(tried, placed, node.bit, model.keyOf(after))) {
-        stack.push({ place: node, state });
+      const isOptionalNoOp = after === state && node.end === undefined;
+      const fits = after !== undefined && !isOptionalNoOp;
+      // If the search fails after a read that fits, it also fails with the read placed later.
+      const alternative = node === fittingRead ? undefined : node.next;
+      if (fits && isNew(tried, placed, node.bit, model.keyOf(after))) {
+        stack.push({ place: node, state, alternative });
         state = after;
         if (node.end !== undefined) definite--;
         lift(node);
-        node = head.next;
+        fittingRead = findFittingRead(model, state, head);
+        node = fittingRead ?? head.next;
       } else {
-        node = node.next;
+        node = alternative;
       }
       continue;
     }
@@ -69,9 +84,23 @@ export function checkLinearizable<State, Call>(
     if (last.place.end !== undefined) definite++;
     flip(placed, last.place.bit);
     unlift(last.place);
-    node = last.place.next;
+    fittingRead = undefined;
+    node = last.alternative;
   }
   return "linearizable";
+}
+
+/** Returns a read that can be placed next, and that leaves the state as it is. */
+function findFittingRead<State, Call>(
+  model: Model<State, Call>,
+  state: State,
+  head: HistoryNode<Call>,
+): HistoryNode<Call> | undefined {
+  for (let node = head.next; node?.interval !== undefined && !node.isReturn; node = node.next) {
+    const { call } = node.interval;
+    if (node.end && model.isRead?.(call) && model.step(state, call) === state) return node;
+  }
+  return undefined;
 }
 
 /**

@@ -38,5 +38,6 @@ export const LOCK: Model<LockState, LockCall> = {
         return holder === call.holder ? state : undefined;
     }
   },
+  isRead: (call) => call.kind === "get" || (call.kind !== "end" && call.result === false),
   keyOf: (state) => state.holder,
 };

@@ -1,5 +1,6 @@
 import { engineFaultsFeature, engineFeature } from "../docker/feature.ts";
 import type { Feature } from "./interfaces.ts";
+import { storeFeature } from "./store/feature.ts";
 
 /** All features, in the order in which their hooks run. */
-export const FEATURES: readonly Feature[] = [engineFeature, engineFaultsFeature];
+export const FEATURES: readonly Feature[] = [engineFeature, engineFaultsFeature, storeFeature];

@@ -1,0 +1,103 @@
+import { checkGuarantees, formatCaseCounts } from "../../../guarantees/check.ts";
+import type { Conditions, Period } from "../../../guarantees/history.ts";
+import { Recorder } from "../../../guarantees/workload/recorder.ts";
+import { createFirstSession, SESSION_TTL_MS } from "../../../guarantees/workload/sessions.ts";
+import type { TargetAgent } from "../../../guarantees/workload/target.ts";
+import { Workload } from "../../../guarantees/workload/workload.ts";
+import type { SimRandom } from "../../engine/random.ts";
+import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
+import { runLockCommands } from "./lock-commands.ts";
+
+const WAKE_WITHIN_MS = 500;
+/** How long elections, failure detection and hung connections can outlast a fault. */
+const AFTERMATH_MS = 60_000;
+const PACES_MS = [100, 200, 200, 400] as const;
+
+/** Runs the clients of test/guarantees, and checks their history. */
+export const storeFeature: Feature = { name: "store", share: 0.7, create: createStoreRun };
+
+function createStoreRun(world: World, random: SimRandom): FeatureRun {
+  const { scheduler } = world;
+  const recorder = new Recorder({
+    agents: world.agents.map(toTargetAgent),
+    random,
+    quotaBytes: world.plan.quotaBytes,
+    paceMs: random.pick(PACES_MS),
+    getManagementToken: () => world.managementToken,
+    now: () => scheduler.now,
+    sleep: (ms) => scheduler.sleep(ms),
+    trace: (line) => scheduler.note(0, () => line),
+  });
+  const workload = new Workload(recorder);
+  const hasCommands = random.chance(0.6);
+  let stormFromMs = 0;
+  return {
+    settings: () => ({ session_ttl_min: `${SESSION_TTL_MS}ms` }),
+    extendPlatform({ agent }) {
+      void createFirstSession(recorder, toTargetAgent(agent));
+      return {};
+    },
+    setUp: () => workload.setUp(),
+    async run(signal) {
+      stormFromMs = scheduler.now;
+      const locking = hasCommands && runLockCommands(world, recorder, signal);
+      await Promise.all([workload.run(signal), locking]);
+    },
+    async check() {
+      const storm = { fromMs: stormFromMs, toMs: scheduler.now };
+      await workload.finish(WAKE_WITHIN_MS);
+      const results = checkGuarantees(recorder.history, getConditions(world, storm));
+      scheduler.trace(`cases of the guarantees: ${formatCaseCounts(results)}`);
+      for (const { rule, violations } of results)
+        for (const violation of violations) scheduler.fail(rule, violation);
+    },
+  };
+}
+
+function toTargetAgent(agent: WorldAgent): TargetAgent {
+  return {
+    name: agent.name,
+    getRun: () => agent.runs.length,
+    async send({ method, path, ...options }) {
+      const result = await agent.http(method, path, options);
+      if (result.outcome === "answered") return result;
+      return result.outcome === "refused" ? "unsent" : "unknown";
+    },
+    async resolve(name) {
+      const packet = await agent.dns(name, "A");
+      const code = packet !== undefined && "rcode" in packet ? packet.rcode : undefined;
+      if (code !== "NOERROR" && code !== "NXDOMAIN") return undefined;
+      return (packet?.answers ?? []).flatMap((answer) => (answer.type === "A" ? answer.data : []));
+    },
+  };
+}
+
+/** `storm` lasts from the first possible fault until the cluster has converged. */
+function getConditions(world: World, storm: Period): Conditions {
+  const restores = world.restores
+    .filter(({ outcome }) => outcome !== "refused")
+    .map(({ fromMs, toMs, snapshot, outcome }) => ({
+      fromMs,
+      toMs: outcome === "ok" ? toMs : storm.toMs,
+      savedMs: snapshot.toMs,
+      isCertain: outcome === "ok",
+    }));
+  const faults = world.faults.filter(({ kind }) => kind !== "clock-jump");
+  const disturbances = world.plan.faults.lossRate > 0 ? [storm] : [...faults, ...restores];
+  return {
+    restores,
+    calm: listCalmPeriods(disturbances, storm.toMs),
+    mixedVersionsUntilMs: world.plan.oldLogVersion === undefined ? 0 : storm.toMs,
+    wakeWithinMs: WAKE_WITHIN_MS,
+  };
+}
+
+function listCalmPeriods(disturbances: readonly Period[], convergedMs: number): readonly Period[] {
+  const periods: Period[] = [];
+  let fromMs = 0;
+  for (const disturbance of disturbances.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    if (disturbance.fromMs > fromMs) periods.push({ fromMs, toMs: disturbance.fromMs });
+    fromMs = Math.max(fromMs, Math.min(disturbance.toMs + AFTERMATH_MS, convergedMs));
+  }
+  return [...periods, { fromMs, toMs: Number.POSITIVE_INFINITY }];
+}

@@ -1,0 +1,104 @@
+import {
+  acquireLock,
+  Client,
+  type HeldLock,
+  TransportError,
+} from "../../../../src/api/client/index.ts";
+import { realClock, sleepUnlessAborted } from "../../../../src/lib/platform/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { Recorder } from "../../../guarantees/workload/recorder.ts";
+import type { World, WorldAgent } from "../interfaces.ts";
+
+const LOCK = "jobs/nightly/.lock";
+const CONTENDERS = 3;
+/** The time between SIGTERM and SIGKILL in `kvorum lock`, all of which a command uses. */
+const STOP_MS = 5_000;
+const MAX_INTERRUPTION_MS = 8_000;
+/** Keeps two interruptions from adding up to a long one. */
+const RECOVERY_MS = 2_000;
+const ISOLATION_MS = 40_000;
+
+/** Runs commands under one lock until `signal` aborts, with the lock code of `kvorum lock`. */
+export async function runLockCommands(
+  world: World,
+  recorder: Recorder,
+  signal: AbortSignal,
+): Promise<void> {
+  const names = Array.from({ length: CONTENDERS }, (_, at) => `command-${at + 1}`);
+  await Promise.all(names.map((name) => new Contender(world, recorder, name).run(signal)));
+}
+
+class Contender {
+  readonly #world: World;
+  readonly #recorder: Recorder;
+  readonly #name: string;
+  readonly #agent: WorldAgent;
+  #interruption: "outage" | "rate-limit" | undefined;
+
+  constructor(world: World, recorder: Recorder, name: string) {
+    this.#world = world;
+    this.#recorder = recorder;
+    this.#agent = recorder.target.random.pick(world.agents);
+    this.#name = `${name} on ${this.#agent.name}`;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const token = this.#world.managementToken;
+    using client = new Client({ address: this.#agent.httpAddress, token });
+    const environment = { clock: realClock, transport: this.#makeInterruptible(client) };
+    const request = { key: LOCK, name: this.#name, limit: 1, stopMs: STOP_MS, signal };
+    while (!signal.aborted) {
+      try {
+        await using lock = await acquireLock(environment, request);
+        await this.#runCommand(lock, signal);
+      } catch (error) {
+        if (!(error instanceof KvorumError) && error !== signal.reason) throw error;
+      }
+      await this.#recorder.pause(5);
+    }
+  }
+
+  #makeInterruptible(client: Client): Pick<Client, "call"> {
+    return {
+      call: async (...request) => {
+        const response = this.#interruption === undefined && (await client.call(...request));
+        if (this.#interruption === "outage")
+          throw new TransportError("The agent is down", { cause: undefined });
+        return response || { status: 429, headers: {}, body: Buffer.alloc(0) };
+      },
+    };
+  }
+
+  async #runCommand(lock: HeldLock, signal: AbortSignal): Promise<void> {
+    const { scheduler } = this.#world;
+    const client = this.#name;
+    const fromMs = scheduler.now;
+    scheduler.trace(`${client} starts with session ${lock.session}`);
+    await this.#work(AbortSignal.any([signal, lock.lost]));
+    const lostMs = lock.lost.aborted ? scheduler.now : undefined;
+    if (lostMs !== undefined) await scheduler.sleep(STOP_MS);
+    scheduler.trace(`${client} ${lostMs === undefined ? "ends" : "is killed"}`);
+    const command = { client, lock: LOCK, fromMs, toMs: scheduler.now, lostMs };
+    this.#recorder.history.commands.push(command);
+  }
+
+  /** Holds the lock for a while, during which the holder may be interrupted or cut off. */
+  async #work(signal: AbortSignal): Promise<void> {
+    const world = this.#world;
+    const { random } = this.#recorder.target;
+    const wait = (ms: number): Promise<unknown> => sleepUnlessAborted(realClock, ms, signal);
+    await wait(random.between(0, 3_000));
+    if (world.has("faults") && world.calmSinceMs === undefined && random.chance(0.15)) {
+      using _cut = world.partition([this.#agent], world.agents);
+      await wait(ISOLATION_MS);
+    } else if (random.chance(0.5)) {
+      const fromMs = world.scheduler.now;
+      this.#interruption = random.pick(["outage", "rate-limit"]);
+      await wait(random.between(0, MAX_INTERRUPTION_MS));
+      this.#interruption = undefined;
+      const interruption = { client: this.#name, fromMs, toMs: world.scheduler.now };
+      this.#recorder.history.interruptions.push(interruption);
+      await wait(RECOVERY_MS);
+    }
+  }
+}

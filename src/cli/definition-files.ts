@@ -11,8 +11,8 @@ import type { Terminal } from "./command.ts";
 import { failCommand } from "./command-helpers.ts";
 
 /**
- * Loads service definitions from configuration files as API request bodies. If a file is invalid,
- * prints an error and returns an exit code.
+ * Loads service definitions from configuration files as API request bodies. If a file is invalid
+ * or none defines a service, prints an error and returns an exit code.
  */
 export async function loadServiceDefinitions(
   paths: readonly string[],
@@ -25,7 +25,7 @@ export async function loadServiceDefinitions(
     );
     for (const warning of warnings) terminal.error(warning);
     if (services.length === 0)
-      terminal.error(`Warning: no service is defined in ${paths.join(", ")}`);
+      return failCommand(terminal, `Error: no service is defined in ${paths.join(", ")}`);
     return services
       .map((service) => toApiDefinition(service as JsonValue, "service"))
       .filter(isJsonObject);
@@ -40,8 +40,23 @@ function withStandardInput(terminal: Terminal): ConfigFileSystem {
   return {
     ...localConfigFileSystem,
     kind: async (path) => (path === "-" ? "file" : localConfigFileSystem.kind(path)),
-    read: (path) => (path === "-" ? terminal.input() : localConfigFileSystem.read(path)),
+    async read(path) {
+      const bytes = await (path === "-" ? terminal.input() : localConfigFileSystem.read(path));
+      if (hasTextHiddenByComment(Buffer.from(bytes).toString()))
+        throw new ConfigError(
+          `${path}: a comment hides the lines after it, because they end with CR. Use LF or CRLF`,
+        );
+      return bytes;
+    },
   };
+}
+
+/** Reports whether text follows a comment after only a CR, which does not end a comment in HCL. */
+function hasTextHiddenByComment(text: string): boolean {
+  const stringOrComment = /"(?:\\.|[^"\\\r\n])*"|\/\*[\s\S]*?\*\/|((?:#|\/\/)[^\n]*)/g;
+  return [...text.matchAll(stringOrComment)].some(([, comment = ""]) =>
+    /\r[ \t]*[^\s#/]/.test(comment),
+  );
 }
 
 /** Returns a string field by case-insensitive name, or an empty string if it is missing. */

@@ -26,7 +26,8 @@ export const servicesDeregisterCommand: Command = {
         for (const service of services) {
           const name = getDefinitionField(service, "name");
           const serviceId = getDefinitionField(service, "id") || name;
-          if (serviceId === "") continue;
+          if (serviceId === "")
+            return failCommand(terminal, "Error: a service has neither an ID nor a name");
           try {
             await client.ask(
               "PUT",

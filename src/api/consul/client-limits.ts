@@ -4,6 +4,7 @@ import type { Clock, Counter, Gauge, Metrics } from "../../lib/platform/index.ts
 import { TokenBucket } from "../../lib/util/token-bucket.ts";
 import { unmapIpv4Address } from "./access-policy.ts";
 import { ClientLimitError } from "./errors.ts";
+import { ExcessConnections } from "./excess-connections.ts";
 import type { ClientLimitSettings } from "./interfaces.ts";
 import { CLIENT_PRUNE_INTERVAL_MS, TRAFFIC_ACCOUNTING_INTERVAL_MS } from "./limits.ts";
 
@@ -17,14 +18,15 @@ interface Client {
 }
 
 /**
- * Enforces limits per client address. Excess connections are closed silently, as in Consul. Excess
+ * Enforces limits per client address. Unless an idle connection can make room, excess connections and
  * requests are rejected with an error that names the limit. Bytes are counted after transfer, so a
  * client over the limit must wait for its token bucket to refill.
  */
 export class PerClientLimiter {
+  readonly excess: ExcessConnections;
   #settings: ClientLimitSettings;
   readonly #clients = new Map<string, Client>();
-  readonly #clock: Pick<Clock, "now">;
+  readonly #clock: Clock;
   readonly #connections: Gauge;
   readonly #exceeded: Readonly<Record<keyof ClientLimitSettings, Counter>>;
   #open = 0;
@@ -32,10 +34,11 @@ export class PerClientLimiter {
 
   constructor(
     settings: ClientLimitSettings,
-    { clock, metrics }: { readonly clock: Pick<Clock, "now">; readonly metrics: Metrics },
+    { clock, metrics }: { readonly clock: Clock; readonly metrics: Metrics },
   ) {
     this.#settings = settings;
     this.#clock = clock;
+    this.excess = new ExcessConnections(clock);
     this.#connections = metrics.gauge("http.connections", "Open HTTP connections");
     this.#exceeded = {
       connections: metrics.counter(
@@ -62,8 +65,8 @@ export class PerClientLimiter {
     }
   }
 
-  watch(server: Pick<Server, "on">): void {
-    server.on("connection", (socket: Socket) => this.#onOpen(socket));
+  watch(server: Pick<Server, "prependListener">): void {
+    server.prependListener("connection", (socket: Socket) => this.#onOpen(socket));
   }
 
   /** Counts a request. Throws `ClientLimitError` if the client exceeds a limit. */
@@ -95,9 +98,10 @@ export class PerClientLimiter {
     const address = unmapIpv4Address(socket.remoteAddress ?? "");
     const client = this.#clients.get(address);
     const { connections } = this.#settings;
-    if (connections > 0 && address !== "" && (client?.sockets.size ?? 0) >= connections) {
+    const isFull = connections > 0 && client !== undefined && client.sockets.size >= connections;
+    if (isFull && !this.excess.evictIdle(client.sockets.keys())) {
       this.#exceeded.connections.add(1);
-      socket.destroy();
+      this.excess.refuse(socket, connections);
       return;
     }
     this.#connections.set(++this.#open);

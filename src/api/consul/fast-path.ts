@@ -172,6 +172,7 @@ class FastPathConnection implements RequestTransportInfo {
           this.#waiting === undefined ? Buffer.from(chunk) : Buffer.concat([this.#waiting, chunk]);
       return;
     }
+    this.#context.clientLimits.excess.markBusy(this.#socket);
     const request =
       this.#partialHead === undefined ? parseFastPathRequest(chunk, this.#headers) : undefined;
     if (request === undefined || !this.#serve(request))
@@ -318,6 +319,7 @@ class FastPathConnection implements RequestTransportInfo {
 
   #next(): void {
     this.#busy = false;
+    this.#context.clientLimits.excess.markIdle(this.#socket);
     if (this.#socket.destroyed) return;
     if (this.#closing) this.#socket.end();
     else if (this.#waiting !== undefined) {

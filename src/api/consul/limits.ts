@@ -51,6 +51,12 @@ export const MAX_SYNC_GZIP_BYTES = 16 * 1024;
 /** How often a client's traffic is counted when a byte limit is set. */
 export const TRAFFIC_ACCOUNTING_INTERVAL_MS = 100;
 
+/** A connection that was used more recently may have its next request on the way. */
+export const MIN_EVICTION_IDLE_MS = 1_000;
+/** Excess connections that wait for their 429, and for how long. Others are closed at once. */
+export const MAX_REFUSED_CONNECTIONS = 512;
+export const REFUSAL_TIMEOUT_MS = 5_000;
+
 /** How often the state of disconnected clients is pruned. */
 export const CLIENT_PRUNE_INTERVAL_MS = 10_000;
 

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock } from "../../lib/platform/index.ts";
+import type { ExcessConnections } from "./excess-connections.ts";
 import { probeHalfOpenConnection, takeHalfOpenProbeByte } from "./half-open.ts";
 import { MAX_PIPELINED_REQUESTS } from "./limits.ts";
 
@@ -24,14 +25,17 @@ export function hasPipelinedRequest(response: ServerResponse): boolean {
 export class RequestSequencer {
   readonly #queues = new WeakMap<Socket, ConnectionQueue>();
   readonly #clock: Clock;
+  readonly #excess: ExcessConnections;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, excess: ExcessConnections) {
+    this.#excess = excess;
     this.#clock = clock;
   }
 
   enqueue(request: IncomingMessage, response: ServerResponse, run: () => void): void {
     const { socket } = request;
     const queue = this.#getQueue(socket);
+    this.#excess.markBusy(socket);
     response.once("close", () => this.#advance(queue, socket));
     if (queue.current !== undefined) {
       withSuccessor.add(queue.waiting.at(-1)?.response ?? queue.current);
@@ -65,6 +69,7 @@ export class RequestSequencer {
     if (queue.waiting.length === MAX_PIPELINED_REQUESTS - 1) socket.resume();
     queue.current = socket.destroyed ? undefined : next?.response;
     if (queue.current !== undefined) next?.run();
+    else this.#excess.markIdle(socket);
   }
 }
 

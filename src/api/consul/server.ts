@@ -54,6 +54,7 @@ export async function startHttpServer(options: HttpOptions): Promise<HttpServer>
     );
     servers.push({ server, fastPath, connections });
     limits.watch(server);
+    if (protocol === "https") limits.excess.watchHandshakes(server);
     server.on("connection", enableTcpKeepAlive);
     const bound = await listen(server, address, options.config.unixSocket);
     context.routeContext.log.info(`Started ${protocol.toUpperCase()} server`, {
@@ -118,7 +119,7 @@ function installFastPath(server: Server | SecureServer, context: HttpContext): H
     // Plain HTTP sockets already allow half-open connections. For TLS sockets, this can be enabled
     // only after the handshake.
     socket.allowHalfOpen = true;
-    if (socket.destroyed) return;
+    if (socket.destroyed || context.clientLimits.excess.respondIfRefused(socket)) return;
     if (bypasses) handOff(socket);
     else fastPath.accept(socket);
   });
@@ -130,7 +131,7 @@ function requestHandler(
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const handle = createApp(context).callback();
   const { clock } = context.routeContext.platform;
-  const pipeline = new RequestSequencer(clock);
+  const pipeline = new RequestSequencer(clock, context.clientLimits.excess);
   const limits = getConnectionLimits(context);
   return (request, response) => {
     enforceWriteTimeout(response, limits, clock);

@@ -106,7 +106,7 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
     await until("the catalog is updated", async () => (await meta())["rack"] === "4");
   });
 
-  it("applies new limits: excess requests get an empty 429 and excess connections are closed", async () => {
+  it("applies new limits: excess requests get an empty 429 and excess connections are refused", async () => {
     writeExtraConfig({
       limits: { rpc_rate: 0.001, rpc_max_burst: 2, http_max_conns_per_client: 1 },
     });
@@ -129,9 +129,9 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
             const socket = connect({ host: server.address, port: 8500 });
             socket.once("error", () => done(true));
             socket.once("close", () => done(true));
-            socket.once("data", () => {
+            socket.once("data", (bytes) => {
+              done(String(bytes).includes("Too many connections"));
               socket.destroy();
-              done(false);
             });
             socket.write("GET /v1/agent/self HTTP/1.1\r\nHost: x\r\n\r\n");
           }),

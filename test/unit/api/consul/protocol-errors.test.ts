@@ -23,7 +23,7 @@ after(async () => {
   for (const server of open) await server[Symbol.asyncDispose]();
 });
 
-async function start(connections = 0): Promise<number> {
+async function start(): Promise<number> {
   let written = 0;
   const backend = new ScriptedBackend({
     "KV.Apply": async () => {
@@ -33,7 +33,7 @@ async function start(connections = 0): Promise<number> {
     "KV.Get": () => ({ value: written > 0 ? ENTRY : undefined, meta: META }),
   });
   const server = await startHttpServer({
-    ...testOptions(backend, { clientLimits: { connections, requests: 0, bytes: 0 } }),
+    ...testOptions(backend, { clientLimits: { connections: 0, requests: 0, bytes: 0 } }),
     listenAddresses: ["127.0.0.1:0"],
   });
   open.push(server);
@@ -142,19 +142,6 @@ describe("connections", () => {
       [splitResponses(text).map(getResponseStatus), closed],
       [[200, 200, 404], false],
     );
-  });
-
-  it("are closed silently above limits.http_max_conns_per_client", async () => {
-    const port = await start(2);
-    const first = await openIdleConnection(port);
-    const second = await openIdleConnection(port);
-    const third = await openIdleConnection(port);
-    await new Promise((resolve) => third.once("close", resolve));
-    first.destroy();
-    await new Promise((resolve) => first.once("close", resolve));
-    second.write("GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n");
-    await new Promise((resolve) => second.once("data", resolve));
-    second.destroy();
   });
 
   it("are still served when hundreds are idle", async () => {

@@ -9,6 +9,8 @@ import { type Endpoint, parseEndpoint } from "./address.ts";
 import { HttpConnectionPool, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
 import { createTransportError, StatusError } from "./errors.ts";
 import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
+import { NotSentError } from "./request-queue.ts";
+import { RequestScheduler } from "./request-scheduler.ts";
 import { hideCredentials, hideRequest, hideTokenParameter } from "./secrets.ts";
 import { validateBody } from "./values.ts";
 
@@ -62,6 +64,7 @@ export class Client implements Disposable {
   declare protected readonly options: ClientOptions;
   readonly #options: ClientOptions;
   readonly #agent: Agent;
+  #scheduler = new RequestScheduler();
 
   /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions = {}) {
@@ -81,6 +84,9 @@ export class Client implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#scheduler.close();
+    // A client can still be used afterwards.
+    this.#scheduler = new RequestScheduler();
     this.#agent.destroy();
   }
 
@@ -94,6 +100,28 @@ export class Client implements Disposable {
    * `TransportError`.
    */
   async call(method: string, path: string, options: CallOptions = {}): Promise<Answer> {
+    // The timeout includes the time in the queue.
+    const { signal } = buildSignalOption(options);
+    const { query = {}, urgent: isUrgent = false } = options;
+    const send = (overrides?: Query): Promise<Answer> =>
+      this.#send(method, path, {
+        ...options,
+        query: { ...query, ...overrides },
+        signal,
+        timeoutMs: undefined,
+      });
+    // The scheduler cannot shorten a blocking query whose parameters are part of the path.
+    if (/[?&](index|hash)=/.test(path)) return send();
+    try {
+      return await this.#scheduler.run({ query, isUrgent, signal, send });
+    } catch (error) {
+      if (!(error instanceof NotSentError)) throw error;
+      const url = this.#displayUrl(this.#url(path, query));
+      throw createTransportError(error, { method, url, endpoint: this.endpoint });
+    }
+  }
+
+  async #send(method: string, path: string, options: CallOptions): Promise<Answer> {
     const message = await this.open(method, path, options);
     return {
       status: message.statusCode ?? 0,

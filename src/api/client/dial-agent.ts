@@ -8,7 +8,7 @@ import {
   type TlsIdentity,
 } from "../../lib/platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
-import { CONNECT_TIMEOUT_MS } from "./limits.ts";
+import { CONNECT_TIMEOUT_MS, MAX_IDLE_CONNECTIONS } from "./limits.ts";
 
 /** The CAs that an HTTPS client trusts and its client certificate, in PEM format. */
 export interface TlsClientOptions {
@@ -42,7 +42,7 @@ export class HttpConnectionPool extends Agent {
     { host, port, secure }: Endpoint & { readonly kind: "tcp" },
     { identity, skipVerify }: TlsDialOptions,
   ) {
-    super({ keepAlive: true });
+    super({ keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS });
     this.#url = new URL(
       `${secure ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`,
     );

@@ -10,6 +10,8 @@ import {
   createStatusError,
   type Query,
 } from "./client.ts";
+import { TransportError } from "./errors.ts";
+import { readAhead } from "./read-ahead.ts";
 import { parseArrayInBatches } from "./split-array.ts";
 
 /**
@@ -145,7 +147,7 @@ export class KvClient {
     };
   }
 
-  #stream(
+  async *#stream(
     prefix: string,
     query: Query,
     callOptions: KvCallOptions,
@@ -153,7 +155,20 @@ export class KvClient {
     warnOfUnknownFields("A stream of keys", callOptions, CALL_OPTIONS);
     const dc = callOptions.datacenter;
     const options = { ...callOptions, query: { ...query, dc, ...this.#client.readQuery } };
-    return parseArrayInBatches(this.#client.stream(buildKvUrlPath(prefix), options));
+    const path = buildKvUrlPath(prefix);
+    const { signal } = callOptions;
+    const chunks = readAhead((stopped) =>
+      this.#client.stream(path, {
+        ...options,
+        signal: signal ? AbortSignal.any([signal, stopped]) : stopped,
+      }),
+    );
+    for await (const batch of parseArrayInBatches(chunks)) {
+      // The response may be complete already, and then no longer notices the signal.
+      if (signal?.aborted === true)
+        throw new TransportError(`Get "${path}": context canceled`, { cause: signal.reason });
+      yield batch;
+    }
   }
 
   async #read(

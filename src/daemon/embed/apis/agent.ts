@@ -32,7 +32,8 @@ export class AgentApi {
 
   /** Returns the agent's checks by ID. */
   checks(options: FilterOptions = {}): Promise<Readonly<Record<string, HealthCheck>>> {
-    return this.#get("checks", options);
+    // Each heartbeat of a registration starts with this read.
+    return this.#get("checks", options, { urgent: true });
   }
 
   /** Registers a service, or replaces the one with the same ID together with its checks. */
@@ -76,7 +77,7 @@ export class AgentApi {
     options: RequestOptions = {},
   ): Promise<void> {
     const path = `/v1/agent/check/update/${encodeURIComponent(id)}`;
-    await write(this.#client, { path, body: result }, options);
+    await write(this.#client, { path, body: result, urgent: true }, options);
   }
 
   /** Turns maintenance mode on or off, for the service named by `serviceId` or for the node. */
@@ -95,9 +96,13 @@ export class AgentApi {
     await write(this.#client, { path, query: { enable: String(enable), reason } }, options);
   }
 
-  async #get<T>(name: string, options: FilterOptions): Promise<T> {
+  async #get<T>(
+    name: string,
+    options: FilterOptions,
+    { urgent = false }: { readonly urgent?: boolean } = {},
+  ): Promise<T> {
     const path = `/v1/agent/${name}`;
     const query = { filter: options.filter };
-    return (await send<T>(this.#client, { method: "GET", path, query }, options)).value;
+    return (await send<T>(this.#client, { method: "GET", path, query, urgent }, options)).value;
   }
 }

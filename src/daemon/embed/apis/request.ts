@@ -39,6 +39,8 @@ export interface ApiRequest {
   readonly body?: object | string;
   /** Statuses other than 200 that have a JSON body of the expected type. */
   readonly otherStatuses?: readonly number[];
+  /** Set for requests that keep a session or a registration alive. */
+  readonly urgent?: boolean;
 }
 
 /**
@@ -47,11 +49,12 @@ export interface ApiRequest {
  */
 export async function send<T>(
   client: Client,
-  { method, path, query = {}, body, otherStatuses = [] }: ApiRequest,
+  { method, path, query = {}, body, otherStatuses = [], urgent }: ApiRequest,
   { signal, timeoutMs }: RequestOptions,
 ): Promise<Indexed<T>> {
   const response = await client.call(method, path, {
     query,
+    urgent,
     ...(body !== undefined && { body: encodeBody(body) }),
     ...(signal !== undefined && { signal }),
     ...(timeoutMs !== undefined && { timeoutMs }),

@@ -55,7 +55,8 @@ export class SessionApi {
   /** Restarts a session's TTL. Returns false if the session has ended. */
   async renew(id: string, options: RequestOptions = {}): Promise<boolean> {
     try {
-      await write(this.#client, { path: `/v1/session/renew/${encodeURIComponent(id)}` }, options);
+      const path = `/v1/session/renew/${encodeURIComponent(id)}`;
+      await write(this.#client, { path, urgent: true }, options);
       return true;
     } catch (error) {
       if (error instanceof StatusError && error.status === 404) return false;

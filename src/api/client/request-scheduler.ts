@@ -1,0 +1,70 @@
+import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { MAX_BLOCKING_QUERIES, MAX_ORDINARY_REQUESTS, MAX_URGENT_REQUESTS } from "./limits.ts";
+import { RequestQueue } from "./request-queue.ts";
+import { sleepUnlessAborted } from "./sleep.ts";
+
+const POLL_INTERVAL_MS = 1_000;
+/** How long the agent blocks a query without `wait`. */
+const DEFAULT_WAIT_MS = 300_000;
+
+interface Response {
+  readonly headers: Readonly<Record<string, unknown>>;
+}
+
+interface ScheduledRequest<T> {
+  readonly query: Readonly<Record<string, unknown>>;
+  readonly isUrgent: boolean;
+  readonly signal: AbortSignal | undefined;
+  /** Sends the request, with these query parameters replaced. */
+  readonly send: (overrides?: { readonly wait: string }) => Promise<T>;
+}
+
+/** Gives renewals, blocking queries and other requests separate shares of the connections. */
+export class RequestScheduler {
+  readonly #ordinary = new RequestQueue(MAX_ORDINARY_REQUESTS);
+  readonly #urgent = new RequestQueue(MAX_URGENT_REQUESTS);
+  readonly #blocking = new RequestQueue(MAX_BLOCKING_QUERIES);
+
+  /** Sends a request in its turn. Rejects like `RequestQueue.run`. */
+  run<T extends Response>(request: ScheduledRequest<T>): Promise<T> {
+    const { query, isUrgent, signal, send } = request;
+    const queue = isUrgent ? this.#urgent : this.#ordinary;
+    if (!query["index"] && !query["hash"]) return queue.run(send, signal);
+    return this.#blocking.hasFreeSlot
+      ? this.#blocking.run(send, signal)
+      : this.#poll(request, queue);
+  }
+
+  /** Rejects the requests that have not been sent. */
+  close(): void {
+    for (const queue of [this.#ordinary, this.#urgent, this.#blocking]) queue.close();
+  }
+
+  /** Emulates a blocking query, which would miss changes for minutes if it queued behind others. */
+  async #poll<T extends Response>(
+    { query, signal, send }: ScheduledRequest<T>,
+    queue: RequestQueue,
+  ): Promise<T> {
+    const header = query["hash"] ? "x-consul-contenthash" : "x-consul-index";
+    const version = String(query["hash"] || query["index"]);
+    const waitMs = parseWaitMs(query["wait"]);
+    // The agent reports an invalid duration at once.
+    if (waitMs === undefined) return queue.run(send, signal);
+    for (let remainingMs = waitMs; ; remainingMs -= POLL_INTERVAL_MS) {
+      if (remainingMs > 0 && this.#blocking.hasFreeSlot)
+        return this.#blocking.run(() => send({ wait: `${remainingMs}ms` }), signal);
+      const response = await queue.run(() => send({ wait: "1ms" }), signal);
+      if (remainingMs <= 0 || response.headers[header] !== version) return response;
+      await sleepUnlessAborted(Math.min(remainingMs, POLL_INTERVAL_MS), signal);
+    }
+  }
+}
+
+function parseWaitMs(wait: unknown): number | undefined {
+  try {
+    return parseDurationMs(String(wait || "0")) || DEFAULT_WAIT_MS;
+  } catch (error) {
+    if (error instanceof DurationError) return undefined;
+    throw error;
+  }
+}

@@ -1,5 +1,10 @@
 import { getOwnEntry } from "../../lib/util/objects.ts";
-import { type Pod, ROOT_CA_CONFIG_MAP, type Secret } from "../../model/kubernetes/index.ts";
+import {
+  type ConfigMap,
+  type Pod,
+  ROOT_CA_CONFIG_MAP,
+  type Secret,
+} from "../../model/kubernetes/index.ts";
 import {
   type ClusterRow,
   listTokenFiles,
@@ -21,13 +26,13 @@ const TOKEN_SECRET_TYPE = "kubernetes.io/service-account-token";
 const NAME_ANNOTATION = "kubernetes.io/service-account.name";
 const UID_ANNOTATION = "kubernetes.io/service-account.uid";
 
-/** Publishes the API's CA certificates in the namespace. */
+/** Publishes the API's CA certificates in the namespace, and keeps the ConfigMap's other keys. */
 export function syncRootCa(pass: ReconcileContext): void {
   pass.subscribe(TOPICS.cluster);
   const { cluster } = pass.view;
   if (cluster?.kubernetes?.accountKey === undefined) return;
-  const data = { "ca.crt": formatCaBundle(cluster) };
-  pass.put({ ...pass.getOrCreate("ConfigMap", ROOT_CA_CONFIG_MAP), data });
+  const configMap: ConfigMap = pass.getOrCreate("ConfigMap", ROOT_CA_CONFIG_MAP);
+  pass.put({ ...configMap, data: { ...configMap.data, "ca.crt": formatCaBundle(cluster) } });
 }
 
 /**

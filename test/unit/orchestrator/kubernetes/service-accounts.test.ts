@@ -57,6 +57,15 @@ function review({ view, clock }: KubeSwarm, token: string, laterMs = 0): string 
 }
 
 describe("the API inside pods", () => {
+  it("keeps the other keys of a user's kube-root-ca.crt", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("ConfigMap", "kube-root-ca.crt", { data: { "ca.crt": "old", extra: "kept" } });
+    await enableAccounts(swarm);
+    const stored = swarm.list("ConfigMap").find(({ metadata }) => metadata.namespace === "default");
+    assert.equal(stored?.data?.["extra"], "kept");
+    assert.notEqual(stored?.data?.["ca.crt"], "old");
+  });
+
   it("appears after an upgrade without replacing a pod, and repairs its objects", async () => {
     await using swarm = await KubeSwarm.start();
     const old = await deploy(swarm, "old");

@@ -48,6 +48,7 @@ export {
   shouldTaskRun,
 } from "./states.ts";
 export { omitStoreMetadata } from "./store-metadata.ts";
+export { includeRequestedNetworks } from "./task-requirements.ts";
 export { isAbsentFromNode } from "./volume-inventories.ts";
 export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes.ts";
 export { suggestRemedies } from "./why/advisor.ts";

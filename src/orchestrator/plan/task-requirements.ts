@@ -94,7 +94,10 @@ export function getTaskRequirements(
 }
 
 /** Adds the networks that a task will join, because its row lists none until it is assigned. */
-export function includeRequestedNetworks(task: TaskRow, { view }: SchedulingClusterState): TaskRow {
+export function includeRequestedNetworks(
+  task: TaskRow,
+  { view }: Pick<SchedulingClusterState, "view">,
+): TaskRow {
   if (task.networks.length > 0) return task;
   const service = view?.services.get(task.serviceId);
   const requested =

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { serializeTask } from "../../../src/api/docker/swarm/json/task.ts";
 import type { NetworkSpec } from "../../../src/model/workload/index.ts";
 import { NetworkAttachmentManager } from "../../../src/orchestrator/attachments.ts";
 import { AddressPool } from "../../../src/orchestrator/plan/address-pool.ts";
@@ -313,6 +314,17 @@ describe("network allocation", () => {
     await swarm.run(5_000);
     const addresses = swarm.tasks("huge").flatMap(({ networks }) => networks[0]?.addresses ?? []);
     assert.equal(new Set(addresses).size, 3);
+  });
+
+  it("lists the networks of a task that waits for a node", async () => {
+    await using swarm = new FakeSwarm();
+    swarm.addCluster();
+    addNetwork(swarm, "back");
+    swarm.addService("web", attachedTo("back"));
+    await swarm.run(1_000);
+    const task = serializeTask(swarm.view, swarm.tasks("web")[0] ?? assert.fail());
+    assert.equal(task.Status.State, "pending");
+    assert.match(JSON.stringify(task), /"NetworksAttachments":\[\{"Network":\{"ID":"back"/);
   });
 
   it("assigns an unused published port when none is specified", async () => {

@@ -1,5 +1,6 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
 import type { EngineTask, PortConfig, TaskRow } from "../../../../model/workload/index.ts";
+import { includeRequestedNetworks } from "../../../../orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../server/state/index.ts";
 import { omitEmptyList, omitZeroValues, serializeObjectMeta } from "./common.ts";
 import { serializeAttachedNetwork } from "./network.ts";
@@ -11,7 +12,9 @@ export function serializeTask(view: WorkloadStateView, row: TaskRow): EngineTask
   // Docker numbers the slots of a job from 0, and its CLI relies on that numbering when it waits
   // for a job.
   const slot = row.jobIteration === undefined ? row.slot : Math.max(0, row.slot - 1);
-  const networks = row.networks.flatMap(({ networkId, addresses }) => {
+  const isWaiting = row.nodeId === "" || UNPREPARED.has(row.status.state);
+  const attached = isWaiting ? includeRequestedNetworks(row, { view }) : row;
+  const networks = attached.networks.flatMap(({ networkId, addresses }) => {
     const network = view.networks.get(networkId);
     return network === undefined
       ? []

@@ -238,7 +238,8 @@ export class VersionedRoutingTable {
   #readTaskPorts(view: WorkloadStateView, taskId: string, task: TaskRow | undefined): void {
     const ports = task === undefined || isTaskTerminal(task) ? [] : listTaskBackendPorts(task);
     const node = ports.length > 0 ? view.nodes.get(task?.nodeId ?? "") : undefined;
-    const entry = node && { taskId, nodeId: node.id, host: node.status.address, ports };
+    const serviceId = task?.serviceId ?? "";
+    const entry = node && { taskId, serviceId, nodeId: node.id, host: node.status.address, ports };
     if (deepEqual(entry, this.#taskPorts.get(taskId))) return;
     if (entry === undefined) this.#taskPorts.delete(taskId);
     else this.#taskPorts.set(taskId, entry);

@@ -185,6 +185,8 @@ export interface NodeAddresses {
 /** The ports that a task has opened on its node as backends of published ports and routes. */
 export interface TaskBackendPorts {
   readonly taskId: string;
+  /** Older leaders omit this field. */
+  readonly serviceId?: string;
   readonly nodeId: string;
   /** The node's address. */
   readonly host: string;

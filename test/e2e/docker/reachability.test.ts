@@ -179,24 +179,48 @@ describe("reachability across real hosts", { timeout: 400_000 }, () => {
     await checkDeclaredMatrix();
   });
 
-  clusterTest("opens task ports only to the nodes' own processes", async () => {
+  clusterTest("resolves an alias in the client's own project first", async () => {
     const { manager, worker } = cluster;
+    const create = (project: string, name: string, host: Host, ...networks: string[]) =>
+      cluster.createService(
+        `${project}_${name}`,
+        host,
+        `--label=com.docker.stack.namespace=${project}`,
+        ...networks.map((network) => `--network=name=${network},alias=${name}`),
+      );
+    await create("wiki", "sql", manager, "front");
+    await create("live", "sql", worker, "vault");
+    await create("live", "site", manager, "front", "vault");
+    const { run } = await cluster.findTask(manager, "live_site", "front");
+    for (const name of ["wiki_sql", "live_sql"])
+      await until(`${name} responds`, () => run(`timeout 5 ${fetchFrom(name)} && echo yes`));
+    const answer = await run("nslookup -type=a sql.");
+    assert.deepEqual(answer.match(/10\.10\.\d+/g), ["10.10.1"], answer);
+    await manager.docker("service", "rm", "wiki_sql", "live_sql", "live_site");
+  });
+
+  clusterTest("opens task ports to the nodes, and unrestricted ones to containers", async () => {
+    const { manager, worker } = cluster;
+    const restricted = ["--label=kvorum.route=safe.test:80", "--label=kvorum.route.allow=::1"];
     await cluster.createService("till", manager, "--network", "front", "-p", "8082:80");
+    await cluster.createService("safe", manager, ...restricted);
     const targets: Record<string, string> = {};
     for (const [host, service] of [
       [worker, "shop"],
       [manager, "till"],
+      [manager, "safe"],
     ] as const) {
       const { id } = await cluster.findTask(host, service, "front");
       const [port = ""] = /\d+$/m.exec(await host.engine("port", id, "80")) ?? [];
       targets[service] = fetchFrom(`${host.address}:${port}`);
-      for (const node of [manager, worker])
+      for (const node of service === "safe" ? [manager, worker] : [host])
         await until(`${node.name} guards the port of ${service}`, async () =>
           RegExp(`TASK-.*[ ,]${port}\\b`).test(await node.command("iptables-save")),
         );
     }
+    const exceptions: Record<string, string> = { user: "shop till safe", member: "", outsider: "" };
     const checks = Object.entries(sources).map(([from, source]) =>
-      assertReaches(source, targets, { from, expected: from === "user" ? "shop till" : "" }),
+      assertReaches(source, targets, { from, expected: exceptions[from] ?? "shop till" }),
     );
     await Promise.all(checks);
   });

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Clock, Logger, ProcessRunner } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
@@ -6,21 +7,29 @@ import {
   type PortConfig,
   type RoutingTableUpdate,
   type TaskBackendPorts,
-  type TaskRow,
+  type TaskWithPorts,
 } from "../../../model/workload/index.ts";
 import {
   canonicalizeCidr,
   EMPTY_IPTABLES_RULE_SET,
   Firewall,
   type IptablesRuleSet,
+  type IptablesTables,
   ignoreCommandFailure,
   Reconciler,
 } from "../host/index.ts";
 import { IP_FAMILIES, type IpFamily } from "./kernel-rules.ts";
+import { getTargetKey } from "./unrestricted-ports.ts";
 
 const PORTS_CHAIN = "KVORUM-TASK-PORTS";
 const REMOTE_PORTS_CHAIN = "KVORUM-TASK-REMOTE";
 const SOURCES_CHAIN = "KVORUM-TASK-SOURCES";
+/**
+ * Also admits this node's containers. It repeats the rules of `SOURCES_CHAIN`, because a jump would
+ * keep a downgraded agent from deleting that chain.
+ */
+const CONTAINERS_CHAIN = "KVORUM-TASK-CONTAINERS";
+const CHAINS = [PORTS_CHAIN, REMOTE_PORTS_CHAIN, SOURCES_CHAIN, CONTAINERS_CHAIN];
 /** The limit of the `multiport` match. */
 const MAX_PORTS_PER_RULE = 15;
 /**
@@ -44,12 +53,16 @@ export interface TaskPortFirewallOptions {
 }
 
 /** A task that has not ended. Its status lists the node ports that it has opened so far. */
-export type GuardedTask = Pick<TaskRow, "ports" | "status">;
+export type GuardedTask = TaskWithPorts;
+
+interface LocalPort extends PortConfig {
+  readonly serviceId: string;
+}
 
 /**
  * Restricts the host ports of tasks behind published ports, so that only cluster nodes can connect
  * to them. Otherwise a client could bypass the firewall rules for a published port, or forge a
- * PROXY protocol header.
+ * PROXY protocol header. The nodes' containers may connect if the target port is unrestricted.
  *
  * A container's connection to another node is masqueraded, so that node cannot tell it from a
  * proxy's. Each node therefore also checks the packets that it forwards to other nodes' task ports.
@@ -61,7 +74,8 @@ export class TaskPortFirewall implements AsyncDisposable {
    * The backend ports to protect. Rules from a previous run are left unchanged until both the ports
    * and the nodes are known.
    */
-  #ports: readonly PortConfig[] | undefined;
+  #ports: readonly LocalPort[] | undefined;
+  #unrestrictedTargets: ReadonlySet<string> | undefined;
   /** The backend ports on other nodes by task ID, or `undefined` until the leader has responded. */
   #remotePorts: Map<string, TaskBackendPorts> | undefined;
   /**
@@ -95,9 +109,18 @@ export class TaskPortFirewall implements AsyncDisposable {
     this.#needsNodes ||= tasks.some((task) =>
       task.ports.some((port) => port.PublishMode !== "host"),
     );
-    const ports = tasks.flatMap(listTaskBackendPorts);
+    const ports = tasks.flatMap((task) =>
+      listTaskBackendPorts(task).map((port) => ({ ...port, serviceId: task.serviceId })),
+    );
     if (deepEqual(ports, this.#ports)) return;
     this.#ports = ports;
+    await this.#reconciler.request();
+  }
+
+  /** Sets the target ports that containers may connect to, as keys of `getTargetKey`. */
+  async setUnrestrictedTargets(targets: ReadonlySet<string>): Promise<void> {
+    if (isDeepStrictEqual(targets, this.#unrestrictedTargets)) return;
+    this.#unrestrictedTargets = targets;
     await this.#reconciler.request();
   }
 
@@ -149,13 +172,16 @@ export class TaskPortFirewall implements AsyncDisposable {
       this.#rules = "absent";
       return false;
     }
-    if (nodes === undefined) return false;
+    const unrestricted = this.#unrestrictedTargets;
+    if (nodes === undefined || unrestricted === undefined) return false;
     const sources = [...this.#options.allowedCidrs, ...nodes.addresses];
-    const guarded = { local: ports, remote: [...remote.values()], sources };
+    const guarded = { local: ports, remote: [...remote.values()], sources, unrestricted };
     let changed = false;
     for (const family of IP_FAMILIES) {
-      if (await this.#firewall(family).apply(buildGuardRules(guarded, family.version)))
-        changed = true;
+      const firewall = this.#firewall(family);
+      const actual = await firewall.read();
+      const rules = buildGuardRules(guarded, family.version, listContainerBridges(actual));
+      if (await firewall.apply(rules, actual)) changed = true;
       this.#rules = "present";
     }
     return changed;
@@ -169,30 +195,47 @@ export class TaskPortFirewall implements AsyncDisposable {
     return new Firewall({
       processes: this.#options.processes,
       program,
-      owns: (chain) => [PORTS_CHAIN, REMOTE_PORTS_CHAIN, SOURCES_CHAIN].includes(chain),
+      owns: (chain) => CHAINS.includes(chain),
     });
   }
 }
 
 interface GuardedPorts {
-  readonly local: readonly PortConfig[];
+  readonly local: readonly LocalPort[];
+  readonly unrestricted: ReadonlySet<string>;
   readonly remote: readonly TaskBackendPorts[];
   /** The addresses and CIDR blocks that may connect, of either IP version. */
   readonly sources: readonly string[];
 }
 
+/** Lists the engine's bridges. The pattern `br-+` would also match a host's bridge to its LAN. */
+function listContainerBridges(tables: IptablesTables): readonly string[] {
+  const natRules = tables["nat"]?.get("POSTROUTING") ?? [];
+  const bridges = natRules.flatMap((rule) => / -o (br-[0-9a-f]{12}) /.exec(rule)?.[1] ?? []);
+  return ["docker+", ...new Set(bridges.sort())];
+}
+
 function buildGuardRules(
-  { local, remote, sources }: GuardedPorts,
+  { local, remote, sources, unrestricted }: GuardedPorts,
   version: IpFamily["version"],
+  bridges: readonly string[],
 ): IptablesRuleSet {
   const toCidrs = (address: string): readonly string[] => {
     const cidr = canonicalizeCidr(address);
     return cidr?.includes(":") === (version === 6) ? [cidr] : [];
   };
-  const localRules = local.map(
-    ({ Protocol = "tcp", PublishedPort }) =>
-      `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${SOURCES_CHAIN}`,
-  );
+  const localRules = local.map((port) => {
+    const { Protocol = "tcp", PublishedPort, serviceId } = port;
+    const chain = unrestricted.has(getTargetKey(serviceId, port))
+      ? CONTAINERS_CHAIN
+      : SOURCES_CHAIN;
+    return `-p ${Protocol} -m ${Protocol} --dport ${PublishedPort} -j ${chain}`;
+  });
+  const restrictedRemote = remote.map((task) => ({
+    ...task,
+    ports: task.ports.filter((port) => !unrestricted.has(getTargetKey(task.serviceId ?? "", port))),
+  }));
+  const containerRules = bridges.map((bridge) => `-i ${bridge} -j RETURN`);
   const sourceRules = [
     "-i lo -j RETURN",
     ...sources
@@ -202,7 +245,8 @@ function buildGuardRules(
   ];
   const mangle = new Map([
     [PORTS_CHAIN, [...new Set(localRules)].sort()],
-    [REMOTE_PORTS_CHAIN, buildRemoteRules(remote, toCidrs)],
+    [REMOTE_PORTS_CHAIN, buildRemoteRules(restrictedRemote, toCidrs)],
+    [CONTAINERS_CHAIN, [...containerRules, ...new Set(sourceRules)]],
     [SOURCES_CHAIN, [...new Set(sourceRules)]],
   ]);
   return { chains: { mangle }, hooks: HOOKS, isUnordered: (chain) => chain === REMOTE_PORTS_CHAIN };

@@ -46,6 +46,7 @@ import { type RoutingSnapshot, RoutingTableStore } from "./routing-table-store.t
 import type { LocalNameState, NameState, ServiceNameResolver } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
 import { type GuardedTask, TaskPortFirewall } from "./task-port-firewall.ts";
+import { listUnrestrictedTargets } from "./unrestricted-ports.ts";
 
 export interface TrafficRouterOptions {
   readonly clock: Clock;
@@ -377,6 +378,10 @@ export class TrafficRouter implements AsyncDisposable {
     const api = this.endpointNames.getEndpoint("kubernetes.default");
     this.#apiRelay?.setRoute(api?.apiServers && { address: api.address, servers: api.apiServers });
     this.#ingress.setConfig(changes);
+    if (this.#guard !== undefined) {
+      const targets = listUnrestrictedTargets(this.#table.services, this.#ingress.routes);
+      runInBackground(this.#guard.setUnrestrictedTargets(targets), this.#logError);
+    }
     this.#ports.update(changes, nodeId, this.#ingress.ports);
     if (this.needsPodGateways) this.#options.locatePods?.();
     this.#updateHostLinks();

@@ -87,13 +87,13 @@ function listAutoscalerWarnings({ spec }: HorizontalPodAutoscaler): readonly str
 }
 
 function listIngressWarnings({ metadata }: AnyKubeObject): readonly string[] {
-  const { unenforced, inert } = readIngressAnnotations(metadata.annotations);
+  const { unenforced, skipped, inert } = readIngressAnnotations(metadata.annotations);
   return [
     ...unenforced.map(
       ({ key, reason }) =>
         `metadata.annotations[${key}]: ${reason}, so Kvorum's proxy keeps this Ingress closed`,
     ),
-    ...inert.map((key) => describeInertField(`metadata.annotations[${key}]`)),
+    ...[...skipped, ...inert].map((key) => describeInertField(`metadata.annotations[${key}]`)),
   ];
 }
 

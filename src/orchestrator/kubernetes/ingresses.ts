@@ -14,10 +14,11 @@ import { buildLoosePathLabels } from "../loose-paths.ts";
 import { buildCanaryLabels } from "../route-order.ts";
 import { buildRedirectLabels } from "../tls-redirects.ts";
 import { recordWarning } from "./events.ts";
-import { admitIngressClass } from "./ingress-classes.ts";
+import { admitIngressClass, hasAddresses } from "./ingress-classes.ts";
 import { claimHosts } from "./ingress-hosts.ts";
 import { getRedirectOption, inspectBackend, readIngressOptions } from "./ingress-options.ts";
 import { translatePath } from "./ingress-paths.ts";
+import { INHERITED_CLASS_LABEL } from "./known-classes.ts";
 import { qualifyName, toObjectOwner } from "./objects.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { getRuleKey } from "./rule-index.ts";
@@ -34,8 +35,9 @@ export function reconcileIngress(pass: ReconcileContext): void {
   const labels = ingress && admitIngressClass(pass, ingress);
   if (ingress === undefined || labels === undefined) {
     // Withdraw the addresses only once, because the status now belongs to another controller.
-    if (ingress !== undefined && pass.listOwned("routes").length > 0)
-      pass.put({ ...ingress, status: { loadBalancer: {} } });
+    const current = pass.get("Ingress", pass.name);
+    if (current !== undefined && pass.listOwned("routes").length > 0)
+      pass.put({ ...current, status: { loadBalancer: {} } });
     pass.syncRow("routes", undefined);
     return;
   }
@@ -49,6 +51,8 @@ export function reconcileIngress(pass: ReconcileContext): void {
   const [route] = pass.listOwned("routes");
   if (route === undefined || !deepEqual(route.spec, spec)) return;
   const shadowed = reportShadowedRules(pass, ingress, route);
+  // The controller of the class may start to write the status, and the two must not take turns.
+  if (INHERITED_CLASS_LABEL in labels && hasAddresses(ingress)) return;
   const isDisplaced = wanted.Rules.length > 0 && shadowed === spec.Rules.length;
   pass.put({
     ...ingress,

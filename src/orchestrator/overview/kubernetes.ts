@@ -1,14 +1,24 @@
 import { type ClusterProblem, explain, getResource, iterateResources } from "../../model/index.ts";
 import {
   explainInactivePolicy,
+  type Ingress,
   isPolicyEnforced,
   isResourceKind,
   type KubeObject,
   parseTime,
 } from "../../model/kubernetes/index.ts";
-import { listTokenFiles, type ServiceRow } from "../../model/workload/index.ts";
+import {
+  listTokenFiles,
+  readIngressAnnotations,
+  type ServiceRow,
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { explainUnknownClass } from "../kubernetes/known-classes.ts";
+import {
+  explainUnknownClass,
+  findIngressRoute,
+  HANDED_OVER_ANNOTATION,
+  INHERITED_CLASS_LABEL,
+} from "../kubernetes/known-classes.ts";
 import { getTaskRevision, getTemplateRevision } from "../kubernetes/template-revision.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 import { MAX_OBJECT_WAIT_MS } from "./limits.ts";
@@ -33,17 +43,29 @@ export function* listKubernetesProblems(
   const problems = yield* listInvalidWorkloads(view, services);
   for (const { object, updatedAt: At } of iterateResources(view.resources, "Ingress")) {
     yield;
-    const Message = explainUnknownClass(view, object);
-    if (Message === undefined) continue;
-    problems.push({
-      ...describeObject(object, undefined),
-      Code: "route-closed",
-      Severity: "warning",
-      Message,
-      At,
-    });
+    for (const problem of listIngressProblems(view, object))
+      problems.push({ ...describeObject(object, undefined), ...problem, Severity: "warning", At });
   }
   return [...problems, ...(yield* listUnenforcedPolicies(view))];
+}
+
+function* listIngressProblems(
+  view: WorkloadStateView,
+  ingress: Ingress,
+): Generator<Pick<ClusterProblem, "Code" | "Message">, void> {
+  const unknownClass = explainUnknownClass(view, ingress);
+  if (unknownClass !== undefined) yield { Code: "route-closed", Message: unknownClass };
+  const route = findIngressRoute(view, ingress);
+  if (route === undefined) return;
+  if (INHERITED_CLASS_LABEL in route.spec.Labels) {
+    const Message = `Kvorum serves this Ingress as it did before an upgrade, although its class belongs to another controller. Give it the class kvorum, or the annotation ${HANDED_OVER_ANNOTATION}=true`;
+    yield { Code: "route-conflict", Message };
+  }
+  const { skipped } = readIngressAnnotations(ingress.metadata.annotations);
+  if (skipped.length > 0) {
+    const Message = `Kvorum cannot apply these annotations, so they have no effect: ${skipped.join(", ")}`;
+    yield { Code: "policy-unenforced", Message };
+  }
 }
 
 /** Finds the policies of earlier versions, and the nodes whose pods' policies have no effect. */

@@ -18,6 +18,7 @@ import {
 } from "../../../model/kubernetes/index.ts";
 import { createForbiddenError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
+import { listClassWarnings } from "../known-classes.ts";
 import { isControllerCreatedPod } from "../pod-tasks.ts";
 import { hasApiAccess } from "../translate/api-access.ts";
 import { Admission, type ReviewCodec } from "../webhooks/admission.ts";
@@ -108,6 +109,7 @@ export async function writeObject(
   if (result.kind === "stored" && !status && !scale)
     warnings.push(
       ...listPodSecurityWarnings(view, result.object, row?.object),
+      ...(result.object.kind === "Ingress" ? listClassWarnings(view, result.object) : []),
       ...listImageWarnings(result.object, row?.object),
     );
   return warnings.length === 0 ? result : { ...result, warnings };

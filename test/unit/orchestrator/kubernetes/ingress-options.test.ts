@@ -13,8 +13,10 @@ import {
 } from "../../../../src/orchestrator/control/services/labels.ts";
 import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
 import { translatePath } from "../../../../src/orchestrator/kubernetes/ingress-paths.ts";
+import { listClassWarnings } from "../../../../src/orchestrator/kubernetes/known-classes.ts";
 import { closeRoutesWithOptions } from "../../../../src/orchestrator/legacy-routes.ts";
 import { findPodNetwork } from "../../../../src/orchestrator/network-policy/table.ts";
+import { listKubernetesProblems } from "../../../../src/orchestrator/overview/kubernetes.ts";
 import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
 import { RoutingTablePublisher } from "../../../../src/orchestrator/routing-publisher.ts";
@@ -53,8 +55,8 @@ function resolve({ view }: KubeSwarm) {
   return resolver.ingress;
 }
 
-function listProblems({ view }: KubeSwarm): readonly string[] {
-  const steps = listRouteProblems(view);
+function listProblems({ view }: KubeSwarm, list = listRouteProblems): readonly string[] {
+  const steps = list(view);
   for (let step = steps.next(); ; step = steps.next())
     if (step.done) return step.value.map(({ Resource, Message }) => `${Resource}: ${Message}`);
 }
@@ -171,7 +173,13 @@ describe("the annotations of an Ingress", () => {
       [`${NGINX}auth-type`, "digest", true],
       [`${NGINX}auth-tls-secret`, "ca", true],
       [`${NGINX}configuration-snippet`, "deny all;", true],
-      [`${NGINX}limit-rps`, "5", true],
+      [`${NGINX}configuration-snippet`, 'more_set_headers "X-A: b; c"; # why\ngzip on;', false],
+      [`${NGINX}configuration-snippet`, "add_header A b#c; deny all;", true],
+      [`${NGINX}configuration-snippet`, "# it's\ndeny all; # it's", true],
+      [`${NGINX}configuration-snippet`, 'proxy_set_header X-User "";', true],
+      [`${NGINX}limit-rps`, "5", false],
+      [`${NGINX}limit-whitelist`, "10.0.0.0/8", false],
+      [`${NGINX}proxy-body-size`, "large", false],
       [`${NGINX}whitelist-source-range`, "office", true],
       ["traefik.ingress.kubernetes.io/router.middlewares", "auth@file", true],
       ["traefik.ingress.kubernetes.io/router.entrypoints", "internal", true],
@@ -304,6 +312,61 @@ describe("the class of an Ingress", () => {
     swarm.write([{ table: "resources", seen: row.modifyIndex, put }]);
     await swarm.run(200);
     assert.deepEqual(swarm.list("Ingress")[0]?.status, status);
+  });
+
+  it("causes a warning if Kvorum will not serve it", async () => {
+    await using swarm = await start();
+    swarm.apply("IngressClass", "other", { spec: { controller: "example.com/other" } });
+    for (const name of ["kvorum", "nginx", "other", "unknown"])
+      await applyIngress(swarm, name, {}, { ingressClassName: name });
+    const counts = swarm.list("Ingress").map((one) => listClassWarnings(swarm.view, one).length);
+    assert.deepEqual(counts, [0, 0, 1, 1]);
+  });
+
+  it("keeps the route of an earlier release for another controller, until a handover", async () => {
+    await using swarm = await start();
+    await applyIngress(swarm, "a", { "limit-rps": "5" }, { ingressClassName: "nginx" });
+    const [[, row = assert.fail()] = []] = swarm.view.routes.entries();
+    const unmarked = { ...omitStoreMetadata(row), spec: { ...row.spec, Labels: {} } };
+    swarm.write([{ table: "routes", seen: row.modifyIndex, put: unmarked }]);
+    swarm.apply("IngressClass", "nginx", { spec: { controller: "k8s.io/ingress-nginx" } });
+    await swarm.run(1_000);
+    assert.ok(findRoute(swarm, "a")?.backend);
+    assert.equal(findRoute(swarm, "a")?.options, undefined);
+    assert.match(
+      listProblems(swarm, listKubernetesProblems).join(),
+      /another controller.*limit-rps/,
+    );
+    const annotations = { "kvorum.io/handed-over": "true" };
+    swarm.apply("Ingress", "a", { spec: swarm.list("Ingress")[0]?.spec }, { annotations });
+    await swarm.run(200);
+    assert.equal(findRoute(swarm, "a"), undefined);
+  });
+
+  it("gets back the route that an upgrade deleted, unless it has moved to its controller", async () => {
+    await using swarm = await start();
+    const spec = { ingressClassName: "nginx" };
+    const setAddresses = (name: string, ingress: readonly { ip: string }[]): void => {
+      const row = swarm.view.resources.get(`Ingress/default/${name}`);
+      assert.ok(row?.object.kind === "Ingress");
+      const put = { id: row.id, object: { ...row.object, status: { loadBalancer: { ingress } } } };
+      swarm.write([{ table: "resources", seen: row.modifyIndex, put }]);
+    };
+    swarm.apply("IngressClass", "nginx", { spec: { controller: "k8s.io/ingress-nginx" } });
+    for (const name of ["old", "taken", "unserved"]) await applyIngress(swarm, name, {}, spec);
+    await applyIngress(swarm, "moved");
+    setAddresses("old", []);
+    setAddresses("taken", [{ ip: "192.0.2.1" }]);
+    swarm.apply("ClusterRole", "cluster-admin", {});
+    swarm.apply("ConfigMap", "kube-root-ca.crt", {}, { namespace: "kube-public" });
+    swarm.restartControllers();
+    for (const name of ["new", "moved"]) await applyIngress(swarm, name, {}, spec);
+    for (const name of ["taken", "new"]) setAddresses(name, []);
+    await swarm.run(1_000);
+    assert.deepEqual(
+      resolve(swarm).routes.map(({ host }) => host),
+      ["old.test"],
+    );
   });
 
   it("gets an IngressClass if an earlier release has served it", async () => {

@@ -18,7 +18,7 @@ const COMMITS = {
   "format-3": "2cb7a45",
   "format-4": "0bacf2ec",
   "format-5": "ff3a4c75",
-  "format-6": "a1707824",
+  "format-6": "3768e214",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { Cluster, getVoterIds } from "../../support/cluster.ts";
 import { OLD_BUILDS, type OldBuild, oldProgram } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
@@ -36,8 +37,6 @@ const UNCHANGED_FORMATS = {
   "format-5": 5,
   "format-6": 6,
 };
-/** This build writes the current format, so its servers can rejoin after the upgrade. */
-const CURRENT_FORMAT_BUILD: OldBuild = "format-6";
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 
 /** Three servers of an earlier release under write load, with an old and a new client agent. */
@@ -195,7 +194,7 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   const { cluster, old } = scenario;
   for (const server of cluster.servers) await scenario.restart(server, PROGRAM);
   await until("every server raises its format", () =>
-    cluster.servers.every((server) => readFormat(server) === 6),
+    cluster.servers.every((server) => readFormat(server) === LATEST_DATA_FORMAT_VERSION),
   );
   await scenario.checkClients();
   await scenario.checkCli(old, scenario.server(1));
@@ -208,11 +207,9 @@ async function upgradeAllServers(scenario: Scenario): Promise<void> {
   await cli(PROGRAM, leader, "network", "create", "--driver=overlay", "upgraded");
 
   scenario.start(stopped, old);
-  if (scenario.build !== CURRENT_FORMAT_BUILD) {
-    await until("the old build exits", () => !stopped.running);
-    assert.match(stopped.logTail(5), /format 6 is newer than/);
-    scenario.start(stopped, PROGRAM);
-  }
+  await until("the old build exits", () => !stopped.running);
+  assert.match(stopped.logTail(5), RegExp(`format ${LATEST_DATA_FORMAT_VERSION} is newer than`));
+  scenario.start(stopped, PROGRAM);
   await waitUntilHealthy(cluster);
 }
 
@@ -249,7 +246,7 @@ describe("a rolling upgrade", { concurrency: true }, () => {
       await withLogs([...cluster.servers, ...scenario.clients], async () => {
         await upgradeOneServer(scenario);
         await upgradeAllServers(scenario);
-        if (build !== CURRENT_FORMAT_BUILD) await checkOldServerIsRejected(scenario);
+        await checkOldServerIsRejected(scenario);
         await scenario.writers.stop();
         await scenario.writers.check();
       });

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
@@ -134,7 +135,7 @@ describe("an encrypted swarm stored in data format 2", { timeout: 300_000 }, () 
       await until("the server lists nodes", () => server.api.json("GET", "/v1/engine/nodes"));
       await checkResponses(server, Object.entries(expected.responses));
       await checkWorks(server, expected);
-      assert.equal(readFormat(server), 6);
+      assert.equal(readFormat(server), LATEST_DATA_FORMAT_VERSION);
     });
   });
 

@@ -56,7 +56,7 @@ const omitInheritance = (value: unknown): unknown =>
   );
 
 async function withArchive(
-  format: number,
+  format: string,
   member: string,
   body: (server: ServerProcess, expected: Expected) => Promise<void>,
 ): Promise<void> {
@@ -126,7 +126,7 @@ inNamespace(
   () => {
     before(() => void shell(`ip address add ${ADDRESS}/32 dev lo`));
 
-    for (const format of [4, 5, 6]) {
+    for (const format of ["4", "5", "6", "6-0.3.4"]) {
       it(`loads a data directory of format ${format}, and migrates only its volumes`, () =>
         withArchive(format, "data", checkWorkloads));
 

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
+import { LATEST_DATA_FORMAT_VERSION } from "../../../src/cluster/storage/format.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { findUnlockKey, readTree } from "../../support/machine.ts";
 import { oldProgram } from "../../support/old-builds.ts";
@@ -173,7 +174,7 @@ async function upgrade(swarm: Swarm, writers: Writers): Promise<void> {
     await waitUntilHealthy(swarm.cluster);
   }
   await until("the data format is upgraded", () =>
-    swarm.servers.every((server) => readFormat(server) === 6),
+    swarm.servers.every((server) => readFormat(server) === LATEST_DATA_FORMAT_VERSION),
   );
   await swarm.waitUntilReady();
 }

@@ -68,7 +68,8 @@ export function planSurgeRollingUpdate(draft: ServiceDraft, strategy: BudgetStra
     available: maxUnavailable - (total - slots.filter(({ isAvailable }) => isAvailable).length),
     unavailable: maxUnavailable - starting.length,
   };
-  for (const slot of waiting) {
+  // A slot in which a superseded update was surging goes first, because it has an extra task.
+  for (const slot of waiting.toSorted((a, b) => b.outdated.length - a.outdated.length)) {
     if (!startReplacement(draft, slot, budget)) continue;
     surging.push(slot);
     budget.surge -= 1;
@@ -87,7 +88,9 @@ function startReplacement(
   slot: SlotProgress,
   budget: RemainingBudget,
 ): boolean {
-  const serving = slot.outdated.find((task) => hasBeenReady(task) || wasRecreated(draft, task));
+  const serving =
+    slot.outdated.find((task) => checkAvailable(draft, task)) ??
+    slot.outdated.find((task) => hasBeenReady(task) || wasRecreated(draft, task));
   // Tasks that are stored in one write have no order, so the new task waits for the next plan.
   if (serving?.modifyIndex === 0) return false;
   const surges = serving !== undefined && budget.surge > 0;

@@ -26,13 +26,18 @@ export function readApplications(swarm: FakeSwarm, afterMs = 0): readonly Applic
   return finish(listApplications({ view: swarm.view, now, objectProblems }));
 }
 
-function finish<T>(steps: Generator<void, T>): T {
+export function finish<T>(steps: Generator<void, T>): T {
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   return step.value;
 }
 
-function listUntranslated({ Code, Params = {}, Parts = [], Text }: Explanation): readonly string[] {
+export function listUntranslated({
+  Code,
+  Params = {},
+  Parts = [],
+  Text,
+}: Explanation): readonly string[] {
   if (Code === "text") return [Text];
   const { names: _hostNames, ...others } = Params;
   const nested = Object.values(others).filter((value) => typeof value === "object");

@@ -1,0 +1,250 @@
+import { diffTrees } from "../../../../src/lib/util/cow-diff.ts";
+import type { ServiceRow } from "../../../../src/model/workload/index.ts";
+import type { StateStore, WorkloadStateView } from "../../../../src/server/state/index.ts";
+import type { EngineEvent } from "../../docker/engine.ts";
+import { getEngine } from "../../docker/feature.ts";
+import type { SimRandom } from "../../engine/random.ts";
+import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
+import { createKubernetesFrontEnd, NAMESPACES } from "../kubernetes/front-end.ts";
+import { checkStatuses, checkTranslations, EventRule } from "../kubernetes/rules.ts";
+import { Cluster } from "./cluster.ts";
+import { createComposeFrontEnd } from "./compose.ts";
+import {
+  checkConverged,
+  checkReplicas,
+  checkStrayContainers,
+  checkTasks,
+  SlotRule,
+} from "./container-rules.ts";
+import { Operator } from "./operator.ts";
+import { WorkloadOwner } from "./owner.ts";
+import { PlanRules } from "./plan-rules.ts";
+import { checkReserve, endFlood, startFlood } from "./quota.ts";
+import { compare, getFirst, listRows, type Violations } from "./rows.ts";
+import { StoreHistory, type StoreStep } from "./store-history.ts";
+import { createSwarmFrontEnd } from "./swarm.ts";
+import { findConditionMismatch, findPublishedMismatch } from "./view-rules.ts";
+import type { Operation } from "./workload.ts";
+
+/** A seed runs only a few workloads, which keeps it cheap and gives each more operations. */
+const WORKLOADS_PER_SEED = 4;
+const FULL_STORE_ROUNDS = 3;
+/** Longer than the delays after which controllers finish an update or retry a write. */
+const IDLE_MS = 6_000;
+
+/** Users of Swarm services, Compose projects and Kubernetes objects, and their invariants. */
+export const frontEndsFeature: Feature = {
+  name: "front-ends",
+  share: 0.8,
+  requires: ["workloads", "engine"],
+  create: (world, random) => new FrontEndsRun(world, random),
+};
+
+class FrontEndsRun implements FeatureRun {
+  readonly #history = new StoreHistory((step) => this.#checkStep(step));
+  readonly #planRules = new PlanRules(this.#history);
+  readonly #slotRule = new SlotRule();
+  readonly #eventRule = new EventRule();
+  readonly #cluster: Cluster;
+  readonly #operator: Operator;
+  #owners: readonly WorkloadOwner[] = [];
+  #operations: readonly (readonly [label: string, Operation])[] = [];
+
+  constructor(world: World, random: SimRandom) {
+    this.#cluster = new Cluster(world, random, this.#history);
+    this.#operator = new Operator(this.#cluster);
+  }
+
+  onApplied(_agent: WorldAgent, state: StateStore): void {
+    this.#history.observe(state);
+  }
+
+  async setUp(): Promise<void> {
+    const { world } = this.#cluster;
+
+    for (const agent of world.agents) getEngine(agent).onEvent((event) => this.#checkEvent(event));
+    await this.#operator.activateWorkloads();
+    this.#chooseWorkloads();
+    await this.#operator.resetNodes();
+    await Promise.all(this.#owners.map((owner) => owner.deploy()));
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const cluster = this.#cluster;
+    const { world, random } = cluster;
+    const repeat = async (meanPauseMs: number, act: () => Promise<unknown>): Promise<void> => {
+      while (!(await world.until(() => signal.aborted, random.exponential(meanPauseMs))))
+        await act();
+    };
+    await Promise.all([
+      ...this.#owners.map((owner) =>
+        repeat(random.pick([3_000, 10_000]), () => owner.changeAtRandom()),
+      ),
+      repeat(1_500, () => this.#runOperation()),
+      repeat(3_000, () => this.#operator.actAtRandom()),
+      repeat(15_000, () => (random.chance(0.6) ? this.#startFlood() : this.#endFlood())),
+      repeat(3_000, async () =>
+        cluster.require("views agree", await findConditionMismatch(cluster)),
+      ),
+    ]);
+    await cluster.insist("end the flood", endFlood);
+    await this.#resetNodes();
+  }
+
+  async check(): Promise<void> {
+    // Broken releases are still deployed, so this also covers rollouts that have stalled.
+    await this.#waitForViews();
+    await this.#converge();
+    if (this.#cluster.world.plan.quotaBytes !== undefined) {
+      await this.#disruptFullStore();
+      await this.#converge();
+    }
+    await this.#waitForViews();
+    await this.#checkIdle();
+  }
+
+  #chooseWorkloads(): void {
+    const { random, view } = this.#cluster;
+    const [node] = listRows(view.nodes);
+    const swarm = createSwarmFrontEnd(random, node?.description?.Resources.MemoryBytes ?? 0);
+    const compose = createComposeFrontEnd(random);
+    const kubernetes = createKubernetesFrontEnd(random);
+    const frontEnds = random.pick([[swarm, compose], [kubernetes], [swarm, compose, kubernetes]]);
+    const workloads = new Set<WorkloadOwner["workload"]>();
+    while (workloads.size < WORKLOADS_PER_SEED)
+      workloads.add(random.pick(random.pick(frontEnds).workloads));
+    this.#owners = [...workloads].map((workload) => new WorkloadOwner(this.#cluster, workload));
+    this.#operations = frontEnds.flatMap(({ operations }) => Object.entries(operations));
+  }
+
+  #checkStep(step: StoreStep): void {
+    const cluster = this.#cluster;
+    const { quotaBytes } = cluster.world.plan;
+    this.#slotRule.observe(step);
+    cluster.require("planning", getFirst(this.#planRules.check(step)));
+    cluster.require("events", getFirst(this.#eventRule.check(step)));
+    if (quotaBytes !== undefined)
+      cluster.require("the quota's reserve", getFirst(checkReserve(step, quotaBytes)));
+    for (const owner of this.#owners)
+      cluster.require("acknowledged changes", getFirst(owner.checkAcknowledged(step.after)));
+  }
+
+  #checkEvent(event: EngineEvent): void {
+    if (event.type !== "container" || event.action !== "start") return;
+    const cluster = this.#cluster;
+    this.#eventRule.recordStart(event.container.taskId);
+    cluster.require("slots", getFirst(this.#slotRule.checkStart(cluster, event.container)));
+  }
+
+  /** Waits until each view agrees with the engines. Crash loops make them do so at different times. */
+  async #waitForViews(): Promise<void> {
+    const cluster = this.#cluster;
+    const rule = "views agree with the engines";
+    await cluster.waitFor(rule, () => getFirst(checkStrayContainers(cluster)));
+    await cluster.waitFor(rule, () => getFirst(checkStatuses(cluster.view)));
+    for (const { id } of this.#listServices())
+      await cluster.waitFor(rule, () => {
+        const service = cluster.view.services.get(id);
+        if (service === undefined) return undefined;
+        return getFirst(checkTasks(cluster, service)) ?? findPublishedMismatch(cluster, service);
+      });
+  }
+
+  /** Once broken releases are replaced, the engines run exactly what the users asked for. */
+  #converge(): Promise<void> {
+    return this.#cluster.waitFor("workloads converge", async () => {
+      await Promise.all(this.#owners.map((owner) => owner.repair()));
+      return (
+        (await this.#operator.resetNodes()) ??
+        getFirst(checkTranslations(this.#cluster.view)) ??
+        getFirst(this.#checkServices(checkConverged))
+      );
+    });
+  }
+
+  /** In a full store, every replica is replaced after a crash, a drain or an update. */
+  async #disruptFullStore(): Promise<void> {
+    const cluster = this.#cluster;
+    const { random, world, view } = cluster;
+    const existing = this.#owners.filter(({ workload }) => workload.readRelease(view));
+    const disruptions = [
+      () => this.#operator.crashContainer(),
+      () => this.#operator.editNode({ Availability: "drain" }),
+      () => this.#operator.transferLeadership(),
+      () => existing.length > 0 && random.pick(existing).deploy(),
+    ];
+    await this.#startFlood();
+    for (let round = 0; round < FULL_STORE_ROUNDS; round++) {
+      for (let count = 1 + random.int(3); count > 0; count--) {
+        await random.pick(disruptions)();
+        await world.scheduler.sleep(random.between(500, 3_000));
+      }
+      await this.#resetNodes();
+      await cluster.waitFor("a full store keeps workloads running", () =>
+        getFirst(this.#checkServices(checkReplicas)),
+      );
+    }
+    await this.#waitForViews();
+    await cluster.insist("end the flood", endFlood);
+  }
+
+  /** The controllers of an idle cluster stop writing, and a new leader finds nothing to change. */
+  async #checkIdle(): Promise<void> {
+    const cluster = this.#cluster;
+    const jobs = this.#owners.filter(({ workload }) => workload.isJob);
+    const findChange = async (disturb?: () => Promise<void>): Promise<string | undefined> => {
+      const before = cluster.view;
+      await disturb?.();
+      await cluster.world.scheduler.sleep(IDLE_MS);
+      return getFirst(this.#listChanges(before, cluster.view));
+    };
+    await cluster.waitFor("controllers become idle", async () => {
+      for (const job of jobs) if (job.workload.readRelease(cluster.view)) await job.remove();
+      return findChange();
+    });
+    const change = await findChange(() => this.#operator.transferLeadership());
+    cluster.require("a new leader changes nothing", change);
+  }
+
+  *#listChanges(before: WorkloadStateView, after: WorkloadStateView): Violations {
+    for (const service of this.#listServices()) {
+      const { id, spec } = service;
+      yield* compare(spec.Name, service, before.services.get(id));
+      for (const task of after.tasksOfService(id))
+        yield* compare(`a task of ${spec.Name}`, task, before.tasks.get(task.id));
+    }
+    for (const change of diffTrees(before.resources, after.resources))
+      if (NAMESPACES.includes(change.key.split("/")[1] ?? ""))
+        yield* compare(change.key, change.after, change.before);
+  }
+
+  *#checkServices(check: (cluster: Cluster, service: ServiceRow) => Violations): Violations {
+    for (const service of this.#listServices()) {
+      yield* check(this.#cluster, service);
+      yield* checkTasks(this.#cluster, service);
+    }
+  }
+
+  #listServices(): ServiceRow[] {
+    return this.#owners.flatMap((owner) => owner.listServices());
+  }
+
+  #runOperation(): Promise<unknown> {
+    return this.#cluster.call(...this.#cluster.random.pick(this.#operations));
+  }
+
+  #resetNodes(): Promise<void> {
+    return this.#cluster.waitFor("nodes can be edited", () => this.#operator.resetNodes());
+  }
+
+  async #startFlood(): Promise<void> {
+    const { world, random } = this.#cluster;
+    const { quotaBytes } = world.plan;
+    if (quotaBytes === undefined) return;
+    await this.#cluster.call("flood", (connection) => startFlood(connection, random, quotaBytes));
+  }
+
+  #endFlood(): Promise<unknown> {
+    return this.#cluster.call("end the flood", endFlood);
+  }
+}

@@ -1,0 +1,204 @@
+// The planner's invariants. Each decision is judged by the state that it was based on.
+import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
+import type { NodeRow, ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
+import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import {
+  acceptsTask,
+  canStay,
+  describeTask,
+  findService,
+  getImage,
+  getSlotKey,
+  hasDuplicates,
+  isLive,
+  isPlaced,
+  isReachable,
+  isServing,
+  listSlot,
+  type Violations,
+} from "./rows.ts";
+import { listWrites, type StoreHistory, type StoreStep } from "./store-history.ts";
+
+interface Decision {
+  /** The task as the planner wrote it. */
+  readonly task: TaskRow;
+  /** The state that the planner read, and the task's service in it. */
+  readonly basis: WorkloadStateView;
+  readonly service: ServiceRow;
+  readonly after: WorkloadStateView;
+}
+
+export class PlanRules {
+  readonly #history: StoreHistory;
+  /** The index at which a user or a fault last changed each node and service, by ID. */
+  readonly #changes = new Map<string, number>();
+  /** The index of the state from which each task was created. */
+  readonly #origins = new Map<string, number>();
+
+  constructor(history: StoreHistory) {
+    this.#history = history;
+  }
+
+  *check({ before, after }: StoreStep): Violations {
+    for (const { old, row } of listWrites(before.nodes, after.nodes))
+      if (old === undefined || !deepEqual(getNodeState(old), getNodeState(row)))
+        this.#changes.set(row.id, after.index);
+    for (const { old, row } of listWrites(before.services, after.services))
+      if (!deepEqual(old?.spec, row.spec)) this.#changes.set(row.id, after.index);
+    for (const { old, row: task } of listWrites(before.tasks, after.tasks)) {
+      const basis = this.#history.findView(task.reason?.index);
+      const service = basis?.services.get(task.serviceId);
+      if (basis === undefined || service === undefined) continue;
+      if (old === undefined) this.#origins.set(task.id, basis.index);
+      for (const violation of this.#checkDecision({ task, basis, service, after }, old)) {
+        const others = after.tasksOfService(service.id).filter((each) => !isTaskTerminal(each));
+        yield `${describeTask(task)} ${violation}; the tasks are ${others.map(describeTask)}`;
+      }
+    }
+  }
+
+  *#checkDecision(decision: Decision, old: TaskRow | undefined): Violations {
+    const { task } = decision;
+    if (old === undefined) yield* checkCreation(decision);
+    if (isPlaced(task) && (old === undefined || !isPlaced(old))) {
+      yield* checkPlacement(decision);
+      yield* checkSurge(decision);
+      yield* checkStartOrder(decision);
+    }
+    if (task.desiredState === "running" && old?.desiredState !== "running")
+      yield* this.#checkSlotSize(decision);
+    if (old?.status.state === "running" && shouldTaskRun(old) && !shouldTaskRun(task)) {
+      yield* this.#checkStop(decision);
+      yield* checkAvailability(decision);
+    }
+  }
+
+  /** A slot runs one task, or two in a start-first handover, besides those of disturbed nodes. */
+  *#checkSlotSize({ task, service, after }: Decision): Violations {
+    const running = listSlot(after, task).filter(
+      (each) => each.desiredState === "running" && isLive(each) && !this.#wasDisturbed(after, each),
+    );
+    if (running.length > (isStopFirst(service) ? 1 : 2)) yield "is one too many for its slot";
+  }
+
+  /** A running task stops only for a user's request, or a change to its service or its nodes. */
+  *#checkStop({ task, basis, service }: Decision): Violations {
+    const isRequested = task.reason?.by === "user" || task.reason?.by === "rebalance";
+    const hasOwnRules = service.job ?? task.networkTaskId ?? task.volumes;
+    const slot = listSlot(basis, task).filter(shouldTaskRun);
+    const isOutdated = slot.some(({ specIndex }) => specIndex !== service.specIndex);
+    const wasEdited = (this.#changes.get(service.id) ?? 0) > (this.#origins.get(task.id) ?? 0);
+    if (isRequested || hasOwnRules || isOutdated || wasEdited) return;
+    if (!slot.some((each) => this.#wasDisturbed(basis, each)))
+      yield `was stopped without cause: ${task.reason?.message}`;
+  }
+
+  /** Reports whether a task's node may have changed since the task was created. */
+  #wasDisturbed(view: WorkloadStateView, { id, nodeId }: TaskRow): boolean {
+    if (nodeId !== "" && view.nodes.get(nodeId) === undefined) return true;
+    const changedAt = Math.max(this.#changes.get(nodeId) ?? 0, this.#history.startIndex);
+    return changedAt > (this.#origins.get(id) ?? 0);
+  }
+}
+
+function getNodeState({ spec, status, description }: NodeRow): unknown {
+  return [spec, status, description?.EngineOutage];
+}
+
+export function isStopFirst({ spec }: ServiceRow): boolean {
+  const { Order, Budget, Recreate } = spec.UpdateConfig ?? {};
+  return Order !== "start-first" && Budget === undefined && Recreate !== true;
+}
+
+/**
+ * A suspended service gets no task. A slot with an identity gets one only once its last has ended,
+ * and in an ordered service only while all lower slots serve.
+ */
+function* checkCreation({ task, basis, service, after }: Decision): Violations {
+  const { Suspended, Identity } = service.spec;
+  if (Suspended === true) yield "was created while its service is suspended";
+  if (Identity === undefined) return;
+  const holdsIdentity = (each: TaskRow): boolean =>
+    isPlaced(each) ? after.nodes.get(each.nodeId) !== undefined : isLive(each);
+  if (listSlot(after, task).filter(holdsIdentity).length > 1) yield "shares its identity";
+  const lower = basis.tasksOfService(service.id).filter(({ slot }) => slot < task.slot);
+  const serving = lower.filter((each) => isServing(basis, each));
+  if (Identity === "ordered" && serving.length < task.slot - 1) yield "was created out of order";
+}
+
+/** A task's node accepts it, has its memory and host ports free, and runs no task that repels it. */
+function* checkPlacement({ task, basis, after }: Decision): Violations {
+  const node = basis.nodes.get(task.nodeId);
+  const isSidecar = task.networkTaskId !== undefined;
+  if (node === undefined || !(isSidecar || acceptsTask(node, task.spec)))
+    yield `was assigned to ${node?.agentName}, which does not accept it`;
+  const neighbors = after.tasksOfNode(task.nodeId).filter(isPlaced);
+  const reservedBytes = neighbors.reduce(
+    (sum, { spec }) => sum + (spec.Resources?.Reservations?.MemoryBytes ?? 0),
+    0,
+  );
+  if (reservedBytes > (node?.description?.Resources.MemoryBytes ?? 0))
+    yield "overcommits the memory of its node";
+  const ports = neighbors.flatMap((each) => each.ports);
+  const hostPorts = ports.filter(({ PublishMode }) => PublishMode === "host");
+  if (hasDuplicates(hostPorts.map(({ PublishedPort }) => PublishedPort)))
+    yield "shares a host port";
+  const repels = task.spec.Placement?.Affinities?.some(
+    ({ Effect, Required, Spread }) => Effect === "repel" && Required && Spread === undefined,
+  );
+  if (repels && neighbors.filter(({ serviceId }) => serviceId === task.serviceId).length > 1)
+    yield "shares its node with a task that repels it";
+}
+
+/** No task is placed beyond the replicas and the surge, not counting tasks that must move. */
+function* checkSurge({ task, basis, service, after }: Decision): Violations {
+  const placed = after.tasksOfService(service.id).filter((each) => isLive(each) && isPlaced(each));
+  const staying = placed.filter((each) => canStay(basis, each));
+  const isExtra = staying.some((each) => each.id !== task.id && each.slot === task.slot);
+  if (isExtra && staying.length > getSurgeLimit(service)) yield "exceeds the surge limit";
+}
+
+/** Returns the number of tasks that a service may have during an update. */
+export function getSurgeLimit({ spec }: ServiceRow): number {
+  const replicas = spec.Mode.Replicated?.Replicas ?? Number.POSITIVE_INFINITY;
+  return replicas + (spec.UpdateConfig?.Budget?.MaxSurge ?? Number.POSITIVE_INFINITY);
+}
+
+/** A version starts after the jobs that it depends on, and with `Recreate` after the old has ended. */
+function* checkStartOrder({ task, basis, service }: Decision): Violations {
+  const { UpdateConfig, DependsOn = [] } = service.spec;
+  const siblings = basis.tasksOfService(service.id);
+  const isSameVersion = (other: TaskRow): boolean => getImage(other.spec) === getImage(task.spec);
+  const running = siblings.filter(
+    (each) => each.status.state === "running" && isReachable(basis, each),
+  );
+  if (UpdateConfig?.Recreate === true && !running.every(isSameVersion))
+    yield "starts beside the version that it recreates";
+  const isCurrent = getImage(task.spec) === getImage(service.spec.TaskTemplate);
+  if (!isCurrent || siblings.some((each) => isSameVersion(each) && each.nodeId !== "")) return;
+  for (const { Service, Condition } of DependsOn) {
+    const dependency = findService(basis, Service);
+    const image = dependency && getImage(dependency.spec.TaskTemplate);
+    const hasCompleted = basis
+      .tasksOfService(dependency?.id ?? "")
+      .some(({ spec, status }) => status.state === "complete" && getImage(spec) === image);
+    if (Condition === "completed" && !hasCompleted) yield `starts before ${Service} has completed`;
+  }
+}
+
+/** An update never stops a serving task if that leaves more slots unavailable than its budget. */
+function* checkAvailability({ task, basis, service, after }: Decision): Violations {
+  const budget = service.spec.UpdateConfig?.Budget;
+  const replicas = service.spec.Mode.Replicated?.Replicas;
+  const isStoppedByUpdate = (each: TaskRow | undefined): boolean =>
+    each?.reason?.kind === "stopped" && ["update", "rollback"].includes(each.reason.by);
+  if (budget === undefined || replicas === undefined || !isStoppedByUpdate(task)) return;
+  const serving = basis.tasksOfService(service.id).filter((each) => isServing(basis, each));
+  const remaining = serving.filter(
+    (each) => !canStay(basis, each) || !isStoppedByUpdate(after.tasks.get(each.id)),
+  );
+  const countSlots = (tasks: readonly TaskRow[]): number => new Set(tasks.map(getSlotKey)).size;
+  if (countSlots(remaining) < Math.min(countSlots(serving), replicas - budget.MaxUnavailable))
+    yield "was stopped beyond the budget of unavailable tasks";
+}

@@ -1,0 +1,50 @@
+import { getReserveBytes } from "../../../../src/server/quota/capacity.ts";
+import type { SimRandom } from "../../engine/random.ts";
+import type { Connection } from "./connection.ts";
+import { listSlot, type Violations } from "./rows.ts";
+import { listWrites, type StoreStep } from "./store-history.ts";
+import { SwarmClient } from "./swarm-client.ts";
+import { HELPER_IMAGE } from "./workload.ts";
+
+const FLOOD = "flood";
+/** The tasks of a service with more replicas count as growth, and not as upkeep. */
+const MAX_ORDINARY_REPLICAS = 128;
+/** Few large tasks fill the store at less cost than many small ones. */
+const TASKS_TO_FILL = 80;
+/** The fraction of the reserve beyond which the catalog refuses registrations. */
+const REGISTRATION_SHARE = 0.65;
+
+/** Creates a service that has more replicas than the store has room for. They fit on no node. */
+export function startFlood(
+  connection: Connection,
+  random: SimRandom,
+  quotaBytes: number,
+): Promise<void> {
+  const taskBytes = (quotaBytes + getReserveBytes(quotaBytes)) / TASKS_TO_FILL;
+  return new SwarmClient(connection).request("POST /services/create", {
+    Name: FLOOD,
+    Mode: { Replicated: { Replicas: random.pick([100, 150, 150]) } },
+    TaskTemplate: {
+      ContainerSpec: { Image: HELPER_IMAGE, Env: [`PADDING=${"x".repeat(taskBytes)}`] },
+      Placement: { Constraints: ["node.labels.disk==tape"] },
+    },
+  });
+}
+
+export function endFlood(connection: Connection): Promise<void> {
+  return new SwarmClient(connection).removeService(FLOOD);
+}
+
+/** The growth of a large service leaves room in the reserve for the upkeep of the others. */
+export function* checkReserve(
+  { before, after, sizeBytes }: StoreStep,
+  quotaBytes: number,
+): Violations {
+  const share = (sizeBytes - quotaBytes) / getReserveBytes(quotaBytes);
+  if (share <= REGISTRATION_SHARE) return;
+  for (const { row: task } of listWrites(before.tasks, after.tasks)) {
+    const replicas = after.services.get(task.serviceId)?.spec.Mode.Replicated?.Replicas ?? 0;
+    if (replicas > MAX_ORDINARY_REPLICAS && listSlot(before, task).length === 0)
+      yield `new replicas of ${task.serviceName} fill ${Math.round(share * 100)}% of the reserve`;
+  }
+}

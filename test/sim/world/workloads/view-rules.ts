@@ -1,0 +1,182 @@
+// Invariants about what the APIs show of services.
+import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
+import { type ClusterOverview, getProblemId } from "../../../../src/model/index.ts";
+import {
+  type EngineService,
+  getTaskCondition,
+  isTaskReady,
+  type ServiceDetails,
+  type ServiceRow,
+  type WorkloadExplainResponse,
+} from "../../../../src/model/workload/index.ts";
+import {
+  type DetailedSummary,
+  summarizeWorkloads,
+} from "../../../../src/orchestrator/overview/summary.ts";
+import { listApplications } from "../../../../src/orchestrator/queries/applications/summaries.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { finish, listUntranslated } from "../../../unit/orchestrator/support/views.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Connection } from "./connection.ts";
+import {
+  compare,
+  getFirst,
+  hasDuplicates,
+  isReachable,
+  isServing,
+  listRows,
+  type Violations,
+} from "./rows.ts";
+import { SwarmClient } from "./swarm-client.ts";
+
+const MAX_UDP_ANSWERS = 3;
+
+interface ServiceViews {
+  readonly listed: EngineService | undefined;
+  readonly details: ServiceDetails;
+  readonly why: WorkloadExplainResponse;
+}
+
+interface CatalogInstance {
+  readonly Service: { readonly ID: string; readonly Address: string };
+  readonly Node: { readonly Address: string };
+}
+
+/**
+ * At any moment, the overview, the lists, a service's details and `why` show the same conditions.
+ * Returns nothing if the leader's state changes during the reads.
+ */
+export async function findConditionMismatch(cluster: Cluster): Promise<string | undefined> {
+  const leader = cluster.world.leader();
+  const server = leader?.server;
+  if (server === undefined) return undefined;
+  const read = async (connection: Connection): Promise<string | undefined> => {
+    const view = server.state.workloads.view();
+    if (view.services.size === 0) return undefined;
+    const now = connection.clock.wall();
+    const summary = finish(summarizeWorkloads(view, now));
+    const service = cluster.random.pick(listRows(view.services));
+    const views = await readServiceViews(new SwarmClient(connection), service);
+    const later = finish(summarizeWorkloads(view, connection.clock.wall()));
+    const isUnchanged =
+      cluster.view.index === view.index &&
+      cluster.world.leader() === leader &&
+      deepEqual(later.conditions, summary.conditions);
+    const mismatch = isUnchanged ? getFirst(checkServiceViews(view, summary, views)) : undefined;
+    return mismatch ?? getFirst(checkProblems(view, summary, now));
+  };
+  return (await cluster.call("read conditions", read, leader)).output;
+}
+
+async function readServiceViews(client: SwarmClient, { id }: ServiceRow): Promise<ServiceViews> {
+  const [list, details, why] = await Promise.all([
+    client.request<readonly EngineService[]>("GET /services?condition=1"),
+    client.request<ServiceDetails>(`GET /services/${id}/details`),
+    client.request<WorkloadExplainResponse>(`GET /swarm/why?name=${id}`),
+  ]);
+  return { listed: list.find(({ ID }) => ID === id), details, why };
+}
+
+/** The views of a service have one condition and count, and explain it in translatable sentences. */
+function* checkServiceViews(
+  view: WorkloadStateView,
+  { conditions }: DetailedSummary,
+  { listed, details, why }: ServiceViews,
+): Violations {
+  const { ID, Name, RunningTasks } = details;
+  const expected = conditions.find((each) => each.Name === Name)?.Condition;
+  yield* compare(`${Name} in the list`, listed?.Condition, expected);
+  yield* compare(`${Name} in its details`, details.Condition, expected);
+  yield* compare(`${Name} in why`, why.condition, expected);
+  const iteration = view.services.get(ID)?.job?.iteration;
+  const counted = view.tasksOfService(ID).filter((task) => task.jobIteration === iteration);
+  const running = counted.filter((task) =>
+    why.tasks.some(({ id, condition }) => id === task.id && condition === "running"),
+  );
+  // As in Docker, a task counts as running until it has stopped.
+  const stopping = counted
+    .filter(isTaskReady)
+    .filter((task) => getTaskCondition(task, !isReachable(view, task)) === "stopping");
+  yield* compare(`the running tasks of ${Name}`, RunningTasks, running.length + stopping.length);
+  const explanations = [why, ...why.tasks].flatMap(({ explanation }) => explanation ?? []);
+  const fixes = why.tasks.flatMap((task) => task.fixes ?? []);
+  // The errors of engines and programs are quoted as they are.
+  const reports = JSON.stringify(
+    view.tasksOfService(ID).flatMap(({ status }) => (status.state === "pending" ? [] : status)),
+  );
+  for (const text of [...explanations, ...fixes].flatMap(listUntranslated))
+    if (!reports.includes(JSON.stringify(text).slice(1, -1)))
+      yield `why ${Name} cannot be translated: ${text}`;
+}
+
+/** A node, service or stack is down, failing or degraded exactly if it has such a problem. */
+function* checkProblems(
+  view: WorkloadStateView,
+  summary: DetailedSummary,
+  now: number,
+): Violations {
+  const { problems, nodes, conditions, objectProblems } = summary;
+  const ids = problems.map(getProblemId);
+  if (hasDuplicates(ids)) yield `a problem is listed twice: ${ids}`;
+  for (const { CausedBy } of problems)
+    if (CausedBy !== undefined && !ids.includes(CausedBy)) yield `${CausedBy} is not a problem`;
+  for (const { Name, Condition } of nodes)
+    if (ids.includes(`node/${Name}/node-down`) !== (Condition === "down"))
+      yield `${Name} is ${Condition}, with the problems [${ids}]`;
+  const stacks = finish(listApplications({ view, now, objectProblems }))
+    .filter(({ ID }) => ID.startsWith("stack/"))
+    .map(({ ID, Condition }) => ({ Name: ID, Condition }));
+  for (const { Name, Condition } of [...conditions, ...stacks]) {
+    const own = problems.filter(
+      ({ Service, Volume, Recovered }) =>
+        !Recovered && (Name === Service || Name === `stack/${Volume ?? Service}`),
+    );
+    const isCritical = own.some(({ Severity }) => Severity === "critical");
+    const isDegraded = own.length > 0 && !isCritical;
+    if ((Condition === "failing") !== isCritical || (Condition === "degraded") !== isDegraded)
+      yield `${Name} is ${Condition}, with the problems [${own.map(getProblemId)}]`;
+  }
+}
+
+/**
+ * A service's status, the overview, the catalog and DNS show exactly its serving tasks. The catalog
+ * of a full store may lack some.
+ */
+export async function findPublishedMismatch(
+  cluster: Cluster,
+  { id, spec: { Name } }: ServiceRow,
+): Promise<string | undefined> {
+  const agent = cluster.random.pick(cluster.world.agents);
+  const [details, overview, health, dns] = await Promise.all([
+    cluster.call(`inspect ${Name}`, (connection) =>
+      new SwarmClient(connection).request<ServiceDetails>(`GET /services/${id}/details`),
+    ),
+    cluster.pickServer().http("GET", "/v1/internal/ui/overview"),
+    agent.http("GET", `/v1/health/service/${Name}?passing`),
+    agent.dns(`${Name}.service.consul`, "A"),
+  ]);
+  if (overview.status !== 200) return `the overview fails: ${overview.status} ${overview.text}`;
+  if (health.status !== 200) return `${agent.name} has no catalog: ${health.status} ${health.text}`;
+  const { view } = cluster;
+  const serving = view.tasksOfService(id).filter((task) => isServing(view, task));
+  const groups = overview.json<ClusterOverview>().Nodes.flatMap(({ Tasks }) => Tasks);
+  const ready = groups.reduce((sum, each) => sum + (each.Service === Name ? each.Ready : 0), 0);
+  const instances = health.json<readonly CatalogInstance[]>();
+  const registered = instances.map(({ Service }) => Service.ID).sort();
+  const expected = serving
+    .map((task) => task.id)
+    .filter((taskId) => !cluster.isStoreFull || registered.includes(taskId));
+  const addresses = new Set(instances.map(({ Service, Node }) => Service.Address || Node.Address));
+  const answers = dns?.answers?.flatMap((each) => (each.type === "A" ? each.data : [])) ?? [];
+  const isResolved =
+    answers.length >= Math.min(addresses.size, MAX_UDP_ANSWERS) &&
+    answers.every((address) => addresses.has(address));
+  return (
+    getFirst(compare(`the status of ${Name}`, details.output?.RunningTasks, serving.length)) ??
+    getFirst(compare(`the ready tasks of ${Name} in the overview`, ready, serving.length)) ??
+    getFirst(compare(`${Name} in the catalog`, registered, expected)) ??
+    (isResolved
+      ? undefined
+      : `${agent.name} resolves ${Name} to [${answers}], not [${[...addresses]}]`)
+  );
+}

@@ -34,19 +34,14 @@ export class TaskServiceRegistrar implements TaskRegistrar {
 
   register(instance: TaskInstance): void {
     const { local } = this.#agent;
-    const { id, isReady } = instance;
+    const { id, hasHealthCheck, isReady = true } = instance;
     const options = { replaceExistingChecks: true, isTask: true };
     const registered = local?.registerService(toServiceDefinition(instance), options);
     // Report the check's status separately, because registering a service again does not change the
-    // status of its existing check.
+    // status of its existing check, which is critical after a restart of the agent.
     const reported =
-      isReady === undefined
-        ? undefined
-        : local?.report(
-            `service:${id}`,
-            isReady ? "passing" : "critical",
-            isReady ? "" : NOT_READY,
-          );
+      hasHealthCheck &&
+      local?.report(`service:${id}`, isReady ? "passing" : "critical", isReady ? "" : NOT_READY);
     Promise.all([registered, reported]).catch((error: unknown) => {
       crashOnBug(error);
       this.#logger.warn("Failed to register task as a service", {

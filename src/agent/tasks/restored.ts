@@ -1,7 +1,12 @@
 // Decides what to do with a task that a snapshot restore has assigned again. The stored status is
 // the one from the backup, and the node knows what has happened to the task since.
 
-import type { TaskRow, TaskStatus } from "../../model/workload/index.ts";
+import {
+  listContainers,
+  listPersistentVolumes,
+  type TaskRow,
+  type TaskStatus,
+} from "../../model/workload/index.ts";
 import { formatExitError } from "./errors.ts";
 import type { TaskOutcome } from "./outcomes.ts";
 import { isShutdownDesired, isTerminalTaskState } from "./steps.ts";
@@ -12,6 +17,23 @@ export const RESTARTED_AFTER_RESTORE = "starting again after a restore";
 /** Returns whether the servers expect a task to run now or later. */
 export function isExpectedToRun({ desiredState, status }: TaskRow): boolean {
   return !isShutdownDesired(desiredState) && !isTerminalTaskState(status.state);
+}
+
+/**
+ * Reports whether two tasks of one node can write to the same volume or directory. It compares
+ * names, because a volume can have different IDs before and after a restore.
+ */
+export function sharesData(one: TaskRow, other: TaskRow): boolean {
+  const names = listDataNames(one);
+  return listDataNames(other).some((name) => names.includes(name));
+}
+
+function listDataNames(task: TaskRow): readonly string[] {
+  const sources = listContainers(task.spec)
+    .flatMap(({ Mounts = [] }) => Mounts)
+    .filter(({ Type, ReadOnly }) => Type !== "task" && ReadOnly !== true)
+    .flatMap(({ Source }) => Source || []);
+  return [...sources, ...listPersistentVolumes(task).map(({ volumeName }) => volumeName)];
 }
 
 /** Returns the status of a restored task that had ended by itself, and so must not run again. */

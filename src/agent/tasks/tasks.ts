@@ -33,6 +33,7 @@ import {
   buildRestartStatus,
   isExpectedToRun,
   RESTARTED_AFTER_RESTORE,
+  sharesData,
 } from "./restored.ts";
 import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
 import type { TaskRecordStore } from "./supervisor/record.ts";
@@ -385,8 +386,8 @@ export class TaskManager {
   /**
    * Waits for old tasks in the same slot to stop. The planner does not know about these tasks if a
    * snapshot restore erased them, an earlier agent process left them, or their service was removed
-   * and recreated. A restored task also waits for the other tasks that the restore erased, because
-   * they may have been given its addresses and ports.
+   * and recreated. A task also waits for erased tasks that can write to its data. A restored one
+   * waits for all of them, because they may have been given its addresses and ports.
    */
   async #waitForSlot(task: TaskRow, isRestored: boolean, signal: AbortSignal): Promise<void> {
     const driver = this.#options.getDriver(task);
@@ -402,6 +403,7 @@ export class TaskManager {
     const hasAddresses = task.networks.length + task.ports.length > 0;
     const mayConflict = (other: TaskController): boolean =>
       occupiesSlot(other) ||
+      (other.isLive && sharesData(task, other.work.task)) ||
       (isRestored &&
         hasAddresses &&
         other.isLive &&

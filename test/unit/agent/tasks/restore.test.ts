@@ -134,6 +134,25 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
     await untilSettled();
   });
 
+  it("starts no task on a volume that an erased task of another service still uses", async () => {
+    const mounting = (serviceName: string, Source: string): TaskRow =>
+      task({ Image: "a", Mounts: [{ Type: "volume", Source, Target: "/data" }] }, { serviceName });
+    await run(mounting("renamed", "data"));
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    node.onDeregister = () => released;
+    const restored = mounting("original", "data");
+    servers.restore([restored]);
+    await untilStatus(servers, restored, ({ state }) => ["starting", "running"].includes(state));
+    await run(mounting("unrelated", "other"));
+    const writers = [...engine.containers].filter(
+      ([name, { state }]) => state === "running" && !name.startsWith("unrelated"),
+    );
+    release();
+    assert.equal(writers.length, 1);
+    await untilSettled();
+  });
+
   it("reports the end of a removed job instead of running it again, even after a restart", async () => {
     const log = join(directory, "runs");
     const job = task({ Image: "process", Command: ["sh", "-c", `echo run >> ${log}`] });

@@ -34,6 +34,8 @@ const WRITE_CAPABILITIES = [...READ_CAPABILITIES, "CHOWN", "FOWNER", "FSETID", "
 
 export interface VolumeWorkerOptions {
   readonly engine: DockerClient;
+  /** The image of the workers. By default, the launcher builds one. */
+  readonly image?: string | undefined;
   readonly random: RandomSource;
   /** The address is the one at which other nodes reach this node. */
   readonly node: { readonly name: string; readonly address: string };
@@ -54,7 +56,9 @@ export class VolumeWorkerLauncher {
 
   /** Imports the worker's image if it is missing. `run` does so too. */
   prepare(): Promise<WorkerImage> {
-    this.#imageCheck ??= ensureWorkerImage(this.#options.engine).finally(() => {
+    const { engine, image } = this.#options;
+    if (image !== undefined) return Promise.resolve({ Image: image, Cmd: [], Env: [] });
+    this.#imageCheck ??= ensureWorkerImage(engine).finally(() => {
       this.#imageCheck = undefined;
     });
     return this.#imageCheck;

@@ -35,7 +35,8 @@ export async function startVolumeTransfers(
     return undefined;
   const engine = scope.use(createDockerClient(options.engine, platform));
   const request = { nodeId, options: { datacenter: "", token: "" } };
-  const launcher = new VolumeWorkerLauncher({ engine, random, node, whileReleased });
+  const image = platform.engineTransport?.volumeWorkerImage;
+  const launcher = new VolumeWorkerLauncher({ engine, image, random, node, whileReleased });
   const runner = new VolumeTransferRunner(scope, {
     ...options,
     nodeName: node.name,

@@ -26,6 +26,8 @@ export interface HijackedConnection {
 
 /** Carries requests to a Docker Engine. Rejects with code `unavailable` if that is unreachable. */
 export interface EngineTransport {
+  /** The image that copies volumes, if the engine cannot run one made of this machine's files. */
+  readonly volumeWorkerImage?: string;
   /** Resolves when the response headers arrive. */
   send(request: EngineRequest): Promise<EngineResponse>;
   /** Upgrades the connection to a raw stream. Rejects with the engine's error if it refuses. */

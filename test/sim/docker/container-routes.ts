@@ -9,10 +9,10 @@ import {
   matchesFilters,
   type RouteCall,
   type Routes,
+  STDOUT,
   StreamedResponse,
 } from "./route.ts";
-
-const STDOUT = 1;
+import { runVolumeWorker } from "./volume-worker.ts";
 
 export const CONTAINER_ROUTES: Routes = {
   "GET /containers/json": listContainers,
@@ -31,6 +31,10 @@ export const CONTAINER_ROUTES: Routes = {
     if (container.state === "running" && query.get("force") !== "1")
       throw new DockerApiError(409, `container ${target} is running`);
     engine.removeContainer(container, { withVolumes: query.get("v") === "1" });
+  },
+  "POST /containers/*/attach": ({ engine, target }) => {
+    const container = engine.getContainer(target);
+    return new StreamedResponse((sink) => runVolumeWorker(engine, container, sink));
   },
   "GET /containers/*/logs": streamLogs,
   "GET /containers/*/stats": (call) => ({ id: getRunning(call).id }),

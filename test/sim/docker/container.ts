@@ -1,9 +1,10 @@
 import { LABEL_SANDBOX, LABEL_TASK_ID } from "../../../src/agent/tasks/labels.ts";
 import { DockerApiError } from "../../../src/lib/docker-client/index.ts";
 import type { Labels, Mount } from "../../../src/model/workload/index.ts";
-import type { SimEngine } from "./engine.ts";
+import type { SimRandom } from "../engine/random.ts";
+import type { Scheduler } from "../engine/scheduler.ts";
 import type { SimImage } from "./images.ts";
-import type { SimMount } from "./volume.ts";
+import type { SimMount, SimVolume } from "./volume.ts";
 
 export interface EndpointConfig {
   readonly IPAMConfig?: { readonly IPv4Address?: string };
@@ -34,6 +35,25 @@ export interface ContainerConfig {
   };
 }
 
+export type ObjectEvent =
+  | { readonly type: "container"; readonly action: string; readonly container: SimContainer }
+  | { readonly type: "volume"; readonly action: string; readonly volume: SimVolume };
+
+/** What a container needs from its engine. */
+interface ContainerHost {
+  readonly scheduler: Scheduler;
+  readonly random: SimRandom;
+  emit(event: ObjectEvent): void;
+  generateId(): string;
+  allocateAddress(): string;
+  allocatePort(): number;
+  listRunning(): readonly SimContainer[];
+  findContainer(nameOrId: string): SimContainer | undefined;
+  /** Throws if the network does not exist. */
+  getNetwork(name: string): unknown;
+  removeContainer(container: SimContainer, options: { readonly withVolumes: boolean }): void;
+}
+
 export const KILLED_EXIT_CODE = 137;
 const NANOSECONDS_PER_MS = 1e6;
 const DEFAULT_HEALTH_INTERVAL_MS = 30_000;
@@ -55,13 +75,15 @@ export class SimContainer {
   state: "created" | "running" | "exited" = "created";
   health: "none" | "starting" | "healthy" | "unhealthy" = "none";
   exitCode = 0;
+  /** When the engine has handled the requests for this container that have arrived so far. */
+  lockedUntil = 0;
   startedAt: number | undefined;
   finishedAt: number | undefined;
-  readonly #engine: SimEngine;
+  readonly #engine: ContainerHost;
   readonly #exitWaiters: (() => void)[] = [];
 
   constructor(
-    engine: SimEngine,
+    engine: ContainerHost,
     parts: Pick<SimContainer, "name" | "config" | "baseImage" | "mounts">,
   ) {
     this.#engine = engine;

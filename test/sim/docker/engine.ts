@@ -2,13 +2,23 @@ import { DockerApiError } from "../../../src/lib/docker-client/index.ts";
 import type { Labels, Mount } from "../../../src/model/workload/index.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
-import { type ContainerConfig, KILLED_EXIT_CODE, SimContainer } from "./container.ts";
-import { normalizeReference, type SimImage, type SimRegistry } from "./images.ts";
+import {
+  type ContainerConfig,
+  KILLED_EXIT_CODE,
+  type ObjectEvent,
+  SimContainer,
+} from "./container.ts";
+import {
+  buildImage,
+  normalizeReference,
+  type SimImage,
+  type SimRegistry,
+  VOLUME_WORKER_IMAGE,
+} from "./images.ts";
 import type { SimMount, SimVolume } from "./volume.ts";
 
 export type EngineEvent =
-  | { readonly type: "container"; readonly action: string; readonly container: SimContainer }
-  | { readonly type: "volume"; readonly action: string; readonly volume: SimVolume }
+  | ObjectEvent
   | { readonly type: "daemon"; readonly action: "start" | "stop" };
 
 export interface SimNetwork {
@@ -55,6 +65,7 @@ export class SimEngine {
     this.scheduler = options.scheduler;
     this.random = options.random;
     this.registry = options.registry;
+    this.images.set(VOLUME_WORKER_IMAGE, buildImage(VOLUME_WORKER_IMAGE, {}));
     this.powerOn();
   }
 

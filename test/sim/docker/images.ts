@@ -18,6 +18,9 @@ export interface SimImage {
   readonly labels: Labels;
 }
 
+/** Every engine has this image. `volume-worker.ts` is its program. */
+export const VOLUME_WORKER_IMAGE = "sim/volume-worker:1";
+
 const BEHAVIORS: Readonly<Record<string, ImageBehavior>> = {
   "sim/serve": {},
   "sim/complete": { exit: { code: 0, afterMs: [1000, 3000] } },

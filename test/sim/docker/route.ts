@@ -3,6 +3,9 @@ import type { Labels } from "../../../src/model/workload/index.ts";
 import { WALL_START } from "../engine/process.ts";
 import type { SimEngine } from "./engine.ts";
 
+/** The number of the standard output in a multiplexed stream. */
+export const STDOUT = 1;
+
 export interface RouteCall {
   readonly engine: SimEngine;
   /** The part of the path that the route's `*` stands for. */

@@ -10,6 +10,7 @@ import { getErrorMessage, KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimProcess } from "../engine/process.ts";
 import { CONTAINER_ROUTES } from "./container-routes.ts";
 import type { SimEngine } from "./engine.ts";
+import { VOLUME_WORKER_IMAGE } from "./images.ts";
 import { API_VERSION, RESOURCE_ROUTES } from "./resource-routes.ts";
 import { type ResponseSink, StreamedResponse } from "./route.ts";
 
@@ -24,6 +25,7 @@ const MEAN_WRITE_MS = 40;
  * caller has aborted it or has crashed in the meantime.
  */
 export class SimEngineTransport implements EngineTransport {
+  readonly volumeWorkerImage = VOLUME_WORKER_IMAGE;
   readonly #engine: SimEngine;
   readonly #process: SimProcess;
   readonly #open = new Set<Exchange>();
@@ -43,7 +45,7 @@ export class SimEngineTransport implements EngineTransport {
   }
 
   send(request: EngineRequest): Promise<Duplex & EngineResponse> {
-    const { scheduler, random, bootId } = this.#engine;
+    const { scheduler, bootId } = this.#engine;
     const { signal, method, path } = request;
     const exchange = new Exchange(this.#process);
     const abort = (): void => exchange.reset("the request was aborted");
@@ -66,9 +68,8 @@ export class SimEngineTransport implements EngineTransport {
           },
         );
     };
-    const latencyMs = random.exponential(method === "GET" ? MEAN_READ_MS : MEAN_WRITE_MS);
     if (signal.aborted || !this.#process.alive) abort();
-    else scheduler.scheduleGlobal(latencyMs, serve);
+    else scheduler.scheduleGlobal(this.#pickLatencyMs(request), serve);
     return exchange.response;
   }
 
@@ -77,6 +78,16 @@ export class SimEngineTransport implements EngineTransport {
     const { statusCode = 0 } = connection;
     if (statusCode >= 400) throw new DockerApiError(statusCode, String(connection.read()));
     return { connection, first: Buffer.alloc(0) };
+  }
+
+  /** Requests overtake each other, except that the engine locks a container while it changes it. */
+  #pickLatencyMs({ method, path }: EngineRequest): number {
+    const { scheduler, random } = this.#engine;
+    const workMs = random.exponential(method === "GET" ? MEAN_READ_MS : MEAN_WRITE_MS);
+    const container = this.#engine.findContainer(/\/containers\/([^/?]+)/.exec(path)?.[1] ?? "");
+    if (container === undefined) return workMs;
+    container.lockedUntil = Math.max(container.lockedUntil, scheduler.now) + workMs;
+    return container.lockedUntil - scheduler.now;
   }
 
   async #dispatch({ method, path, body }: EngineRequest): Promise<unknown> {

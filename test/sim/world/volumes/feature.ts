@@ -1,0 +1,125 @@
+import { listRows } from "../../../../src/orchestrator/control/index.ts";
+import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
+import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import { getEngine } from "../../docker/feature.ts";
+import type { SimRandom } from "../../engine/random.ts";
+import type { Feature, FeatureRun, Settings, World } from "../interfaces.ts";
+import { DataLedger, readVariable } from "./ledger.ts";
+import { MissingDataPolicy } from "./missing-data.ts";
+import { type Activity, VolumeOperator } from "./operator.ts";
+import { WorkloadOwner } from "./owner.ts";
+import { VolumeUser } from "./user.ts";
+import { listWorkloads } from "./workloads.ts";
+
+const WORKLOADS_PER_SEED = 3;
+const OWNER_PAUSE_MS = 6000;
+const OBSERVER_PAUSE_MS = 200;
+const REDEPLOY_INTERVAL_MS = 40_000;
+
+/** Runs stateful workloads, and checks that each program finds the data that the last one left. */
+export const volumesFeature: Feature = {
+  name: "volumes",
+  share: 0.6,
+  requires: ["engine"],
+  create: (world, random) => new VolumesRun(world, random),
+};
+
+class VolumesRun implements FeatureRun {
+  readonly #world: World;
+  readonly #random: SimRandom;
+  readonly #ledger: DataLedger;
+  readonly #owners: readonly WorkloadOwner[];
+  readonly #operator: VolumeOperator;
+  readonly #missingData: MissingDataPolicy;
+  readonly #protectsIdleVolumes: boolean;
+  /** When each workload was last deployed after the faults. */
+  readonly #redeployedMs = new Map<WorkloadOwner, number>();
+
+  constructor(world: World, random: SimRandom) {
+    const engines = world.agents.map(getEngine);
+    const workloads = listWorkloads(
+      random,
+      engines.map(({ name }) => name),
+    );
+    while (workloads.length > WORKLOADS_PER_SEED) workloads.splice(random.int(workloads.length), 1);
+    const user = new VolumeUser(world, random);
+    const ledger = new DataLedger(world.scheduler, engines, workloads, (data) =>
+      this.#missingData.mustWait(data),
+    );
+    this.#world = world;
+    this.#random = random;
+    this.#ledger = ledger;
+    this.#owners = workloads.map((one) => new WorkloadOwner(one, { user, ledger, random }));
+    this.#operator = new VolumeOperator(world, random, user, ledger);
+    this.#missingData = new MissingDataPolicy(world, ledger, this.#owners);
+    this.#protectsIdleVolumes = random.chance(0.4);
+  }
+
+  settings(): Settings {
+    return { protect_idle_volumes: this.#protectsIdleVolumes };
+  }
+
+  async setUp(): Promise<void> {
+    for (const owner of this.#owners) await owner.deploy();
+    if (!this.#world.plan.restores) return;
+    await this.#world.scheduler.sleep(this.#random.exponential(1000));
+    await this.#operator.saveSnapshot();
+  }
+
+  async run(): Promise<void> {
+    const observe = (): void => this.#missingData.observe(this.#readView());
+    const activities: readonly Activity[] = [
+      ...this.#owners.map((owner) => ({ meanPauseMs: OWNER_PAUSE_MS, act: () => owner.act() })),
+      ...this.#operator.chooseActivities(),
+      { meanPauseMs: OBSERVER_PAUSE_MS, act: observe },
+    ];
+    await Promise.all(activities.map((activity) => this.#repeat(activity)));
+  }
+
+  /** Deploys each workload again, so that its programs must find their data. */
+  async findDivergence(): Promise<string | undefined> {
+    const view = this.#readView();
+    if (view === undefined) return "there is no leader";
+    for (const { id, spec } of listRows(view.nodes))
+      if (spec.Availability !== "active") await this.#operator.setAvailability(id, "active");
+    const results = await Promise.all(this.#owners.map((owner) => this.#converge(owner, view)));
+    return results.find((result) => result !== undefined);
+  }
+
+  async #converge(owner: WorkloadOwner, view: WorkloadStateView): Promise<string | undefined> {
+    const { name } = owner.workload;
+    const { now } = this.#world.scheduler;
+    const redeployedMs = this.#redeployedMs.get(owner);
+    if (redeployedMs !== undefined && this.#isRunning(owner)) return undefined;
+    const tasks = listRows(view.tasks).filter(
+      (task) => shouldTaskRun(task) && task.serviceName.includes(name),
+    );
+    const isDue = redeployedMs === undefined || now - redeployedMs > REDEPLOY_INTERVAL_MS;
+    if (isDue && (await owner.deploy())) this.#redeployedMs.set(owner, now);
+    const isLost = this.#ledger.wasDeleted(name);
+    if (isLost && tasks.some(({ status }) => /is missing on/.test(status.error))) return undefined;
+    const states = tasks.map(({ id, status }) => `${id} ${status.state} ${status.error}`);
+    return `${name} does not run: ${states.join(", ")}`;
+  }
+
+  #isRunning({ workload, deployment }: WorkloadOwner): boolean {
+    const { agents } = this.#world;
+    const programs = agents
+      .flatMap((agent) => getEngine(agent).listRunning())
+      .filter((container) => readVariable(container, "WORKLOAD") === workload.name);
+    return (
+      programs.length === (workload.scope === "node" ? agents.length : deployment.replicas) &&
+      programs.every((one) => readVariable(one, "REVISION") === String(deployment.revision))
+    );
+  }
+
+  #readView(): WorkloadStateView | undefined {
+    return this.#world.leader()?.server?.state.workloads.view();
+  }
+
+  /** Repeats an action until the faults end. */
+  async #repeat({ meanPauseMs, act }: Activity): Promise<void> {
+    const isCalm = (): boolean => this.#world.calmSinceMs !== undefined;
+    while (!(await this.#world.until(isCalm, this.#random.exponential(meanPauseMs)))) await act();
+  }
+}

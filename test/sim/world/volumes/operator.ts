@@ -1,0 +1,113 @@
+import type { VolumeDetails } from "../../../../src/model/workload/index.ts";
+import { getEngine } from "../../docker/feature.ts";
+import type { SimRandom } from "../../engine/random.ts";
+import type { SavedSnapshot, World } from "../interfaces.ts";
+import { SwarmClient } from "../workloads/swarm-client.ts";
+import { VolumeClient } from "./client.ts";
+import type { DataLedger } from "./ledger.ts";
+import type { VolumeUser } from "./user.ts";
+
+export interface Activity {
+  readonly meanPauseMs: number;
+  act(): unknown;
+}
+
+/** Maintains nodes and volumes. Only its prunes may delete the data of a workload. */
+export class VolumeOperator {
+  readonly #world: World;
+  readonly #random: SimRandom;
+  readonly #user: VolumeUser;
+  readonly #ledger: DataLedger;
+  #snapshot: SavedSnapshot | undefined;
+
+  constructor(world: World, random: SimRandom, user: VolumeUser, ledger: DataLedger) {
+    this.#world = world;
+    this.#random = random;
+    this.#user = user;
+    this.#ledger = ledger;
+  }
+
+  /** Chooses the seed's activities. They run concurrently, so that their commands overlap. */
+  chooseActivities(): readonly Activity[] {
+    const activities: Activity[] = [
+      { meanPauseMs: 3000, act: () => this.#move() },
+      { meanPauseMs: 8000, act: () => this.#removeStaleCopy() },
+      { meanPauseMs: 12_000, act: () => this.#drain() },
+      { meanPauseMs: 6000, act: () => this.#prune() },
+      { meanPauseMs: 10_000, act: () => this.#crashProgram() },
+    ];
+    if (this.#world.plan.restores)
+      activities.push({ meanPauseMs: 15_000, act: () => this.#restore() });
+    return activities.filter(() => this.#random.chance(0.7));
+  }
+
+  /** Saves a snapshot that is older than those that the world restores. */
+  async saveSnapshot(): Promise<void> {
+    this.#snapshot = await this.#world.saveSnapshot(this.#random.pick(this.#world.agents));
+  }
+
+  async setAvailability(nodeId: string, Availability: "active" | "drain"): Promise<void> {
+    await this.#user.run(`${Availability} ${nodeId}`, (connection) =>
+      new SwarmClient(connection).updateNode(nodeId, { Availability }),
+    );
+  }
+
+  async #pickVolume(...states: VolumeDetails["state"][]): Promise<VolumeDetails | undefined> {
+    const volumes = (await this.#user.listVolumes()).filter(({ state }) => states.includes(state));
+    return volumes.length === 0 ? undefined : this.#random.pick(volumes);
+  }
+
+  async #run(command: string, operation: (client: VolumeClient) => Promise<void>): Promise<void> {
+    await this.#user.run(command, (connection) => operation(new VolumeClient(connection)));
+  }
+
+  async #move(): Promise<void> {
+    const volume = await this.#pickVolume("in-use", "unused");
+    if (volume === undefined) return;
+    const { id, name } = volume;
+    const node = this.#random.chance(0.5) ? this.#random.pick(this.#world.agents).name : undefined;
+    await this.#run(`volume move ${name} ${node ?? ""}`, (client) =>
+      client.startTransfer({ kind: "move", volume: id, node }),
+    );
+    if (!this.#random.chance(0.15)) return;
+    await this.#world.scheduler.sleep(this.#random.between(0, 5000));
+    await this.#run(`volume cancel ${name}`, (client) => client.cancelTransfer(id));
+  }
+
+  async #removeStaleCopy(): Promise<void> {
+    const copy = await this.#pickVolume("stale");
+    if (copy === undefined) return;
+    const target = `${copy.name}@${copy.node}`;
+    await this.#run(`volume rm ${target}`, (client) => client.remove(target));
+  }
+
+  async #drain(): Promise<void> {
+    const { nodeId } = (await this.#pickVolume("in-use")) ?? {};
+    if (nodeId === undefined) return;
+    if (this.#random.chance(0.5)) await this.setAvailability(nodeId, "drain");
+    else
+      await this.#run(`drain ${nodeId} --move-volumes`, (client) =>
+        client.startTransfer({ kind: "drain", node: nodeId }),
+      );
+    await this.#world.scheduler.sleep(this.#random.between(500, 8000));
+    await this.setAvailability(nodeId, "active");
+  }
+
+  async #prune(): Promise<void> {
+    const engine = getEngine(this.#random.pick(this.#world.agents));
+    // Right after a restart of the engine, no running container protects any volume.
+    if (this.#random.chance(0.25)) await engine.restart(500);
+    if (engine.isUp) this.#ledger.prune(engine);
+  }
+
+  #crashProgram(): void {
+    const dataSets = [...this.#ledger.dataSets.values()];
+    if (dataSets.length > 0) this.#random.pick(dataSets).writer.exit(1);
+  }
+
+  async #restore(): Promise<void> {
+    if (this.#snapshot === undefined) return;
+    const via = this.#random.pick(this.#world.agents);
+    await this.#world.restoreSnapshot(via, this.#snapshot);
+  }
+}

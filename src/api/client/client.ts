@@ -68,10 +68,10 @@ export class Client implements Disposable {
 
   /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions = {}) {
-    this.#options = hideCredentials(options);
+    this.#options = options;
     if (!Reflect.has(this, "options"))
       Object.defineProperty(this, "options", {
-        value: this.#options,
+        value: hideCredentials(options),
         writable: true,
         configurable: true,
       });

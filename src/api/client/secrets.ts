@@ -6,8 +6,8 @@ const SECRET_OPTIONS = ["token", "auth", "tls"];
 const HIDDEN = "<hidden>";
 
 /**
- * Returns a copy of client options whose credentials `console.log` and `JSON.stringify` do not
- * show. They can still be read, assigned and spread.
+ * Returns a copy of client options whose credentials `console.log` does not show. They can still be
+ * read, assigned, spread and serialized.
  */
 export function hideCredentials<T extends object>(options: T): T {
   const copy = { ...options };
@@ -25,7 +25,8 @@ export function hideCredentials<T extends object>(options: T): T {
 
 /** Makes a response print without its request and socket, which hold the token and the TLS key. */
 export function hideRequest(response: IncomingMessage): IncomingMessage {
-  return printAs(response, () => ({ statusCode: response.statusCode, headers: response.headers }));
+  const describe = (): object => ({ statusCode: response.statusCode, headers: response.headers });
+  return printAs(Object.defineProperty(response, "toJSON", { value: describe }), describe);
 }
 
 /** Replaces the value of a URL's `token` parameter. */
@@ -34,6 +35,5 @@ export function hideTokenParameter(url: string): string {
 }
 
 function printAs<T extends object>(target: T, describe: () => object): T {
-  const method = { value: describe };
-  return Object.defineProperties(target, { toJSON: method, [inspect.custom]: method });
+  return Object.defineProperty(target, inspect.custom, { value: describe });
 }

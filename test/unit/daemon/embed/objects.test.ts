@@ -29,16 +29,20 @@ describe("the library's objects", () => {
   });
   after(() => agent[Symbol.asyncDispose]());
 
+  it("keep the token in options that are passed on as JSON", () => {
+    const options = library.clientOptionsOf({ CONSUL_HTTP_TOKEN: TOKEN });
+    assert.deepEqual(JSON.parse(JSON.stringify(options)), { token: TOKEN });
+  });
+
   it("hide credentials in the result of every export", async () => {
     const canceled = { query: { token: TOKEN }, signal: AbortSignal.abort() };
     const results: Record<keyof typeof library, unknown> = {
       Client: client,
       startAgent: agent,
       loadConfig: config,
-      clientOptionsOf: library.clientOptionsOf({
-        CONSUL_HTTP_TOKEN: TOKEN,
-        CONSUL_HTTP_AUTH: PASSWORD,
-      }),
+      clientOptionsOf: inspect(
+        library.clientOptionsOf({ CONSUL_HTTP_TOKEN: TOKEN, CONSUL_HTTP_AUTH: PASSWORD }),
+      ),
       TransportError: await client.call("GET", "/", canceled).catch((error) => error),
       StatusError: await client.ask("GET", "/v1/kv/none").catch((error) => error),
       KvorumError: await client.lock("key").catch((error) => error),

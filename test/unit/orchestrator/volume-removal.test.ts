@@ -44,7 +44,7 @@ describe("a volume that is marked for removal", () => {
   it("is deleted without a report if it is unbound or its node is gone", async () => {
     await using swarm = new FakeSwarm();
     await using term = new Scope();
-    swarm.addNode("n1");
+    for (const nodeId of ["n1", "n3"]) swarm.addNode(nodeId);
     deleteOrphanedVolumes(swarm.context, term);
     swarm.write([
       volume("bound", "n1", true),
@@ -57,6 +57,7 @@ describe("a volume that is marked for removal", () => {
     swarm.write([volume("restored", "n1", true)]);
     await swarm.run(50);
     swarm.write([volume("restored", "n1", false)]);
+    swarm.setNode("n3", { Availability: "pause" });
     swarm.write([{ table: "nodes", seen: undefined, delete: "n1" }]);
     await swarm.run(50);
     assert.equal(listIds(swarm), "restored,wanted");

@@ -137,7 +137,7 @@ class Leader {
       metrics: { autopilotHealthy: { set: ignore }, autopilotTolerance: { set: ignore } },
       logVersions: { checkCanJoin: ignore },
       quota: {
-        reserve: ignore,
+        reserve: () => 0,
         release: ignore,
         recordCapacity: ({ id }: { id: string }) => this.polled.push(id),
       },
@@ -323,7 +323,7 @@ describe("autopilot's health report", () => {
   });
 
   it("lists joining servers and departed voters, but no other former servers", async () => {
-    const leader = new Leader({ d: { voter: false }, e: {} });
+    const leader = new Leader({ b: { voter: false }, d: { voter: false }, e: {} });
     await leader.start();
     Object.assign(leader.peers, {
       b: { isInRaft: false },

@@ -33,7 +33,7 @@ async function startTerm(ttl = "2s") {
     logger: createWarningLog(),
     logVersions: {},
     metrics: { sessionActive: { set: ignore }, sessionInvalidate: { observe: ignore } },
-    quota: { reserve: ignore, release: ignore },
+    quota: { reserve: () => 0, release: ignore },
     raft: { propose: () => new Promise((resolve, reject) => proposals.push({ resolve, reject })) },
   } as unknown as ServerContext;
   bench.node();

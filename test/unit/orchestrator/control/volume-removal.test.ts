@@ -181,6 +181,12 @@ describe("removing a volume", () => {
       assert.match(remove(swarm, target, true), result);
     });
 
+  it("refuses unmanaged data that has the name of a deleted copy", async () => {
+    const swarm = await createSwarm(copies("n1"));
+    swarm.addNode("n1", { inventory: { volumes: [{ localName: "newer", name: "data" }] } });
+    assert.throws(() => remove(swarm, "data@n1"), /newer on n1 is unmanaged/);
+  });
+
   it("refuses while a service or a PersistentVolume refers to it", async () => {
     const swarm = await createSwarm(owner("PersistentVolume"));
     swarm.addService("db", CLAIM);

@@ -266,6 +266,14 @@ describe("a Raft follower", () => {
     assert.ok(stored?.kind === "command" && stored.data.buffer !== data.buffer);
   });
 
+  it("holds no lease, and keeps its election timeout while it hears from the leader", () => {
+    let jitter = 0;
+    const follower = new ScriptedCore({ random: () => jitter++ });
+    hear(follower, 0);
+    assert.equal(follower.core.holdsLease(0), false);
+    assertCampaignsAfter(follower, 50);
+  });
+
   it("refuses the requests that need a leader", () => {
     const follower = ScriptedCore.follower();
     for (const reply of [follower.propose(), follower.transfer(), follower.change("remove", "c")])

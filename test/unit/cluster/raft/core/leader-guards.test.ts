@@ -187,6 +187,26 @@ describe("a Raft leader's replication", () => {
     assert.deepEqual([leader.ackHeartbeat("b"), leader.ackHeartbeat("b")], ["", ""]);
   });
 
+  it("continues after the entry that a probed peer acknowledges, even an earlier one", () => {
+    assert.equal(ScriptedCore.leader("", { log: [1, 1, 1] }).ack("b", 1), "append 1+3 to b");
+  });
+
+  it("does not probe a reconnected peer that has the whole log", () => {
+    const leader = ScriptedCore.leader();
+    leader.disconnect("c");
+    leader.tick(5);
+    assert.equal(leader.ackHeartbeat("c"), "");
+  });
+
+  it("lowers a match index only if the peer rejects that very entry", () => {
+    const leader = ScriptedCore.leader();
+    leader.propose(3);
+    assert.deepEqual(
+      [leader.reject("b", 5, 5), leader.reject("b", 4, 1)],
+      ["append 4+1 to b", "append 2+3 to b"],
+    );
+  });
+
   it("pauses for an unreachable peer, and resumes after its last acknowledged entry", () => {
     const leader = ScriptedCore.leader();
     leader.propose();

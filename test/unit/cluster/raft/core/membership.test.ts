@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
+import { MAX_SERVERS } from "../../../../../src/cluster/raft/core/limits.ts";
 import {
   buildRaftConfiguration,
   ConfigurationHistory,
@@ -8,7 +9,7 @@ import {
   validateRaftConfiguration,
 } from "../../../../../src/cluster/raft/core/membership.ts";
 import type { MembershipChange, RaftLogEntry } from "../../../../../src/cluster/raft/core/types.ts";
-import { asLogIndex, asTerm } from "../../../../../src/lib/util/ids.ts";
+import { asLogIndex, asTerm, type NodeId } from "../../../../../src/lib/util/ids.ts";
 import { bootstrapped, Cluster, emptyDisk, id, server, text, voters } from "./cluster.ts";
 
 const { electionTicks, withholdTicks } = DEFAULT_TIMING;
@@ -67,6 +68,22 @@ describe("planMembershipChange (thesis §4.1)", () => {
       { ...server("a"), address: "elsewhere:1" },
       server("b", "learner"),
     ]);
+  });
+
+  it("allows 64 servers, each of which can still be renamed", () => {
+    const servers = Array.from({ length: MAX_SERVERS }, (_, at) => server(`n${at}`));
+    assert.equal(validateRaftConfiguration(servers), undefined);
+    assert.equal(validateRaftConfiguration([...servers, server("z")]), "more than 64 servers");
+    assert.equal(planMembershipChange({ servers }, add("z")).kind, "refused");
+    assert.equal(planMembershipChange({ servers }, { ...add("n0"), name: "z" }).kind, "change");
+  });
+
+  it("requires an ID and an address for each server, and one voter among them", () => {
+    for (const missing of [{ id: "" as NodeId }, { address: "" }])
+      assert.match(validateRaftConfiguration([{ ...server("a"), ...missing }]) ?? "", /without/);
+    const servers = [server("a"), server("b"), server("c", "learner")];
+    assert.equal(validateRaftConfiguration(servers), undefined);
+    assert.equal(planMembershipChange({ servers }, { kind: "remove", id: id("a") }).kind, "change");
   });
 
   it("reports why a bootstrap configuration is invalid", () => {

@@ -251,6 +251,17 @@ describe("Raft log compaction", () => {
     assert.deepEqual([metaAt(1), leader.core.snapshotBytes], [undefined, 10]);
   });
 
+  it("gives a snapshot the configuration that is in effect at its index", () => {
+    const leader = ScriptedCore.leader();
+    leader.change("remove", "c");
+    leader.ack("b");
+    const metas = [2, 3].map((index) => leader.core.snapshotMetaAt(asLogIndex(index)));
+    assert.deepEqual(
+      metas.map((meta) => meta?.configurationIndex),
+      [1, 3],
+    );
+  });
+
   it("trims to a size, but keeps the entries that a connected peer is fetching", () => {
     const leader = ScriptedCore.leader("bc", { tail: { entries: 99, bytes: 1e6 } });
     const trim = (tailBytes: number): string => leader.step({ kind: "trim", tailBytes });

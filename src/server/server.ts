@@ -334,9 +334,12 @@ class Dispatcher {
     const isOwnDatacenter = ["", settings.datacenter].includes(getRequestDatacenter(request));
     const isCheckedHere = Object.hasOwn(LOCAL_HANDLERS, method) || this.#allowsStaleRead(request);
     if (!isOwnDatacenter || !isCheckedHere) return undefined;
+    // Clients treat "ACL not found" as final, and an agent that sends a floor can ask the next
+    // server. This agent's own routes keep the denial, or `down_policy` could admit any token.
+    const readsStore = !Object.hasOwn(LOCAL_HANDLERS, method) && method !== "Acl.Resolve";
+    const isRetryable = readsStore || options.minAppliedIndex !== undefined;
     return this.#tokenSync.catchUp().then((isCurrent) => {
-      // An agent that sends a floor can ask the next server.
-      if (!isCurrent && options.minAppliedIndex !== undefined && access.lacksToken(request))
+      if (!isCurrent && isRetryable && access.lacksToken(request))
         throw new KvorumError("unavailable", "No cluster leader to ask about an unknown ACL token");
       return this.#compileToken(request);
     });

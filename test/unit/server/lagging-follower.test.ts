@@ -113,6 +113,15 @@ describe("a follower that lags behind the leader", () => {
     assert.equal(await value, "new");
   });
 
+  it("fails a read with an unknown token as unavailable when it has no leader", async (t) => {
+    const { follower } = await holdBack(t, "all");
+    await until("the follower has no leader", () => follower.raft.status().leader === undefined);
+    const request = { key, options: { ...stale, token: "created-since" } };
+    await assert.rejects(async () => follower.backend.call("KV.Get", request), {
+      code: "unavailable",
+    });
+  });
+
   it("asks the leader once for a burst of unknown tokens", async (t) => {
     const { follower, resume } = await holdBack(t, "append");
     resume();

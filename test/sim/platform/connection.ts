@@ -120,7 +120,7 @@ export class SimConnection implements Connection {
     this.#tls = own;
     const finish = (): void => {
       this.#onServerHello = undefined;
-      const other = this.#peer && this.#peer.#tls;
+      const other = this.#peer === undefined ? undefined : this.#peer.#tls;
       if (other === undefined) this.#close(new Error("TLS handshake failed"));
       else if (!this.#closed) onSecure(own.identify(other));
     };

@@ -1,21 +1,18 @@
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { SimRandom } from "../engine/random.ts";
 import { Scheduler } from "../engine/scheduler.ts";
 import type * as WorldModule from "../world/index.ts";
+import type { Sandbox } from "../world/world.ts";
 import { createBuiltins } from "./builtins.ts";
-import { bundleWorld, listSections } from "./bundle.ts";
+import { bundleWorld, listSections, ROOT } from "./bundle.ts";
 import { createCrypto } from "./crypto.ts";
 import { SocketNetwork } from "./socket-network.ts";
 import { createTimeGlobals } from "./time.ts";
 
 export const BUNDLE_NAME = "/world-bundle.js";
-
-/** The simulated machine room in which one copy of the bundle runs. */
-export interface Sandbox {
-  readonly scheduler: Scheduler;
-  readonly sockets: SocketNetwork;
-}
 
 const requirePackage = createRequire(import.meta.url);
 let bundling: Promise<string> | undefined;
@@ -53,13 +50,17 @@ export async function runInSandbox<T>(
   process.on("uncaughtException", onUncaught);
   try {
     evaluate(...Object.values(globals));
-    return await use(module.exports as typeof WorldModule, { scheduler, sockets });
+    return await use(module.exports as typeof WorldModule, { scheduler, sockets, readFixture });
   } catch (error) {
     if (error instanceof Error) error.message = nameSourceFiles(error.message, code);
     throw error;
   } finally {
     process.off("uncaughtException", onUncaught);
   }
+}
+
+function readFixture(path: string): Buffer {
+  return readFileSync(join(ROOT, "test/fixtures", path));
 }
 
 /** Replaces the bundle's positions in a stack trace with the source file and the line of code. */

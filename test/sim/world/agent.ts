@@ -12,32 +12,49 @@ import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import { generateUuid, type StateEventPublisher } from "../../../src/server/index.ts";
 import { getEntryLogVersion } from "../../../src/server/state/index.ts";
+import type { RaftInvariants } from "../checkers/raft-rules.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { FaultTarget } from "../faults.ts";
 import { SimDisk } from "../platform/disk.ts";
 import { FileImage, SimFiles } from "../platform/files.ts";
 import { NO_METRICS, simLog } from "../platform/log.ts";
+import type { SimInternet } from "../platform/network.ts";
 import { RaftImage } from "../platform/raft-image.ts";
 import { SimRaftStorage } from "../platform/raft-storage.ts";
+import type { SocketNetwork } from "../sandbox/socket-network.ts";
 import { createHostServices } from "./host.ts";
 import type {
   AgentPlatform,
   AgentRun,
   FaultRecord,
+  FeatureRun,
   HttpRequestOptions,
   HttpResult,
+  World,
   WorldAgent,
 } from "./interfaces.ts";
 import { observeMachine } from "./observed-machine.ts";
 import { sendDnsQuery, sendHttpRequest } from "./requests.ts";
 import { buildSettings, DATA_DIR, listInterfaces, loadSettings, PORTS } from "./settings.ts";
-import type { AgentWorld } from "./world.ts";
 
 /** Covers a leave, a leadership transfer, a slow disk and pauses. */
 const STOP_WITHIN_MS = 90_000;
 /** Stands for the Raft log among the files, so that deleting its directory deletes the log. */
 const RAFT_MARKER = `${DATA_DIR}/raft/simulated`;
+
+/** The world with the parts that only its machines and operators use. */
+export interface WorldInternals extends World {
+  readonly agents: readonly SimAgent[];
+  readonly servers: readonly SimAgent[];
+  readonly internet: SimInternet;
+  readonly sockets: SocketNetwork;
+  readonly rules: RaftInvariants;
+  readonly images: Map<NodeId, RaftImage>;
+  readonly features: ReadonlyMap<string, FeatureRun>;
+  spawn(name: string, work: Promise<unknown>): void;
+  recordFault(kind: FaultRecord["kind"], targets: readonly WorldAgent[]): () => void;
+}
 
 interface Run extends AgentRun {
   endedMs: number | undefined;
@@ -58,7 +75,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
   run: Run | undefined;
   /** The log version of the installed build, if it is an older one. Applies from the next start. */
   logVersion: number | undefined;
-  readonly #world: AgentWorld;
+  readonly #world: WorldInternals;
   readonly #number: number;
   readonly #random: SimRandom;
   readonly #callerNetwork: Network;
@@ -67,7 +84,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
   /** Ends the records of the faults that took the agent down. */
   readonly #onUp: (() => void)[] = [];
 
-  constructor(world: AgentWorld, name: string, number: number, random: SimRandom) {
+  constructor(world: WorldInternals, name: string, number: number, random: SimRandom) {
     this.#world = world;
     this.#number = number;
     this.#random = random;
@@ -236,7 +253,7 @@ export class SimAgent implements WorldAgent, FaultTarget {
 
   #readConfig(override: ConfigOverride | undefined): Promise<RuntimeConfig> {
     const own = { ...buildSettings(this.#world, this), node_id: this.id };
-    const added = [...this.#world.features.values()].flatMap((each) => each.settings?.(this) ?? []);
+    const added = [...this.#world.features.values()].map((each) => each.settings?.(this) ?? {});
     return loadSettings(this, [own, ...added], override);
   }
 

@@ -1,12 +1,37 @@
 import { engineFaultsFeature, engineFeature } from "../docker/feature.ts";
+import { catalogFeature } from "./discovery/catalog.ts";
+import { localAgentFeature } from "./discovery/local-agent.ts";
+import { servicesFeature } from "./discovery/services.ts";
 import type { Feature } from "./interfaces.ts";
+import { accessFeature } from "./operations/access.ts";
+import { departuresFeature } from "./operations/departures.ts";
+import { largeListsFeature } from "./operations/large-lists.ts";
+import { loginsFeature } from "./operations/logins.ts";
+import { notificationsFeature } from "./operations/notifications.ts";
+import { objectsFeature } from "./operations/objects.ts";
+import { operatorFeature } from "./operations/operator.ts";
+import { archiveFeature, consulImportFeature } from "./operations/snapshots.ts";
 import { storeFeature } from "./store/feature.ts";
 import { volumesFeature } from "./volumes/feature.ts";
 
 /** All features, in the order in which their hooks run. */
 export const FEATURES: readonly Feature[] = [
+  // This one sets up its data before other features fill the store.
+  objectsFeature,
   engineFeature,
   engineFaultsFeature,
   storeFeature,
   volumesFeature,
+  servicesFeature,
+  // The final checks of these features change the cluster, so they come last.
+  notificationsFeature,
+  localAgentFeature,
+  catalogFeature,
+  accessFeature,
+  loginsFeature,
+  operatorFeature,
+  largeListsFeature,
+  departuresFeature,
+  archiveFeature,
+  consulImportFeature,
 ];

@@ -42,6 +42,8 @@ export interface Feature {
   readonly share: number;
   /** Choices or earlier features that must be on. Forcing this feature on forces them too. */
   readonly requires?: readonly string[];
+  /** Choices that must be off. Forcing this feature on forces them off. */
+  readonly excludes?: readonly string[];
   /** Called before any agent starts. `random` belongs to the feature. */
   create(world: World, random: SimRandom): FeatureRun;
 }
@@ -197,6 +199,8 @@ export interface World {
   readonly calmSinceMs: number | undefined;
   /** Returns whether a choice or a feature is on. */
   has(name: string): boolean;
+  /** Reads a file below `test/fixtures`. */
+  readFixture(path: string): Buffer;
   /** Returns the running leader with the highest term. */
   leader(): WorldAgent | undefined;
   /** Polls `condition` every 100 ms. Resolves with false after `withinMs`. */

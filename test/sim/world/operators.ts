@@ -1,11 +1,11 @@
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { FaultInjector } from "../faults.ts";
-import type { SimAgent } from "./agent.ts";
+import type { SimAgent, WorldInternals } from "./agent.ts";
 import type { SavedSnapshot } from "./interfaces.ts";
-import type { AgentWorld } from "./world.ts";
 
 const SERVER_PARTITION_EVERY_MS = 10_000;
+const NODE_OUTAGE_EVERY_MS = 12_000;
 const SAVE_OR_RESTORE_EVERY_MS = 6_000;
 
 interface SwarmNode {
@@ -17,14 +17,14 @@ interface SwarmNode {
 
 /** Injects the faults that need whole agents, most of which are an operator's actions. */
 export class Operators {
-  readonly #world: AgentWorld;
+  readonly #world: WorldInternals;
   readonly #faults: FaultInjector;
   readonly #random: SimRandom;
   readonly #snapshots: SavedSnapshot[] = [];
   /** The number of actions that have not finished. */
   pending = 0;
 
-  constructor(world: AgentWorld, faults: FaultInjector, random: SimRandom) {
+  constructor(world: WorldInternals, faults: FaultInjector, random: SimRandom) {
     this.#world = world;
     this.#faults = faults;
     this.#random = random;
@@ -38,6 +38,8 @@ export class Operators {
     if (plan.restores) this.#every(SAVE_OR_RESTORE_EVERY_MS, () => this.#saveOrRestore());
     if (this.#world.has("server-partitions"))
       this.#faults.every(SERVER_PARTITION_EVERY_MS, () => this.#isolateServer());
+    if (this.#world.has("node-outages"))
+      this.#faults.every(NODE_OUTAGE_EVERY_MS, () => this.#isolateNode());
     for (const agent of agents.filter(({ logVersion }) => logVersion !== undefined))
       this.#faults.repairAfter(this.#random.between(0, plan.stormMs), () => this.#upgrade(agent));
   }
@@ -87,6 +89,12 @@ export class Operators {
     if (servers.length < 2) return;
     const cut = this.#world.partition([this.#random.pick(servers)], servers);
     this.#faults.repairAfter(this.#random.between(500, 12_000), () => cut[Symbol.dispose]());
+  }
+
+  /** Cuts an agent off for long enough to be declared failed. */
+  #isolateNode(): void {
+    const cut = this.#world.partition([this.#pickAgent()], this.#world.agents);
+    this.#faults.repairAfter(this.#random.between(8_000, 20_000), () => cut[Symbol.dispose]());
   }
 
   #upgrade(agent: SimAgent): void {

@@ -3,7 +3,7 @@ import { SimRandom } from "../engine/random.ts";
 import { type FaultProfile, generateFaultProfile, NO_FAULTS } from "../fault-profile.ts";
 import type { Feature, WorldPlan } from "./interfaces.ts";
 
-type Choice = Pick<Feature, "name" | "share" | "requires">;
+type Choice = Pick<Feature, "name" | "share" | "requires" | "excludes">;
 
 /** The properties of the cluster that a seed turns on or off, like features. */
 const CHOICES: readonly Choice[] = [
@@ -17,6 +17,7 @@ const CHOICES: readonly Choice[] = [
   { name: "membership-changes", share: 0.3, requires: ["faults"] },
   { name: "clock-jumps", share: 0.25, requires: ["faults"] },
   { name: "server-partitions", share: 0.4, requires: ["faults"] },
+  { name: "node-outages", share: 0.25, requires: ["faults"] },
 ];
 
 const KIB = 1024;
@@ -36,17 +37,20 @@ export interface PlanOptions {
 
 /** Returns the names of the choices and features that are on. Each has its own random stream. */
 export function chooseFeatures(options: PlanOptions, features: readonly Feature[]): Set<string> {
-  const { seed, only, without = [] } = options;
+  const { seed, only } = options;
   const all = [...CHOICES, ...features];
   const names = all.map(({ name }) => name);
   const forced = new Set([...(options.with ?? []), ...(only ?? [])]);
   for (const { name, requires = [] } of all.toReversed())
     if (forced.has(name)) for (const required of requires) forced.add(required);
+  const excluded = all.flatMap(({ name, excludes = [] }) => (forced.has(name) ? excludes : []));
+  const without = [...(options.without ?? []), ...excluded];
   const unknown = [...forced, ...without].find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${names.join(", ")}`);
   const chosen = new Set<string>();
   for (const choice of all) {
-    const { name, share, requires = [] } = choice;
+    const { name, share, requires = [], excludes = [] } = choice;
+    if (excludes.some((other) => chosen.has(other))) continue;
     if (without.includes(name) || !requires.every((required) => chosen.has(required))) continue;
     const isEligible = only === undefined || CHOICES.includes(choice);
     if (forced.has(name) || (isEligible && new SimRandom(seed, name).chance(share)))

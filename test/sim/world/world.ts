@@ -9,7 +9,7 @@ import { FaultInjector } from "../faults.ts";
 import { Links } from "../platform/links.ts";
 import { SimInternet } from "../platform/network.ts";
 import type { RaftImage } from "../platform/raft-image.ts";
-import type { Sandbox } from "../sandbox/sandbox.ts";
+import type { SocketNetwork } from "../sandbox/socket-network.ts";
 import { SimAgent } from "./agent.ts";
 import { findDisagreement } from "./agreement.ts";
 import { FEATURES } from "./features.ts";
@@ -37,11 +37,19 @@ const CONVERGES_WITHIN_MS = 300_000;
 const STABLE_POLLS = 3;
 const PHASE_TIMEOUT_MS = 1_200_000;
 
+/** What one copy of the bundle gets from outside. */
+export interface Sandbox {
+  readonly scheduler: Scheduler;
+  readonly sockets: SocketNetwork;
+  readFixture(path: string): Buffer;
+}
+
 /** A cluster of whole agents, with the features and faults that a seed chooses. */
 export class AgentWorld implements World {
   readonly plan: WorldPlan;
   readonly scheduler: Scheduler;
-  readonly sockets: Sandbox["sockets"];
+  readonly sockets: SocketNetwork;
+  readonly readFixture: Sandbox["readFixture"];
   readonly internet: SimInternet;
   readonly rules: RaftInvariants;
   readonly images = new Map<NodeId, RaftImage>();
@@ -57,12 +65,13 @@ export class AgentWorld implements World {
   readonly #injector: FaultInjector;
   readonly #partitions = new Set<Disposable>();
 
-  constructor({ scheduler, sockets }: Sandbox, options: PlanOptions) {
+  constructor({ scheduler, sockets, readFixture }: Sandbox, options: PlanOptions) {
     const random = new SimRandom(options.seed, "world");
     const links = new Links(random.fork("links"), NO_FAULTS);
     this.#random = random;
     this.scheduler = scheduler;
     this.sockets = sockets;
+    this.readFixture = readFixture;
     this.chosen = chooseFeatures(options, FEATURES);
     this.plan = createPlan(options, this.chosen);
     const { servers, clients, acls, oldLogVersion, faults: weather } = this.plan;

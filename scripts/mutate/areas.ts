@@ -22,8 +22,14 @@ export const AREAS: readonly Area[] = [
       "server/state/tables/session",
       "server/leader/session-ttl.ts",
       "server/lock-delays.ts",
+      "server/endpoints/session.ts",
     ],
-    tests: ["server/state/session", "server/state/queries", "server/session-timers"],
+    tests: [
+      "server/state/session",
+      "server/state/queries",
+      "server/session-timers",
+      "server/session-requests",
+    ],
   },
   {
     name: "kv",
@@ -37,7 +43,11 @@ export const AREAS: readonly Area[] = [
       "server/state/long-commands",
     ],
   },
-  { name: "acl", sources: ["model/acl/"], tests: ["model/acl/"] },
+  {
+    name: "acl",
+    sources: ["model/acl/", "server/access/tokens.ts"],
+    tests: ["model/acl/", "server/access/token"],
+  },
   {
     name: "restarts",
     sources: ["orchestrator/plan/restart"],

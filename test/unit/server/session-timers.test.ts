@@ -148,16 +148,21 @@ describe("LockDelayTracker", () => {
     const delays = new LockDelayTracker(clock);
     const listDelayed = (): string =>
       [..."abcd"].filter((name) => delays.isDelayed(key(name))).join("");
+    delays.hold(key("d"), 30e6);
     for (const name of "ab") delays.hold(key(name), 10e6);
     delays.hold(key("b"), 20e6);
     clock.advanceTo(9);
-    assert.equal(listDelayed(), "ab");
+    assert.equal(listDelayed(), "abd");
     clock.advanceTo(10);
-    assert.equal(listDelayed(), "b");
-    for (const name of "cd") delays.hold(key(name), 10e6);
+    assert.equal(listDelayed(), "bd");
+    assert.deepEqual(delays.list(), [
+      { key: "d", delayNs: 20e6 },
+      { key: "b", delayNs: 10e6 },
+    ]);
+    delays.hold(key("c"), 10e6);
     const stored: string[] = [];
     delays.clearHeld((name) => stored.push(name) > 0 && name === "c");
-    assert.deepEqual([listDelayed(), stored], ["bd", ["b", "c", "d"]]);
+    assert.deepEqual([listDelayed(), stored], ["bd", ["d", "b", "c"]]);
   });
 
   it("drops the delay that ends first when it is full", () => {

@@ -121,6 +121,18 @@ describe("AuthorizerFactory's compilation", () => {
     );
   });
 
+  it("requires a host rule only on request", () => {
+    const strict = new AuthorizerFactory({ defaultPolicy: "deny", needsHost: true });
+    assert.equal(strict.create(NO_GRANTS).allowsGlobal("host", "write"), false);
+    assert.equal(createFactory().create(NO_GRANTS).allowsGlobal("host", "write"), true);
+  });
+
+  it("weighs a policy by the length of its text", () => {
+    const factory = new AuthorizerFactory({ defaultPolicy: "deny", capacity: 2000 });
+    factory.create({ ...NO_GRANTS, rules: [" ".repeat(800), " ".repeat(801)] });
+    assert.equal(factory.evictions, 1);
+  });
+
   it("merges at least two policies of at most 64 rules, besides the three largest", () => {
     for (const [names, size, merges] of [
       ["abcd", 1, 0],

@@ -166,3 +166,33 @@ describe("a KV record of a snapshot", () => {
     });
   });
 });
+
+describe("KV tombstones", () => {
+  /** Returns a store in which `a/2` was deleted at index 5 and `b` at 6. `a/1` remains. */
+  function createDeleted(): StoreHarness {
+    const bench = new StoreHarness();
+    bench.run("version.raise", { version: 6 });
+    for (const name of ["a/1", "a/2", "b"]) bench.set(name);
+    for (const name of ["a/2", "b"]) bench.remove(name);
+    return bench;
+  }
+
+  function compact(bench: StoreHarness, from = ""): object {
+    bench.run("kv.compact", { upTo: bench.index, from });
+    return Object.fromEntries(bench.store.tables.prefixIndexes.rows.freeze().entries());
+  }
+
+  it("pass their index to the longest live prefix, and the highest one to the root", () => {
+    const bench = createDeleted();
+    assert.deepEqual([compact(bench, "b"), compact(bench)], [{ "": 6 }, { "": 6, "a/": 5 }]);
+    assert.equal(bench.store.kv.list(key("a/")).index, 5);
+    bench.write({ verb: "delete-tree", prefix: key("a") });
+    assert.deepEqual(compact(bench, "z"), { "": 6 });
+  });
+
+  it("leave no index for a prefix with a later write", () => {
+    const bench = createDeleted();
+    bench.set("a/3");
+    assert.deepEqual(compact(bench), { "": 6 });
+  });
+});

@@ -247,6 +247,8 @@ export const RECOGNIZED_SENTENCES = {
     "New tasks wait, because the store has no room for them. Delete data, or ask an operator for a higher quota or more disk space",
   "store-tenant-share":
     "Namespace {name} cannot grow, because workloads have used up their share of the store. Delete objects, or raise limits.store_quota_bytes",
+  "store-revision-refused":
+    "Store quota exceeded: the servers have no room for this revision. Delete objects, or ask an operator for a higher quota or more disk space",
   "store-quota":
     "The store holds {size} MiB, and the quota of server {node} is {quota} MiB. Delete data, or give the servers more memory or a higher limits.store_quota_bytes",
 

@@ -401,6 +401,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Пространство имён {name} не может расти: рабочие нагрузки исчерпали свою долю хранилища. Удалите объекты или увеличьте limits.store_quota_bytes",
     zh: "命名空间 {name} 无法增长，因为工作负载已用完其存储份额。请删除对象或调高 limits.store_quota_bytes",
   },
+  "store-revision-refused": {
+    ru: "Квота хранилища превышена: на серверах нет места для этой ревизии. Удалите объекты или попросите оператора увеличить квоту или место на диске",
+    zh: "已超出存储配额：服务器没有空间保存此修订版本。请删除对象，或请运维人员调高配额或增加磁盘空间",
+  },
   "store-quota": {
     ru: "В хранилище {size} МиБ при квоте сервера {node} в {quota} МиБ. Удалите данные, добавьте серверам памяти или увеличьте limits.store_quota_bytes",
     zh: "存储已占用 {size} MiB，服务器 {node} 的配额为 {quota} MiB。请删除数据，或为服务器增加内存或调高 limits.store_quota_bytes",

@@ -13,6 +13,7 @@ import { operatorFeature } from "./operations/operator.ts";
 import { archiveFeature, consulImportFeature } from "./operations/snapshots.ts";
 import { storeFeature } from "./store/feature.ts";
 import { volumesFeature } from "./volumes/feature.ts";
+import { FRONT_END_FEATURES } from "./workloads/feature.ts";
 
 /** All features, in the order in which their hooks run. */
 export const FEATURES: readonly Feature[] = [
@@ -34,4 +35,5 @@ export const FEATURES: readonly Feature[] = [
   departuresFeature,
   archiveFeature,
   consulImportFeature,
+  ...FRONT_END_FEATURES,
 ];

@@ -94,6 +94,8 @@ function createWorkload(
   const isScalable = !isJob && kind !== "DaemonSet";
   const isElaborate = !isJob && random.chance(0.3);
   const restartPolicy = isJob ? random.pick(["Never", "OnFailure"]) : "Always";
+  // A nearly full store can refuse a large object, and admit the small ones that are written with it.
+  const annotations = { notes: "x".repeat(random.pick([1, 10_000, 30_000])) };
   const find = ({ resources }: WorkloadStateView) =>
     getResource(resources, kind, namespace, name)?.object;
   const buildSpec = (release: Release): object => {
@@ -102,7 +104,8 @@ function createWorkload(
       spec: { ...buildPod(release, isElaborate), restartPolicy, ...variant.pod },
     };
     const job = { template, completions: 2, parallelism: 2, backoffLimit: 1 };
-    if (isJob) return kind === "Job" ? job : { jobTemplate: { spec: job } };
+    if (isJob)
+      return kind === "Job" ? job : { jobTemplate: { metadata: { annotations }, spec: job } };
     const selector = { matchLabels: { app: name } };
     return { selector, template, ...(isScalable && { replicas: release.replicas }) };
   };

@@ -24,21 +24,39 @@ import { compare, getFirst, listRows, type Violations } from "./rows.ts";
 import { StoreHistory, type StoreStep } from "./store-history.ts";
 import { createSwarmFrontEnd } from "./swarm.ts";
 import { findConditionMismatch, findPublishedMismatch } from "./view-rules.ts";
-import type { Operation } from "./workload.ts";
+import type { Operation, Workload } from "./workload.ts";
 
 /** A seed runs only a few workloads, which keeps it cheap and gives each more operations. */
 const WORKLOADS_PER_SEED = 4;
-const FULL_STORE_ROUNDS = 3;
+const FULL_STORE_ROUNDS = 2;
+const MINUTE_MS = 60_000;
 /** Longer than the delays after which controllers finish an update or retry a write. */
 const IDLE_MS = 6_000;
 
-/** Users of Swarm services, Compose projects and Kubernetes objects, and their invariants. */
-export const frontEndsFeature: Feature = {
-  name: "front-ends",
-  share: 0.8,
-  requires: ["workloads", "engine"],
-  create: (world, random) => new FrontEndsRun(world, random),
+const FRONT_ENDS = {
+  services: createSwarmFrontEnd,
+  compose: createComposeFrontEnd,
+  kubernetes: createKubernetesFrontEnd,
 };
+
+/**
+ * The users of workloads and their invariants, followed by a switch for each front end. A seed that
+ * chooses none of the front ends uses all.
+ */
+export const FRONT_END_FEATURES: readonly Feature[] = [
+  {
+    name: "front-ends",
+    share: 0.6,
+    requires: ["workloads", "engine"],
+    create: (world, random) => new FrontEndsRun(world, random),
+  },
+  ...Object.keys(FRONT_ENDS).map((name) => ({
+    name,
+    share: name === "kubernetes" ? 0.7 : 0.4,
+    requires: ["front-ends"],
+    create: () => ({}),
+  })),
+];
 
 class FrontEndsRun implements FeatureRun {
   readonly #history = new StoreHistory((step) => this.#checkStep(step));
@@ -104,14 +122,17 @@ class FrontEndsRun implements FeatureRun {
   }
 
   #chooseWorkloads(): void {
-    const { random, view } = this.#cluster;
+    const { random, view, world } = this.#cluster;
     const [node] = listRows(view.nodes);
-    const swarm = createSwarmFrontEnd(random, node?.description?.Resources.MemoryBytes ?? 0);
-    const compose = createComposeFrontEnd(random);
-    const kubernetes = createKubernetesFrontEnd(random);
-    const frontEnds = random.pick([[swarm, compose], [kubernetes], [swarm, compose, kubernetes]]);
-    const workloads = new Set<WorkloadOwner["workload"]>();
-    while (workloads.size < WORKLOADS_PER_SEED)
+    const memoryBytes = node?.description?.Resources.MemoryBytes ?? 0;
+    const all = Object.entries(FRONT_ENDS);
+    const chosen = all.filter(([name]) => world.has(name));
+    const frontEnds = (chosen.length > 0 ? chosen : all).map(([, create]) =>
+      create(random, memoryBytes),
+    );
+    const available = frontEnds.flatMap((each) => each.workloads);
+    const workloads = new Set<Workload>();
+    while (workloads.size < Math.min(WORKLOADS_PER_SEED, available.length))
       workloads.add(random.pick(random.pick(frontEnds).workloads));
     this.#owners = [...workloads].map((workload) => new WorkloadOwner(this.#cluster, workload));
     this.#operations = frontEnds.flatMap(({ operations }) => Object.entries(operations));
@@ -174,6 +195,9 @@ class FrontEndsRun implements FeatureRun {
       () => existing.length > 0 && random.pick(existing).deploy(),
     ];
     await this.#startFlood();
+    // Scheduled jobs start on the minute, which must happen in the full store too.
+    if (existing.some(({ workload }) => workload.isJob))
+      await world.scheduler.sleep(MINUTE_MS - (world.scheduler.now % MINUTE_MS));
     for (let round = 0; round < FULL_STORE_ROUNDS; round++) {
       for (let count = 1 + random.int(3); count > 0; count--) {
         await random.pick(disruptions)();
@@ -229,8 +253,9 @@ class FrontEndsRun implements FeatureRun {
     return this.#owners.flatMap((owner) => owner.listServices());
   }
 
-  #runOperation(): Promise<unknown> {
-    return this.#cluster.call(...this.#cluster.random.pick(this.#operations));
+  async #runOperation(): Promise<void> {
+    if (this.#operations.length > 0)
+      await this.#cluster.call(...this.#cluster.random.pick(this.#operations));
   }
 
   #resetNodes(): Promise<void> {

@@ -1,5 +1,6 @@
+import { getErrorMessage } from "../../src/lib/util/errors.ts";
 import { RaftWorld } from "./raft/raft-world.ts";
-import { runInSandbox } from "./sandbox/sandbox.ts";
+import { hasUsedModules, runInSandbox } from "./sandbox/sandbox.ts";
 import type { PlanOptions } from "./world/plan.ts";
 
 export const WORLD_KINDS = ["agents", "raft"] as const;
@@ -24,9 +25,20 @@ const RAFT_CONVERGES_WITHIN_MS = 15_000;
 const RAFT_CLUSTER_SIZES = [3, 3, 3, 5, 3, 3, 4, 3, 5, 3, 1, 3, 2];
 
 /** Runs the simulation for one seed. Rejects with a `SimFailure` if an invariant is violated. */
-export function runSeed(run: SeedRun): Promise<SeedResult> {
+export async function runSeed(run: SeedRun): Promise<SeedResult> {
   if (run.world === "raft") return runRaftSeed(run);
-  return runInSandbox(run, async ({ AgentWorld }, sandbox) => {
+  if (!hasUsedModules()) return runAgentSeed(run);
+  try {
+    return await runAgentSeed(run);
+  } catch (error) {
+    // A failure discards the modules, so this reports exactly what a new process would replay.
+    await runAgentSeed({ ...run, onLine: undefined });
+    throw new Error(`only after other seeds, so a module keeps state: ${getErrorMessage(error)}`);
+  }
+}
+
+function runAgentSeed(run: SeedRun): Promise<SeedResult> {
+  return runInSandbox({ ...run, reusesModules: true }, async ({ AgentWorld }, sandbox) => {
     const world = new AgentWorld(sandbox, run);
     await world.run();
     return summarize(world);

@@ -15,6 +15,8 @@ import { SYNCHRONOUS_ZLIB } from "./zlib.ts";
 /** The first byte of a TLS handshake, which is all that a simulated client sends of it. */
 const CLIENT_HELLO = Buffer.of(0x16);
 
+type Sockets = Pick<SocketNetwork, "connect" | "adopt">;
+
 interface ConnectOptions {
   readonly host: string;
   readonly port: number;
@@ -47,7 +49,7 @@ class HttpsServer extends http.Server {
 
 /** Creates the replacements for Node's modules that would reach the machine, keyed by name. */
 export function createBuiltins(parts: {
-  readonly sockets: SocketNetwork;
+  readonly sockets: Sockets;
   readonly time: TimeGlobals;
   readonly crypto: object;
 }): Readonly<Record<string, object>> {
@@ -67,7 +69,7 @@ export function createBuiltins(parts: {
   };
 }
 
-function createNetworkModules(sockets: SocketNetwork): Readonly<Record<string, object>> {
+function createNetworkModules(sockets: Sockets): Readonly<Record<string, object>> {
   const connect = (options: ConnectOptions): VirtualSocket => sockets.connect(options);
   const connectTls = (options: ConnectOptions): VirtualSocket => {
     const socket = options.socket ?? connect(options);

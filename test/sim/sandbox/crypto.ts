@@ -1,11 +1,14 @@
 import crypto, { type JsonWebKey, type KeyObject } from "node:crypto";
-import type { SimRandom } from "../engine/random.ts";
 
 /** The order of the curve P-256, the only one that the product generates keys for. */
 const ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 const SCALAR_BYTES = 32;
 
 type Bytes = ArrayBuffer | Uint8Array;
+
+interface ByteSource {
+  bytes(count: number): Uint8Array;
+}
 
 class CryptoKey {
   readonly [Symbol.toStringTag] = "CryptoKey";
@@ -25,7 +28,7 @@ class CryptoKey {
  * Creates a `node:crypto` whose keys and signatures follow from the seed, and whose WebCrypto uses
  * no threads. The signatures are valid, so certificates are verified as in production.
  */
-export function createCrypto(random: SimRandom) {
+export function createCrypto(random: ByteSource) {
   const randomBytes = (count: number): Buffer => Buffer.from(random.bytes(count));
   const subtle = {
     async generateKey() {
@@ -67,7 +70,7 @@ export function createCrypto(random: SimRandom) {
 }
 
 /** Returns a random scalar `d` and the coordinates of the generator multiplied by it. */
-function generatePoint(random: SimRandom): Record<"d" | "x" | "y", Buffer> {
+function generatePoint(random: ByteSource): Record<"d" | "x" | "y", Buffer> {
   const d = fromInteger(1n + (toInteger(random.bytes(SCALAR_BYTES)) % (ORDER - 1n)));
   const curve = crypto.createECDH("prime256v1");
   curve.setPrivateKey(d);
@@ -76,7 +79,7 @@ function generatePoint(random: SimRandom): Record<"d" | "x" | "y", Buffer> {
 }
 
 /** Computes an ECDSA signature with SHA-256. OpenSSL would choose its own random nonce. */
-function sign(key: KeyObject, data: Bytes, random: SimRandom): Buffer {
+function sign(key: KeyObject, data: Bytes, random: ByteSource): Buffer {
   const secret = toInteger(Buffer.from(key.export({ format: "jwk" }).d ?? "", "base64url"));
   const nonce = generatePoint(random);
   const r = toInteger(nonce.x) % ORDER;

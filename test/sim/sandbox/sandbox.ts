@@ -14,8 +14,28 @@ import { createTimeGlobals } from "./time.ts";
 
 export const BUNDLE_NAME = "/world-bundle.js";
 
+export type WorldModules = typeof WorldModule;
+
+interface SandboxOptions {
+  readonly seed: number;
+  readonly onLine?: ((line: string) => void) | undefined;
+  /** Takes over the modules of the last successful run, which V8 has already optimized. */
+  readonly reusesModules?: boolean;
+}
+
+interface Surroundings extends Pick<Sandbox, "scheduler" | "sockets"> {
+  readonly random: SimRandom;
+}
+
+/** One evaluation of the bundle. Its simulated modules serve the run in `current`. */
+interface ModuleCopy {
+  readonly modules: WorldModules;
+  readonly current: Surroundings;
+}
+
 const requirePackage = createRequire(import.meta.url);
 let bundling: Promise<string> | undefined;
+let idleCopy: ModuleCopy | undefined;
 let evaluate: ReturnType<typeof compileFunction> | undefined;
 
 /** Returns the bundle's code, which is built once per process. */
@@ -25,19 +45,52 @@ export function getBundle(): Promise<string> {
 }
 
 /**
- * Runs `use` with a fresh copy of all modules, so that no state carries over from an earlier seed.
- * Node's timers, sockets, threads and random numbers are simulated for that copy only.
+ * Runs `use` with a fresh copy of all modules, for which Node's timers, sockets, threads and random
+ * numbers are simulated.
  */
 export async function runInSandbox<T>(
-  { seed, onLine }: { seed: number; onLine?: ((line: string) => void) | undefined },
-  use: (modules: typeof WorldModule, sandbox: Sandbox) => Promise<T>,
+  { seed, onLine, reusesModules = false }: SandboxOptions,
+  use: (modules: WorldModules, sandbox: Sandbox) => Promise<T>,
 ): Promise<T> {
   const code = await getBundle();
   const scheduler = new Scheduler(onLine);
   using sockets = new SocketNetwork(scheduler);
-  const time = createTimeGlobals(scheduler);
-  const crypto = createCrypto(new SimRandom(seed, "crypto"));
-  const builtins = createBuiltins({ sockets, time, crypto });
+  const surroundings = { scheduler, sockets, random: new SimRandom(seed, "crypto") };
+  const copy = (reusesModules && idleCopy) || loadCopy(code, surroundings);
+  if (copy === idleCopy) idleCopy = undefined;
+  Object.assign(copy.current, surroundings);
+  const onUncaught = (error: unknown): void => scheduler.failWith("uncaught error", error);
+  process.on("uncaughtException", onUncaught);
+  try {
+    const result = await use(copy.modules, { scheduler, sockets, readFixture });
+    // The queues that modules share finish their work without a delay.
+    await scheduler.run(0);
+    if (reusesModules) idleCopy = copy;
+    return result;
+  } catch (error) {
+    if (error instanceof Error) error.message = nameSourceFiles(error.message, code);
+    throw error;
+  } finally {
+    process.off("uncaughtException", onUncaught);
+  }
+}
+
+/** Returns whether the next run with `reusesModules` would get modules that have run before. */
+export function hasUsedModules(): boolean {
+  return idleCopy !== undefined;
+}
+
+function loadCopy(code: string, current: Surroundings): ModuleCopy {
+  const time = createTimeGlobals(current);
+  const crypto = createCrypto({ bytes: (count) => current.random.bytes(count) });
+  const builtins = createBuiltins({
+    time,
+    crypto,
+    sockets: {
+      connect: (endpoint) => current.sockets.connect(endpoint),
+      adopt: (server) => current.sockets.adopt(server),
+    },
+  });
   const module = { exports: {} };
   const require = (name: string): unknown => {
     if (name === "koffi") throw new Error("The simulation makes no system calls");
@@ -46,17 +99,8 @@ export async function runInSandbox<T>(
   const webGlobals = { crypto: crypto.webcrypto };
   const globals = { ...time, ...webGlobals, self: webGlobals, module, require };
   evaluate ??= compileFunction(code, Object.keys(globals), { filename: BUNDLE_NAME });
-  const onUncaught = (error: unknown): void => scheduler.failWith("uncaught error", error);
-  process.on("uncaughtException", onUncaught);
-  try {
-    evaluate(...Object.values(globals));
-    return await use(module.exports as typeof WorldModule, { scheduler, sockets, readFixture });
-  } catch (error) {
-    if (error instanceof Error) error.message = nameSourceFiles(error.message, code);
-    throw error;
-  } finally {
-    process.off("uncaughtException", onUncaught);
-  }
+  evaluate(...Object.values(globals));
+  return { modules: module.exports as WorldModules, current };
 }
 
 function readFixture(path: string): Buffer {

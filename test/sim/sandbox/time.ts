@@ -25,16 +25,16 @@ class VirtualTimer {
 export type TimeGlobals = ReturnType<typeof createTimeGlobals>;
 
 /** Creates the globals for code that has no platform clock, such as the client library. */
-export function createTimeGlobals(scheduler: Scheduler) {
-  const now = (): number => WALL_START + Math.floor(scheduler.now);
+export function createTimeGlobals(current: { readonly scheduler: Scheduler }) {
+  const now = (): number => WALL_START + Math.floor(current.scheduler.now);
   const cancel = (timer: VirtualTimer | undefined): void => timer?.cancel();
   return {
     setTimeout: (run: () => void, ms = 1) =>
-      new VirtualTimer(scheduler.scheduleGlobal(Math.max(1, ms), run)),
-    setImmediate: (run: () => void) => new VirtualTimer(scheduler.scheduleGlobal(0, run)),
+      new VirtualTimer(current.scheduler.scheduleGlobal(Math.max(1, ms), run)),
+    setImmediate: (run: () => void) => new VirtualTimer(current.scheduler.scheduleGlobal(0, run)),
     clearTimeout: cancel,
     clearImmediate: cancel,
-    performance: { now: () => scheduler.now },
+    performance: { now: () => current.scheduler.now },
     Date: new Proxy(Date, {
       construct: (target, args) => Reflect.construct(target, args.length === 0 ? [now()] : args),
       get: (target, name) => (name === "now" ? now : Reflect.get(target, name)),

@@ -24,6 +24,7 @@ export const FEATURES: readonly Feature[] = [
   storeFeature,
   volumesFeature,
   servicesFeature,
+  ...FRONT_END_FEATURES,
   // The final checks of these features change the cluster, so they come last.
   notificationsFeature,
   localAgentFeature,
@@ -35,5 +36,4 @@ export const FEATURES: readonly Feature[] = [
   departuresFeature,
   archiveFeature,
   consulImportFeature,
-  ...FRONT_END_FEATURES,
 ];

@@ -17,6 +17,9 @@ export const TASK_LOG_REQUEST_EVENT = "kvorum:logs";
 /** LAN gossip event that tells a node to poll for new streams. The payload is the node's ID. */
 export const TASK_STREAM_REQUEST_EVENT = "kvorum:streams";
 
+/** LAN gossip event that asks the agents of a store-only cluster for one usage sample. */
+export const USAGE_REQUEST_EVENT = "kvorum:usage";
+
 /** LAN gossip event that asks nodes which deliveries they have. The payload lists their IDs. */
 export const DELIVERY_REQUEST_EVENT = "kvorum:deliveries";
 

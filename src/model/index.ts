@@ -23,6 +23,7 @@ export {
   SPARE_COPY_EVENT,
   TASK_LOG_REQUEST_EVENT,
   TASK_STREAM_REQUEST_EVENT,
+  USAGE_REQUEST_EVENT,
   USER_EVENT_PREFIX,
 } from "./event.ts";
 export * from "./explanations.ts";

@@ -10,7 +10,7 @@ import {
   type NodeRow,
   type WorkloadChange,
 } from "../model/workload/index.ts";
-import type { OrchestratorContext } from "../server/index.ts";
+import { deriveNodeId, type OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ADMISSION_BATCH, MAX_QUEUED_JOIN_REQUESTS } from "./limits.ts";
 import { getNodeStatusCode } from "./plan/index.ts";
@@ -156,7 +156,15 @@ function decide(
   )
     requireVoter(context, admission);
   if (existing === undefined) {
-    const node = newNode(context, { ...admission, agentName }, role);
+    // A task or a volume could refer to a removed node of the same agent.
+    const isDerived =
+      context.derivesNodeIds === true &&
+      !joinsWithToken &&
+      view.tasks.size + view.volumes.size === 0;
+    const id = isDerived
+      ? deriveNodeId(admission.agentId)
+      : generateSwarmId(context.platform.random);
+    const node = newNode(id, { ...admission, agentName }, role);
     return {
       node,
       changes: [
@@ -267,12 +275,12 @@ function rejectDuplicateAgentId(
 }
 
 function newNode(
-  { platform }: OrchestratorContext,
+  id: string,
   { agentId, agentName, address, managerAddress, availability }: NodeAdmissionRequest,
   role: NodeRole,
 ): NewRow {
   return {
-    id: generateSwarmId(platform.random),
+    id,
     spec: { Labels: {}, Role: role, Availability: availability },
     agentName,
     agentId,

@@ -8,6 +8,7 @@ export {
 } from "./orchestrator.ts";
 export type { ObjectProblems } from "./overview/object-problems.ts";
 export { assessService } from "./overview/service.ts";
+export { createPreview, type OrchestratorPreview } from "./preview.ts";
 export { handleQuery } from "./queries/handlers.ts";
 export { getServiceModeName } from "./queries/service-details.ts";
 export { getServiceStatus, type ServiceTaskCounter } from "./queries/task-counts.ts";

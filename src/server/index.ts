@@ -28,4 +28,11 @@ export { ReadFloor } from "./read-floor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";
-export { ACTIVATION_TABLES, areWorkloadsActive } from "./workload-activation.ts";
+export {
+  ACTIVATION_TABLES,
+  areWorkloadsActive,
+  createStoreOnlyError,
+  deriveNodeId,
+  isOrchestratorInUse,
+  PREVIEW_NODE_VERSION,
+} from "./workload-activation.ts";

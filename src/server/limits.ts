@@ -277,8 +277,8 @@ export const MAX_ROUTINE_CHECK_FAILURES = 10_000;
 /** A problem that a server has not seen for this long gets a new start time. */
 export const PROBLEM_MEMORY_MS = 30_000;
 /**
- * How long the first request for node usage waits for samples. A node takes its first sample one
- * second after it starts.
+ * How long a request for node usage waits for samples in a store-only cluster, and the minimum time
+ * between two requests to its agents. Taking a sample lasts one second.
  */
 export const FIRST_SAMPLE_TIMEOUT_MS = 5_000;
 /** Interval at which that request checks for samples. */

@@ -66,7 +66,7 @@ export interface OrchestratorService {
   start(term: Scope): void | Promise<void>;
   /**
    * Activates workloads if they are inactive, and waits for the agents to become nodes. Absent if
-   * workloads are always active.
+   * workloads are always active. Rejects if `store_only` forbids it.
    */
   activate?(): Promise<void>;
   /**
@@ -229,10 +229,14 @@ export interface OrchestratorContext {
   /** This server's agent ID. */
   readonly agentId: string;
   readonly usage: TaskUsageSource;
+  /** Whether new nodes keep the IDs under which a store-only cluster lists their agents. */
+  readonly derivesNodeIds?: boolean;
   /** Returns the newest log version that this server may write. */
   logVersion(): number;
   /** Returns the current state of all swarm objects. */
   view(): WorkloadStateView;
+  /** Reports whether turning the orchestrator off would abandon something. */
+  isInUse?(): boolean;
   /** Returns a number that rises whenever a snapshot replaces the state. */
   stateGeneration?(): number;
   /**

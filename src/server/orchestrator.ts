@@ -12,6 +12,7 @@ import { SERVER_UNRESPONSIVE_THRESHOLD_MS } from "./limits.ts";
 import type { OrchestratorContext } from "./orchestrator-service.ts";
 import { writeWithDistinctVersions } from "./resource-versions.ts";
 import { WatchSet, type WorkloadStateView } from "./state/index.ts";
+import { isOrchestratorInUse } from "./workload-activation.ts";
 
 const PLANNED_TABLES = WORKLOAD_TABLES.filter((table) => table !== "resources");
 
@@ -57,6 +58,7 @@ export function createOrchestratorContext(
         ),
       );
     },
+    isInUse: () => isOrchestratorInUse(state),
     members: () => lost.markLost(members.members()),
     onMembersChanged: (listener) => lost.onChange(listener),
     fireEvent: (name, payload) => context.pools.fireEvent(name, payload),

@@ -1,7 +1,6 @@
-import { sleepUnlessAborted } from "../lib/platform/index.ts";
-import type { ServerContext } from "./context.ts";
-import { FIRST_SAMPLE_POLL_INTERVAL_MS, FIRST_SAMPLE_TIMEOUT_MS } from "./limits.ts";
-import type { OrchestratorService } from "./orchestrator-service.ts";
+import { createHash } from "node:crypto";
+import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
+import { generateSwarmId } from "../model/workload/index.ts";
 import type { IndexedResult, StateStore, WatchSet, WorkloadStateView } from "./state/index.ts";
 
 /** The tables that `areWorkloadsActive` reads. */
@@ -18,32 +17,41 @@ export function areWorkloadsActive(view: WorkloadStateView): boolean {
   return nodes.size + services.size + resources.size > 0 || cluster?.kubernetes !== undefined;
 }
 
+/**
+ * Reports whether turning the orchestrator off would abandon something: a workload, its data,
+ * autolock, or an agent whose certificate or ACL token depends on its node.
+ */
+export function isOrchestratorInUse({ workloads, acl }: StateStore): boolean {
+  const { cluster, nodes, services, tasks, volumes, resources } = workloads.view();
+  return (
+    services.size + tasks.size + volumes.size + resources.size > 0 ||
+    cluster?.kubernetes !== undefined ||
+    Boolean(cluster?.unlockKey) ||
+    acl.list("aclTokens").value.some(({ swarmNode = "" }) => nodes.get(swarmNode) !== undefined) ||
+    [...nodes.entries()].some(([, { issuer }]) => issuer !== undefined)
+  );
+}
+
+export function createStoreOnlyError(code: ErrorCode = "bad-request"): KvorumError {
+  return new KvorumError(
+    code,
+    "Workloads are disabled by the store_only setting; remove it and restart the agents to use them",
+  );
+}
+
+/** The version of a node that is listed before its agent has registered. */
+export const PREVIEW_NODE_VERSION = 1;
+
+/** Returns the node ID that an agent has in a store-only cluster, and keeps on activation. */
+export function deriveNodeId(agentId: string): string {
+  const digest = createHash("sha256").update(agentId).digest();
+  let offset = 0;
+  return generateSwarmId({ int: (below) => digest.readUInt8(offset++) % below });
+}
+
 /** Reads `areWorkloadsActive` for a blocking query, which returns only on activation. */
 export function readWorkloadsActive(state: StateStore, watch?: WatchSet): IndexedResult<boolean> {
   if (watch !== undefined) state.workloads.watch(watch, ...ACTIVATION_TABLES);
   const value = areWorkloadsActive(state.workloads.view());
   return { index: value ? 2 : 1, value };
-}
-
-/**
- * Activates workloads for a request that reads the usage of nodes, because only nodes sample it.
- * If they were inactive, also waits for the first sample of every live agent. Like listing the
- * nodes, this requires `operator:read`.
- */
-export async function activateSampling(
-  { state, usage, members, access, platform: { clock } }: ServerContext,
-  orchestrator: OrchestratorService | undefined,
-  token: string,
-): Promise<void> {
-  if (orchestrator?.activate === undefined || areWorkloadsActive(state.workloads.view())) return;
-  const authorizer = access.settings.enabled ? access.tokens.authorizer(token) : undefined;
-  if (authorizer?.allowsGlobal("operator", "read") === false) return;
-  await orchestrator.activate();
-  const isSampled = (): boolean =>
-    members
-      .members()
-      .every(({ name, status }) => status !== "alive" || usage.getNodeSample(name) !== undefined);
-  const deadline = clock.now() + FIRST_SAMPLE_TIMEOUT_MS;
-  while (clock.now() < deadline && !isSampled())
-    await sleepUnlessAborted(clock, FIRST_SAMPLE_POLL_INTERVAL_MS);
 }

@@ -59,7 +59,7 @@ export function getNotManagerReason({
   state,
   manager,
   error,
-}: LocalSwarmStatus): string | undefined {
+}: Pick<LocalSwarmStatus, "state" | "manager" | "error">): string | undefined {
   if (state === "locked")
     return 'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.';
   if (state === "inactive")

@@ -1,4 +1,4 @@
-export { handleClusterRequest, MEMBERSHIP_ROUTES } from "./cluster.ts";
+export { getNotManagerReason, handleClusterRequest, MEMBERSHIP_ROUTES } from "./cluster.ts";
 export { addLocalNetworkState } from "./data-plane-state.ts";
 export { buildSwarmInfo } from "./info.ts";
 export type { LocalSwarmStatus, SwarmNodeApi } from "./interfaces.ts";

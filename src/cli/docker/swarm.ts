@@ -279,7 +279,7 @@ export const swarmCaCommand: DockerCommand = {
   maxArgs: 0,
   async run(call) {
     const { flags, api, terminal } = call;
-    const swarm = await api.get("/swarm");
+    const swarm = await api.get("/swarm", { query: { tokens: "0" } });
     if (!flags.bool("rotate")) {
       if (flags.has("cert-expiry"))
         throw new BadRequestError(

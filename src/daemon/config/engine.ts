@@ -18,6 +18,9 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
   if (path !== "auto" && path !== "agent" && path !== "kernel")
     reader.errors.push(`publish_path must be auto, agent or kernel, not ${JSON.stringify(path)}`);
   const none = reader.string("engine").trim() === NO_ENGINE;
+  const isStoreOnly = reader.bool("store_only");
+  if (isStoreOnly && reader.string("engine_api") !== "")
+    reader.errors.push("engine_api needs the orchestrator, which store_only turns off");
   return {
     taskPortAllowedCidrs: readCidrs(reader, "task_port_allowed_cidrs"),
     ingressTrustedProxies: readCidrs(reader, "ingress_trusted_proxies"),
@@ -25,6 +28,7 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
     host: none ? NO_ENGINE : readAddress(reader, "engine"),
     api: readAddress(reader, "engine_api"),
     processes,
+    isStoreOnly,
     podLogFiles: reader.bool("enable_pod_log_files"),
     protectsIdleVolumes: reader.bool("protect_idle_volumes"),
     ingressPorts: readIngressPorts(reader),

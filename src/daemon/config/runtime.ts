@@ -115,6 +115,8 @@ export interface EngineSettings {
    * default in dev mode.
    */
   readonly processes: boolean;
+  /** Whether the orchestrator stays off, unless the cluster already has workloads. */
+  readonly isStoreOnly: boolean;
   /** Whether pods have log files even if no task on this node collects them. */
   readonly podLogFiles: boolean;
   /** Whether a container mounts idle volumes, so that the engine does not prune them. */

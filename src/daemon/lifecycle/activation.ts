@@ -1,13 +1,20 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Clock, type FileSystem, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type FileSystem,
+  type RealPlatform,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { ACTIVATION_TABLES, areWorkloadsActive } from "../../server/index.ts";
-import { type StateStore, WatchSet } from "../../server/state/index.ts";
+import type { Scope } from "../../lib/util/scope.ts";
+import { USAGE_REQUEST_EVENT } from "../../model/index.ts";
+import { ACTIVATION_TABLES, areWorkloadsActive, isOrchestratorInUse } from "../../server/index.ts";
+import { WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
-import { ADMISSION_RETRY_MS } from "./limits.ts";
+import { ADMISSION_RETRY_MS, REQUESTED_SAMPLING_MS } from "./limits.ts";
 import { fetchWorkloadsActive } from "./node-calls.ts";
 
 /**
@@ -27,13 +34,14 @@ export function getTaskDirectory(
 /**
  * Reports whether the agent must start as a node without asking the cluster: either a setting asks
  * for workloads, or an earlier run may have left tasks, which need their ports and networks even if
- * no server responds.
+ * no server responds. With `store_only`, the agent always asks.
  */
 export async function startsAsNode(
   config: RuntimeConfig,
   { files, userId }: { readonly files: Pick<FileSystem, "size">; readonly userId: number },
 ): Promise<boolean> {
-  const { api, host, processes } = config.engine;
+  const { api, host, processes, isStoreOnly } = config.engine;
+  if (isStoreOnly) return false;
   const hasEngine = host !== "" && host !== "none";
   if (api !== "" || hasEngine || (processes && !config.devMode)) return true;
   try {
@@ -44,21 +52,44 @@ export async function startsAsNode(
   }
 }
 
+/** Reports one usage sample whenever the leader asks, until the result is disposed. */
+export function sampleOnRequest(
+  agent: RunningServer | RunningClient,
+  platform: Omit<RealPlatform, "signals">,
+  scope: Scope,
+): Disposable | undefined {
+  let isSampling = false;
+  return agent.pools?.lan.onEvent(({ name }) => {
+    if (name !== USAGE_REQUEST_EVENT || isSampling || scope.closed) return;
+    isSampling = true;
+    scope.spawn("usage sample", async (signal) => {
+      using _monitor = (await import("./usage.ts")).createUsageMonitor(agent, platform);
+      await sleepUnlessAborted(platform.clock, REQUESTED_SAMPLING_MS, signal);
+      isSampling = false;
+    });
+  });
+}
+
 /** Waits until workloads are active in the agent's cluster, or until the signal aborts. */
 export function waitForActivation(
   agent: RunningServer | RunningClient,
   clock: Clock,
   signal: AbortSignal,
 ): Promise<void> {
-  return "raft" in agent ? watchLocalState(agent.state, signal) : pollServers(agent, clock, signal);
+  return "raft" in agent ? watchLocalState(agent, signal) : pollServers(agent, clock, signal);
 }
 
-function watchLocalState(state: StateStore, signal: AbortSignal): Promise<void> {
+function watchLocalState({ state, config }: RunningServer, signal: AbortSignal): Promise<void> {
+  // With `store_only`, the leader is about to delete nodes that are not in use.
+  const isNeeded = (): boolean =>
+    config.engine.isStoreOnly
+      ? isOrchestratorInUse(state)
+      : areWorkloadsActive(state.workloads.view());
   return new Promise((resolve) => {
     let subscription: Disposable | undefined;
     const check = (): void => {
       subscription?.[Symbol.dispose]();
-      if (signal.aborted || areWorkloadsActive(state.workloads.view())) {
+      if (signal.aborted || isNeeded()) {
         resolve();
         return;
       }

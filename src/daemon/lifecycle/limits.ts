@@ -96,3 +96,5 @@ export const ACTIVATION_POLL_INTERVAL_MS = 50;
 export const KUBELET_UPGRADE_RETRY_MS = 30_000;
 /** Delay before a server tries again to add itself to the `kubernetes` Service. */
 export const KUBERNETES_ANNOUNCE_RETRY_MS = 3_000;
+/** How long an agent that is not a node runs its usage monitor: long enough for one sample. */
+export const REQUESTED_SAMPLING_MS = 4_000;

@@ -1,5 +1,6 @@
 import {
   buildSwarmInfo,
+  getNotManagerReason,
   handleClusterRequest,
   MEMBERSHIP_ROUTES,
   type SwarmNodeApi,
@@ -49,4 +50,11 @@ export function getInitialAccessToken({ path, body }: EngineRequest): string {
       ? (body as JsonObject)["AccessToken"]
       : undefined;
   return typeof token === "string" ? token : "";
+}
+
+/** Builds the refusal of a cluster request by a worker, or by an agent outside any cluster. */
+export function buildNotManagerResponse(isJoined: boolean): EngineResponse {
+  const state = isJoined ? "active" : "inactive";
+  const message = getNotManagerReason({ state, manager: false, error: "" });
+  return { status: 503, body: { message } };
 }

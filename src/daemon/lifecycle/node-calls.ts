@@ -1,10 +1,11 @@
 import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
 import type { ReadOptions, ReadResponse, RpcBackend } from "../../model/index.ts";
-import type {
-  NodeAssignments,
-  NodeNetworks,
-  NodeReport,
-  NodeReportResult,
+import {
+  isUnknownMethodError,
+  type NodeAssignments,
+  type NodeNetworks,
+  type NodeReport,
+  type NodeReportResult,
 } from "../../model/workload/index.ts";
 import { MAX_ASSIGNMENT_STALENESS_MS } from "./limits.ts";
 
@@ -84,6 +85,23 @@ export function fetchTrustedCas(
   return runBlockingQuery(request, (options, onCancel) =>
     backend.call("Swarm.Authorities", { options: { ...options, ...consistency } }, onCancel),
   );
+}
+
+/** Asks the leader whether workloads are active, without blocking. */
+export async function checkWorkloadsActive(
+  backend: RpcBackend,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const { value } = await runBlockingQuery({ minIndex: 0, signal }, (options, onCancel) =>
+      backend.call("Swarm.Active", { options }, onCancel),
+    );
+    return value;
+  } catch (error) {
+    // A server that lacks the method runs an earlier version, which is always active.
+    if (isUnknownMethodError(error)) return true;
+    throw error;
+  }
 }
 
 /** Blocks until workloads are active or the query times out, and returns whether they are. */

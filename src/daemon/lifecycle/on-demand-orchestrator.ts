@@ -1,11 +1,16 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { EngineRequest, WorkloadQueryMethod } from "../../model/workload/index.ts";
-import { bootstrapSwarm, type ClusterOptions } from "../../orchestrator/index.ts";
+import type { WorkloadChange } from "../../model/workload/index.ts";
+import {
+  bootstrapSwarm,
+  type ClusterOptions,
+  type OrchestratorPreview,
+} from "../../orchestrator/index.ts";
 import {
   ACTIVATION_TABLES,
   areWorkloadsActive,
+  createStoreOnlyError,
   type OrchestratorContext,
   type OrchestratorService,
 } from "../../server/index.ts";
@@ -13,24 +18,17 @@ import { ACTIVATION_POLL_INTERVAL_MS, ACTIVATION_TIMEOUT_MS } from "./limits.ts"
 
 export interface OnDemandOrchestratorOptions {
   readonly cluster: ClusterOptions;
+  /** Whether the `store_only` setting forbids activation. */
+  readonly isStoreOnly: boolean;
   /** Loads the orchestrator's code and creates it. */
   readonly load: () => Promise<OrchestratorService>;
   /** Makes this server's agent register as a node, which activates workloads on all agents. */
   readonly startNode: () => Promise<unknown>;
 }
 
-/** The reads whose answer depends on the nodes. Other reads are correct without any node. */
-const NODE_READS = /^\/(info|nodes|swarm)(\/|$)/;
-const NODE_QUERIES: readonly WorkloadQueryMethod[] = [
-  "Cluster.Inventory",
-  "Volume.List",
-  "Workload.Explain",
-  "Workload.ExplainPort",
-];
-
 /**
- * Creates an orchestrator that is loaded only when workloads are active or a request needs it.
- * Until then, the leader only creates the cluster row, whose ID and CA the store also uses.
+ * Creates an orchestrator that starts once workloads are active. Until then, a preview answers
+ * requests, and the leader only creates the cluster row, whose ID and CA the store also uses.
  */
 export function createOnDemandOrchestrator(
   context: OrchestratorContext,
@@ -57,7 +55,11 @@ export function createOnDemandOrchestrator(
     });
     return current.started;
   };
+  const isInactiveLeader = (): boolean =>
+    leading?.term.closed === false && !areWorkloadsActive(context.view());
+  const isDisabled = (): boolean => options.isStoreOnly && isInactiveLeader();
   const activate = async (): Promise<void> => {
+    if (isDisabled()) throw createStoreOnlyError();
     if (activation === undefined && !areWorkloadsActive(context.view())) {
       // Before that, the state may be incomplete. The error makes the caller retry.
       if (leading === undefined || leading.term.closed)
@@ -68,13 +70,23 @@ export function createOnDemandOrchestrator(
     }
     await activation;
   };
+  const getActivated = (): Promise<OrchestratorService> => activate().then(get);
+  const getOrPreview = async (): Promise<OrchestratorPreview> => {
+    await activation;
+    if (!isInactiveLeader()) return get();
+    return (await import("./orchestrator.ts")).createDockerPreview(context, getActivated);
+  };
   const startWhenActive = (term: Scope): void => {
     let subscription: Disposable | undefined;
     const check = (): void => {
       if (term.closed) return;
-      if (areWorkloadsActive(context.view()))
-        term.spawn("orchestrator", async () => void (await get()));
-      else subscription = context.onceChanged(check, ACTIVATION_TABLES);
+      if (!areWorkloadsActive(context.view())) {
+        subscription = context.onceChanged(check, ACTIVATION_TABLES);
+        return;
+      }
+      if (options.isStoreOnly)
+        context.logger.warn("Ignoring store_only, because the cluster uses the orchestrator");
+      term.spawn("orchestrator", async () => void (await get()));
     };
     term.defer(() => subscription?.[Symbol.dispose]());
     check();
@@ -83,23 +95,20 @@ export function createOnDemandOrchestrator(
   return {
     async start(term) {
       await bootstrapSwarm(context, options.cluster);
+      if (options.isStoreOnly) await deactivateIfUnused(context);
       leading = { term };
       startWhenActive(term);
     },
     activate,
-    async request(request, checkHost, openChunks) {
-      if (needsNodes(request)) await activate();
-      return (await get()).request(request, checkHost, openChunks);
+    request: async (request, checkHost, openChunks) =>
+      (await getOrPreview()).request(request, checkHost, openChunks),
+    query: async (method, request) => (await getOrPreview()).query(method, request),
+    control: async (method, request, checkHost) =>
+      (await getOrPreview()).control(method, request, checkHost),
+    async writeObject(request, privileges) {
+      if (isDisabled()) throw createStoreOnlyError();
+      return (await load()).writeObject(request, privileges);
     },
-    async query(method, request) {
-      if (NODE_QUERIES.includes(method)) await activate();
-      return (await get()).query(method, request);
-    },
-    async control(method, request, checkHost) {
-      await activate();
-      return (await get()).control(method, request, checkHost);
-    },
-    writeObject: async (request, privileges) => (await load()).writeObject(request, privileges),
     deleteObject: async (request, privileges) => (await load()).deleteObject(request, privileges),
     convertObjects: async (request) => (await load()).convertObjects(request),
     summarize: async () =>
@@ -109,7 +118,10 @@ export function createOnDemandOrchestrator(
     listClosedPorts: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listClosedPorts() : new Map(),
     report: async (report) => (await get()).report(report),
-    admit: async (admission) => (await get()).admit(admission),
+    async admit(admission) {
+      if (isDisabled()) throw createStoreOnlyError("permission-denied");
+      return (await get()).admit(admission);
+    },
     publishLogs: async (session, chunks) => (await get()).publishLogs(session, chunks),
     takeLogs: async (request) => (await get()).takeLogs(request),
     attach: async (request) => (await get()).attach(request),
@@ -120,7 +132,8 @@ export function createOnDemandOrchestrator(
     listStaleNodes: async (request) => (await get()).listStaleNodes(request),
     retire: async (request) => (await get()).retire(request),
     transfers: {
-      "Transfer.Start": async (request) => (await get()).transfers["Transfer.Start"](request),
+      "Transfer.Start": async (request) =>
+        (await getActivated()).transfers["Transfer.Start"](request),
       "Transfer.Get": async (request) => (await get()).transfers["Transfer.Get"](request),
       "Transfer.Cancel": async (request) => (await get()).transfers["Transfer.Cancel"](request),
       "Transfer.Sync": async (request) => (await get()).transfers["Transfer.Sync"](request),
@@ -141,8 +154,15 @@ export function createOnDemandOrchestrator(
   };
 }
 
-function needsNodes({ method, path }: EngineRequest): boolean {
-  return method !== "GET" || NODE_READS.test(path);
+/** Deletes the nodes of a cluster without workloads, which makes it store-only again. */
+async function deactivateIfUnused(context: OrchestratorContext): Promise<void> {
+  const view = context.view();
+  if (view.nodes.size === 0 || context.isInUse?.() !== false) return;
+  context.logger.info("Turning the orchestrator off, because store_only is set");
+  const deletions = [...view.nodes.entries()].map(
+    ([id]): WorkloadChange => ({ table: "nodes", seen: undefined, delete: id }),
+  );
+  await context.write(deletions, { atomic: true });
 }
 
 /**

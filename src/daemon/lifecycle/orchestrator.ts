@@ -1,5 +1,10 @@
 import { createEngineAdapter } from "../../api/docker/swarm/index.ts";
-import { createOrchestrator, type OrchestratorOptions } from "../../orchestrator/index.ts";
+import {
+  createOrchestrator,
+  createPreview,
+  type OrchestratorOptions,
+  type OrchestratorPreview,
+} from "../../orchestrator/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../../server/index.ts";
 
 /** Creates the orchestrator with its Docker API. Imported dynamically, when first needed. */
@@ -8,4 +13,11 @@ export function createDockerOrchestrator(
   options: OrchestratorOptions,
 ): OrchestratorService {
   return createOrchestrator(context, options, createEngineAdapter);
+}
+
+export function createDockerPreview(
+  context: OrchestratorContext,
+  activate: () => Promise<OrchestratorService>,
+): OrchestratorPreview {
+  return createPreview(context, activate, createEngineAdapter);
 }

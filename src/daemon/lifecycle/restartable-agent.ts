@@ -211,6 +211,9 @@ async function startWithMembership(
     typeof state === "object" ? state : {};
   const swarmState = typeof state === "object" ? "member" : state === "locked" ? state : undefined;
   const config = await readConfig();
+  const isConfigured = state === "configured";
+  if (config.engine.isStoreOnly && !isConfigured)
+    options.platform.log.logger.warn("Ignoring store_only, because this agent is in a swarm");
   return startAgent({
     ...options,
     identity,
@@ -221,10 +224,14 @@ async function startWithMembership(
       createOnDemandOrchestrator(context, {
         cluster,
         load: async () =>
-          (await import("./orchestrator.ts")).createDockerOrchestrator(context, {
-            ...cluster,
-            acme: config.acme,
-          }),
+          (await import("./orchestrator.ts")).createDockerOrchestrator(
+            { ...context, derivesNodeIds: isConfigured },
+            {
+              ...cluster,
+              acme: config.acme,
+            },
+          ),
+        isStoreOnly: config.engine.isStoreOnly && isConfigured,
         startNode: options.startNode,
       }),
   });

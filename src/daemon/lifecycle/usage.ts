@@ -13,23 +13,28 @@ export function startUsageMonitor(
   platform: Omit<RealPlatform, "signals">,
   scope: Scope,
 ): UsageMonitor {
-  const { config } = agent;
-  const { usageMeter: meter, clock, random, metrics, log } = platform;
-  const monitor = scope.use(
-    new UsageMonitor({
-      agentId: agent.id,
-      node: config.nodeName,
-      directory: config.dataDir || "/",
-      backend: agent.ownBackend,
-      members: () => agent.pools?.lan.members().length ?? 1,
-      logger: log.logger.named("usage"),
-      meter,
-      clock,
-      random,
-    }),
-  );
+  const monitor = scope.use(createUsageMonitor(agent, platform));
   subscribeToServerAvailable(agent, scope, () => monitor.notifyLeaderChanged());
-  const collector = metrics.collect?.(() => monitor.listGauges());
+  const collector = platform.metrics.collect?.(() => monitor.listGauges());
   if (collector !== undefined) scope.use(collector);
   return monitor;
+}
+
+export function createUsageMonitor(
+  agent: RunningServer | RunningClient,
+  platform: Omit<RealPlatform, "signals">,
+): UsageMonitor {
+  const { config } = agent;
+  const { usageMeter: meter, clock, random, log } = platform;
+  return new UsageMonitor({
+    agentId: agent.id,
+    node: config.nodeName,
+    directory: config.dataDir || "/",
+    backend: agent.ownBackend,
+    members: () => agent.pools?.lan.members().length ?? 1,
+    logger: log.logger.named("usage"),
+    meter,
+    clock,
+    random,
+  });
 }

@@ -1,5 +1,10 @@
 import type { ControlRequest, NodeRow } from "../../model/workload/index.ts";
-import type { Member, OrchestratorContext } from "../../server/index.ts";
+import {
+  deriveNodeId,
+  type Member,
+  type OrchestratorContext,
+  PREVIEW_NODE_VERSION,
+} from "../../server/index.ts";
 import { hasLeftCluster, omitStoreMetadata } from "../plan/index.ts";
 import { createOutOfSequenceError, createPreconditionError } from "./errors.ts";
 import { MAX_BANNED_AGENTS } from "./limits.ts";
@@ -31,7 +36,11 @@ export function updateNode(
 ): void {
   const node = findNode(tx.view, target);
   if (node.spec.Role === "manager" && spec.Role === "worker") checkDemotion(tx, node);
-  if (!isCurrentVersion(node, version)) throw createOutOfSequenceError();
+  const isPreviewCurrent =
+    version === PREVIEW_NODE_VERSION &&
+    node.changedOn === undefined &&
+    node.id === deriveNodeId(node.agentId);
+  if (!isPreviewCurrent && !isCurrentVersion(node, version)) throw createOutOfSequenceError();
   tx.put("nodes", { ...omitStoreMetadata(node), spec, changedOn: node.modifyIndex });
   // A demoted manager normally removes itself from Raft. If it is down, remove it here, or it would
   // count toward the quorum forever.

@@ -25,7 +25,6 @@ import type { ReadStreamLimiter } from "../read-streams.ts";
 import { createUpgradeRequiredError } from "../state/index.ts";
 import { readNodeUsageHistory, readServiceUsageHistory } from "../usage/history.ts";
 import { listNodeUsage, listServiceUsage, listTaskUsage } from "../usage/latest.ts";
-import { activateSampling } from "../workload-activation.ts";
 import { authorizeAutoConfig } from "./acl/auto-config.ts";
 import { bootstrapAcl } from "./acl/bootstrap.ts";
 import { createMissingBuiltInPolicies } from "./acl/built-in-policies.ts";
@@ -52,6 +51,7 @@ import { fetchRaftServerStates, traceEntry } from "./raft.ts";
 import { announceKubernetesServer, enableKubernetes } from "./resources.ts";
 import { createSession, destroySession, renewSession } from "./session.ts";
 import { getLeaderAddress, getServerStats, getVoterAddresses } from "./status.ts";
+import { requestSamples, revealsJoinToken } from "./store-only.ts";
 import {
   describeApplication,
   listApplications,
@@ -190,15 +190,19 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     summarizeObjects({ orchestrator: requireOrchestrator(deps), streams: deps.streams }, request),
   "Network.Describe": (deps, request) =>
     requireOrchestrator(deps).query("Network.Describe", request),
-  "Swarm.Request": (deps, { request, options }) =>
-    requireOrchestrator(deps).request(
+  "Swarm.Request": async (deps, { request, options }) => {
+    const orchestrator = requireOrchestrator(deps);
+    const response = await orchestrator.request(
       request,
       () => deps.context.access.checkHost(options.token),
       options.acceptsPages === true
         ? (produce) =>
             deps.streams.open("Swarm.Request", produce, watchRetainedMemory(deps.context.state))
         : undefined,
-    ),
+    );
+    if (revealsJoinToken(deps.context, response, options.token)) await orchestrator.activate?.();
+    return response;
+  },
   "Swarm.Report": (deps, { report }) =>
     requireOrchestrator(deps).report(validateNodeReport(report)),
   "Swarm.Admit": async (deps, { admission }) => {
@@ -241,19 +245,19 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
     requireOrchestrator(deps).deliveries.request(request, (nodeIds) =>
       deps.context.pools.fireEvent(DELIVERY_REQUEST_EVENT, Buffer.from(nodeIds.join())),
     ),
-  "Delivery.Authorize": () => undefined,
+  "Delivery.Authorize": ({ orchestrator }) => orchestrator?.activate?.(),
   "Delivery.Offer": (deps, request) => requireOrchestrator(deps).deliveries.offer(request),
   "Delivery.Keep": (deps, request) => requireOrchestrator(deps).deliveries.keep(request),
   "Usage.Report": ({ context }, request) => context.usage.record(request),
   "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
   "Usage.Nodes": async ({ context, orchestrator }, { options }) => {
-    await activateSampling(context, orchestrator, options.token);
+    await requestSamples(context, orchestrator, options.token);
     return listNodeUsage(context.usage);
   },
   "Usage.Services": ({ context }, { namespace }) => listServiceUsage(context.usage, namespace),
   "Usage.Tasks": ({ context }, request) => listTaskUsage(context.usage, request),
   "Usage.NodeHistory": async ({ context, orchestrator }, request) => {
-    await activateSampling(context, orchestrator, request.options.token);
+    await requestSamples(context, orchestrator, request.options.token);
     return readNodeUsageHistory(context.usage, request);
   },
   "Usage.ServiceHistory": ({ context }, request) => readServiceUsageHistory(context.usage, request),

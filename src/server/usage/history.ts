@@ -12,6 +12,7 @@ import {
   type UsageSeriesValues,
   type UsageTimeline,
 } from "../../model/index.ts";
+import { deriveNodeId } from "../workload-activation.ts";
 import { findService, getNodeCapacity, isRunning, mapNodeMetrics } from "./latest.ts";
 import type { UsageStore } from "./store.ts";
 
@@ -34,7 +35,12 @@ export function readNodeUsageHistory(
   store: UsageStore,
   { node, windowMs }: { readonly node: string; readonly windowMs: number },
 ): NodeUsageHistory | undefined {
-  const name = store.options.view().nodes.get(node)?.agentName ?? node;
+  const { view, members } = store.options;
+  const name =
+    view().nodes.get(node)?.agentName ??
+    store.findMember(node)?.name ??
+    members().find(({ id }) => deriveNodeId(id) === node)?.name ??
+    node;
   if (store.findMember(name) === undefined) return undefined;
   const now = store.options.clock.now();
   const grid = createTimeGrid(now, windowMs);

@@ -12,6 +12,7 @@ import {
 } from "../../model/index.ts";
 import type { ServiceRow, TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
+import { areWorkloadsActive, deriveNodeId } from "../workload-activation.ts";
 import { getAgentName, type UsageStore } from "./store.ts";
 
 /** Lists every member that has not left, ordered by name. */
@@ -21,6 +22,8 @@ export function listNodeUsage(store: UsageStore): readonly NodeUsage[] {
     if (status.code !== "left" && (status.state === "ready" || !nodeIds.has(agentId)))
       nodeIds.set(agentId, id);
   const members = store.options.members().filter(({ status }) => status !== "left");
+  if (!areWorkloadsActive(store.options.view()))
+    for (const { id } of members) nodeIds.set(id, deriveNodeId(id));
   return members.sort(compareByName).map(({ id, name, status }) => {
     const node = { name, nodeId: nodeIds.get(id) ?? "", capacity: getNodeCapacity(store, name) };
     const latest = store.getNodeSample(name);

@@ -40,6 +40,8 @@ const indexByName = memoizeByObject(
 /** The leader's in-memory copy of every agent's usage history. */
 export class UsageStore implements TaskUsageSource {
   readonly options: UsageStoreOptions;
+  /** When the latest request for samples in a store-only cluster times out. */
+  requestDeadline = 0;
   readonly #logs = new Map<string, NodeUsageBuffer>();
   #nextExpiryCheckAt = 0;
 

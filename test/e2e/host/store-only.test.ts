@@ -21,7 +21,10 @@ const PASSIVE_PATHS = [
   "usage/services",
   "agent/metrics",
   "agent/self",
+  "engine/info",
+  "workload/cluster",
 ];
+const STORE_ONLY = "-hcl=store_only = true";
 const WORKLOAD_WORDS =
   /swarm|orchestrat|overlay|engine|docker|kubernetes|usage|traffic|runner|new nodes|:53\b/i;
 /** Text from the API, its schemas, RBAC, the controllers and the kubelet. */
@@ -95,7 +98,7 @@ function defineTests(): void {
     removeDirectory(directory);
   });
 
-  it("uses nothing but the store's ports and files, until `node ls` activates every agent", async () => {
+  it("uses nothing but the store's ports and files, until a write activates every agent", async () => {
     const runFiles = readdirSync("/run");
     const server = start(["-bootstrap"], { telemetry: { prometheus_retention_time: "1m" } });
     await server.waitForHttp();
@@ -106,6 +109,18 @@ function defineTests(): void {
       await agent.api.put("key", "value");
       for (const path of PASSIVE_PATHS) await agent.api.json("GET", `/v1/${path}`);
     }
+    const nodes = await kvorum(client, "node", "ls", "--format={{.Hostname}} {{.Status}}");
+    assert.deepEqual(nodes.trim().split("\n"), [`${server.name} Ready`, `${client.name} Ready`]);
+    const [{ ID: nodeId }] = JSON.parse(await kvorum(client, "node", "inspect", "self"));
+    const sampled = JSON.parse(await kvorum(server, "top", "nodes", "--format=json"));
+    assert(sampled[0].usage.memoryBytes > 0 && sampled[1].usage.memoryBytes > 0);
+    await server.api.json("GET", `/v1/usage/node/${nodeId}`);
+    await server.api.json("GET", "/v1/engine/swarm/unlockkey");
+    await kvorum(server, "volume", "ls");
+    assert.match(await kvorum(server, "swarm", "ca"), /BEGIN CERTIFICATE/);
+    await assert.rejects(kvorum(server, "why", "web"), /not found/);
+    assert.equal((await client.api.request("GET", "/v1/engine/services/web/logs")).status, 404);
+    assert.equal((await client.api.request("DELETE", "/v1/engine/services/web")).status, 404);
 
     assert.deepEqual(listPorts(server), [8300, 8301, 8302, 8500, 8600]);
     assert.deepEqual(listPorts(client), [8301, 8500, 8600]);
@@ -130,8 +145,8 @@ function defineTests(): void {
     const metrics = await server.api.request("GET", "/v1/agent/metrics?format=prometheus");
     assert.match(metrics.body.toString(), /^consul_node_disk_used_bytes/m);
 
-    const nodes = await kvorum(server, "node", "ls", "--format={{.Hostname}} {{.Status}}");
-    assert.deepEqual(nodes.trim().split("\n"), [`${server.name} Ready`, `${client.name} Ready`]);
+    await kvorum(server, "node", "update", "--label-add=disk=ssd", nodeId);
+    assert.match(await kvorum(client, "node", "inspect", "self"), /"disk": "ssd"/);
     assert(listPorts(server).includes(2377));
     assert(existsSync(join(client.dataDirectory, "tasks")));
     assert(engineConnections > 0);
@@ -139,6 +154,35 @@ function defineTests(): void {
     await server.stop();
     server.start();
     await until("the join port is open again", () => listPorts(server).includes(2377));
+  });
+
+  it("turns an unused orchestrator off with `store_only`, and refuses workloads", async () => {
+    const server = await waitForCatalog(start(["-bootstrap", "-engine=none"]), 1);
+    await kvorum(server, "swarm", "join-token", "worker");
+    await server.stop();
+    server.start([STORE_ONLY]);
+    await waitForCatalog(server, 1);
+    const client = start([`-join=${server.address}`, "-enable-process-tasks", "-engine=none"], {
+      server: false,
+    });
+    await assert.rejects(kvorum(server, "service", "create", "process", "true"), /store_only/);
+    await assert.rejects(kvorum(server, "swarm", "join-token", "worker"), /store_only/);
+    const credentials = await server.api.request("PUT", "/v1/kubernetes/credentials");
+    assert.match(credentials.body.toString(), /store_only/);
+    await until("the node is refused", () => client.process.log().includes("store_only"));
+    await client.api.put("key", "value");
+    for (const path of PASSIVE_PATHS) await server.api.json("GET", `/v1/${path}`);
+    assert(!listPorts(server).includes(2377));
+  });
+
+  it("ignores `store_only` with a warning while a service exists", async () => {
+    const server = await waitForCatalog(start(["-bootstrap", "-engine=none"]), 1);
+    await kvorum(server, "service", "create", "-d", "--name=web", "--replicas=0", "nginx");
+    await server.stop();
+    server.start([STORE_ONLY]);
+    await until("the join port is open again", () => listPorts(server).includes(2377));
+    assert.match(server.process.log(), /Ignoring store_only/);
+    await kvorum(server, "service", "rm", "web");
   });
 
   it("admits a node with the token of a first `swarm join-token`", async () => {

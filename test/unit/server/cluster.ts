@@ -65,6 +65,7 @@ export function createServerConfig(
       host: "",
       api: "",
       processes: false,
+      isStoreOnly: false,
       podLogFiles: false,
       protectsIdleVolumes: false,
       ingressPorts: { http: 80, https: 443 },

@@ -20,9 +20,10 @@ import {
 import { swarmSpecUpdateSchema } from "./schemas/objects.ts";
 import { normalizeSwarmSpec } from "./swarm-spec.ts";
 
-/** `GET /swarm` */
-export const inspectSwarm: SwarmReadHandler = async ({ view }) => {
+/** Handles `GET /swarm`. The Kvorum-specific parameter `tokens=0` omits the join tokens. */
+export const inspectSwarm: SwarmReadHandler = async ({ view, query }) => {
   const cluster = requireCluster(view);
+  if (query.get("tokens") === "0") return buildResponse(200, await clusterJson(cluster));
   const { authority: ca, joinSecrets } = cluster;
   const [Worker, Manager] = [joinSecrets.worker, joinSecrets.manager].map((secret) =>
     formatJoinToken(ca.certificate, secret),

@@ -240,6 +240,11 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
     { own: true },
   ),
   boolSetting(
+    "store_only",
+    "Keeps the orchestrator off: the cluster refuses workloads and nodes. Set it on every agent. It has no effect on a cluster that has workloads or was created by `init`.",
+    { own: true },
+  ),
+  boolSetting(
     "enable_process_tasks",
     "Allows tasks with the image `process` to run as plain processes on this node. Enabled by -dev.",
     {

@@ -10,6 +10,7 @@ describe("the on-demand orchestrator", () => {
     };
     const orchestrator = createOnDemandOrchestrator({} as OrchestratorContext, {
       cluster: {},
+      isStoreOnly: false,
       load: async () => loaded as OrchestratorService,
       startNode: async () => assert.fail("a list of tasks needs no node"),
     });

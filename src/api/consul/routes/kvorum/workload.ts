@@ -120,7 +120,6 @@ export const workloadRoutes: readonly Route[] = [
     async handle(call, context) {
       const options = parseWriteOptions(call, context);
       const result = await context.backend.call("Cluster.Inventory", { options }, call.onGone);
-      // Read the ID last, because the query may have made this agent a node.
       const localNodeId = context.agent.swarm?.nodeId ?? "";
       const inventory: AgentClusterInventory = { ...unwrapControlResult(result), localNodeId };
       return jsonResponse(toJson(inventory));

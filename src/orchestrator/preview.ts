@@ -1,0 +1,85 @@
+import { parseAddress } from "../lib/platform/index.ts";
+import { CowTree } from "../lib/util/cow-tree.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import type { NodeRow } from "../model/workload/index.ts";
+import {
+  deriveNodeId,
+  type OrchestratorContext,
+  type OrchestratorService,
+  PREVIEW_NODE_VERSION,
+} from "../server/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
+import { handleControlRequest } from "./control/index.ts";
+import type { EngineAdapterFactory } from "./orchestrator.ts";
+import { ObjectProblems } from "./overview/object-problems.ts";
+import { handleQuery } from "./queries/handlers.ts";
+import { ServiceTaskCounter } from "./queries/task-counts.ts";
+
+export type OrchestratorPreview = Pick<OrchestratorService, "query" | "request" | "control">;
+
+class WriteAttemptError extends KvorumError {}
+
+/**
+ * Answers requests while workloads are inactive, as if every gossip member were a node. A control
+ * request is repeated on the orchestrator that `activate` returns if it would write, or if it was
+ * refused after reading something that only a real node reports.
+ */
+export function createPreview(
+  context: OrchestratorContext,
+  activate: () => Promise<OrchestratorService>,
+  createEngineAdapter: EngineAdapterFactory,
+): OrchestratorPreview {
+  const control: OrchestratorService["control"] = async (method, request, checkHost) => {
+    let needsReports = false;
+    const trial: OrchestratorContext = {
+      ...context,
+      view: () => buildView(context, () => (needsReports = true)),
+      write: () => Promise.reject(new WriteAttemptError("unavailable", "Workloads are inactive")),
+    };
+    try {
+      const result = await handleControlRequest(trial, method, request, checkHost);
+      if ("value" in result || !needsReports) return result;
+    } catch (error) {
+      if (!(error instanceof WriteAttemptError)) throw error;
+    }
+    return (await activate()).control(method, request, checkHost);
+  };
+  const sources = {
+    context: { ...context, view: () => buildView(context) },
+    ports: { getPortError: () => "" },
+    taskCounts: new ServiceTaskCounter(),
+    readObjectProblems: async () => new ObjectProblems([]),
+  };
+  return {
+    control,
+    query: (method, request) => handleQuery(sources, method, request),
+    request: createEngineAdapter({ ...sources, control }),
+  };
+}
+
+function buildView(context: OrchestratorContext, onReportRead?: () => void): WorkloadStateView {
+  const view = context.view();
+  const createdAt = view.cluster?.createdAt ?? 0;
+  const nodes = new CowTree<NodeRow>();
+  for (const member of context.members()) {
+    const id = deriveNodeId(member.id);
+    // A renamed agent is listed twice.
+    if (member.status === "left" || nodes.get(id)?.status.state === "ready") continue;
+    const state = member.status === "alive" ? "ready" : "down";
+    const row: NodeRow = {
+      id,
+      createIndex: PREVIEW_NODE_VERSION,
+      modifyIndex: PREVIEW_NODE_VERSION,
+      createdAt,
+      updatedAt: createdAt,
+      spec: { Labels: {}, Role: member.server ? "manager" : "worker", Availability: "active" },
+      agentName: member.name,
+      agentId: member.id,
+      description: undefined,
+      status: { state, message: "", address: parseAddress(member.address).host },
+    };
+    const unreported = { get: (): undefined => void onReportRead?.() };
+    nodes.set(id, Object.defineProperties(row, { description: unreported, inventory: unreported }));
+  }
+  return { ...view, nodes: nodes.freeze() };
+}

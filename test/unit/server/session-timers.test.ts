@@ -10,7 +10,7 @@ import { MAX_LOCK_DELAYS, MAX_SESSION_DESTROYS_IN_FLIGHT } from "../../../src/se
 import { LockDelayTracker } from "../../../src/server/lock-delays.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { createWarningLog } from "../../support/warning-log.ts";
-import { key, SESSION, StoreHarness, session } from "./state/harness.ts";
+import { key, OTHER, SESSION, StoreHarness, session } from "./state/harness.ts";
 
 /** A clock on which `pausedMs` have passed without any timer firing. */
 class PausingClock extends ManualClock {
@@ -55,7 +55,7 @@ async function startTerm(ttl = "2s") {
     for (const { reject } of proposals.splice(0)) reject(new Error("no quorum"));
     await setImmediate();
   };
-  return { clock, term, timers, proposals, renew, countAt, failProposals };
+  return { bench, clock, term, timers, proposals, renew, countAt, failProposals };
 }
 
 describe("SessionTimers", () => {
@@ -70,6 +70,22 @@ describe("SessionTimers", () => {
 
   it("has no timer for a session without a TTL", async () => {
     for (const ttl of ["", "0s"]) assert.equal((await startTerm(ttl)).timers.size, 0);
+  });
+
+  it("skips sessions that are destroyed or renewed while a term starts its timers", async (t) => {
+    const { bench, term, timers, renew } = await startTerm();
+    await term[Symbol.asyncDispose]();
+    const renewed = OTHER.replace("6", "7");
+    for (const id of [OTHER, renewed]) bench.session({ id, ttl: "2s" });
+    const reset = t.mock.method(timers, "reset");
+    reset.mock.mockImplementationOnce(() => {
+      bench.run("session.destroy", { id: OTHER });
+      renew(renewed);
+    });
+    timers.start(new Scope());
+    await setImmediate();
+    const ids = reset.mock.calls.map((call) => call.arguments[0].id);
+    assert.deepEqual(ids.sort(), [SESSION, renewed]);
   });
 
   it("restarts the TTL at a renewal", async () => {

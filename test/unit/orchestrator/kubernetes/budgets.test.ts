@@ -41,6 +41,13 @@ describe("a PodDisruptionBudget", () => {
     assert.deepEqual(swarm.names("PodDisruptionBudget"), []);
   });
 
+  it("expects each pod of a workload without a replica count", async () => {
+    await using swarm = await KubeSwarm.start();
+    swarm.apply("DaemonSet", "web", buildWorkload("web:1"));
+    await swarm.run(1000);
+    assert.equal(await applyBudget(swarm, { maxUnavailable: 1 }), "2 of 2, needs 1, allows 1");
+  });
+
   it("counts neither a terminating nor an unready pod as healthy, and ignores a finished one", async () => {
     await using swarm = await startDeployment();
     for (const image of ["leaving", "broken", "job"]) {

@@ -352,6 +352,10 @@ describe("the member list", () => {
     assert.deepEqual([node.status("a"), node.core.aliveCount], [undefined, 3]);
   });
 
+  it("has this node once, even if the initial members include it", () => {
+    assert.equal(new TestNode("as").core.size, 2);
+  });
+
   it("samples distinct live peers that pass a filter", () => {
     const node = new TestNode("abcd");
     node.receive(suspect("a"));

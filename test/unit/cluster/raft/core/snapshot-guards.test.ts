@@ -109,6 +109,14 @@ describe("a Raft leader that sends a snapshot", () => {
     assertRetriesAfter(leader, 25, "chunk 3:0+10");
   });
 
+  it("starts for a stuck peer whose unsent entries have been compacted", () => {
+    const leader = ScriptedCore.leader();
+    leader.propose(9, 1024 * 1024);
+    for (const match of [10, 11]) leader.ack("b", match);
+    save(leader, 11);
+    assert.deepEqual([leader.ackHeartbeat("c"), leader.ackHeartbeat("c")], ["", "chunk 11:0+10"]);
+  });
+
   it("retains megabytes of log by default", () => {
     const leader = startSending();
     leader.propose(4, 1e6);

@@ -111,6 +111,8 @@ export const COMPOSED_SENTENCES = {
  */
 export const RECOGNIZED_SENTENCES = {
   // Why a task has no node.
+  "sidecar-beside": "{reason}: it must run beside {name} on {node}",
+  "sidecar-move-both": "recreate that service to move both",
   "no-node": "no suitable node",
   "no-node-filters": "no suitable node ({reason})",
   "no-node-cause": "no suitable node ({reason}): {cause}",
@@ -190,6 +192,11 @@ export const RECOGNIZED_SENTENCES = {
   "follows-ended": "follows task {task}, {reason}",
   "follows-moved": "follows task {task}: {reason}",
   follows: "follows task {task}",
+  "follows-old-version":
+    "follows task {task} with the old version, because the new one is not ready",
+  "old-version-first": "the old version is recreated first",
+  "job-edited": "the job was edited before this task had a node",
+  "capability-lost": "{what} are unavailable on the assigned node",
   followed: "another task has followed it",
   "replaced-by": "task {task} takes its place",
   "still-works": "task {task} still works",

@@ -312,6 +312,27 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "follows-ended": { ru: "заменяет задачу {task}, {reason}", zh: "接替任务 {task}，{reason}" },
   "follows-moved": { ru: "заменяет задачу {task}: {reason}", zh: "接替任务 {task}：{reason}" },
   follows: { ru: "заменяет задачу {task}", zh: "接替任务 {task}" },
+  "follows-old-version": {
+    ru: "заменяет задачу {task} старой версией, так как новая не готова",
+    zh: "因新版本未就绪，以旧版本接替任务 {task}",
+  },
+  "old-version-first": { ru: "сначала пересоздаётся старая версия", zh: "先重新创建旧版本" },
+  "job-edited": {
+    ru: "задание изменили до того, как эта задача получила узел",
+    zh: "此任务分配到节点之前作业已被修改",
+  },
+  "capability-lost": {
+    ru: "на назначенном узле недоступны {what}",
+    zh: "{what}在所分配的节点上不可用",
+  },
+  "sidecar-beside": {
+    ru: "{reason}: она должна работать рядом с {name} на {node}",
+    zh: "{reason}：它必须与 {name} 一起在 {node} 上运行",
+  },
+  "sidecar-move-both": {
+    ru: "пересоздайте тот сервис, чтобы перенести оба",
+    zh: "请重新创建该服务以同时迁移两者",
+  },
   followed: { ru: "её заменила другая задача", zh: "已被另一个任务接替" },
   "replaced-by": { ru: "её место занимает задача {task}", zh: "任务 {task} 取代了它" },
   "still-works": { ru: "задача {task} ещё работает", zh: "任务 {task} 仍在工作" },

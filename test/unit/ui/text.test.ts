@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { explain, joinExplanations, recognizeExplanation } from "../../../src/model/index.ts";
+import { QUOTA_REFUSAL_MESSAGE } from "../../../src/model/kubernetes/index.ts";
 import { COMPOSED_SENTENCES, RECOGNIZED_SENTENCES } from "../../../src/model/sentences.ts";
 import { CONDITION_STATUSES } from "../../../src/model/workload/index.ts";
 import { CONDITION_STATUSES as UI_STATUSES } from "../../../src/ui/condition-statuses.ts";
@@ -108,4 +109,14 @@ describe("UI messages", () => {
       ["zh", "en", "ru"],
     );
   });
+});
+
+it("recognizes why the quota, an engine or a sidecar's owner holds a task back", () => {
+  const messages = {
+    "store-revision-refused": QUOTA_REFUSAL_MESSAGE,
+    "capability-lost": "containers are unavailable on the assigned node",
+    "sidecar-beside": "no suitable node (missing plugin on 1 node): it must run beside db on n1",
+  };
+  for (const [code, message] of Object.entries(messages))
+    assert.equal(recognizeExplanation(message).Code, code);
 });

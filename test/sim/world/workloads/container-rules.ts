@@ -130,6 +130,6 @@ export function* checkConverged(cluster: Cluster, service: ServiceRow): Violatio
     yield `the update of ${spec.Name} has not completed: ${updateStatus.message}`;
 }
 
-function runsToCompletion({ job, spec }: ServiceRow): boolean {
+export function runsToCompletion({ job, spec }: ServiceRow): boolean {
   return job !== undefined || getImage(spec.TaskTemplate).startsWith("sim/complete");
 }

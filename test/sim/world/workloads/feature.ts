@@ -14,6 +14,7 @@ import {
   checkReplicas,
   checkStrayContainers,
   checkTasks,
+  runsToCompletion,
   SlotRule,
 } from "./container-rules.ts";
 import { Operator } from "./operator.ts";
@@ -34,7 +35,7 @@ const MINUTE_MS = 60_000;
 const IDLE_MS = 6_000;
 
 const FRONT_ENDS = {
-  services: createSwarmFrontEnd,
+  "swarm-services": createSwarmFrontEnd,
   compose: createComposeFrontEnd,
   kubernetes: createKubernetesFrontEnd,
 };
@@ -183,6 +184,28 @@ class FrontEndsRun implements FeatureRun {
     });
   }
 
+  /** Filling the store stops no container. */
+  async #fillStore(): Promise<void> {
+    const cluster = this.#cluster;
+    const { scheduler } = cluster.world;
+    const names = this.#listServices()
+      .filter(
+        (service) => !runsToCompletion(service) && !("kvorum.rebalance" in service.spec.Labels),
+      )
+      .map(({ spec }) => spec.Name);
+    const containers = cluster
+      .listContainers()
+      .filter(({ serviceName = "" }) => names.includes(serviceName));
+    await this.#startFlood();
+    // Scheduled jobs start on the minute, which must happen in the full store too.
+    const hasJobs = this.#owners.some(
+      ({ workload }) => workload.isJob && workload.readRelease(cluster.view),
+    );
+    await scheduler.sleep(hasJobs ? MINUTE_MS - (scheduler.now % MINUTE_MS) : IDLE_MS);
+    const stopped = containers.find(({ state }) => state !== "running");
+    cluster.require("a full store keeps workloads running", stopped && `${stopped.name} has ended`);
+  }
+
   /** In a full store, every replica is replaced after a crash, a drain or an update. */
   async #disruptFullStore(): Promise<void> {
     const cluster = this.#cluster;
@@ -194,10 +217,7 @@ class FrontEndsRun implements FeatureRun {
       () => this.#operator.transferLeadership(),
       () => existing.length > 0 && random.pick(existing).deploy(),
     ];
-    await this.#startFlood();
-    // Scheduled jobs start on the minute, which must happen in the full store too.
-    if (existing.some(({ workload }) => workload.isJob))
-      await world.scheduler.sleep(MINUTE_MS - (world.scheduler.now % MINUTE_MS));
+    await this.#fillStore();
     for (let round = 0; round < FULL_STORE_ROUNDS; round++) {
       for (let count = 1 + random.int(3); count > 0; count--) {
         await random.pick(disruptions)();

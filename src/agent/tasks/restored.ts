@@ -9,7 +9,7 @@ import {
 } from "../../model/workload/index.ts";
 import { formatExitError } from "./errors.ts";
 import type { TaskOutcome } from "./outcomes.ts";
-import { isShutdownDesired, isTerminalTaskState } from "./steps.ts";
+import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
 
 const ENDED_AFTER_BACKUP = "ended after the backup that was restored";
 export const RESTARTED_AFTER_RESTORE = "starting again after a restore";
@@ -17,6 +17,12 @@ export const RESTARTED_AFTER_RESTORE = "starting again after a restore";
 /** Returns whether the servers expect a task to run now or later. */
 export function isExpectedToRun({ desiredState, status }: TaskRow): boolean {
   return !isShutdownDesired(desiredState) && !isTerminalTaskState(status.state);
+}
+
+/** Reports whether a restore has taken a task back to the time before it was allowed to start. */
+export function isStartUndone(before: TaskRow, after: TaskRow): boolean {
+  const mayStart = ({ desiredState }: TaskRow): boolean => isLaterTaskState(desiredState, "ready");
+  return mayStart(before) && !mayStart(after);
 }
 
 /**

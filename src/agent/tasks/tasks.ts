@@ -32,6 +32,7 @@ import {
   buildEndedStatus,
   buildRestartStatus,
   isExpectedToRun,
+  isStartUndone,
   RESTARTED_AFTER_RESTORE,
   sharesData,
 } from "./restored.ts";
@@ -246,6 +247,8 @@ export class TaskManager {
     if (known === undefined) return this.#startTask(work);
     const { controller } = known;
     const mayBeRestored = isFullList && task.modifyIndex !== controller.work.task.modifyIndex;
+    if (mayBeRestored && controller.isLive && isStartUndone(controller.work.task, task))
+      return this.#restart(work);
     controller.update(work);
     this.#recordOutcome(controller);
     // Resend the status, since a report may have been lost in a leader change. A report that is
@@ -385,9 +388,9 @@ export class TaskManager {
 
   /**
    * Waits for old tasks in the same slot to stop. The planner does not know about these tasks if a
-   * snapshot restore erased them, an earlier agent process left them, or their service was removed
-   * and recreated. A task also waits for erased tasks that can write to its data. A restored one
-   * waits for all of them, because they may have been given its addresses and ports.
+   * snapshot restore erased them or shows them as ended, an earlier agent process left them, or
+   * their service was removed and recreated. A task also waits for erased tasks that can write to
+   * its data. A restored one waits for all of them, because they may have its addresses and ports.
    */
   async #waitForSlot(task: TaskRow, isRestored: boolean, signal: AbortSignal): Promise<void> {
     const driver = this.#options.getDriver(task);
@@ -408,9 +411,13 @@ export class TaskManager {
         hasAddresses &&
         other.isLive &&
         this.#options.getDriver(other.work.task) === driver);
+    const isWronglyEnded = ({ controller }: Running): boolean =>
+      isShutdownDesired(controller.work.task.desiredState) &&
+      isTerminalTaskState(controller.work.task.status.state) &&
+      mayConflict(controller);
     while (
       [...this.#removing.values()].some(mayConflict) ||
-      [...this.#running.values()].some(isOfRemovedService)
+      [...this.#running.values()].some((one) => isOfRemovedService(one) || isWronglyEnded(one))
     ) {
       await sleepUnlessAborted(this.#options.clock, RETRY_MIN_MS, signal);
       signal.throwIfAborted();

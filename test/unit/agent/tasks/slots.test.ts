@@ -15,6 +15,15 @@ const SUCCESSIONS: Readonly<
     servers.forget(old.id);
     servers.assign(next);
   },
+  "has ended according to a restore": (servers, old, next) => {
+    servers.restore([
+      { ...old, desiredState: "shutdown", status: { ...old.status, state: "shutdown" } },
+      next,
+    ]);
+  },
+  "has yet to start according to a restore": (servers, old, next) => {
+    servers.restore([{ ...old, desiredState: "ready" }, next]);
+  },
   "belongs to a removed service of the same name": (servers, old, next) => {
     servers.setDesiredState(old.id, "remove");
     servers.assign({ ...next, serviceId: "recreated" });

@@ -31,6 +31,8 @@ export class DataLedger {
   readonly #deletedRevisions = new Map<string, number>();
   readonly #mustWait: (missing: DataSet) => boolean;
   readonly #prunedRecords: string[] = [];
+  /** The records whose latest copy was pruned. The source of a move may still have them. */
+  readonly #prunedLatest = new Set<string>();
   #isPruning = false;
 
   /** `mustWait` decides whether no program may start after a prune has deleted its data. */
@@ -49,13 +51,6 @@ export class DataLedger {
 
   list(workload: string): DataSet[] {
     return [...this.dataSets.values()].filter((data) => data.workload === workload);
-  }
-
-  /** Lists the engines that have a volume with the last record. */
-  listHolders({ record }: DataSet): SimEngine[] {
-    return this.#engines.filter(({ volumes }) =>
-      [...volumes.values()].some(({ contents }) => contents.includes(record)),
-    );
   }
 
   /** Reports whether a user has ever deleted or pruned any of a workload's data. */
@@ -132,8 +127,10 @@ export class DataLedger {
 
   #checkStartWithoutData({ writer, volume, engine }: DataSet, last: DataSet): void {
     const found = volume.contents.length === 0 ? "empty" : "stale";
-    const holders = this.listHolders(last).map(({ name }) => name);
-    if (holders.length === 0 && !this.#mustWait(last)) return this.giveUp(last);
+    const holders = this.#engines
+      .filter((each) => listCopies(each, last).length > 0)
+      .map(({ name }) => name);
+    if (this.#prunedLatest.has(last.record) && !this.#mustWait(last)) return this.giveUp(last);
     const truth = holders.length > 0 ? `is on ${holders.join(", ")}` : "is missing";
     this.#scheduler.fail(
       "current data",
@@ -141,15 +138,25 @@ export class DataLedger {
     );
   }
 
-  #checkDeletion(engine: SimEngine, { name, contents }: SimVolume): void {
-    if (this.#isPruning) return void this.#prunedRecords.push(...contents);
-    for (const data of this.dataSets.values())
-      if (contents.includes(data.record) && this.listHolders(data).length === 0)
+  #checkDeletion(engine: SimEngine, { name, contents, createdAt }: SimVolume): void {
+    if (this.#isPruning) this.#prunedRecords.push(...contents);
+    for (const data of this.dataSets.values()) {
+      if (!contents.includes(data.record) || this.#prunedLatest.has(data.record)) continue;
+      const copies = this.#engines.flatMap((each) => listCopies(each, data));
+      const isLatest = copies.every((copy) => copy.createdAt < createdAt);
+      if (this.#isPruning && isLatest) this.#prunedLatest.add(data.record);
+      else if (copies.length === 0)
         this.#scheduler.fail(
           "no data loss",
           `${engine.name} deleted ${name}, the only copy of the data of ${data.name}`,
         );
+    }
   }
+}
+
+/** Lists an engine's volumes that have the last record. */
+function listCopies({ volumes }: SimEngine, { record }: DataSet): readonly SimVolume[] {
+  return [...volumes.values()].filter(({ contents }) => contents.includes(record));
 }
 
 export function readVariable({ env }: SimContainer, name: string): string | undefined {

@@ -110,21 +110,3 @@ export function generateFaultProfile(seed: number): FaultProfile {
     snapshotEveryMs: often(0.5, 700),
   };
 }
-
-/** Returns true if none of the profile's faults can delay a response. */
-export function isDelayFree(weather: FaultProfile): boolean {
-  const faults = [
-    weather.lossRate,
-    weather.resetEveryMs,
-    weather.partitionEveryMs,
-    weather.crashEveryMs,
-    weather.restartEveryMs,
-    weather.blackoutEveryMs,
-    weather.stallEveryMs,
-    weather.slowDiskEveryMs,
-    weather.fullDiskEveryMs,
-    weather.membershipEveryMs,
-    weather.transferEveryMs,
-  ];
-  return faults.every((fault) => fault === 0);
-}

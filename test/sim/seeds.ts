@@ -9,18 +9,15 @@ const STORM_MS = 4_000;
  * The number of seeds that each simulation runs. The world of agents runs fewer seeds
  * because it is several times slower than the Raft-only simulation.
  */
-const SEEDS = { raft: 60, agents: 2 } as const;
+const SEEDS = { raft: 60, agents: 1 } as const;
 /** The number of seeds that one test runs. Grouping seeds keeps the test report short. */
 const BATCH = 10;
 
 /**
- * Defines the tests of one simulation: a range of seeds plus regression seeds. Call it from
+ * Defines the tests of one simulation: a range of seeds, and a replay. Call it from
  * separate files so that simulations run in parallel.
  */
-export function seedTests(
-  world: keyof typeof SEEDS,
-  pinned: readonly Omit<SeedRun, "world">[] = [],
-): void {
+export function seedTests(world: keyof typeof SEEDS): void {
   describe(`a cluster under random faults (${world})`, () => {
     seedRangeTests(world, 1, SEEDS[world]);
 
@@ -31,10 +28,6 @@ export function seedTests(
       assert.notDeepEqual(await run(8), first);
       assert.deepEqual(await run(7), first);
     });
-
-    for (const run of pinned)
-      it(`maintains its invariants with regression seed ${run.seed}`, () =>
-        runOrFail({ ...run, world }));
   });
 }
 

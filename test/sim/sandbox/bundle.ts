@@ -12,6 +12,11 @@ const substitutions: Plugin = {
     onResolve({ filter: /^\.\/tls-context\.ts$/ }, () => ({
       path: join(ROOT, "test/sim/platform/tls.ts"),
     }));
+    onResolve({ filter: /^\.\/orchestrator\.ts$/ }, ({ resolveDir }) =>
+      resolveDir.endsWith("lifecycle")
+        ? { path: join(ROOT, "test/sim/world/slow-terms.ts") }
+        : undefined,
+    );
     onResolve({ filter: /^[^./]/ }, ({ path }) =>
       BUNDLED_PACKAGES.test(path) ? undefined : { path, external: true },
     );

@@ -9,12 +9,12 @@ import { describeResult } from "./requests.ts";
 export class Api {
   readonly world: World;
   readonly random: SimRandom;
-  readonly #token: string;
+  readonly token: string;
 
   constructor(world: World, random: SimRandom, token = world.managementToken) {
     this.world = world;
     this.random = random;
-    this.#token = token;
+    this.token = token;
   }
 
   withToken(token: string): Api {
@@ -31,7 +31,7 @@ export class Api {
   /** Sends a request to a path below `/v1/`, and accepts any result. */
   send(method: string, path: string, body?: unknown): Promise<HttpResult> {
     const agent = this.random.pick(this.world.agents);
-    return agent.http(method, `/v1/${path}`, { body, token: this.#token });
+    return agent.http(method, `/v1/${path}`, { body, token: this.token });
   }
 
   /** Returns the response's JSON, or its text if it has another type. */

@@ -1,7 +1,7 @@
 import { engineFaultsFeature, engineFeature } from "../docker/feature.ts";
 import { catalogFeature } from "./discovery/catalog.ts";
 import { localAgentFeature } from "./discovery/local-agent.ts";
-import { servicesFeature } from "./discovery/services.ts";
+import { registrationsFeature } from "./discovery/services.ts";
 import type { Feature } from "./interfaces.ts";
 import { accessFeature } from "./operations/access.ts";
 import { departuresFeature } from "./operations/departures.ts";
@@ -11,6 +11,8 @@ import { notificationsFeature } from "./operations/notifications.ts";
 import { objectsFeature } from "./operations/objects.ts";
 import { operatorFeature } from "./operations/operator.ts";
 import { archiveFeature, consulImportFeature } from "./operations/snapshots.ts";
+import { tenantsFeature } from "./operations/tenants.ts";
+import { slowTermsFeature } from "./slow-terms.ts";
 import { storeFeature } from "./store/feature.ts";
 import { volumesFeature } from "./volumes/feature.ts";
 import { FRONT_END_FEATURES } from "./workloads/feature.ts";
@@ -19,11 +21,12 @@ import { FRONT_END_FEATURES } from "./workloads/feature.ts";
 export const FEATURES: readonly Feature[] = [
   // This one sets up its data before other features fill the store.
   objectsFeature,
+  slowTermsFeature,
   engineFeature,
   engineFaultsFeature,
   storeFeature,
   volumesFeature,
-  servicesFeature,
+  registrationsFeature,
   ...FRONT_END_FEATURES,
   // The final checks of these features change the cluster, so they come last.
   notificationsFeature,
@@ -32,6 +35,7 @@ export const FEATURES: readonly Feature[] = [
   accessFeature,
   loginsFeature,
   operatorFeature,
+  tenantsFeature,
   largeListsFeature,
   departuresFeature,
   archiveFeature,

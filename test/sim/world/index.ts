@@ -1,2 +1,8 @@
-/** The entry of the bundle. Code outside the sandbox gets these exports from `runInSandbox`. */
+// The entry of the bundle. Code outside the sandbox gets these exports from `runInSandbox`.
+
+/** @public */
+export { LockDelayTracker } from "../../../src/server/lock-delays.ts";
+/** @public */
+export { StateStore, WatchSet } from "../../../src/server/state/index.ts";
+/** @public */
 export { AgentWorld } from "./world.ts";

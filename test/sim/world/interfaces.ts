@@ -32,6 +32,7 @@ export interface WorldPlan {
   readonly faults: FaultProfile;
   /** How long faults are injected. */
   readonly stormMs: number;
+  readonly convergesWithinMs: number;
 }
 
 /** Operations and invariants that plug into the world. `features.ts` lists them. */

@@ -20,6 +20,8 @@ const CHOICES: readonly Choice[] = [
   { name: "node-outages", share: 0.25, requires: ["faults"] },
 ];
 
+/** The time allowed for convergence, which includes gossip's and anti-entropy's full syncs. */
+const CONVERGES_WITHIN_MS = 300_000;
 const KIB = 1024;
 const DEFAULT_STORM_MS = 30_000;
 
@@ -28,6 +30,7 @@ export interface PlanOptions {
   readonly servers?: number | undefined;
   readonly clients?: number | undefined;
   readonly stormMs?: number | undefined;
+  readonly convergesWithinMs?: number;
   /** Choices and features to force on or off. */
   readonly with?: readonly string[] | undefined;
   readonly without?: readonly string[] | undefined;
@@ -82,6 +85,7 @@ export function createPlan(options: PlanOptions, chosen: ReadonlySet<string>): W
     membershipChanges: chosen.has("membership-changes"),
     faults: chosen.has("faults") ? chooseFaults(seed, chosen) : NO_FAULTS,
     stormMs: options.stormMs ?? DEFAULT_STORM_MS,
+    convergesWithinMs: options.convergesWithinMs ?? CONVERGES_WITHIN_MS,
   };
 }
 

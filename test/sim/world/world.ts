@@ -29,10 +29,8 @@ import { checkReplicasMatch, findLaggingReplica } from "./replicas.ts";
 
 /** How long clients keep working after the faults have ended. */
 const CALM_MS = 5_000;
-/** The time allowed for a leader and up-to-date servers, which includes hung connections. */
+/** The time allowed for an election, which includes hung connections. */
 const RAFT_CONVERGES_WITHIN_MS = 60_000;
-/** The time allowed for everything else, which includes gossip's and anti-entropy's full syncs. */
-const CONVERGES_WITHIN_MS = 300_000;
 /** Convergence must last for this many polls, because a write or a broadcast may be in flight. */
 const STABLE_POLLS = 3;
 const PHASE_TIMEOUT_MS = 1_200_000;
@@ -271,7 +269,7 @@ export class AgentWorld implements World {
 
   async #converge(): Promise<void> {
     const { scheduler } = this;
-    const deadline = scheduler.now + CONVERGES_WITHIN_MS;
+    const deadline = scheduler.now + this.plan.convergesWithinMs;
     if (!(await this.until(() => this.leader() !== undefined, RAFT_CONVERGES_WITHIN_MS)))
       scheduler.fail("convergence", "there is no leader");
     for (let stablePolls = 0; stablePolls < STABLE_POLLS; ) {

@@ -35,8 +35,8 @@ interface Instance {
 }
 
 /** Registers services with agents, changes their health, and removes some from the catalog. */
-export const servicesFeature: Feature = {
-  name: "services",
+export const registrationsFeature: Feature = {
+  name: "registrations",
   share: 0.6,
   create: (world, random) => new ServiceOwners(world, random),
 };

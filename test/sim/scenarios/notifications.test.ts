@@ -1,0 +1,128 @@
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import type { HttpClientRequest, OutboundHttpClient } from "../../../src/lib/platform/index.ts";
+import type { Api } from "../world/api.ts";
+import type { World } from "../world/interfaces.ts";
+import { expectWithin, runScenario } from "./scenario.ts";
+
+const DELAY_MS = 1_000;
+const WITHIN_MS = 60_000;
+const CHECK = "node/db/check-failing";
+const NO_LEADER = "cluster/no-leader";
+
+class Webhook implements OutboundHttpClient {
+  /** The starts (`+ID`) and ends (`-ID`) that the webhook has accepted, with their message IDs. */
+  readonly received: { readonly event: string; readonly messageId: string }[] = [];
+  /** With `mute`, the webhook accepts a message, but its response never arrives. */
+  state: "up" | "down" | "mute" = "up";
+
+  list(id: string): string {
+    return this.received.map(({ event }) => (event.slice(1) === id ? event[0] : "")).join("");
+  }
+
+  async request({
+    body = new Uint8Array(),
+  }: HttpClientRequest): ReturnType<OutboundHttpClient["request"]> {
+    const { ID: messageId, Problems, Resolved } = JSON.parse(Buffer.from(body).toString());
+    if (this.state !== "down") {
+      for (const { ID } of Problems) this.received.push({ event: `+${ID}`, messageId });
+      for (const { ID } of Resolved) this.received.push({ event: `-${ID}`, messageId });
+    }
+    if (this.state === "mute") return new Promise(() => undefined);
+    const status = this.state === "up" ? 200 : 503;
+    return { status, statusText: "", body: { retained: Buffer.alloc(0), totalBytes: 0 } };
+  }
+}
+
+/** Runs a script with a receiver. `archive` is a snapshot from before the receiver existed. */
+function runWithWebhook(
+  script: (parts: { world: World; api: Api; web: Webhook; archive: Buffer }) => Promise<void>,
+): Promise<void> {
+  const web = new Webhook();
+  const settings = () => ({ performance: { raft_multiplier: 1 } });
+  return runScenario({ seed: 1, settings, extendPlatform: () => ({ web }) }, async (world, api) => {
+    const { body: archive } = await api.send("GET", "snapshot");
+    await api.put("notify/receiver/ops", {
+      Type: "webhook",
+      URL: "http://hook/",
+      Delay: `${DELAY_MS}ms`,
+    });
+    await script({ world, api, web, archive });
+  });
+}
+
+function setCheck(api: Api, Status: string): Promise<unknown> {
+  return api.put("catalog/register", {
+    Node: "db",
+    Address: "192.0.2.1",
+    Check: { Name: "disk", Status },
+  });
+}
+
+/** Kills the leader, and starts it again once it has a successor. */
+async function replaceLeader(world: World): Promise<void> {
+  const leader = world.leader() ?? assert.fail();
+  leader.crash(false);
+  await expectWithin(world, WITHIN_MS, () => world.leader() !== undefined);
+  leader.start();
+  await expectWithin(
+    world,
+    WITHIN_MS,
+    () => leader.server?.state.notifications.findReceiver("ops") !== undefined,
+  );
+}
+
+it("a new leader repeats only the notification in flight, with the same ID", () =>
+  runWithWebhook(async ({ world, api, web }) => {
+    web.state = "mute";
+    await setCheck(api, "critical");
+    await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "+");
+    web.state = "up";
+    await replaceLeader(world);
+    await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "++");
+    await world.scheduler.sleep(DELAY_MS);
+    await replaceLeader(world);
+    await world.scheduler.sleep(3 * DELAY_MS);
+    const starts = web.received.filter(({ event }) => event === `+${CHECK}`);
+    assert.deepEqual(starts, [starts[0], starts[0]]);
+    assert.equal(web.list(NO_LEADER), "");
+  }));
+
+it("a restore keeps the receiver, which learns that the problem is gone", () =>
+  runWithWebhook(async ({ world, api, web, archive }) => {
+    await setCheck(api, "critical");
+    await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "+");
+    await api.put("snapshot", archive);
+    await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "+-");
+  }));
+
+it("a new leader delivers a problem that ended while the receiver was down", () =>
+  runWithWebhook(async ({ world, api, web }) => {
+    web.state = "down";
+    await setCheck(api, "critical");
+    await world.scheduler.sleep(3 * DELAY_MS);
+    await setCheck(api, "passing");
+    await api.expect(
+      "health/problems",
+      "Problems.*.ID",
+      ["receiver/ops/receiver-failing"],
+      WITHIN_MS,
+    );
+    web.state = "up";
+    await replaceLeader(world);
+    await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "-");
+  }));
+
+it("a survivor reports a lost quorum once, and its end after a restart", () =>
+  runWithWebhook(async ({ world, web }) => {
+    await world.scheduler.sleep(DELAY_MS);
+    const [first, second, survivor] = world.agents;
+    for (const server of [first, second]) server?.crash(true);
+    await expectWithin(world, WITHIN_MS, () => web.list(NO_LEADER) === "+");
+    await world.scheduler.sleep(5 * DELAY_MS);
+    survivor?.crash(false);
+    for (const agent of world.agents) agent.start();
+    await expectWithin(world, WITHIN_MS, () => web.list(NO_LEADER) === "+-");
+    await world.scheduler.sleep(2 * DELAY_MS);
+    assert.equal(web.list(NO_LEADER), "+-");
+  }));

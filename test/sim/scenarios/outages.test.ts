@@ -1,0 +1,114 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { AgentWorld } from "../world/world.ts";
+import { expectWithin, runScenario } from "./scenario.ts";
+
+const SEEDS = [1, 2, 3];
+const MAX_ELECTIONS = 10;
+
+describe("a failed node that returns", () => {
+  async function failNode(world: AgentWorld) {
+    const agent = world.getAgent(3);
+    const getStatus = (id: string) =>
+      world
+        .leader()
+        ?.server?.state.health.node(agent.name)
+        .value.find(({ checkId }) => checkId === id)?.status;
+    const body = { Name: "web", Check: { TTL: "1h", Status: "passing" } };
+    await agent.http("PUT", "/v1/agent/service/register", { body });
+    await expectWithin(world, 5_000, () => getStatus("service:web") === "passing");
+    const partition = world.partition([agent], world.agents);
+    await world.scheduler.sleep(20_000);
+    assert.equal(getStatus("serfHealth"), "critical");
+    const untilAlive = (): Promise<void> => {
+      partition[Symbol.dispose]();
+      const lan = world.leader()?.server?.pools?.lan;
+      return expectWithin(world, 30_000, () => lan?.member(agent.name)?.status === "alive");
+    };
+    return { agent, getStatus, untilAlive };
+  }
+
+  for (const seed of SEEDS)
+    it(`passes as soon as its checks are synced, and not before, seed ${seed}`, () =>
+      runScenario({ seed }, async (world) => {
+        const { agent, getStatus, untilAlive } = await failNode(world);
+        await agent.http("PUT", "/v1/agent/check/fail/service:web");
+        await world.scheduler.sleep(10_000);
+        await untilAlive();
+        await expectWithin(world, 2_800, () => getStatus("serfHealth") === "passing");
+        assert.equal(getStatus("service:web"), "critical");
+      }));
+
+  it("passes after a timeout if its agent reports no sync", () =>
+    runScenario({ seed: 1 }, async (world) => {
+      const { agent, getStatus, untilAlive } = await failNode(world);
+      agent.running?.local?.stopSync();
+      await untilAlive();
+      await expectWithin(world, 4_500, () => getStatus("serfHealth") === "passing");
+    }));
+});
+
+describe("a server that loses power", () => {
+  for (const at of [0, 1, 2])
+    it(`causes blocking queries to fail over before the connection times out, server ${at + 1}`, () =>
+      runScenario({ seed: 1 }, async (world, api) => {
+        const lost = world.getAgent(at);
+        const others = world.agents.filter((agent) => agent !== lost);
+        await api.put("kv/key", "old");
+        const path = `/v1/kv/key?raw&index=${await api.get("kv/key", "0.ModifyIndex")}`;
+        const values: string[] = [];
+        for (const agent of others)
+          void agent.http("GET", path, { timeoutMs: 60_000 }).then(({ text }) => values.push(text));
+        await world.scheduler.sleep(500);
+        lost.crash(true);
+        await expectWithin(world, 10_000, () => world.leader() !== undefined);
+        void world.leader()?.http("PUT", "/v1/kv/key", { body: "new" });
+        await expectWithin(world, 7_000, () => values.length === others.length);
+        assert.deepEqual(new Set(values), new Set(["new"]));
+      }));
+
+  for (const seed of SEEDS)
+    it(`yields its WAN name to a replacement at another address, seed ${seed}`, () =>
+      runScenario({ seed, settings: () => ({ ports: { serf_wan: 8302 } }) }, async (world) => {
+        const [lost = assert.fail(), ...others] = world.servers;
+        await world.scheduler.sleep(3_000);
+        lost.crash(true);
+        await world.scheduler.sleep(12_000);
+        const replacement = world.addAgent(lost.name);
+        replacement.start();
+        await expectWithin(world, 10_000, () =>
+          others.every(({ running }) => {
+            const member = running?.pools?.wan?.member(`${lost.name}.dc1`);
+            return member?.status === "alive" && member.tags.get("id") === replacement.id;
+          }),
+        );
+      }));
+});
+
+describe("a new leader that briefly loses its only follower", () => {
+  const only = ["workloads", "engine", "slow-terms"];
+  const settings = () => ({ performance: { raft_multiplier: 1 } });
+
+  for (const seed of SEEDS)
+    it(`runs services after it has succeeded itself, seed ${seed}`, () =>
+      runScenario({ seed, only, settings }, async (world, api) => {
+        const getTerm = (): number => world.leader()?.server?.raft.status().term ?? 0;
+        const killed = world.leader();
+        killed?.crash(false);
+        await expectWithin(world, 10_000, () => world.leader() !== undefined);
+        // Either server can win the next election.
+        for (let elections = 1, isReelected = false; !isReelected; elections++) {
+          assert.ok(elections <= MAX_ELECTIONS, "a leader is elected again");
+          await world.scheduler.sleep(200);
+          const [leader, term] = [world.leader(), getTerm()];
+          for (const server of world.servers) if (server !== leader) world.pause(server, 1_000);
+          await expectWithin(world, 10_000, () => getTerm() > term);
+          isReelected = world.leader() === leader;
+        }
+        killed?.start();
+        await world.scheduler.sleep(5_000);
+        const spec = { Name: "web", TaskTemplate: { ContainerSpec: { Image: "sim/serve" } } };
+        await api.expectStatus(201, "POST", "engine/services/create", spec);
+        await api.expect("engine/tasks", "*.Status.State", ["running"], 60_000);
+      }));
+});

@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { SimRandom } from "../engine/random.ts";
+import { runInSandbox } from "../sandbox/sandbox.ts";
+import { Api } from "../world/api.ts";
+import type { FeatureRun, World } from "../world/interfaces.ts";
+import type { PlanOptions } from "../world/plan.ts";
+import type { AgentWorld } from "../world/world.ts";
+
+const CHOICES = ["faults", "workloads", "swarm", "acls", "quota", "restores", "old-version"];
+
+/** Plans three servers and two clients without faults, with only the given choices and features. */
+export function planPlainCluster(seed: number, only: readonly string[] = []): PlanOptions {
+  const without = CHOICES.filter((name) => !only.includes(name));
+  return { seed, servers: 3, clients: 2, only, without };
+}
+
+/** Forms a plain cluster, and runs a script on virtual time. */
+export function runScenario(
+  { seed, only, ...hooks }: Pick<PlanOptions, "seed" | "only"> & FeatureRun,
+  script: (world: AgentWorld, api: Api) => Promise<void>,
+): Promise<void> {
+  return runInSandbox({ seed, reusesModules: true }, async (modules, sandbox) => {
+    const world = new modules.AgentWorld(sandbox, planPlainCluster(seed, only));
+    world.features.set("scenario", hooks);
+    await world.form();
+    await world.drive("scenario", () => script(world, new Api(world, new SimRandom(seed))));
+  });
+}
+
+/** Throws unless the condition holds within `ms` of virtual time. */
+export async function expectWithin(world: World, ms: number, isDone: () => boolean): Promise<void> {
+  assert.ok(await world.until(isDone, ms), `not within ${ms} ms: ${isDone}`);
+}

@@ -93,9 +93,8 @@ async function checkViews(api: Api, tenant: Api): Promise<void> {
   const node = world.leader()?.name ?? "";
   for (const path of ["usage/nodes", `usage/node/${node}`])
     assert.ok(JSON.stringify(await api.get(path)).includes(node), `${path} lacks ${node}`);
-  const services = [...(world.leader()?.server?.state.workloads.view().services() ?? [])];
-  const own = services.find(({ namespace }) => namespace === "tenant");
-  assert.match(JSON.stringify(await tenant.get(`usage/service/${own?.id}`)), /tenant-app/);
+  const id = await tenant.get("usage/services", "0.id");
+  assert.match(JSON.stringify(await tenant.get(`usage/service/${id}`)), /tenant-app/);
 }
 
 /** An account gets what its bindings grant, but no more than its namespace's tenant has. */

@@ -126,10 +126,13 @@ function* checkProblems(
   const stacks = finish(listApplications({ view, now, objectProblems }))
     .filter(({ ID }) => ID.startsWith("stack/"))
     .map(({ ID, Condition }) => ({ Name: ID, Condition }));
+  // A recovered failure and an automatic rollback are listed only as history.
+  const faults = problems.filter(
+    ({ Code, Recovered }) => !Recovered && Code !== "update-rolled-back",
+  );
   for (const { Name, Condition } of [...conditions, ...stacks]) {
-    const own = problems.filter(
-      ({ Service, Volume, Recovered }) =>
-        !Recovered && (Name === Service || Name === `stack/${Volume ?? Service}`),
+    const own = faults.filter(
+      ({ Service, Volume }) => Name === Service || Name === `stack/${Volume ?? Service}`,
     );
     const isCritical = own.some(({ Severity }) => Severity === "critical");
     const isDegraded = own.length > 0 && !isCritical;

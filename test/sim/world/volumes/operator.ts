@@ -6,6 +6,7 @@ import { SwarmClient } from "../workloads/swarm-client.ts";
 import { VolumeClient } from "./client.ts";
 import type { DataLedger } from "./ledger.ts";
 import type { VolumeUser } from "./user.ts";
+import { GLOBAL_SERVICE } from "./workloads.ts";
 
 export interface Activity {
   readonly meanPauseMs: number;
@@ -63,7 +64,8 @@ export class VolumeOperator {
 
   async #move(): Promise<void> {
     const volume = await this.#pickVolume("in-use", "unused");
-    if (volume === undefined) return;
+    // The volume of a global service can move while it has no task, but is then another node's data.
+    if (volume === undefined || volume.name === GLOBAL_SERVICE) return;
     const { id, name } = volume;
     const node = this.#random.chance(0.5) ? this.#random.pick(this.#world.agents).name : undefined;
     await this.#run(`volume move ${name} ${node ?? ""}`, (client) =>
@@ -84,7 +86,10 @@ export class VolumeOperator {
   async #drain(): Promise<void> {
     const { nodeId } = (await this.#pickVolume("in-use")) ?? {};
     if (nodeId === undefined) return;
-    if (this.#random.chance(0.5)) await this.setAvailability(nodeId, "drain");
+    const hasGlobalData = this.#world.agents.some((agent) =>
+      getEngine(agent).volumes.has(GLOBAL_SERVICE),
+    );
+    if (this.#random.chance(0.5) || hasGlobalData) await this.setAvailability(nodeId, "drain");
     else
       await this.#run(`drain ${nodeId} --move-volumes`, (client) =>
         client.startTransfer({ kind: "drain", node: nodeId }),

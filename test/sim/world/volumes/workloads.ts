@@ -10,6 +10,8 @@ import { SwarmClient } from "../workloads/swarm-client.ts";
 import { VolumeClient } from "./client.ts";
 
 export const DATA_PATH = "/data";
+/** Also the name of its volume on each node. */
+export const GLOBAL_SERVICE = "volglobal";
 const NAMESPACE = "volumes";
 const STOP_GRACE_SECONDS = 4;
 const IMAGES = ["sim/serve", "sim/database", "sim/slow-stop", "sim/slow-stop"];
@@ -42,7 +44,7 @@ export function listWorkloads(random: SimRandom, hostnames: readonly string[]): 
   return [
     createSwarmService(random, { name: "volslots", scope: "slot" }),
     createSwarmService(random, { name: "volsingle", scope: "workload" }),
-    createSwarmService(random, { name: "volglobal", scope: "node" }),
+    createSwarmService(random, { name: GLOBAL_SERVICE, scope: "node" }),
     createComposeProject(random, "named"),
     createComposeProject(random, random.pick(["anonymous", "image"])),
     createKubernetesWorkload(random, "StatefulSet", {}),

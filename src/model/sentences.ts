@@ -234,6 +234,8 @@ export const RECOGNIZED_SENTENCES = {
 
   // Rollouts.
   "update-running": "update in progress",
+  "rollback-requested": "manually requested rollback",
+  "rollback-resumed": "rollback resumed",
   "update-is-paused": "the update is paused",
   "update-paused": "update paused due to failure or early termination of task {task}",
   "update-rolled-back": "update rolled back due to failure or early termination of task {task}",

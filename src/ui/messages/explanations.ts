@@ -381,6 +381,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "step-ready": { ru: "подготовлена", zh: "已准备好" },
   "step-starting": { ru: "запуск", zh: "启动中" },
   "update-running": { ru: "идёт обновление", zh: "正在更新" },
+  "rollback-requested": { ru: "откат по запросу пользователя", zh: "用户请求的回滚" },
+  "rollback-resumed": { ru: "откат возобновлён", zh: "回滚已恢复" },
   "update-is-paused": { ru: "обновление приостановлено", zh: "更新已暂停" },
   "update-paused": {
     ru: "обновление приостановлено из-за сбоя задачи {task}",

@@ -111,9 +111,10 @@ describe("UI messages", () => {
   });
 });
 
-it("recognizes why the quota, an engine or a sidecar's owner holds a task back", () => {
+it("recognizes the stored messages about the quota, rollbacks, engines and sidecars", () => {
   const messages = {
     "store-revision-refused": QUOTA_REFUSAL_MESSAGE,
+    "rollback-requested": "manually requested rollback",
     "capability-lost": "containers are unavailable on the assigned node",
     "sidecar-beside": "no suitable node (missing plugin on 1 node): it must run beside db on n1",
   };

@@ -72,6 +72,7 @@ class FrontEndsRun implements FeatureRun {
   constructor(world: World, random: SimRandom) {
     this.#cluster = new Cluster(world, random, this.#history);
     this.#operator = new Operator(this.#cluster);
+    for (const agent of world.agents) getEngine(agent).onEvent((event) => this.#checkEvent(event));
   }
 
   onApplied(_agent: WorldAgent, state: StateStore): void {
@@ -79,9 +80,6 @@ class FrontEndsRun implements FeatureRun {
   }
 
   async setUp(): Promise<void> {
-    const { world } = this.#cluster;
-
-    for (const agent of world.agents) getEngine(agent).onEvent((event) => this.#checkEvent(event));
     await this.#operator.activateWorkloads();
     this.#chooseWorkloads();
     await this.#operator.resetNodes();

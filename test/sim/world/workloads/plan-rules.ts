@@ -1,6 +1,11 @@
 // The planner's invariants. Each decision is judged by the state that it was based on.
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
-import type { NodeRow, ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
+import {
+  getTaskReadyTime,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from "../../../../src/model/workload/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import {
@@ -187,14 +192,18 @@ function* checkStartOrder({ task, basis, service }: Decision): Violations {
   }
 }
 
-/** An update never stops a serving task if that leaves more slots unavailable than its budget. */
+/** An update stops no available task if that leaves more slots unavailable than its budget. */
 function* checkAvailability({ task, basis, service, after }: Decision): Violations {
   const budget = service.spec.UpdateConfig?.Budget;
   const replicas = service.spec.Mode.Replicated?.Replicas;
   const isStoppedByUpdate = (each: TaskRow | undefined): boolean =>
     each?.reason?.kind === "stopped" && ["update", "rollback"].includes(each.reason.by);
   if (budget === undefined || replicas === undefined || !isStoppedByUpdate(task)) return;
-  const serving = basis.tasksOfService(service.id).filter((each) => isServing(basis, each));
+  const minReadyMs = (service.spec.UpdateConfig?.MinReady ?? 0) / 1e6;
+  const isAvailable = (each: TaskRow): boolean =>
+    isServing(basis, each) &&
+    (minReadyMs === 0 || (getTaskReadyTime(each) ?? 0) + minReadyMs <= (task.reason?.at ?? 0));
+  const serving = basis.tasksOfService(service.id).filter(isAvailable);
   const remaining = serving.filter(
     (each) => !canStay(basis, each) || !isStoppedByUpdate(after.tasks.get(each.id)),
   );

@@ -4,8 +4,8 @@ export interface Period {
   readonly toMs: number;
 }
 
-/** Why a request certainly had no effect. `unregistered` means that its node is not in the catalog. */
-export type Refusal = "unsent" | "denied" | "quota" | "unregistered";
+/** Why a request certainly had no effect. `unregistered` means that its node is unknown. */
+type Refusal = "unsent" | "denied" | "quota" | "unregistered";
 
 /** One request to one agent. */
 export interface Call extends Period {
@@ -13,7 +13,7 @@ export interface Call extends Period {
   readonly agent: string;
   /** Counts the agent's processes. */
   readonly run: number;
-  /** With `false`, a condition did not hold. An `unknown` call takes effect at any time, or never. */
+  /** With `false`, a condition did not hold. An `unknown` call may take effect at any time. */
   readonly outcome: "ok" | "false" | "unknown" | Refusal;
   /** The request that created the call's token, unless it is the initial token. */
   readonly tokenCreation?: Call | undefined;
@@ -57,7 +57,7 @@ export interface Read extends Call, Query {
 }
 
 /** The last result that a watcher delivered, and a consistent read after all writes had ended. */
-export interface WatchEnd {
+interface WatchEnd {
   readonly delivered: Read | undefined;
   readonly current: Read;
 }
@@ -76,7 +76,7 @@ export interface Session {
 }
 
 /** A read of a lock's key from the leader. `holder` is empty if the lock is free. */
-export interface HolderRead extends Call {
+interface HolderRead extends Call {
   readonly key: string;
   readonly holder: string;
 }
@@ -99,7 +99,7 @@ export interface NonGrowingCall extends Call {
 }
 
 /** A restore, which took effect within its period if `isCertain`, and otherwise may have. */
-export interface Restore extends Period {
+interface Restore extends Period {
   readonly savedMs: number;
   readonly isCertain: boolean;
 }

@@ -38,8 +38,8 @@ export function* checkListsAreSnapshots(evidence: Evidence): Findings {
 }
 
 /**
- * Checks that an agent's answer includes all writes up to the newest one that it has shown. Keys and
- * the catalog are ordered separately.
+ * Checks that an agent's answer includes all writes up to the newest one that it has shown. Keys
+ * and the catalog are ordered separately.
  */
 export function* checkAgentsMoveForward(evidence: Evidence, isDns: boolean): Findings {
   const getSequence = ({ agent, run, view }: Read): string =>

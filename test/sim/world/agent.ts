@@ -223,8 +223,8 @@ export class SimAgent implements WorldAgent, FaultTarget {
       for (const recordEnd of this.#onUp.splice(0)) recordEnd();
       scheduler.trace(`${this.name} has stopped: ${await started.stopped}`);
     } catch (error) {
-      if (!(error instanceof KvorumError && error.code === "disk")) throw error;
-      scheduler.trace(`${this.name} fails: ${error.message}`);
+      if (!isDiskError(error)) throw error;
+      scheduler.trace(`${this.name} fails: ${error}`);
     }
     if (this.run !== run) return;
     if (run.afterStop === undefined) this.#recordOutage("crash");
@@ -323,4 +323,10 @@ export class SimAgent implements WorldAgent, FaultTarget {
     rules.configured(id, server.raft.status().configuration);
     server.raft.onConfiguration((configuration) => rules.configured(id, configuration));
   }
+}
+
+/** Returns whether a start or a stop failed only because of the disk. */
+function isDiskError(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isDiskError);
+  return error instanceof KvorumError && error.code === "disk";
 }

@@ -94,7 +94,7 @@ export class Operators {
   /** Cuts an agent off for long enough to be declared failed. */
   #isolateNode(): void {
     const cut = this.#world.partition([this.#pickAgent()], this.#world.agents);
-    this.#faults.repairAfter(this.#random.between(8_000, 20_000), () => cut[Symbol.dispose]());
+    this.#faults.repairAfter(this.#random.between(8_000, 30_000), () => cut[Symbol.dispose]());
   }
 
   #upgrade(agent: SimAgent): void {

@@ -45,6 +45,7 @@ class ServiceOwners implements FeatureRun {
   readonly #world: World;
   readonly #random: SimRandom;
   readonly #instances = new Map<string, Instance>();
+  readonly #converged = new AbortController();
   readonly #returningNodes: ReturningNodeRule;
 
   constructor(world: World, random: SimRandom) {
@@ -75,12 +76,16 @@ class ServiceOwners implements FeatureRun {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const sampling = this.#returningNodes.sample(signal);
+    void this.#returningNodes.sample(this.#converged.signal);
     while (!signal.aborted) {
       await this.#world.scheduler.sleep(this.#random.exponential(MEAN_PAUSE_MS));
+      await this.#failCutOffApplications();
       await this.#act();
     }
-    await sampling;
+  }
+
+  check(): void {
+    this.#converged.abort();
   }
 
   async findDivergence(): Promise<string | undefined> {
@@ -112,8 +117,8 @@ class ServiceOwners implements FeatureRun {
     if (this.#instances.size < MAX_INSTANCES && random.chance(0.2))
       return this.#register(random.pick(this.#world.agents));
     if (instance.isRegistered !== true) return;
-    if (random.chance(0.08)) return this.#removeFromCatalog(instance);
-    if (random.chance(0.04)) {
+    if (random.chance(0.05)) return this.#removeFromCatalog(instance);
+    if (random.chance(0.02)) {
       const { status } = await agent.http("PUT", `/v1/agent/service/deregister/${id}`);
       instance.isRegistered = status === 200 ? false : undefined;
     } else if (instance.isInMaintenance !== undefined && random.chance(0.15)) {
@@ -122,9 +127,22 @@ class ServiceOwners implements FeatureRun {
       instance.isInMaintenance =
         (await agent.http("PUT", path)).status === 200 ? enable : undefined;
     } else {
-      instance.isHealthy = !instance.isHealthy;
+      instance.isHealthy = !instance.isHealthy && !this.#isCutOff(agent);
       await this.#report(instance);
     }
+  }
+
+  /** Applications on a node that is cut off fail, and do not recover before the node does. */
+  async #failCutOffApplications(): Promise<void> {
+    for (const instance of this.#instances.values()) {
+      if (!instance.isHealthy || !this.#isCutOff(instance.agent)) continue;
+      instance.isHealthy = false;
+      await this.#report(instance);
+    }
+  }
+
+  #isCutOff({ name }: WorldAgent): boolean {
+    return this.#world.leader()?.running?.pools?.lan.member(name)?.status === "failed";
   }
 
   async #register(agent: WorldAgent): Promise<void> {

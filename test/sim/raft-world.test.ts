@@ -1,3 +1,15 @@
-import { seedTests } from "./seeds.ts";
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { runOrFail, seedRangeTests } from "./seeds.ts";
 
-seedTests("raft");
+describe("Raft under random faults", () => {
+  seedRangeTests("raft", 1, 60);
+
+  it("produces identical runs for the same seed and different runs for different seeds", async () => {
+    const run = (seed: number): Promise<unknown> =>
+      runOrFail({ seed, world: "raft", servers: 3, stormMs: 4_000 });
+    const first = await run(7);
+    assert.notDeepEqual(await run(8), first);
+    assert.deepEqual(await run(7), first);
+  });
+});

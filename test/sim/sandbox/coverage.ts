@@ -23,7 +23,7 @@ export async function startCoverage(): Promise<
   const session = new Session();
   session.connect();
   await session.post("Profiler.enable");
-  await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
+  await session.post("Profiler.startPreciseCoverage", { callCount: false, detailed: false });
   return async (directories, byFile) => {
     const { result } = await session.post("Profiler.takePreciseCoverage");
     session.disconnect();

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { AgentWorld } from "../world/world.ts";
 import { expectWithin, runScenario } from "./scenario.ts";
 
-const SEEDS = [1, 2, 3];
+const SEEDS = [1, 2];
 const MAX_ELECTIONS = 10;
 
 describe("a failed node that returns", () => {

@@ -349,8 +349,11 @@ export class TaskSupervisor implements TaskLifecycle {
   async #shutDown(): Promise<void> {
     const { clock, driver, fileVolumes } = this.#options;
     const since = clock.now();
-    if (this.#sandbox === NO_SANDBOX && this.#record.sandboxId !== "")
+    if (this.#sandbox === NO_SANDBOX && this.#record.sandboxId !== "") {
       this.#sandbox = (await driver.sandboxes.find(this.#work)) ?? NO_SANDBOX;
+      // An earlier run of the agent may have recorded exits that it could not report.
+      this.#publish();
+    }
     const foreground = this.#containers.filter(({ role }) => role !== "background");
     await Promise.all(foreground.map((container) => container.stop(since)));
     for (const container of this.#containers.toReversed()) await container.stop(since);

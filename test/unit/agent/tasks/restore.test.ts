@@ -153,6 +153,15 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
     await untilSettled();
   });
 
+  it("shows a stopped pod's containers as exited when a restarted agent reports it again", async () => {
+    const row = await run(KINDS["supervised container"]());
+    servers.setDesiredState(row.id, "shutdown");
+    await servers.reached(row.id, "shutdown");
+    await restartNode(() => servers.restore([{ ...row, desiredState: "shutdown" }]));
+    await untilStatus(servers, row, ({ state }) => state === "shutdown");
+    assert.equal(servers.tasks.get(row.id)?.status.containers?.[0]?.state, "exited");
+  });
+
   it("reports the end of a removed job instead of running it again, even after a restart", async () => {
     const log = join(directory, "runs");
     const job = task({ Image: "process", Command: ["sh", "-c", `echo run >> ${log}`] });

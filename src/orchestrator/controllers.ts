@@ -47,7 +47,7 @@ export class ControllerManager {
   #planner: Planner | undefined;
   /** The monotonic time at which to try adding tasks again, after the store quota refused some. */
   #growthResumesAt = Number.NEGATIVE_INFINITY;
-  /** The services whose new tasks the quota refused in the latest plan. */
+  /** The services whose new tasks or volume rows the quota refused in the latest plan. */
   readonly #refusedServices = new Set<string>();
   /** The services that exceeded the quota, and get no new replicas until `#growthResumesAt`. */
   readonly #pausedServices = new Set<string>();
@@ -142,12 +142,21 @@ export class ControllerManager {
   }
 
   #recordRefusedServices(plan: readonly WorkloadChange[]): void {
-    const { tasks } = this.#context.view();
+    const view = this.#context.view();
+    const { tasks } = view;
     for (const change of plan)
       if (change.table === "tasks" && "put" in change && tasks.get(change.put.id) === undefined)
         this.#refusedServices.add(change.put.serviceId);
     const now = this.#context.platform.clock.wall();
     for (const id of this.#refusedServices) this.quotaWaits.recordRefusal(id, now);
+    // Volume rows protect existing data, so they wait only if pausing new replicas was not enough.
+    if (this.#context.platform.clock.now() >= this.#growthResumesAt) return;
+    for (const change of plan) {
+      if (change.table !== "volumes" || !("put" in change)) continue;
+      const serviceId = view.idOf("services", change.put.service ?? "");
+      const isNew = view.volumes.get(change.put.id) === undefined;
+      if (isNew && serviceId !== undefined) this.#refusedServices.add(serviceId);
+    }
   }
 
   /** Pauses the creation of new replicas, so that the next plans contain only what fits. */

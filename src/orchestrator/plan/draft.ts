@@ -168,10 +168,10 @@ export class ServiceDraft {
    * quota refuses this service, only its existing tasks are replaced.
    */
   mayFillSlot(key: SlotKey): boolean {
-    const { now, growthPausedUntil, pausedServices, quotaWaits } = this.context;
+    const { now, growthPausedUntil, quotaWaits } = this.context;
     const { id } = this.service;
     if (this.#slots.has(key)) return true;
-    if (now < growthPausedUntil && pausedServices?.has(id) !== false) {
+    if (this.isGrowthPaused) {
       this.awaitRoom(growthPausedUntil);
       return false;
     }
@@ -184,6 +184,12 @@ export class ServiceDraft {
   awaitRoom(retryAt: number): void {
     this.#awaitsRoom = true;
     this.scheduleReplan(retryAt);
+  }
+
+  /** Whether the quota has recently refused new rows of this service. */
+  get isGrowthPaused(): boolean {
+    const { now, growthPausedUntil, pausedServices } = this.context;
+    return now < growthPausedUntil && pausedServices?.has(this.service.id) !== false;
   }
 
   get awaitsRoom(): boolean {

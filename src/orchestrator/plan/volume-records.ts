@@ -159,7 +159,7 @@ export function* recordVolumes(draft: ServiceDraft): Generator<void, boolean> {
         return true;
       }
       if (recordTaskVolumes(draft, task, slot, node)) hasChanges = true;
-      else volumes.checkedTasks.add(task);
+      else if (!draft.isGrowthPaused) volumes.checkedTasks.add(task);
       yield;
     }
   }
@@ -199,8 +199,10 @@ function recordTaskVolumes(
   let hasChanges = false;
   for (const { row: stored, storage } of uses) {
     const isNew = stored === undefined && storage !== undefined;
-    // A row is a record and no more, so it can wait while the store is above its quota.
-    if (isNew && context.now < context.growthPausedUntil) continue;
+    if (isNew && draft.isGrowthPaused) {
+      draft.scheduleReplan(context.growthPausedUntil);
+      continue;
+    }
     const row = isNew ? buildSlotVolume(draft, storage, node) : stored;
     if (row === undefined || !isKnownToExist(row, node, task)) continue;
     const updated = describeUse(draft, task, row, storage);

@@ -10,7 +10,7 @@ import {
   QUOTA_REFUSAL_MESSAGE,
   TASK_ID_ANNOTATION,
 } from "../../../model/kubernetes/index.ts";
-import type { ServiceSpec, TaskRow } from "../../../model/workload/index.ts";
+import type { ServiceSpec, TaskRow, VolumeRow } from "../../../model/workload/index.ts";
 import {
   FREE_ENDPOINTS_RATIO,
   FREE_MANAGED_FIELDS_BYTES,
@@ -103,7 +103,7 @@ const TABLE_RULES: { readonly [T in ObjectTableName]: TableRule<ObjectRows[T]> }
   secrets: DATA,
   configs: DATA,
   volumes: {
-    create: DATA.create,
+    create: (row, batch) => (isUpkeepVolume(row, batch) ? "upkeep" : DATA.create(row, batch)),
     // Bindings, transfers and backups record their progress outside the spec.
     update: (row, old, batch) =>
       deepEqual(row.spec, old.spec) ? undefined : DATA.update(row, old, batch),
@@ -201,6 +201,16 @@ function isUpkeepTask(
 ): boolean {
   const replicas = objects.rows.services.get(serviceId)?.spec.Mode.Replicated?.Replicas ?? 0;
   return Math.max(slot, replicas) <= MAX_UPKEEP_REPLICAS || restarts !== undefined;
+}
+
+/** Reports whether a row records the data of a service of ordinary size. */
+function isUpkeepVolume(
+  { service: name = "" }: RowInput<VolumeRow>,
+  { tables: { objects }, origin }: BatchContext,
+): boolean {
+  const service = objects.rows.services.get(objects.findId("services", name.toLowerCase()) ?? "");
+  if (origin !== "leader" || service === undefined) return false;
+  return (service.spec.Mode.Replicated?.Replicas ?? 0) <= MAX_UPKEEP_REPLICAS;
 }
 
 function getSlotKey({ serviceId, slot }: RowInput<TaskRow>): string {

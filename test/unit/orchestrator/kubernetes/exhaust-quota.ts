@@ -6,8 +6,11 @@ import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import { StoreQuota, type StoreQuotaOptions } from "../../../../src/server/quota/quota.ts";
 import type { KubeSwarm } from "./support.ts";
 
-/** Subjects all controllers to a real quota with no reserve left, until the result is disposed of. */
-export function exhaustQuota(swarm: KubeSwarm): Scope {
+/**
+ * Subjects all controllers to a real quota until the result is disposed of, and fills the store to
+ * `fillRatio` times that quota. By default, no reserve is left.
+ */
+export function exhaustQuota(swarm: KubeSwarm, fillRatio = 2): Scope {
   const scope = new Scope();
   const raft = { status: () => ({ configuration: { servers: [] } }), getDiskShortage() {} };
   const quota = new StoreQuota({
@@ -17,7 +20,11 @@ export function exhaustQuota(swarm: KubeSwarm): Scope {
     state: swarm.store,
     logVersions: { common: 0 },
   });
-  const spec = { Name: "filler", Labels: {}, Data: "x".repeat(2 ** 21) };
+  const spec = {
+    Name: "filler",
+    Labels: {},
+    Data: "x".repeat(fillRatio * 2 ** 20 - swarm.store.sizeBytes),
+  };
   swarm.write([{ table: "configs", seen: 0, put: { id: "filler", spec } }]);
   scope.defer(() => void swarm.write([{ table: "configs", seen: undefined, delete: "filler" }]));
   const admit = (changes: readonly WorkloadChange[], whole: boolean) => {

@@ -20,6 +20,9 @@ export const TASK_STREAM_REQUEST_EVENT = "kvorum:streams";
 /** LAN gossip event that asks the agents of a store-only cluster for one usage sample. */
 export const USAGE_REQUEST_EVENT = "kvorum:usage";
 
+/** LAN gossip event that asks the agents of a store-only cluster to call `Usage.Describe`. */
+export const DESCRIPTION_REQUEST_EVENT = "kvorum:describe";
+
 /** LAN gossip event that asks nodes which deliveries they have. The payload lists their IDs. */
 export const DELIVERY_REQUEST_EVENT = "kvorum:deliveries";
 

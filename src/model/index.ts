@@ -19,6 +19,7 @@ export type * from "./discovery.ts";
 export {
   computeEventIndex,
   DELIVERY_REQUEST_EVENT,
+  DESCRIPTION_REQUEST_EVENT,
   REMOTE_EXEC_EVENT,
   SPARE_COPY_EVENT,
   TASK_LOG_REQUEST_EVENT,

@@ -1,7 +1,7 @@
 import { parseAddress } from "../lib/platform/index.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { NodeRow } from "../model/workload/index.ts";
+import type { EngineRequest, NodeDescription, NodeRow } from "../model/workload/index.ts";
 import {
   deriveNodeId,
   type OrchestratorContext,
@@ -33,7 +33,7 @@ export function createPreview(
     let needsReports = false;
     const trial: OrchestratorContext = {
       ...context,
-      view: () => buildView(context, () => (needsReports = true)),
+      view: () => buildView(context, undefined, () => (needsReports = true)),
       write: () => Promise.reject(new WriteAttemptError("unavailable", "Workloads are inactive")),
     };
     try {
@@ -53,11 +53,27 @@ export function createPreview(
   return {
     control,
     query: (method, request) => handleQuery(sources, method, request),
-    request: createEngineAdapter({ ...sources, control }),
+    async request(request, checkHost, openChunks) {
+      const descriptions = returnsDescriptions(request)
+        ? await context.describeMembers?.()
+        : undefined;
+      const described = { ...context, view: () => buildView(context, descriptions) };
+      const handle = createEngineAdapter({ ...sources, context: described, control });
+      return handle(request, checkHost, openChunks);
+    },
   };
 }
 
-function buildView(context: OrchestratorContext, onReportRead?: () => void): WorkloadStateView {
+function returnsDescriptions({ method, path, query }: EngineRequest): boolean {
+  const isNodeRead = method === "GET" && /^\/nodes(\/|$)/.test(path);
+  return isNodeRead && new URLSearchParams(query).get("describe") !== "0";
+}
+
+function buildView(
+  context: OrchestratorContext,
+  descriptions?: ReadonlyMap<string, NodeDescription>,
+  onReportRead?: () => void,
+): WorkloadStateView {
   const view = context.view();
   const createdAt = view.cluster?.createdAt ?? 0;
   const nodes = new CowTree<NodeRow>();
@@ -75,11 +91,13 @@ function buildView(context: OrchestratorContext, onReportRead?: () => void): Wor
       spec: { Labels: {}, Role: member.server ? "manager" : "worker", Availability: "active" },
       agentName: member.name,
       agentId: member.id,
-      description: undefined,
+      description: descriptions?.get(member.id),
       status: { state, message: "", address: parseAddress(member.address).host },
     };
     const unreported = { get: (): undefined => void onReportRead?.() };
-    nodes.set(id, Object.defineProperties(row, { description: unreported, inventory: unreported }));
+    if (onReportRead !== undefined)
+      Object.defineProperties(row, { description: unreported, inventory: unreported });
+    nodes.set(id, row);
   }
   return { ...view, nodes: nodes.freeze() };
 }

@@ -22,6 +22,7 @@ import type {
   EngineResponse,
   NodeAdmissionRequest,
   NodeAdmissionResult,
+  NodeDescription,
   NodeReport,
   NodeReportResult,
   PendingTaskStream,
@@ -237,6 +238,8 @@ export interface OrchestratorContext {
   view(): WorkloadStateView;
   /** Reports whether turning the orchestrator off would abandon something. */
   isInUse?(): boolean;
+  /** Asks the agents of a store-only cluster for their descriptions. The keys are agent IDs. */
+  describeMembers?(): Promise<ReadonlyMap<string, NodeDescription>>;
   /** Returns a number that rises whenever a snapshot replaces the state. */
   stateGeneration?(): number;
   /**

@@ -1,4 +1,5 @@
 import { isQuotaError } from "../lib/util/errors.ts";
+import { DESCRIPTION_REQUEST_EVENT } from "../model/index.ts";
 import {
   type TaskReport,
   WORKLOAD_TABLES,
@@ -59,6 +60,10 @@ export function createOrchestratorContext(
       );
     },
     isInUse: () => isOrchestratorInUse(state),
+    describeMembers: () =>
+      context.usage.descriptions.read(members.members(), platform.clock, () =>
+        context.pools.fireEvent(DESCRIPTION_REQUEST_EVENT, new Uint8Array()),
+      ),
     members: () => lost.markLost(members.members()),
     onMembersChanged: (listener) => lost.onChange(listener),
     fireEvent: (name, payload) => context.pools.fireEvent(name, payload),

@@ -136,6 +136,10 @@ export class NodeDescriber {
   }
 }
 
+export const PROCESSES_OFF =
+  "Process tasks are disabled; start the agent with -enable-process-tasks, or set enable_process_tasks";
+export const NO_ENGINE =
+  "The agent is configured without a container engine; set engine to the address of one";
 const NO_PLUGINS = "Podman does not support network plugins; use Docker Engine";
 
 /** The plugin entry that tells `node inspect` users that this node can run process tasks. */

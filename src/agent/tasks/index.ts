@@ -1,4 +1,6 @@
+export { NO_ENGINE, NodeDescriber, PROCESSES_OFF } from "./description.ts";
 export { ContainerCommandRunner } from "./docker/exec.ts";
+export { EngineMonitor } from "./docker/monitor.ts";
 export type {
   ContainerAttemptLogOptions,
   TaskDeliveries,

@@ -23,7 +23,7 @@ import {
 import type { LocalTaskLister } from "../usage/index.ts";
 import { ClientGate } from "./client-gate.ts";
 import { findContainerSpec, selectContainerAttempt } from "./container-attempts.ts";
-import { NodeDescriber } from "./description.ts";
+import { NO_ENGINE, NodeDescriber, PROCESSES_OFF } from "./description.ts";
 import { DiskPressureMonitor } from "./disk-pressure.ts";
 import { DockerTaskDriver, type DockerTaskDriverOptions } from "./docker/driver.ts";
 import { EngineMonitor } from "./docker/monitor.ts";
@@ -159,11 +159,6 @@ export interface TaskRunner {
     signal: AbortSignal,
   ): readonly TaskOutput[];
 }
-
-const PROCESSES_OFF =
-  "Process tasks are disabled; start the agent with -enable-process-tasks, or set enable_process_tasks";
-const NO_ENGINE =
-  "The agent is configured without a container engine; set engine to the address of one";
 
 /**
  * Runs this node's assigned tasks until the scope closes. The tasks then keep running, and the next

@@ -9,7 +9,7 @@ import {
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { USAGE_REQUEST_EVENT } from "../../model/index.ts";
+import { DESCRIPTION_REQUEST_EVENT, USAGE_REQUEST_EVENT } from "../../model/index.ts";
 import { ACTIVATION_TABLES, areWorkloadsActive, isOrchestratorInUse } from "../../server/index.ts";
 import { WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
@@ -52,21 +52,34 @@ export async function startsAsNode(
   }
 }
 
-/** Reports one usage sample whenever the leader asks, until the result is disposed. */
-export function sampleOnRequest(
+/** Reports one usage sample or description whenever the leader asks, until disposed. */
+export function reportOnRequest(
   agent: RunningServer | RunningClient,
   platform: Omit<RealPlatform, "signals">,
   scope: Scope,
+  dockerHost: string | undefined,
 ): Disposable | undefined {
-  let isSampling = false;
+  const sample = async (): Promise<void> => {
+    using _monitor = (await import("./usage.ts")).createUsageMonitor(agent, platform);
+    await sleepUnlessAborted(platform.clock, REQUESTED_SAMPLING_MS, scope.signal);
+  };
+  const describe = async (): Promise<void> =>
+    (await import("./description.ts")).reportDescription(agent, platform, dockerHost);
+  const reporters = new Map([
+    [USAGE_REQUEST_EVENT, sample],
+    [DESCRIPTION_REQUEST_EVENT, describe],
+  ]);
+  const running = new Map<string, Promise<void>>();
+  scope.defer(async () => void (await Promise.all(running.values())));
   return agent.pools?.lan.onEvent(({ name }) => {
-    if (name !== USAGE_REQUEST_EVENT || isSampling || scope.closed) return;
-    isSampling = true;
-    scope.spawn("usage sample", async (signal) => {
-      using _monitor = (await import("./usage.ts")).createUsageMonitor(agent, platform);
-      await sleepUnlessAborted(platform.clock, REQUESTED_SAMPLING_MS, signal);
-      isSampling = false;
-    });
+    const report = reporters.get(name);
+    if (report === undefined || running.has(name) || scope.closed) return;
+    // The leader asks again for a later read if a report fails.
+    const reported = report().catch(crashOnBug);
+    running.set(
+      name,
+      reported.finally(() => running.delete(name)),
+    );
   });
 }
 

@@ -143,7 +143,11 @@ async function describeNode(
       if (node.state().error === "") await node.admitted();
       return (await member.response(request, token)) ?? JOINED_MEANWHILE;
     }
-    const query = new URLSearchParams({ filters: '{"role":["manager"]}' }).toString();
+    // Without `describe=0`, every agent would query its engine.
+    const query = new URLSearchParams({
+      filters: '{"role":["manager"]}',
+      describe: "0",
+    }).toString();
     const { body } = await askLeader(inner, { ...request, path: "/nodes", query }, token);
     const managers: readonly EngineNode[] = Array.isArray(body) ? body : [];
     return respond({

@@ -6,7 +6,7 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { NetInterface } from "../config/index.ts";
 import { disposeWithinTimeout, type RunningAgent, type StopReason } from "../roles/index.ts";
-import { sampleOnRequest, startsAsNode, waitForActivation } from "./activation.ts";
+import { reportOnRequest, startsAsNode, waitForActivation } from "./activation.ts";
 import { MembershipFile } from "./membership.ts";
 import type { NodeRuntime } from "./node-runtime.ts";
 import { createOnDemandMember } from "./on-demand-member.ts";
@@ -120,7 +120,8 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
     if (hostGauges !== undefined) scope.use(hostGauges);
     if (!isNode)
       scope.spawn("activation", async (signal) => {
-        using _sampling = sampleOnRequest(running.agent, platform, scope);
+        const dockerHost = environment.env["DOCKER_HOST"];
+        using _reports = reportOnRequest(running.agent, platform, scope, dockerHost);
         // The agent is replaced if it joins a swarm, so stop waiting once it is a node.
         await waitForActivation(
           running.agent,

@@ -8,10 +8,11 @@ import {
   type Schema,
   stringSchema,
   throwSchemaError,
+  validateListedFields,
 } from "../../lib/util/schema.ts";
 import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
 import { getInstanceName } from "../workload/instances.ts";
-import type { TaskRow } from "../workload/rows.ts";
+import type { NodeDescription, TaskRow } from "../workload/rows.ts";
 import { MAX_USAGE_NAME_LENGTH, USAGE_BACKFILL_BATCH_SIZE } from "./limits.ts";
 import type {
   ContainerUsage,
@@ -121,6 +122,16 @@ export const USAGE_METHODS = {
   ),
   /** Fills the gaps in the leader's copy of an agent's history. */
   "Usage.Backfill": defineWriteMethod({ ...reporter, backfill }, declareResponseType<void>()),
+  /** Describes an agent that is not a node. The leader keeps the description in memory. */
+  "Usage.Describe": defineWriteMethod(
+    {
+      ...reporter,
+      description: validateListedFields<NodeDescription>({
+        Engine: validateListedFields({ EngineVersion: stringSchema }),
+      }),
+    },
+    declareResponseType<void>(),
+  ),
   "Usage.Nodes": defineLeaderQueryMethod({}, declareResponseType<readonly NodeUsage[]>()),
   /** An empty namespace selects all services. */
   "Usage.Services": defineLeaderQueryMethod(

@@ -60,6 +60,7 @@ export const USAGE_ACL_CHECKS: { readonly [M in keyof typeof USAGE_METHODS]: Met
   {
     "Usage.Report": nodeWrite,
     "Usage.Backfill": nodeWrite,
+    "Usage.Describe": nodeWrite,
     "Usage.Nodes": {
       filter: (requester, nodes) =>
         filterVisibleRows(nodes, ({ name }) => canReadNodeUsage(requester, name)),

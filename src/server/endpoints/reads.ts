@@ -23,7 +23,7 @@ import {
   type StateStore,
   type WatchSet,
 } from "../state/index.ts";
-import { readWorkloadsActive } from "../workload-activation.ts";
+import { areWorkloadsActive, readWorkloadsActive } from "../workload-activation.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
 import { readKubernetesEnabled, readNodePods } from "./kubelet.ts";
 import { readNamespace } from "./namespace.ts";
@@ -159,8 +159,14 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     state.workloads.list("services", watch, indexOnly, scan),
   "Swarm.Tasks": (state, { indexOnly }, watch, scan) =>
     state.workloads.list("tasks", watch, indexOnly, scan),
-  "Swarm.Nodes": (state, { indexOnly }, watch, scan) =>
-    state.workloads.list("nodes", watch, indexOnly, scan),
+  "Swarm.Nodes": (state, { indexOnly }, watch, scan) => {
+    const nodes = state.workloads.list("nodes", watch, indexOnly, scan);
+    if (!indexOnly || areWorkloadsActive(state.workloads.view())) return nodes;
+    // A store-only cluster lists its members, whose changes the leader writes to the catalog.
+    const members = state.catalog.nodes({}, watch);
+    const failures = state.health.state("critical", {}, watch);
+    return { ...nodes, index: Math.max(nodes.index, members.index, failures.index) };
+  },
   "Network.List": (state, _request, watch, scan) => {
     const { index, value } = state.workloads.list("networks", watch, false, scan);
     return { index, value: value.map(({ containers: _, ...network }) => network) };

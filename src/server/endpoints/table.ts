@@ -250,6 +250,7 @@ export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint
   "Delivery.Keep": (deps, request) => requireOrchestrator(deps).deliveries.keep(request),
   "Usage.Report": ({ context }, request) => context.usage.record(request),
   "Usage.Backfill": ({ context }, request) => context.usage.backfill(request),
+  "Usage.Describe": ({ context }, request) => context.usage.descriptions.record(request),
   "Usage.Nodes": async ({ context, orchestrator }, { options }) => {
     await requestSamples(context, orchestrator, options.token);
     return listNodeUsage(context.usage);

@@ -16,6 +16,7 @@ import {
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { Member } from "../member.ts";
 import type { WorkloadStateView } from "../state/index.ts";
+import { DescriptionCache } from "./descriptions.ts";
 
 /**
  * Maximum number of ended tasks whose history the leader retains, which takes about 30 MB. The
@@ -42,6 +43,7 @@ export class UsageStore implements TaskUsageSource {
   readonly options: UsageStoreOptions;
   /** When the latest request for samples in a store-only cluster times out. */
   requestDeadline = 0;
+  readonly descriptions = new DescriptionCache();
   readonly #logs = new Map<string, NodeUsageBuffer>();
   #nextExpiryCheckAt = 0;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, afterEach, before, describe, it } from "node:test";
 import { promisify } from "node:util";
@@ -24,6 +24,11 @@ const PASSIVE_PATHS = [
   "engine/info",
   "workload/cluster",
 ];
+const ENGINE_RESPONSES: Readonly<Record<string, unknown>> = {
+  "GET /_ping": "OK",
+  "GET /info": { ServerVersion: "28.1.0", OSType: "linux", NCPU: 3, Plugins: { Log: ["local"] } },
+  "GET /plugins": [],
+};
 const STORE_ONLY = "-hcl=store_only = true";
 const WORKLOAD_WORDS =
   /swarm|orchestrat|overlay|engine|docker|kubernetes|usage|traffic|runner|new nodes|:53\b/i;
@@ -54,11 +59,15 @@ function defineTests(): void {
   const directory = createTempDirectory("store-only");
   let agents: ServerProcess[] = [];
   let count = 0;
-  let engineConnections = 0;
-  const engine = createServer((socket) => {
-    engineConnections += 1;
-    socket.destroy();
+  let engineRequests: string[] = [];
+  const engine = createServer(({ method, url = "" }, response) => {
+    const request = `${method} ${url.replace(/^\/v[\d.]+/, "")}`;
+    engineRequests.push(request);
+    const body = ENGINE_RESPONSES[request];
+    response.writeHead(body === undefined ? 404 : 200, { "Api-Version": "1.47" });
+    response.end(JSON.stringify(body ?? { message: "not found" }));
   });
+  const countEngineConnections = promisify(engine.getConnections.bind(engine));
 
   function start(flags: readonly string[], config: object = {}, env = {}): ServerProcess {
     count += 1;
@@ -92,6 +101,7 @@ function defineTests(): void {
   afterEach(async () => {
     await Promise.all(agents.map((agent) => agent.stop()));
     agents = [];
+    engineRequests = [];
   });
   after(() => {
     engine.close();
@@ -109,11 +119,21 @@ function defineTests(): void {
       await agent.api.put("key", "value");
       for (const path of PASSIVE_PATHS) await agent.api.json("GET", `/v1/${path}`);
     }
-    const nodes = await kvorum(client, "node", "ls", "--format={{.Hostname}} {{.Status}}");
-    assert.deepEqual(nodes.trim().split("\n"), [`${server.name} Ready`, `${client.name} Ready`]);
-    const [{ ID: nodeId }] = JSON.parse(await kvorum(client, "node", "inspect", "self"));
     const sampled = JSON.parse(await kvorum(server, "top", "nodes", "--format=json"));
     assert(sampled[0].usage.memoryBytes > 0 && sampled[1].usage.memoryBytes > 0);
+    assert.equal(engineRequests.length, 0);
+    const nodes = await kvorum(client, "node", "ls", "--format={{.Hostname}} {{.Status}}");
+    assert.deepEqual(nodes.trim().split("\n"), [`${server.name} Ready`, `${client.name} Ready`]);
+    const [{ ID: nodeId, Description: description }] = JSON.parse(
+      await kvorum(client, "node", "inspect", "self"),
+    );
+    assert.deepEqual(description.Engine, {
+      EngineVersion: "28.1.0",
+      Plugins: [{ Type: "Log", Name: "local" }],
+    });
+    assert.equal(description.Platform.OS, "linux");
+    assert.equal(description.Resources.NanoCPUs, 3e9);
+    assert.match(description.TLSInfo.TrustRoot, /BEGIN CERTIFICATE/);
     await server.api.json("GET", `/v1/usage/node/${nodeId}`);
     await server.api.json("GET", "/v1/engine/swarm/unlockkey");
     await kvorum(server, "volume", "ls");
@@ -126,7 +146,8 @@ function defineTests(): void {
     assert.deepEqual(listPorts(client), [8301, 8500, 8600]);
     assert.deepEqual(listPorts(dev), [8300, 8301, 8302, 8500, 8600]);
     assert.deepEqual(readdirSync("/run"), runFiles);
-    assert.equal(engineConnections, 0);
+    assert.deepEqual(new Set(engineRequests), new Set(Object.keys(ENGINE_RESPONSES)));
+    await until("the engine has no connection", async () => (await countEngineConnections()) === 0);
     assert.doesNotMatch(shell("iptables-save"), /^-A/m);
     const parents = shell("ps -eo ppid=").split(/\s+/).map(Number);
     for (const agent of agents) {
@@ -149,11 +170,25 @@ function defineTests(): void {
     assert.match(await kvorum(client, "node", "inspect", "self"), /"disk": "ssd"/);
     assert(listPorts(server).includes(2377));
     assert(existsSync(join(client.dataDirectory, "tasks")));
-    assert(engineConnections > 0);
+    assert(engineRequests.some((request) => !(request in ENGINE_RESPONSES)));
 
     await server.stop();
     server.start();
     await until("the join port is open again", () => listPorts(server).includes(2377));
+  });
+
+  it("describes a new member to a blocking query, without its engine if `store_only` is set", async () => {
+    const server = await waitForCatalog(start(["-bootstrap", STORE_ONLY]), 1);
+    const { headers } = await server.api.request("GET", "/v1/engine/nodes");
+    const changed = server.api.request(
+      "GET",
+      `/v1/engine/nodes?index=${headers["x-consul-index"]}`,
+    );
+    start([`-join=${server.address}`, STORE_ONLY], { server: false });
+    const nodes = JSON.parse((await changed).body.toString());
+    assert.equal(nodes.length, 2);
+    for (const { Description } of nodes) assert(Description.Resources.MemoryBytes > 0);
+    assert.deepEqual(engineRequests, []);
   });
 
   it("turns an unused orchestrator off with `store_only`, and refuses workloads", async () => {

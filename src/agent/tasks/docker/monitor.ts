@@ -32,7 +32,7 @@ export interface EngineMonitorOptions {
    */
   readonly engine: DockerClient;
   readonly clock: Clock;
-  readonly logger: Logger;
+  readonly logger: Pick<Logger, "info" | "warn">;
 }
 
 /** The responses to `GET /info` and `GET /plugins`. */

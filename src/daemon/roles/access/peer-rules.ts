@@ -188,6 +188,7 @@ export const PEER_AUTHORIZATION_RULES: {
 
   "Usage.Report": ({ agentId }) => ({ kind: "agent", agentId }),
   "Usage.Backfill": ({ agentId }) => ({ kind: "agent", agentId }),
+  "Usage.Describe": ({ agentId }) => ({ kind: "agent", agentId }),
   "Usage.Nodes": open,
   "Usage.NodeHistory": open,
   "Usage.Services": createAdminOnlyRule,

@@ -137,7 +137,7 @@ const METHODS = {
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
     Swarm.StaleNodes;
     Swarm.Policies; Stream.Accept; Usage.Report; Usage.Backfill; Kubelet.Pods; Kubelet.Authorize;
-    Kubernetes.TaskTokens;
+    Kubernetes.TaskTokens; Usage.Describe;
   `,
 };
 

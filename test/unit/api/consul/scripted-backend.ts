@@ -223,6 +223,7 @@ const DEFAULTS: Required<Script> = {
   "Swarm.TellLogs": () => ({ isWanted: false }),
   "Swarm.TakeLogs": () => [],
   "Usage.Report": () => ({ needsHistory: false }),
+  "Usage.Describe": () => undefined,
   "Usage.Backfill": () => undefined,
   "Usage.Nodes": () => [],
   "Usage.Services": () => [],

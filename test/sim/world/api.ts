@@ -30,7 +30,10 @@ export class Api {
 
   /** Sends a request to a path below `/v1/`, and accepts any result. */
   send(method: string, path: string, body?: unknown): Promise<HttpResult> {
-    const agent = this.random.pick(this.world.agents);
+    const { agents, plan } = this.world;
+    // Without ACLs, only a swarm's managers may administer the cluster.
+    const needsManager = plan.swarm && !plan.acls && /^(operator|notify)/.test(path);
+    const agent = this.random.pick(needsManager ? agents.filter(({ server }) => server) : agents);
     return agent.http(method, `/v1/${path}`, { body, token: this.token });
   }
 

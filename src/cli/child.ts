@@ -16,7 +16,7 @@ export interface ChildProcessOptions {
 }
 
 /** Result of a child process: success, or a failure with a Go-style error message. */
-export type ChildProcessResult =
+type ChildProcessResult =
   | { readonly kind: "done" }
   | { readonly kind: "not-started"; readonly reason: string }
   | { readonly kind: "failed"; readonly reason: string };

@@ -8,12 +8,11 @@ export {
   getCertificateIssuanceSettings,
   toSignedCertificate,
 } from "./certificate-signer.ts";
-export { startClient } from "./client.ts";
+
 export { subscribeToServerAvailable } from "./local-agent.ts";
 export { buildMetricsOptions } from "./metric-options.ts";
 export type {
   NodeOptions,
-  NodePlatform,
   OpenedStorage,
   RunningAgent,
   RunningClient,

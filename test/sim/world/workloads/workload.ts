@@ -10,7 +10,7 @@ export interface Release {
 }
 
 export type Operation = (connection: Connection) => Promise<unknown>;
-export type Operations = Readonly<Record<string, Operation>>;
+type Operations = Readonly<Record<string, Operation>>;
 
 /** A Swarm service, a Compose project or a Kubernetes object that runs containers. */
 export interface Workload {

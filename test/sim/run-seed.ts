@@ -33,7 +33,7 @@ export async function runSeed(run: SeedRun): Promise<SeedResult> {
   } catch (error) {
     // A failure discards the modules, so this reports exactly what a new process would replay.
     await runAgentSeed({ ...run, onLine: undefined });
-    throw new Error(`only after other seeds, so a module keeps state: ${getErrorMessage(error)}`);
+    throw new Error(`not reproduced on fresh modules: ${getErrorMessage(error)}`);
   }
 }
 

@@ -92,7 +92,7 @@ function describeRun(seed: number): SeedRun {
     stormMs: readNumber("storm-ms"),
     with: parseList(values.with),
     without: parseList(values.without),
-    only: parseList(values.only),
+    featureNames: parseList(values.only),
     onLine: values.trace ? (line) => console.log(line) : undefined,
   };
 }

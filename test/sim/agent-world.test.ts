@@ -4,9 +4,14 @@ import { runOrFail } from "./seeds.ts";
 
 it("a seed of whole agents runs identically in a new process and after another seed", async () => {
   const common = { world: "agents", servers: 3, clients: 1, stormMs: 3_000 } as const;
-  const only = ["swarm", "acls", "engine", "registrations"];
-  const first = await runOrFail({ ...common, seed: 1, only });
-  const other = await runOrFail({ ...common, seed: 2, only: ["store"], without: ["workloads"] });
+  const featureNames = ["swarm", "acls", "engine", "registrations"];
+  const first = await runOrFail({ ...common, seed: 1, featureNames });
+  const other = await runOrFail({
+    ...common,
+    seed: 2,
+    featureNames: ["store"],
+    without: ["workloads"],
+  });
   assert.notEqual(other.traceHash, first.traceHash);
-  assert.deepEqual(await runOrFail({ ...common, seed: 1, only }), first);
+  assert.deepEqual(await runOrFail({ ...common, seed: 1, featureNames }), first);
 });

@@ -75,7 +75,7 @@ export function replayCommand(run: SeedRun): string {
     "storm-ms": run.stormMs,
     with: run.with,
     without: run.without,
-    only: run.only,
+    only: run.featureNames,
   };
   const given = Object.entries(flags).filter(([, value]) => value !== undefined);
   return `npm run sim -- ${given.map(([name, value]) => `--${name}=${value}`).join(" ")} --trace`;

@@ -86,12 +86,12 @@ describe("a server that loses power", () => {
 });
 
 describe("a new leader that briefly loses its only follower", () => {
-  const only = ["workloads", "engine", "slow-terms"];
+  const featureNames = ["workloads", "engine", "slow-terms"];
   const settings = () => ({ performance: { raft_multiplier: 1 } });
 
   for (const seed of SEEDS)
     it(`runs services after it has succeeded itself, seed ${seed}`, () =>
-      runScenario({ seed, only, settings }, async (world, api) => {
+      runScenario({ seed, featureNames, settings }, async (world, api) => {
         const getTerm = (): number => world.leader()?.server?.raft.status().term ?? 0;
         const killed = world.leader();
         killed?.crash(false);

@@ -9,18 +9,18 @@ import type { AgentWorld } from "../world/world.ts";
 const CHOICES = ["faults", "workloads", "swarm", "acls", "quota", "restores", "old-version"];
 
 /** Plans three servers and two clients without faults, with only the given choices and features. */
-export function planPlainCluster(seed: number, only: readonly string[] = []): PlanOptions {
-  const without = CHOICES.filter((name) => !only.includes(name));
-  return { seed, servers: 3, clients: 2, only, without };
+export function planPlainCluster(seed: number, featureNames: readonly string[] = []): PlanOptions {
+  const without = CHOICES.filter((name) => !featureNames.includes(name));
+  return { seed, servers: 3, clients: 2, featureNames, without };
 }
 
 /** Forms a plain cluster, and runs a script on virtual time. */
 export function runScenario(
-  { seed, only, ...hooks }: Pick<PlanOptions, "seed" | "only"> & FeatureRun,
+  { seed, featureNames, ...hooks }: Pick<PlanOptions, "seed" | "featureNames"> & FeatureRun,
   script: (world: AgentWorld, api: Api) => Promise<void>,
 ): Promise<void> {
   return runInSandbox({ seed, reusesModules: true }, async (modules, sandbox) => {
-    const world = new modules.AgentWorld(sandbox, planPlainCluster(seed, only));
+    const world = new modules.AgentWorld(sandbox, planPlainCluster(seed, featureNames));
     world.features.set("scenario", hooks);
     await world.form();
     await world.drive("scenario", () => script(world, new Api(world, new SimRandom(seed))));

@@ -35,15 +35,15 @@ export interface PlanOptions {
   readonly with?: readonly string[] | undefined;
   readonly without?: readonly string[] | undefined;
   /** Forces these on, and all other features off. The seed still makes the other choices. */
-  readonly only?: readonly string[] | undefined;
+  readonly featureNames?: readonly string[] | undefined;
 }
 
 /** Returns the names of the choices and features that are on. Each has its own random stream. */
 export function chooseFeatures(options: PlanOptions, features: readonly Feature[]): Set<string> {
-  const { seed, only } = options;
+  const { seed, featureNames } = options;
   const all = [...CHOICES, ...features];
   const names = all.map(({ name }) => name);
-  const forced = new Set([...(options.with ?? []), ...(only ?? [])]);
+  const forced = new Set([...(options.with ?? []), ...(featureNames ?? [])]);
   for (const { name, requires = [] } of all.toReversed())
     if (forced.has(name)) for (const required of requires) forced.add(required);
   const excluded = all.flatMap(({ name, excludes = [] }) => (forced.has(name) ? excludes : []));
@@ -55,7 +55,7 @@ export function chooseFeatures(options: PlanOptions, features: readonly Feature[
     const { name, share, requires = [], excludes = [] } = choice;
     if (excludes.some((other) => chosen.has(other))) continue;
     if (without.includes(name) || !requires.every((required) => chosen.has(required))) continue;
-    const isEligible = only === undefined || CHOICES.includes(choice);
+    const isEligible = featureNames === undefined || CHOICES.includes(choice);
     if (forced.has(name) || (isEligible && new SimRandom(seed, name).chance(share)))
       chosen.add(name);
   }

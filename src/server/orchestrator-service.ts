@@ -236,7 +236,7 @@ export interface OrchestratorContext {
   logVersion(): number;
   /** Returns the current state of all swarm objects. */
   view(): WorkloadStateView;
-  /** Reports whether turning the orchestrator off would abandon something. */
+  /** Reports whether workloads, volumes or node credentials depend on the orchestrator. */
   isInUse?(): boolean;
   /** Asks the agents of a store-only cluster for their descriptions. The keys are agent IDs. */
   describeMembers?(): Promise<ReadonlyMap<string, NodeDescription>>;

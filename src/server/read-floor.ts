@@ -4,7 +4,7 @@ import { type MethodName, type ReadMeta, type ReadOptions, RPC_METHODS } from ".
 
 const UNKNOWN_INDEX_DETAIL = "unknown-index";
 
-/** The method families that show the data of another family. */
+/** Maps RPC name prefixes to the group whose read floor they share. */
 const SHARED_GROUPS: Readonly<Record<string, string>> = {
   Txn: "KV",
   Session: "KV",
@@ -13,7 +13,7 @@ const SHARED_GROUPS: Readonly<Record<string, string>> = {
   Internal: "Catalog",
 };
 
-/** The group of data that each read of the state shows. */
+/** Maps each read method to its read floor group. */
 const GROUPS: ReadonlyMap<string, string> = new Map(
   Object.entries(RPC_METHODS)
     .filter(([method, { by }]) => by === "state" || method === "Query.Execute")

@@ -20,9 +20,9 @@ export const LOCK_RETRY_DELAY_MS = 3_000;
 export const LONG_LOCK_WAIT_MS = 600_000;
 /** Time for which a transfer waits for a lock. Tasks may be stopped meanwhile. */
 export const SHORT_LOCK_WAIT_MS = 60_000;
-/** Restic gives up before its lock has gone this long without a renewal. */
+/** Age at which a lock is stale. Restic aborts sooner if it cannot renew its lock. */
 export const STALE_LOCK_AGE_MS = 1_800_000;
-/** A running restic writes a new lock every five minutes, and so within this time. */
+/** Time to wait for a running restic to renew its lock, which it does every five minutes. */
 export const LOCK_RENEWAL_WAIT_MS = 420_000;
 /** A backup that is dated further ahead than this came from a wrong clock. */
 export const MAX_CLOCK_SKEW_MS = 600_000;

@@ -60,7 +60,7 @@ export interface Answer {
  */
 export class Client implements Disposable {
   readonly endpoint: Endpoint;
-  /** For subclasses to read. The client does not, so a subclass may use the name otherwise. */
+  /** A copy of the options for subclasses. Overriding it does not affect requests. */
   declare protected readonly options: ClientOptions;
   readonly #options: ClientOptions;
   readonly #agent: Agent;

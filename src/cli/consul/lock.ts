@@ -158,7 +158,7 @@ class LockRun {
       waitForAbort(this.#stop.signal).then(() => "Shutdown triggered"),
     ]);
     if (typeof first === "string") this.#printVerbose(`${first}, killing child`);
-    // A command that succeeds may have started a daemon on purpose.
+    // Leave the children of a successful command running, because it may have started a daemon.
     else if (first.kind === "done") return false;
     else
       this.#terminal.error(

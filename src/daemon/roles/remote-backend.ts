@@ -86,7 +86,7 @@ export class RemoteBackend implements RpcBackend {
       const isBlocking = adjusted.waitMs > 0;
       if (!isBlocking) this.#stalls.watch(server, response);
       // A read moves only once, so that a costly one cannot keep stalling one server after another.
-      // A blocking query lasts long enough to meet several failures.
+      // A blocking query can move repeatedly, because several servers may fail while it waits.
       if (isIdempotent && (isFirst || isBlocking) && timeoutMs === RPC_TIMEOUT_MS)
         this.#stalls.trackRead({ server, isBlocking, interrupt: cancelAttempt }, response);
       return response;

@@ -12,7 +12,7 @@ const PROBE_TIMEOUT_MS = 500;
  * short pause of their server must not send them all to the next one.
  */
 const CONFIRMATION_TIMEOUT_MS = 1_000;
-/** Interval at which the servers of pending reads are probed. A blocking query is never late. */
+/** Interval for probing the servers of blocking queries, whose latency cannot reveal a stall. */
 const POLL_INTERVAL_MS = 5_000;
 
 type ServerHealth = "healthy" | "leaderless" | "silent";

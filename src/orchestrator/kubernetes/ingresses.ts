@@ -51,7 +51,7 @@ export function reconcileIngress(pass: ReconcileContext): void {
   const [route] = pass.listOwned("routes");
   if (route === undefined || !deepEqual(route.spec, spec)) return;
   const shadowed = reportShadowedRules(pass, ingress, route);
-  // The controller of the class may start to write the status, and the two must not take turns.
+  // Keep an existing status, so that Kvorum and the class's controller do not overwrite each other.
   if (INHERITED_CLASS_LABEL in labels && hasAddresses(ingress)) return;
   const isDisplaced = wanted.Rules.length > 0 && shadowed === spec.Rules.length;
   pass.put({

@@ -17,7 +17,9 @@ const ROUND_DELAY_MS = 20;
 export class TokenSynchronizer {
   readonly #context: ServerContext;
   readonly #forwarder: LeaderForwarder;
-  /** The round that has not asked the leader yet. An earlier one could miss the caller's token. */
+  /**
+   * The next request to the leader. One that is already in flight could predate the caller's token.
+   */
   #nextRound: Promise<boolean> | undefined;
 
   constructor(context: ServerContext, forwarder: LeaderForwarder) {

@@ -20,7 +20,7 @@ export function findInheritedBytes(
   if (recorded !== undefined || clusterVersion >= INHERITED_RECORD_LOG_VERSION) return recorded;
   if (clusterVersion < QUOTA_LOG_VERSION)
     return sizeBytes * INHERITED_GROWTH_RATIO > defaultQuotaBytes ? sizeBytes : undefined;
-  // The versions in between gave such a store only a reserve, which started at its size.
+  // Log versions 4 and 5 recorded the size of an oversized store as the start of its reserve.
   const reserveStart = Math.min(readQuotaRecord(state, "quota-reserve") ?? sizeBytes, sizeBytes);
   return reserveStart > defaultQuotaBytes ? reserveStart : undefined;
 }

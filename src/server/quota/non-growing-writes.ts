@@ -38,7 +38,8 @@ export class NonGrowingWrites {
       if (preview.kind === "grows") throw refuse();
       return preview.kind === "fails" ? preview.result : onFit();
     };
-    // Each write takes the whole window, because concurrent ones could claim the same deletion.
+    // Charge the queue's full capacity to serialize these writes. Concurrent ones could each count
+    // the same deletion as freed space.
     const request = {
       kind: "non-growing",
       bodyBytes: measureValue(body),

@@ -69,7 +69,7 @@ export interface StateStoreOptions {
   readonly observer?: CommandObserver | undefined;
   /** Called by `apply` after a command commits, if it emitted events. Must not throw. */
   readonly onEvents?: (events: readonly StateEvent[]) => void;
-  /** Returns the rest of each lock delay. Loading a snapshot emits them as events again. */
+  /** Returns the unexpired lock delays to store in a snapshot. Loading it emits them as events. */
   readonly listLockDelays?: () => readonly LockDelay[];
   /** Yields to the event loop. `restore` awaits it after every millisecond or two of work. */
   readonly pause: () => Promise<void>;

@@ -9,7 +9,7 @@ import { Mutex } from "./mutex.ts";
 import { RenewingSession, type SessionRequest } from "./renewing-session.ts";
 import { Semaphore } from "./semaphore.ts";
 
-/** With the margin, this is Consul's default lock delay. */
+/** The default lease. Adding the safety margin gives Consul's default lock delay. */
 const DEFAULT_LEASE_MS = 14_000;
 /** Allows for late timers and clock drift. */
 const MARGIN_MS = 1_000;

@@ -14,7 +14,7 @@ import type { RenewingSession } from "./renewing-session.ts";
 const CONFIRM_EVERY_MS = 2_000;
 /** Leaves time within the lease to repeat a read that gets no response. */
 const CONFIRM_TIMEOUT_MS = 5_000;
-/** With the lease, this covers the time in which a session outlives its last renewal. */
+/** How long to retry a release. After the lease and this timeout, an unrenewed session expires. */
 const RELEASE_TIMEOUT_MS = 15_000;
 
 /** One session's claim to a lock. */
@@ -72,7 +72,7 @@ export class HeldLock implements AsyncDisposable {
     listener(this.#expiresAt - this.#claim.environment.clock.now());
   }
 
-  /** Releases the lock, also a lost one. The protected work must have stopped. */
+  /** Releases the lock, even if it was lost. The protected work must have stopped. */
   release(): Promise<ReleaseResult> {
     this.#stopMonitoring();
     this.#releasing ??= releaseClaim(this.#claim);

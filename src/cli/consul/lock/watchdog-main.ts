@@ -5,7 +5,8 @@ import { realClock } from "../../../lib/platform/index.ts";
 import { STOP_GRACE_MS, stopProcessTree } from "./process-tree.ts";
 import { readSystemClockMs } from "./watchdog.ts";
 
-// The watchdog must outlive a signal to all processes of a service. SIGUSR1 would open the debugger.
+// Ignore termination signals, because systemd sends them to every process of a unit and the
+// watchdog must still stop the command. Ignore SIGUSR1, which would open Node's debugger.
 for (const signal of ["SIGHUP", "SIGINT", "SIGTERM", "SIGUSR1"])
   process.on(signal, () => undefined);
 

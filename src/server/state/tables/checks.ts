@@ -23,7 +23,7 @@ import type { StateTables } from "./tables.ts";
 const STATUSES: ReadonlySet<string> = new Set(["passing", "warning", "critical"]);
 const stateIndexName = (status: string): string => `checks.${status}`;
 
-/** The log version from which a check also advances the index of the service that it has left. */
+/** The log version from which moving a check also advances its previous service's index. */
 const MOVED_CHECK_LOG_VERSION = 6;
 
 export type CatalogCheckInput = Omit<Check, "createIndex" | "modifyIndex">;

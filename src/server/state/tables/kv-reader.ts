@@ -152,7 +152,7 @@ export class KvReader {
     if (prefix === "") return createIndexedResult(this.#tableIndex(), value);
     const index = getPrefixIndex(tables, prefix);
     if (index === 0) return this.#createMissingResult(prefix, value);
-    // A prefix that has keys got them after any deletion of an enclosing prefix.
+    // Existing keys are newer than any deletion of an enclosing prefix, so skip that lookup.
     const hasKeys = tables.kv.rows.ceiling(prefix)?.startsWith(prefix) === true;
     const coveringIndex = hasKeys ? 0 : getCoveringDeletionIndex(tables, prefix);
     return createIndexedResult(Math.max(index, coveringIndex), value);

@@ -14,7 +14,7 @@ import type { StateTables } from "./tables.ts";
  * deletion's index to the longest such prefix, in `prefixIndexes`.
  */
 
-/** The log version from which no deletion's index is lost. */
+/** The log version that introduced `kv.compact` and the tombstone of the empty prefix. */
 export const TOMBSTONE_COMPACTION_LOG_VERSION = 6;
 
 /**
@@ -56,8 +56,7 @@ export const KV_TOMBSTONE_COMMANDS = {
 export function addTombstone(tx: WriteTx, key: ByteString): void {
   tx.tables.tombstones.rows.set(key, tx.index);
   tx.bump("tombstones");
-  const last = tx.events.at(-1);
-  if (last?.kind !== "tombstone") tx.emit({ kind: "tombstone", index: tx.index });
+  tx.emit({ kind: "tombstone", index: tx.index });
 }
 
 /** Records the deletion of all keys under a prefix with a single tombstone. */

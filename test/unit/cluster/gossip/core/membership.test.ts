@@ -177,7 +177,7 @@ describe("a node's own membership", () => {
     assert.equal(node.status("s"), "left 5");
   });
 
-  it("ends immediately without live peers", () => {
+  it("completes a leave immediately if there are no live peers", () => {
     assert.deepEqual(new TestNode("").step({ kind: "leave" }), ["leave s", "left"]);
   });
 });

@@ -128,7 +128,7 @@ describe("a Raft voter", () => {
       assert.equal(ask(fields), "pre-denial 1 to c");
   });
 
-  it("grants one vote per term, during the lease only if it is forced", () => {
+  it("grants only forced votes during the leader's lease, and at most one per term", () => {
     const voter = ScriptedCore.follower();
     assert.equal(requestVote(voter, "c"), "denial 1 to c");
     assert.equal(requestVote(voter, "c", { force: true, term: 0 }), "denial 1 to c");

@@ -80,6 +80,12 @@ export function buildRpcSample(
         tasks: [],
       },
       backfill: { series: Buffer.alloc(0), tasks: [] },
+      description: {
+        Hostname: "",
+        Platform: { Architecture: "", OS: "" },
+        Resources: { NanoCPUs: 0, MemoryBytes: 0 },
+        Engine: { EngineVersion: "" },
+      },
     }),
     state: "any",
     order: "service",

@@ -1,4 +1,3 @@
-import type { Clock } from "../../../lib/platform/index.ts";
 import { createChildAbortController } from "../../../lib/util/abort.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { buildKvUrlPath } from "../../../lib/util/kv-url-path.ts";
@@ -13,9 +12,15 @@ import {
 import { isTransient } from "../errors.ts";
 import { decodeKvPair, type Indexed, type KvPair, parseKvResponse } from "../kv.ts";
 
+/** A monotonic clock. It is declared here to keep `lib/platform` out of the package's types. */
+interface LockClock {
+  now(): number;
+  after(ms: number, callback: () => void): Disposable;
+}
+
 /** All I/O of a lock, which a simulation can replace. */
 export interface LockEnvironment {
-  readonly clock: Pick<Clock, "now" | "after">;
+  readonly clock: LockClock;
   readonly transport: Pick<Client, "call">;
 }
 

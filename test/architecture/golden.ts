@@ -32,3 +32,17 @@ export function assertGeneratedSection(path: string, text: string): void {
   assert(generated !== undefined, `${path} is missing, or has no line "${MARK.trim()}"`);
   assertGoldenFile(path, `${handwritten}${MARK}\n${text}`);
 }
+
+/**
+ * Asserts that the part of a document between `<!-- generated: NAME -->` and the next
+ * `<!-- end generated -->` equals `text`. Supports UPDATE=1 like `assertGoldenFile`.
+ */
+export function assertGeneratedBlock(path: string, name: string, text: string): void {
+  const startMark = `<!-- generated: ${name} -->\n`;
+  const page = readProjectFile(path);
+  const start = page.indexOf(startMark);
+  const end = page.indexOf("<!-- end generated -->", start);
+  assert(start >= 0 && end >= 0, `${path} has no generated block "${name}"`);
+  const block = `${startMark}\n${text.trim()}\n\n`;
+  assertGoldenFile(path, `${page.slice(0, start)}${block}${page.slice(end)}`);
+}

@@ -21,7 +21,7 @@ export const AREAS: readonly Area[] = [
     sources: [
       "server/state/tables/session",
       "server/leader/session-ttl.ts",
-      "server/lock-delays.ts",
+      "server/locks/lock-delays.ts",
       "server/endpoints/session.ts",
     ],
     tests: [

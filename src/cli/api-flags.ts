@@ -9,9 +9,9 @@ import {
   type TlsClientOptions,
   type TlsFiles,
 } from "../api/client/index.ts";
+import { decodeAsciiText } from "../lib/util/encoding/text-file.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import { toFileError } from "../lib/util/file-error.ts";
-import { decodeAsciiText } from "../lib/util/text-file.ts";
 import { AdvisingClient } from "./advising-client.ts";
 import type { Terminal } from "./command.ts";
 import { applyContext } from "./context/store.ts";

@@ -1,8 +1,8 @@
 // Reads what the user passes to a command: files, standard input and literal arguments. Every
 // function rejects with `FileError`.
 import { readFile } from "node:fs/promises";
+import { decodeText } from "../lib/util/encoding/text-file.ts";
 import { toFileError } from "../lib/util/file-error.ts";
-import { decodeText } from "../lib/util/text-file.ts";
 import type { Terminal } from "./command.ts";
 
 /** Reads a file unchanged. Use it for opaque data such as values and secrets. */

@@ -1,4 +1,4 @@
-import { quoteGoString } from "../lib/util/go-quote.ts";
+import { quoteGoString } from "../lib/util/encoding/go-quote.ts";
 import type { Terminal } from "./command.ts";
 import { failCommand, formatTooManyArgsError } from "./command-helpers.ts";
 import type { FlagSet, FlagSpec } from "./flags.ts";

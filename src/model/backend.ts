@@ -1,4 +1,4 @@
-import type { MaybeAsync } from "../lib/util/maybe-async.ts";
+import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
 import type { MethodName, MethodRequest, MethodResponse } from "./methods.ts";
 import type { ReadOptions, WriteOptions } from "./options.ts";
 

@@ -1,4 +1,4 @@
-import type { Coordinate } from "../lib/util/network-coordinate.ts";
+import type { Coordinate } from "../lib/util/net/network-coordinate.ts";
 
 /** A node's self-reported network coordinate. */
 export interface NodeCoordinate {

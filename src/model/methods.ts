@@ -99,7 +99,8 @@ import type {
 import { CONTROL_METHODS } from "./workload/control-methods.ts";
 import { DELIVERY_METHODS } from "./workload/deliveries.ts";
 import type { TaskLogChunk } from "./workload/logs.ts";
-import type { PolicyUpdate } from "./workload/network-policy.ts";
+import type { PolicyUpdate } from "./workload/network/network-policy.ts";
+import type { RoutingTableUpdate } from "./workload/network/traffic.ts";
 import { QUERY_METHODS } from "./workload/queries.ts";
 import type {
   MissingCapabilities,
@@ -111,7 +112,6 @@ import type {
 import { volumeInventorySchema } from "./workload/schemas/objects.ts";
 import type { StaleNodesResponse } from "./workload/stale-nodes.ts";
 import { STREAM_METHODS } from "./workload/streams.ts";
-import type { RoutingTableUpdate } from "./workload/traffic.ts";
 import { TRANSFER_METHODS } from "./workload/volume-transfers.ts";
 
 /** A server that does not report its status within this time is considered unhealthy. */

@@ -1,4 +1,4 @@
-import { getPrefixRangeEnd, type TreeView } from "../lib/util/cow-tree.ts";
+import { getPrefixRangeEnd, type TreeView } from "../lib/util/collections/cow-tree.ts";
 import type { DeleteChange, ObjectRow, PutChange } from "./changes.ts";
 import {
   type AnyKubeObject,

@@ -1,4 +1,4 @@
-import { quoteGoString } from "../lib/util/go-quote.ts";
+import { quoteGoString } from "../lib/util/encoding/go-quote.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
 import type { ServiceDefinition } from "./agent.ts";
 import type { CatalogNode, ServiceInstance } from "./catalog.ts";

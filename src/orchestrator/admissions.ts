@@ -1,6 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
+import type { SerialQueue } from "../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { SerialQueue } from "../lib/util/serial-queue.ts";
 import {
   type ClusterRow,
   generateSwarmId,

@@ -1,5 +1,5 @@
-import { diffTrees } from "../lib/util/cow-diff.ts";
-import type { FrozenTree } from "../lib/util/cow-tree.ts";
+import { diffTrees } from "../lib/util/collections/cow-diff.ts";
+import type { FrozenTree } from "../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import type { ClusterEvent, NodeRow, ServiceRow, WorkloadTable } from "../model/workload/index.ts";
 import { type StateStore, WatchSet, type WorkloadStateView } from "../server/state/index.ts";

@@ -1,8 +1,8 @@
 import type { Clock } from "../lib/platform/index.ts";
-import { diffTrees } from "../lib/util/cow-diff.ts";
-import { CowTree } from "../lib/util/cow-tree.ts";
+import { diffTrees } from "../lib/util/collections/cow-diff.ts";
+import { CowTree } from "../lib/util/collections/cow-tree.ts";
+import { SetMap } from "../lib/util/collections/set-map.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { SetMap } from "../lib/util/set-map.ts";
 import type { MethodRequest } from "../model/index.ts";
 import {
   DELIVERY_FEATURE_LEVEL,

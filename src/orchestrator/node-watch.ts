@@ -1,5 +1,5 @@
-import { diffTrees } from "../lib/util/cow-diff.ts";
-import type { FrozenTree } from "../lib/util/cow-tree.ts";
+import { diffTrees } from "../lib/util/collections/cow-diff.ts";
+import type { FrozenTree } from "../lib/util/collections/cow-tree.ts";
 import type { NodeRow } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";

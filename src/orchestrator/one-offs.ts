@@ -1,6 +1,6 @@
 import { TimeSlicer } from "../lib/platform/index.ts";
-import { diffTrees } from "../lib/util/cow-diff.ts";
-import { CowTree } from "../lib/util/cow-tree.ts";
+import { diffTrees } from "../lib/util/collections/cow-diff.ts";
+import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { ONE_OFF_LABEL, type ServiceRow, type TaskRow } from "../model/workload/index.ts";

@@ -1,8 +1,8 @@
 import { TimeSlicer } from "../lib/platform/index.ts";
 import { assert } from "../lib/util/assert.ts";
+import { SerialQueue } from "../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import { SerialQueue } from "../lib/util/serial-queue.ts";
 import type { AcmeSettings, StreamRequest } from "../model/workload/index.ts";
 import type { OrchestratorContext, OrchestratorService } from "../server/index.ts";
 import { NodeAdmissionQueue } from "./admissions.ts";
@@ -25,7 +25,7 @@ import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
-import { RoutingTablePublisher } from "./routing-publisher.ts";
+import { RoutingTablePublisher } from "./routing/routing-publisher.ts";
 import { SpareCopyPlanner } from "./spare-copies.ts";
 import { StaleNodeFinder } from "./stale-nodes.ts";
 import { startAcme } from "./start-acme.ts";

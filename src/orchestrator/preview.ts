@@ -1,5 +1,5 @@
 import { parseAddress } from "../lib/platform/index.ts";
-import { CowTree } from "../lib/util/cow-tree.ts";
+import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { EngineRequest, NodeDescription, NodeRow } from "../model/workload/index.ts";
 import {

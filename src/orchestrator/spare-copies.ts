@@ -1,8 +1,8 @@
 import { type Clock, TimeSlicer } from "../lib/platform/index.ts";
-import { diffTrees } from "../lib/util/cow-diff.ts";
-import { CowTree } from "../lib/util/cow-tree.ts";
+import { diffTrees } from "../lib/util/collections/cow-diff.ts";
+import { CowTree } from "../lib/util/collections/cow-tree.ts";
+import { SetMap } from "../lib/util/collections/set-map.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import { SetMap } from "../lib/util/set-map.ts";
 import { untilAborted } from "../lib/util/steps.ts";
 import { SPARE_COPY_EVENT } from "../model/index.ts";
 import {

@@ -1,6 +1,6 @@
 import { sleepUnlessAborted } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { stripPrefixLength } from "../lib/util/subnet.ts";
+import { stripPrefixLength } from "../lib/util/net/subnet.ts";
 import {
   listTaskPortKeys,
   type NodeRow,

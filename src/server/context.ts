@@ -6,18 +6,18 @@ import type { Explanation } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
-import type { ComputedReadLimiter } from "./computed-reads.ts";
 import type { Journal } from "./event-log/index.ts";
 import type { GossipPoolService, ServerSettings } from "./interfaces.ts";
 import type { LeadershipTracker } from "./leadership.ts";
-import type { LockAttemptCoalescer } from "./lock-attempts.ts";
-import type { LockDelayTracker } from "./lock-delays.ts";
-import type { FairLockNotifier } from "./lock-handover.ts";
+import type { LockAttemptCoalescer } from "./locks/lock-attempts.ts";
+import type { LockDelayTracker } from "./locks/lock-delays.ts";
+import type { FairLockNotifier } from "./locks/lock-handover.ts";
 import type { LogVersionTracker } from "./log-versions.ts";
 import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
-import type { ProblemStartTracker } from "./problem-starts.ts";
+import type { ProblemStartTracker } from "./overview/problem-starts.ts";
 import type { StoreQuota } from "./quota/quota.ts";
+import type { ComputedReadLimiter } from "./reads/computed-reads.ts";
 import {
   type CommandBodies,
   type CommandResults,

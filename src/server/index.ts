@@ -14,7 +14,6 @@ export type {
   ServerSettings,
   SuspectedMember,
 } from "./interfaces.ts";
-export { listRefusalProblems } from "./leader-problems.ts";
 export { DEAD_SERVER_TIMEOUT_MS, MAX_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export type {
   ChunkStreamOpener,
@@ -24,7 +23,8 @@ export type {
   VolumeBackupSummary,
   WorkloadSummary,
 } from "./orchestrator-service.ts";
-export { ReadFloor } from "./read-floor.ts";
+export { listRefusalProblems } from "./overview/leader-problems.ts";
+export { ReadFloor } from "./reads/read-floor.ts";
 export { createServer, type Server } from "./server.ts";
 export { StateEventPublisher } from "./state-events.ts";
 export { generateUuid } from "./uuid.ts";

@@ -1,5 +1,5 @@
 import { getDelayUntilNextPeriodMs, RecurringTask } from "../lib/platform/index.ts";
-import { runInBackground } from "../lib/util/background.ts";
+import { runInBackground } from "../lib/util/async/background.ts";
 import { getErrorMessage } from "../lib/util/errors.ts";
 import type { ServerContext } from "./context.ts";
 import { PEER_DIAL_INTERVAL_MS } from "./limits.ts";

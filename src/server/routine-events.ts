@@ -1,4 +1,4 @@
-import { LruCache } from "../lib/util/lru-cache.ts";
+import { LruCache } from "../lib/util/collections/lru-cache.ts";
 import type { JournalPayload } from "../model/index.ts";
 import { TASK_CHECK_NAME } from "../model/workload/index.ts";
 import { MAX_ROUTINE_CHECK_FAILURES } from "./limits.ts";

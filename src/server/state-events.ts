@@ -1,5 +1,5 @@
 import type { Platform } from "../lib/platform/index.ts";
-import { LockDelayTracker } from "./lock-delays.ts";
+import { LockDelayTracker } from "./locks/lock-delays.ts";
 import { type CommandObserver, type StateEvent, StateStore } from "./state/index.ts";
 
 /**

@@ -22,7 +22,7 @@ const STORED_NAME = new RegExp(
 /** The files that need the stored form, and the names that they may use. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Compares stored specs.
-  "src/orchestrator/plan/spec-changes.ts": [...STORED_NAMES, "ContainerSpec"],
+  "src/orchestrator/plan/updates/spec-changes.ts": [...STORED_NAMES, "ContainerSpec"],
   // Translate task volumes to the engine's volumes and mounts.
   "src/agent/tasks/docker/mounts.ts": VOLUME_FIELDS,
   "src/agent/tasks/docker/volumes.ts": VOLUME_FIELDS,

@@ -10,9 +10,9 @@ import {
   decodeTags,
   encodeSerfMessage,
 } from "../../src/cluster/gossip/wire/serf.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../src/lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../src/lib/util/ids.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../src/lib/util/msgpack.ts";
 import { inspectArchive, writeArchive } from "../../src/server/snapshot-archive/index.ts";
 import { inspectSnapshot } from "../../src/server/state/index.ts";
 import datagrams from "../unit/cluster/gossip/vectors/datagrams.json" with { type: "json" };

@@ -3,7 +3,7 @@ import { decodeBody } from "../../src/api/consul/body.ts";
 import {
   normalizeRequestLine,
   parseFastPathRequest,
-} from "../../src/api/consul/fast-path-request.ts";
+} from "../../src/api/consul/connections/fast-path-request.ts";
 import { QueryParams } from "../../src/api/consul/query.ts";
 import { resolveRequestTarget } from "../../src/api/consul/resolve.ts";
 import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";

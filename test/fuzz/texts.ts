@@ -8,9 +8,9 @@ import { parseEnvFile } from "../../src/api/compose/syntax/env-file.ts";
 import { interpolateYamlDocument } from "../../src/api/compose/syntax/interpolate.ts";
 import { parseYaml } from "../../src/api/compose/syntax/yaml.ts";
 import { parseHcl } from "../../src/lib/hcl/index.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../src/lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../src/lib/util/json.ts";
-import { JsonSyntaxError, parseSingleJsonValue } from "../../src/lib/util/json-parse.ts";
 import { parseAclRules } from "../../src/model/acl/index.ts";
 import {
   compileFilter,

@@ -6,8 +6,8 @@ import type {
 import { TaskStatusReporter } from "../../../src/agent/tasks/reporter.ts";
 import { TaskManager } from "../../../src/agent/tasks/tasks.ts";
 import { RpcTransport } from "../../../src/cluster/rpc/index.ts";
-import { AssignmentWatcher } from "../../../src/daemon/lifecycle/assignment-watcher.ts";
-import { sendNodeReport } from "../../../src/daemon/lifecycle/node-calls.ts";
+import { AssignmentWatcher } from "../../../src/daemon/lifecycle/node/assignment-watcher.ts";
+import { sendNodeReport } from "../../../src/daemon/lifecycle/node/node-calls.ts";
 import { RemoteBackend } from "../../../src/daemon/roles/remote-backend.ts";
 import { type KnownServer, ServerList } from "../../../src/daemon/roles/server-list.ts";
 import type { Platform } from "../../../src/lib/platform/index.ts";

@@ -5,9 +5,9 @@ import {
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import {
   type BackupGrant,

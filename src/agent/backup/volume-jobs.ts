@@ -1,6 +1,6 @@
 import { formatGoJsonTime } from "../../lib/platform/index.ts";
+import type { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
   type BackupGrant,
   type BackupJob,

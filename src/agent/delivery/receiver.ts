@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { type ArchiveLink, acceptLink, type LinkEndpoint } from "../../lib/archive/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { createChildAbortController, raceWithAbortSignal } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { createChildAbortController, raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { DELIVERY_PROGRESS_PREFIX, type DeliverySearch } from "../../model/workload/index.ts";
 import {

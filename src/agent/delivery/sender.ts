@@ -1,8 +1,8 @@
 import { dialLink } from "../../lib/archive/index.ts";
 import { type Clock, Deadline, type Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { runInBackground } from "../../lib/util/background.ts";
-import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { DeliveryJob } from "../../model/workload/index.ts";
 import { IMAGE_LOAD_TIMEOUT_MS, MAX_CONCURRENT_DELIVERIES } from "./limits.ts";

@@ -1,5 +1,5 @@
 import { type Logger, ProcessPauseTracker } from "../../lib/platform/index.ts";
-import { ConcurrencyLimiter } from "../../lib/util/concurrency-limiter.ts";
+import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";

@@ -1,8 +1,8 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
 import {
   isMarkedFailed,

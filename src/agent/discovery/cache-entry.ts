@@ -1,8 +1,8 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
-import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { getBackoffMs } from "../../lib/util/async/backoff.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
-import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { MethodRequest, MethodResponse, ReadOptions, RpcBackend } from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,

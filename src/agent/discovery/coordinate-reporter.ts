@@ -1,6 +1,6 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { Coordinate } from "../../lib/util/network-coordinate.ts";
+import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import type { RpcBackend } from "../../model/index.ts";
 
 export interface CoordinateReporterOptions {

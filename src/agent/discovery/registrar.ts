@@ -1,6 +1,6 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
 import {
   type CheckDefinition,
   getSidecarServiceId,

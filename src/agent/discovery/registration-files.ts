@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import type { FileSystem, Logger } from "../../lib/platform/index.ts";
+import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
-import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import {
   type CheckDefinition,
   decodeCheckDefinition,

@@ -1,9 +1,9 @@
 import { posix } from "node:path";
 import type { Clock, Logger, ProcessRunner } from "../../lib/platform/index.ts";
 import { byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ConsistencyMode, RpcBackend } from "../../model/index.ts";
 import {

@@ -1,7 +1,7 @@
 import type { Clock, Logger, MonotonicMs } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import {
   CHECK_STATE_SAVES_PER_TTL,
   MAX_SHORT_TTL_MS,

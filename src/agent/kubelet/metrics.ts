@@ -1,6 +1,6 @@
 // The metrics of the kubelet and of cAdvisor, with their names and labels.
 import { formatProcessMetrics } from "../../lib/platform/index.ts";
-import { formatMetric, type MetricSample } from "../../lib/util/metric-text.ts";
+import { formatMetric, type MetricSample } from "../../lib/util/encoding/metric-text.ts";
 import { formatBuildInfoMetric } from "../../model/kubernetes/index.ts";
 import { getStatsNumber } from "../usage/index.ts";
 import type { LocalPod } from "./pods.ts";

@@ -1,6 +1,6 @@
 import type { Clock, HostCounters, UsageCounters } from "../../lib/platform/index.ts";
+import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
   type ContainerSpec,

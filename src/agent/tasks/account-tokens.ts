@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { runInBackground } from "../../lib/util/background.ts";
-import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
+import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { listTokenFiles, type TaskRow } from "../../model/workload/index.ts";
 import { TaskError } from "./errors.ts";

@@ -1,7 +1,7 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { raceWithAbortSignal } from "../../lib/util/abort.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
-import { Backoff } from "../../lib/util/backoff.ts";
+import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
+import { Backoff } from "../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {

@@ -6,7 +6,7 @@ import {
   TimeSlicer,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import {
   getTaskView,
   listContainers,

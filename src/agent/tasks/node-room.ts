@@ -1,6 +1,6 @@
 import type { FileResource, FileRoom } from "../../lib/platform/index.ts";
+import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { formatMebibytes } from "../../lib/util/byte-size.ts";
-import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import { NodeFullError } from "./errors.ts";
 import { LARGE_DEMAND_BYTES, NODE_RESERVE_FACTOR, NODE_RESERVE_RATIO } from "./limits.ts";
 

@@ -1,9 +1,9 @@
 import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, type JsonValue } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
 import { MAX_TASK_OUTCOMES } from "./limits.ts";
 
 const OUTCOME_STATES = ["complete", "failed", "shutdown"] as const;

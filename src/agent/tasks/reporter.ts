@@ -1,5 +1,5 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { Backoff } from "../../lib/util/backoff.ts";
+import { Backoff } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeDescription, TaskStatus } from "../../model/workload/index.ts";
 import type { TaskDispatcherClient } from "./interfaces.ts";

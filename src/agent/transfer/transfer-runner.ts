@@ -1,9 +1,9 @@
 import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { raceWithAbortSignal } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
+import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { waitForAbort } from "../../lib/util/wait-for-abort.ts";
 import {
   getTransferJobId,
   isTransferActive,

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import type { FileSystem, Logger } from "../../lib/platform/index.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
 import type { WatchCheckpoint } from "./core/index.ts";
 
 /**

@@ -7,7 +7,7 @@ import {
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { ConcurrencyLimiter } from "../../lib/util/concurrency-limiter.ts";
+import { ConcurrencyLimiter } from "../../lib/util/async/concurrency-limiter.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
 import { WatchStateMachine } from "./core/index.ts";

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { type ConnectionOwner, getConnectionOwner } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { matchesAnySubnet, type Subnet } from "../../lib/util/subnet.ts";
+import { matchesAnySubnet, type Subnet } from "../../lib/util/net/subnet.ts";
 import { ANONYMOUS_SECRET } from "../../model/index.ts";
 import { findUntrustedSite, type TrustedSites } from "./browser.ts";
 

@@ -1,5 +1,5 @@
-import { bracketIpv6Host } from "../../lib/util/bracket-ipv6.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { bracketIpv6Host } from "../../lib/util/net/bracket-ipv6.ts";
 
 /** The address of an agent's HTTP API: a TCP address or a Unix socket. */
 export type Endpoint =

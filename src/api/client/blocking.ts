@@ -1,5 +1,5 @@
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type CallOptions, type Client, createStatusError, type Query } from "./client.ts";
 
 /** An endpoint that supports blocking queries. */

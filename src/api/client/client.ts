@@ -1,10 +1,10 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from "node:http";
 import { createTimeoutSignal } from "../../lib/platform/dial/index.ts";
+import { waitForDrain } from "../../lib/util/async/drain.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
-import { waitForDrain } from "../../lib/util/drain.ts";
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
 import { HttpConnectionPool, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
 import { createTransportError, StatusError } from "./errors.ts";

@@ -1,4 +1,4 @@
-export { buildKvUrlPath } from "../../lib/util/kv-url-path.ts";
+export { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 export { type Endpoint, parseEndpoint } from "./address.ts";
 export {
   listUnknownFields,

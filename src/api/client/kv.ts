@@ -1,7 +1,7 @@
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
-import { buildKvUrlPath } from "../../lib/util/kv-url-path.ts";
+import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import { warnOfUnknownFields } from "./arguments.ts";
 import {
   type Answer,

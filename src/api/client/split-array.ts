@@ -1,7 +1,7 @@
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, type JsonValue } from "../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { MAX_CLIENT_RESPONSE_BYTES } from "./limits.ts";
 
 const [QUOTE, BACKSLASH, COMMA] = [0x22, 0x5c, 0x2c];

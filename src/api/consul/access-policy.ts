@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { matchesAnySubnet, parseCidr, type Subnet } from "../../lib/util/subnet.ts";
+import { matchesAnySubnet, parseCidr, type Subnet } from "../../lib/util/net/subnet.ts";
 import type { HttpConfig } from "./interfaces.ts";
 
 interface Limits {

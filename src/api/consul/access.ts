@@ -1,6 +1,6 @@
 import { markActivity } from "../../lib/util/activity.ts";
+import { type MaybeAsync, toAwaitable } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { ALLOW_ALL, type Authorizer, createAuthorizer } from "../../model/acl/index.ts";
 import { ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
@@ -9,8 +9,8 @@ import { withAclEnforcement } from "./agent-acl.ts";
 import type { AgentAclService, AgentApi } from "./interfaces.ts";
 import { getRequiredPrivilege } from "./privileges.ts";
 import { HttpApiRequest } from "./request.ts";
+import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./responses/route-response.ts";
 import type { Route, RouteContext } from "./route.ts";
-import { FILTERED_BY_ACLS_HEADERS, type RouteResponse } from "./route-response.ts";
 import { checkQueryOptions } from "./scope.ts";
 
 /** Allows everything. Used when ACLs are disabled. */

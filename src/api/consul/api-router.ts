@@ -2,14 +2,14 @@ import { METHODS } from "node:http";
 import Router, { type RouterMiddleware } from "@koa/router";
 import type { Middleware } from "koa";
 import { assert } from "../../lib/util/assert.ts";
+import { enableHalfOpenProbes } from "./connections/half-open.ts";
 import type { HttpContext } from "./context.ts";
 import { dispatchApiRequest, handleRequestError } from "./dispatch.ts";
-import { enableHalfOpenProbes } from "./half-open.ts";
 import { QueryParams } from "./query.ts";
 import { HttpApiRequest, NodeHttpTransportInfo } from "./request.ts";
 import { recordRequest } from "./request-log.ts";
 import type { ResolvedTarget } from "./resolve.ts";
-import { appendHeaders, setResponse, setRouteResponse } from "./send.ts";
+import { appendHeaders, setResponse, setRouteResponse } from "./responses/send.ts";
 import type { HttpEndpoint } from "./table.ts";
 
 /** The values that middleware stores in `ctx.state`. */

@@ -1,13 +1,13 @@
 import Koa, { type Middleware } from "koa";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { createApiRouterMiddleware, type RequestState } from "./api-router.ts";
+import { rejectMalformedRequest } from "./connections/protocol-errors.ts";
+import { validateRequestHeaders } from "./connections/validate-headers.ts";
 import type { HttpContext } from "./context.ts";
-import { rejectMalformedRequest } from "./protocol-errors.ts";
 import { resolveRequestTarget } from "./resolve.ts";
-import { setRedirect, setResponse, writeResponseHeaders } from "./send.ts";
+import { setRedirect, setResponse, writeResponseHeaders } from "./responses/send.ts";
 import type { RouteTable } from "./table.ts";
 import { createUiRouter } from "./ui-router.ts";
-import { validateRequestHeaders } from "./validate-headers.ts";
 
 const URL_ORIGIN = /^[^/]*\/\/[^/?]*/;
 

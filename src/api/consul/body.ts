@@ -1,9 +1,13 @@
 import type { IncomingMessage } from "node:http";
 import { InputQueue, isLargeBody, readBoundedBody, realClock } from "../../lib/platform/index.ts";
+import {
+  JsonSyntaxError,
+  parseJson,
+  parseJsonInSteps,
+} from "../../lib/util/encoding/json-parse.ts";
+import { checkJsonValueCount } from "../../lib/util/encoding/json-size.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJson, parseJsonInSteps } from "../../lib/util/json-parse.ts";
-import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { JsonDecodeError } from "../../model/index.ts";
 import { MAX_BODY_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
 import type { RequestBodyRule } from "./route.ts";

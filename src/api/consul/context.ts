@@ -2,12 +2,12 @@ import type { Histogram, Metrics } from "../../lib/platform/index.ts";
 import { ALLOW_ALL } from "../../model/acl/index.ts";
 import { ALLOW_ALL_ACL_SERVICE } from "./access.ts";
 import { RequestAccessPolicy } from "./access-policy.ts";
-import { PerClientLimiter } from "./client-limits.ts";
+import { PerClientLimiter } from "./connections/client-limits.ts";
 import { getLatencyMetricName } from "./dispatch.ts";
 import type { HttpConfig, HttpOptions } from "./interfaces.ts";
+import type { ResponseOptions } from "./responses/send.ts";
 import type { RouteContext } from "./route.ts";
 import { HTTP_API_ROUTES } from "./routes/index.ts";
-import type { ResponseOptions } from "./send.ts";
 import { type HttpEndpoint, RouteTable } from "./table.ts";
 import { WriteQueue } from "./write-queue.ts";
 

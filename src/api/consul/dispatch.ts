@@ -1,17 +1,17 @@
 import type { IncomingMessage } from "node:http";
 import { markActivity } from "../../lib/util/activity.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { type MaybeAsync, SyncFuture, toAwaitable } from "../../lib/util/async/maybe-async.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { getErrorMessage, isCancellation, KvorumError } from "../../lib/util/errors.ts";
-import { type MaybeAsync, SyncFuture, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { handleRoute } from "./access.ts";
 import type { RequestAccessPolicy } from "./access-policy.ts";
 import { bufferRequestBody, checkDeclaredBodySize, drainRequestBody } from "./body.ts";
 import { MethodNotAllowedError, toErrorResponse } from "./errors.ts";
 import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
 import type { HttpApiRequest } from "./request.ts";
+import { emptyResponse, type RouteResponse, textResponse } from "./responses/route-response.ts";
 import type { Route, RouteContext } from "./route.ts";
-import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
 import type { HttpEndpoint } from "./table.ts";
 
 /** Runs a request through its endpoint and returns the response. Rejects only on a bug. */

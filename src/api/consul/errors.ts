@@ -1,5 +1,5 @@
 import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
-import { emptyResponse, type RouteResponse, textResponse } from "./route-response.ts";
+import { emptyResponse, type RouteResponse, textResponse } from "./responses/route-response.ts";
 
 /** Maps each error code to its HTTP status. Consul responds with 500 to most errors. */
 export const HTTP_STATUS_BY_ERROR_CODE = {

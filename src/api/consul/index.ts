@@ -1,3 +1,3 @@
-export type { HttpsCredentials, HttpsOptions } from "./https.ts";
+export type { HttpsCredentials, HttpsOptions } from "./connections/https.ts";
 export * from "./interfaces.ts";
 export { startHttpServer } from "./server.ts";

@@ -27,8 +27,8 @@ import type {
   TaskLogOptions,
 } from "../../model/workload/index.ts";
 import type { CallerAuthorizationPolicy } from "../callers/index.ts";
-import type { ConnectionLimits } from "./connection-limits.ts";
-import type { HttpsCredentials, HttpsOptions } from "./https.ts";
+import type { ConnectionLimits } from "./connections/connection-limits.ts";
+import type { HttpsCredentials, HttpsOptions } from "./connections/https.ts";
 
 /** A user event as stored by an agent. */
 export interface AgentEvent {

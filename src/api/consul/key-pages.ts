@@ -1,11 +1,15 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { mapPages } from "../../lib/util/page-stream.ts";
 import type { KeyRange, ReadResponse } from "../../model/index.ts";
-import { type ListFormat, respondWithList } from "./list-response.ts";
 import { parseLimitParam } from "./reads.ts";
 import type { HttpApiRequest } from "./request.ts";
+import { type ListFormat, respondWithList } from "./responses/list-response.ts";
+import {
+  buildQueryMetaHeaders,
+  emptyResponse,
+  type RouteResponse,
+} from "./responses/route-response.ts";
 import type { RouteContext } from "./route.ts";
-import { buildQueryMetaHeaders, emptyResponse, type RouteResponse } from "./route-response.ts";
 
 /**
  * Returns the key range to request, with one extra row to detect whether another page follows.

@@ -1,7 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { WriteOptions } from "../../model/index.ts";
+import type { RouteResponse } from "./responses/route-response.ts";
 import type { RouteContext } from "./route.ts";
-import type { RouteResponse } from "./route-response.ts";
 
 const HEADER = "X-Kvorum-Warning";
 const OVERWRITE_WARNING =

@@ -1,5 +1,5 @@
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 
 const UINT64_MAX = (1n << 64n) - 1n;
 

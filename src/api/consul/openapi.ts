@@ -1,6 +1,6 @@
 import { type JsonObject, writeLargeJson } from "../../lib/util/json.ts";
+import { jsonResponse } from "./responses/route-response.ts";
 import { NO_BODY, type Route, type RouteParameter, type RouteParameterKind } from "./route.ts";
-import { jsonResponse } from "./route-response.ts";
 
 /** Serves the OpenAPI document, which is generated from the route table. */
 export const openapiRoute: Route = {

@@ -1,7 +1,7 @@
+import { type MaybeAsync, toAwaitable } from "../../lib/util/async/maybe-async.ts";
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
-import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import type {
   ConsistencyMode,
   MethodName,
@@ -16,8 +16,8 @@ import { parseCacheControl } from "./cache-control.ts";
 import { createBadRequestError, toErrorResponse } from "./errors.ts";
 import { parseInteger, parseUint } from "./numbers.ts";
 import type { HttpApiRequest } from "./request.ts";
+import { buildQueryMetaHeaders, type RouteResponse } from "./responses/route-response.ts";
 import { queryParam, type RouteContext, type RouteParameter } from "./route.ts";
-import { buildQueryMetaHeaders, type RouteResponse } from "./route-response.ts";
 
 /** Parameters common to all reads: blocking queries and consistency modes. */
 export const READ_PARAMETERS: readonly RouteParameter[] = [

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { onClientGone } from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import { keepOpenAfterServerClose } from "./open-connections.ts";
+import { keepOpenAfterServerClose } from "./connections/open-connections.ts";
 import type { QueryParams } from "./query.ts";
 
 const NO_BODY = Buffer.alloc(0);

@@ -1,9 +1,9 @@
 import type { Logger } from "../../lib/platform/index.ts";
-import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
+import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { AgentAclService, HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { HttpApiRequest } from "./request.ts";
-import type { RouteResponse } from "./route-response.ts";
+import type { RouteResponse } from "./responses/route-response.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /** The dependencies available to route handlers. */

@@ -19,19 +19,19 @@ import {
   type ConnectionLimits,
   enforceWriteTimeout,
   requiresNodeHttp,
-} from "./connection-limits.ts";
+} from "./connections/connection-limits.ts";
+import { HttpFastPathServer } from "./connections/fast-path.ts";
+import { applyTlsOptions, type HttpsOptions, toHttpsTlsOptions } from "./connections/https.ts";
+import { OpenConnections } from "./connections/open-connections.ts";
+import { RequestSequencer } from "./connections/pipeline.ts";
+import { handleHttpParseError } from "./connections/protocol-errors.ts";
 import { createHttpContext, type HttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
-import { HttpFastPathServer } from "./fast-path.ts";
 import { formatHeaderLines } from "./header-value.ts";
-import { applyTlsOptions, type HttpsOptions, toHttpsTlsOptions } from "./https.ts";
 import type { HttpOptions, HttpServer } from "./interfaces.ts";
 import { DEFAULT_HANDSHAKE_TIMEOUT_MS, SHUTDOWN_GRACE_PERIOD_MS } from "./limits.ts";
-import { OpenConnections } from "./open-connections.ts";
-import { RequestSequencer } from "./pipeline.ts";
-import { handleHttpParseError } from "./protocol-errors.ts";
 import { resolveRequestTarget } from "./resolve.ts";
-import { writeResponseHeaders } from "./send.ts";
+import { writeResponseHeaders } from "./responses/send.ts";
 
 /**
  * Starts the HTTP API on all configured addresses. Rejects with code `unavailable` if an address

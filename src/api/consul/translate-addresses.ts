@@ -8,7 +8,7 @@ import {
   type ServiceInstance,
   type ServiceWithNode,
 } from "../../model/index.ts";
-import type { ListFormat } from "./list-response.ts";
+import type { ListFormat } from "./responses/list-response.ts";
 import type { RouteContext } from "./route.ts";
 
 /**

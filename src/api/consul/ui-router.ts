@@ -4,7 +4,7 @@ import type { Context, Middleware } from "koa";
 import type { RequestState } from "./api-router.ts";
 import type { HttpConfig } from "./interfaces.ts";
 import { renderUiPage, UI_ASSETS_PATH } from "./page.ts";
-import { setRedirect, setResponse } from "./send.ts";
+import { setRedirect, setResponse } from "./responses/send.ts";
 import { findUiFile } from "./ui-files.ts";
 
 const PLAIN_TEXT = { "Content-Type": "text/plain; charset=utf-8" };

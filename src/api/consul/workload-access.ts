@@ -1,5 +1,5 @@
+import { type MaybeAsync, toAwaitable } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type MaybeAsync, toAwaitable } from "../../lib/util/maybe-async.ts";
 import { authorizeCaller } from "../callers/index.ts";
 import type { HttpApiRequest } from "./request.ts";
 import type { RouteContext } from "./route.ts";

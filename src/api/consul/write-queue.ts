@@ -1,5 +1,5 @@
 import { type Clock, RequestQueue } from "../../lib/platform/index.ts";
-import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
+import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
 import { MAX_UNQUEUED_WRITE_BYTES, WRITE_QUEUE_TIMEOUT_MS } from "./limits.ts";
 import type { HttpApiRequest } from "./request.ts";
 

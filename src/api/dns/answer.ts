@@ -1,6 +1,6 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { formatIpBytes } from "../../lib/util/ip.ts";
+import { formatIpBytes } from "../../lib/util/net/ip.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { InstanceWithChecks } from "../../model/index.ts";
 import { RCODE, RECORD_TYPE } from "./codes.ts";

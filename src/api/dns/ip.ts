@@ -1,4 +1,4 @@
-import { parseIpBytes as bytesOf, unmapIpv4 } from "../../lib/util/ip.ts";
+import { parseIpBytes as bytesOf, unmapIpv4 } from "../../lib/util/net/ip.ts";
 
 /**
  * Parses an IP address into 4 or 16 bytes, unmapping IPv4-mapped addresses. Returns `undefined` if

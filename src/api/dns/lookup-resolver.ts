@@ -1,6 +1,6 @@
 import { type Clock, type Logger, runPageSteps } from "../../lib/platform/index.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import type {

@@ -1,10 +1,14 @@
 import type { IncomingMessage } from "node:http";
 import { finished } from "node:stream/promises";
 import { inputQueue, isLargeBody, readBoundedBody } from "../../lib/platform/index.ts";
+import {
+  JsonSyntaxError,
+  parseJson,
+  parseJsonInSteps,
+} from "../../lib/util/encoding/json-parse.ts";
+import { checkJsonValueCount } from "../../lib/util/encoding/json-size.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJson, parseJsonInSteps } from "../../lib/util/json-parse.ts";
-import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { MAX_BODY_BYTES } from "./limits.ts";
 
 /** Reads the whole request body. Rejects with code `too-large` if it exceeds the limit. */

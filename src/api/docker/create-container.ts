@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import {
   asJsonObject,
   isJsonArray,
@@ -7,7 +8,6 @@ import {
   type JsonValue,
   writeJson,
 } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 
 /**

@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { onClientGone } from "../../lib/platform/index.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
@@ -8,7 +9,6 @@ import {
   type JsonObject,
   type JsonValue,
 } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import { withDataPlaneState } from "./data-plane-state.ts";

@@ -4,9 +4,9 @@ import {
   type DockerPlatform,
   type EngineAddress,
 } from "../../lib/docker-client/index.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { asJsonObject } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
 import { API_VERSION, ENGINE_PROBE_TIMEOUT_MS, MIN_API_VERSION } from "./limits.ts";
 
 /** Server details reported in the headers of every response. */

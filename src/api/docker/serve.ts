@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
 import { type AuditRecord, formatAddress, onClientGone } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
+import { parseJson, parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
@@ -10,7 +11,6 @@ import {
   type JsonValue,
   writeJson,
 } from "../../lib/util/json.ts";
-import { parseJson, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import { streamResponseBody } from "../../model/index.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { waitForIndex } from "./blocking-query.ts";

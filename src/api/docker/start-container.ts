@@ -1,6 +1,6 @@
 import type { DockerClient } from "../../lib/docker-client/index.ts";
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
 import { CONTAINER_START_TIMEOUT_MS } from "./limits.ts";
 import { findSwarmNetwork } from "./networks.ts";

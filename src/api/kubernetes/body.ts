@@ -1,9 +1,9 @@
 import type { Context } from "koa";
 import { inputQueue, readBoundedBody } from "../../lib/platform/index.ts";
+import { checkJsonValueCount } from "../../lib/util/encoding/json-size.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { listValues } from "../../lib/util/objects.ts";
-import { decodeText } from "../../lib/util/text-file.ts";
 import {
   createBadRequestError,
   createRequestTooLargeError,

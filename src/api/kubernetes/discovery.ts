@@ -1,5 +1,5 @@
 import type { Context } from "koa";
-import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import type { ResourceRow } from "../../model/index.ts";
 import {
   getResourceInfo,

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Clock, Logger, Platform, RandomSource } from "../../lib/platform/index.ts";
-import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import type { ResourceRow, RpcBackend } from "../../model/index.ts";
 import type { Pod } from "../../model/kubernetes/index.ts";
 import type { KubernetesAuthority } from "../../server/index.ts";

@@ -1,6 +1,6 @@
 import type { Context } from "koa";
 import { inputQueue } from "../../lib/platform/index.ts";
-import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import type { ResourceRow } from "../../model/index.ts";
 import {
   getResourceInfo,

@@ -1,6 +1,6 @@
 import { PbfReader } from "pbf";
+import { checkJsonValueCount } from "../../lib/util/encoding/json-size.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { checkJsonValueCount } from "../../lib/util/json-size.ts";
 import { formatTime } from "../../model/kubernetes/index.ts";
 import {
   createBadRequestError,

@@ -1,4 +1,4 @@
-import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import type { ResourceRow, ResourceTarget } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";

@@ -1,6 +1,6 @@
 import type { Context } from "koa";
 import { formatProcessMetrics } from "../../lib/platform/index.ts";
-import { formatMetric, METRIC_TEXT_CONTENT_TYPE } from "../../lib/util/metric-text.ts";
+import { formatMetric, METRIC_TEXT_CONTENT_TYPE } from "../../lib/util/encoding/metric-text.ts";
 import { formatBuildInfoMetric } from "../../model/kubernetes/index.ts";
 import { StatusError } from "../../model/kubernetes/schema/index.ts";
 import type { ResourceClient } from "./client.ts";

@@ -8,13 +8,13 @@ import {
   isScalar,
   LineCounter,
 } from "yaml";
-import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   exceedsYamlTokenLimit,
   MAX_YAML_TOKENS,
   parseWithoutStackTraces,
   parseYamlSyntax,
-} from "../../lib/util/yaml-size.ts";
+} from "../../lib/util/encoding/yaml-size.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   createBadRequestError,
   createRequestTooLargeError,

@@ -1,6 +1,6 @@
 import { parseHcl } from "../../lib/hcl/index.ts";
+import { parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { parseJsonFile } from "../../lib/util/json-parse.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";

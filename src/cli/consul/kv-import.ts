@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { KvClient } from "../../api/client/index.ts";
+import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJsonFile } from "../../lib/util/json-parse.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command } from "../command.ts";

@@ -1,5 +1,5 @@
 import type { Client } from "../../api/client/index.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";

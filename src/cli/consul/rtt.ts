@@ -1,6 +1,6 @@
 import type { Client } from "../../api/client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { type Coordinate, estimateRttSeconds } from "../../lib/util/network-coordinate.ts";
+import { type Coordinate, estimateRttSeconds } from "../../lib/util/net/network-coordinate.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";

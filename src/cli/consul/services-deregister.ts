@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, reportCommandError, withApiClient } from "../command-helpers.ts";

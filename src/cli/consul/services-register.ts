@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";

@@ -11,8 +11,8 @@ import {
   WatchStateMachine,
 } from "../../agent/watch/index.ts";
 import { runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
+import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
 import { indentJson } from "../../lib/util/json.ts";
-import { waitForAbort } from "../../lib/util/wait-for-abort.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import { startChildProcess } from "../child.ts";
 import { type Command, formatCommandHelp, type Terminal } from "../command.ts";

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { type Answer, type Client, getMissingPermission } from "../../api/client/index.ts";
+import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import type {
   EngineInfo,
   EngineNetwork,

@@ -1,5 +1,5 @@
 import { DurationError, parseDuration } from "../../lib/util/duration.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import {
   FlagError,
   type FlagSpec,

@@ -3,9 +3,13 @@ import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import type { Environment } from "../../api/client/index.ts";
+import {
+  JsonSyntaxError,
+  parseJsonFile,
+  parseSingleJsonValue,
+} from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJsonFile, parseSingleJsonValue } from "../../lib/util/json-parse.ts";
 import type { ServiceSpec } from "../../model/workload/index.ts";
 import { readTextFile } from "../input.ts";
 import type { DockerCommandContext } from "./command.ts";

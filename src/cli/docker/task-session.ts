@@ -1,5 +1,5 @@
 import { constants } from "node:os";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import type { TaskStream } from "../../model/workload/index.ts";
 import type { InterruptSignal, Terminal } from "../command.ts";
 

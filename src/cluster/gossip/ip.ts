@@ -1,5 +1,9 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { parseIpBytes as bytesOf, formatIpBytes as textOf, unmapIpv4 } from "../../lib/util/ip.ts";
+import {
+  parseIpBytes as bytesOf,
+  formatIpBytes as textOf,
+  unmapIpv4,
+} from "../../lib/util/net/ip.ts";
 import type { GossipAddress } from "./core/index.ts";
 
 /** Formats an IP address, unmapping IPv4-mapped addresses. Returns `undefined` if it is invalid. */

@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
 import type { FileSystem } from "../../lib/platform/index.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { decodeText } from "../../lib/util/text-file.ts";
 import { validateGossipKey } from "./keyring.ts";
 
 /**

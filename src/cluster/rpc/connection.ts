@@ -4,9 +4,9 @@ import {
   getListBudget,
   type TlsPeer,
 } from "../../lib/platform/index.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { MethodName, StreamingRpcMethods } from "../../model/index.ts";
 import { ConnectionDrainer } from "./connection-drainer.ts";
 import type { DialTarget, RpcConnectionOwner } from "./connection-owner.ts";

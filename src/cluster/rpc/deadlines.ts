@@ -1,5 +1,5 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import { Heap, type HeapItem } from "../../lib/util/heap.ts";
+import { Heap, type HeapItem } from "../../lib/util/collections/heap.ts";
 import { MAX_DEADLINES_PER_TICK } from "./limits.ts";
 
 /** A scheduled callback, created by `Deadlines.add`. */

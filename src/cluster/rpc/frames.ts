@@ -1,6 +1,6 @@
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
+import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import {
   MAX_FRAME_BYTES,
   MAX_PARTIAL_MESSAGES,

@@ -1,6 +1,6 @@
+import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 
 /** Identifies the protocol in the handshake, so that other protocols are detected immediately. */
 const MAGIC = "kvorum-rpc";

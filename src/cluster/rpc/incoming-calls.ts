@@ -1,10 +1,10 @@
 import { type Clock, getListBudget, type Logger } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
+import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError, SERVER_STARTING_DETAIL } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/maybe-async.ts";
-import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {

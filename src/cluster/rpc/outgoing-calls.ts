@@ -1,6 +1,6 @@
 import { type Clock, deferListStep } from "../../lib/platform/index.ts";
+import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
-import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { isPagedMethod, type MethodName, type StreamingRpcMethods } from "../../model/index.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";

@@ -1,6 +1,6 @@
 import { type Clock, runPageStep } from "../../lib/platform/index.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { PageStream } from "../../lib/util/page-stream.ts";
 import {
   isPlainList,

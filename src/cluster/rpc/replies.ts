@@ -1,4 +1,4 @@
-import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { encodeMessage } from "./frames.ts";
 import { MAX_FRAME_BYTES, MAX_REUSED_REPLY_BYTES } from "./limits.ts";
 

@@ -6,10 +6,10 @@ import {
   type Logger,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
+import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import {
   acceptsPages,

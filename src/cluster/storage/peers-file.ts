@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { type FileSystem, parseAddress } from "../../lib/platform/index.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
-import { decodeText } from "../../lib/util/text-file.ts";
 import type { RaftConfiguration, RaftConfigurationServer } from "../raft/index.ts";
 
 /** The contents of `raft/peers.json`, which an operator writes to recover from quorum loss. */

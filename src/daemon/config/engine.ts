@@ -1,4 +1,4 @@
-import { parseCidr } from "../../lib/util/subnet.ts";
+import { parseCidr } from "../../lib/util/net/subnet.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { EngineSettings } from "./runtime.ts";
 

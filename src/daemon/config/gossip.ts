@@ -1,4 +1,4 @@
-import { parseCidr } from "../../lib/util/subnet.ts";
+import { parseCidr } from "../../lib/util/net/subnet.ts";
 import { readSingleAddress } from "./addresses.ts";
 import { ConfigError, formatErrorList } from "./decode.ts";
 import type { NetworkInterfaceLister } from "./interfaces.ts";

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
-import { ipToBigInt, parseIpBytes } from "../../lib/util/ip.ts";
-import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
+import { ipToBigInt, parseIpBytes } from "../../lib/util/net/ip.ts";
+import { containsAddress, parseCidr } from "../../lib/util/net/subnet.ts";
 
 /**
  * A listen or advertise address: `127.0.0.1:8500`, `[::1]:8500` or, for HTTP only,

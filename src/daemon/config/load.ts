@@ -1,8 +1,8 @@
 import { HclError, parseHcl } from "../../lib/hcl/index.ts";
+import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import { FileError } from "../../lib/util/file-error.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJsonFile } from "../../lib/util/json-parse.ts";
-import { decodeText } from "../../lib/util/text-file.ts";
 import { buildConfig, type HostInfo } from "./build.ts";
 import { ConfigError, decodeConfig } from "./decode.ts";
 import { convertFlagsToSettings, type FlagValues } from "./flags.ts";

@@ -1,4 +1,4 @@
-import { parseCidr } from "../../lib/util/subnet.ts";
+import { parseCidr } from "../../lib/util/net/subnet.ts";
 import type { AgentAddresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
 import { validateServiceAndCheckDefinitions } from "./definition-rules.ts";

@@ -4,8 +4,8 @@ import {
   getCurrentProcessInfo,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/maybe-async.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { localHostInfo } from "../config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../lifecycle/index.ts";

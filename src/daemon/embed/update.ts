@@ -7,8 +7,8 @@ import {
   toBytes,
   warnOnce,
 } from "../../api/client/index.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { type KvOperation, runTransaction } from "./apis/transactions.ts";
 

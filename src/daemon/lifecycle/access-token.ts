@@ -3,7 +3,7 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { NodeAclCredentials } from "../../model/workload/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, RETRY_DELAY_AFTER_REJECTION_MS } from "./limits.ts";
-import { fetchJoinTokenVersion } from "./node-calls.ts";
+import { fetchJoinTokenVersion } from "./node/node-calls.ts";
 
 export interface TokenRenewalOptions {
   readonly agent: RunningServer | RunningClient;

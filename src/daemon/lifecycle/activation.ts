@@ -15,7 +15,7 @@ import { WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, REQUESTED_SAMPLING_MS } from "./limits.ts";
-import { fetchWorkloadsActive } from "./node-calls.ts";
+import { fetchWorkloadsActive } from "./node/node-calls.ts";
 
 /**
  * Returns the directory for task state. If the agent has no data directory, the path is derived
@@ -60,11 +60,11 @@ export function reportOnRequest(
   dockerHost: string | undefined,
 ): Disposable | undefined {
   const sample = async (): Promise<void> => {
-    using _monitor = (await import("./usage.ts")).createUsageMonitor(agent, platform);
+    using _monitor = (await import("./node/usage.ts")).createUsageMonitor(agent, platform);
     await sleepUnlessAborted(platform.clock, REQUESTED_SAMPLING_MS, scope.signal);
   };
   const describe = async (): Promise<void> =>
-    (await import("./description.ts")).reportDescription(agent, platform, dockerHost);
+    (await import("./node/description.ts")).reportDescription(agent, platform, dockerHost);
   const reporters = new Map([
     [USAGE_REQUEST_EVENT, sample],
     [DESCRIPTION_REQUEST_EVENT, describe],

@@ -5,7 +5,7 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { watchWorkloadTables } from "../../orchestrator/index.ts";
 import type { RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, CATCH_UP_POLL_INTERVAL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
-import { fetchTrustedCas } from "./node-calls.ts";
+import { fetchTrustedCas } from "./node/node-calls.ts";
 
 export interface AutolockOptions {
   readonly agent: RunningServer;

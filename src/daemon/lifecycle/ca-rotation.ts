@@ -3,7 +3,7 @@ import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RunningClient, RunningServer } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS } from "./limits.ts";
-import { fetchTrustedCas, sendNodeReport } from "./node-calls.ts";
+import { fetchTrustedCas, sendNodeReport } from "./node/node-calls.ts";
 
 export interface CaRotationOptions {
   readonly agent: RunningServer | RunningClient;

@@ -1,2 +1,2 @@
-export { initClusterOffline } from "./offline-init.ts";
+export { initClusterOffline } from "./joining/offline-init.ts";
 export { type AgentProcess, startAgentProcess } from "./start.ts";

@@ -1,10 +1,10 @@
 import type { KubernetesApiServer } from "../../api/kubernetes/index.ts";
 import { isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
 import { formatAddress, type Logger, type Platform } from "../../lib/platform/index.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
+import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
   isWildcardAddress,
   KUBERNETES_SERVER_NAME,

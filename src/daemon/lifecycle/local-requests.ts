@@ -7,7 +7,7 @@ import {
 } from "../../api/docker/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
-import { isLocalSwarmRoute } from "./local-routes.ts";
+import { isLocalSwarmRoute } from "./node/local-routes.ts";
 
 /**
  * Reports whether a locked manager handles this request without a token. A locked manager cannot

@@ -1,5 +1,5 @@
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
 import type { LogSource, TaskLogOptions } from "../../model/workload/index.ts";
 
 export interface LogRequestEvent {

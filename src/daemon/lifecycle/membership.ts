@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { FileSystem } from "../../lib/platform/index.ts";
+import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import type {
   NodeAclCredentials,
   NodeAdmissionRequest,

@@ -5,9 +5,9 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { EngineNode, EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { createStoreOnlyError, deriveNodeId } from "../../server/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
-import { isLocalSwarmRoute } from "./local-routes.ts";
-import { checkWorkloadsActive } from "./node-calls.ts";
-import type { NodeRuntime } from "./node-runtime.ts";
+import { isLocalSwarmRoute } from "./node/local-routes.ts";
+import { checkWorkloadsActive } from "./node/node-calls.ts";
+import type { NodeRuntime } from "./node/node-runtime.ts";
 import type { RestartableAgent } from "./restartable-agent.ts";
 
 export interface OnDemandMemberOptions {

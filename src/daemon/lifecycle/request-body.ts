@@ -1,4 +1,4 @@
-import { formatGoTypeError } from "../../lib/util/go-type-error.ts";
+import { formatGoTypeError } from "../../lib/util/encoding/go-type-error.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { SwarmRequestError } from "./errors.ts";
 

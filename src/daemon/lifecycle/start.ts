@@ -8,10 +8,10 @@ import type { NetInterface } from "../config/index.ts";
 import { disposeWithinTimeout, type RunningAgent, type StopReason } from "../roles/index.ts";
 import { reportOnRequest, startsAsNode, waitForActivation } from "./activation.ts";
 import { MembershipFile } from "./membership.ts";
-import type { NodeRuntime } from "./node-runtime.ts";
+import type { NodeRuntime } from "./node/node-runtime.ts";
+import type { AgentEnvironment } from "./node/task-runner.ts";
 import { createOnDemandMember } from "./on-demand-member.ts";
 import { RestartableAgent, type RestartableAgentOptions } from "./restartable-agent.ts";
-import type { AgentEnvironment } from "./task-runner.ts";
 
 export interface AgentProcessOptions extends Omit<RestartableAgentOptions, "startNode"> {
   readonly platform: Omit<RealPlatform, "signals"> & Partial<Pick<RealPlatform, "signals">>;
@@ -58,7 +58,7 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
   scope.defer(() => stopPart("overlay networks", overlayScope));
   let preparing: Promise<(agent: RestartableAgent) => NodeRuntime> | undefined;
   const prepare = (): NonNullable<typeof preparing> =>
-    (preparing ??= import("./node-runtime.ts").then(({ prepareNodeRuntime }) =>
+    (preparing ??= import("./node/node-runtime.ts").then(({ prepareNodeRuntime }) =>
       prepareNodeRuntime(overlayScope, {
         file,
         platform,

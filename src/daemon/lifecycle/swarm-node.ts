@@ -9,10 +9,10 @@ import {
   type RealPlatform,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
+import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import {
   type AssignedNode,
@@ -34,23 +34,31 @@ import {
   splitManagerAddress,
 } from "./addresses.ts";
 import { AutolockManager, setUnlockKey } from "./autolock.ts";
-import { buildMembership } from "./build-membership.ts";
 import { streamClusterTaskLogs } from "./cluster-logs.ts";
 import { NodeCredentialRenewer } from "./credentials.ts";
 import { SwarmRequestError } from "./errors.ts";
 import { renewNodeCertificate } from "./identity.ts";
-import { startJoinListener } from "./join-listener.ts";
+import { buildMembership } from "./joining/build-membership.ts";
+import { startJoinListener } from "./joining/join-listener.ts";
+import {
+  drainNodeTasks,
+  notifyLeaderOfShutdown,
+  revokeAccessOnLeave,
+} from "./joining/leave-steps.ts";
+import { NodeAdmissionTracker } from "./joining/node-admission.ts";
 import { KubernetesListener } from "./kubernetes-listener.ts";
-import { drainNodeTasks, notifyLeaderOfShutdown, revokeAccessOnLeave } from "./leave-steps.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./limits.ts";
 import type { MembershipFile, SwarmMembership } from "./membership.ts";
-import { NodeAdmissionTracker } from "./node-admission.ts";
-import { NodeTaskManager } from "./node-tasks.ts";
+import { NodeTaskManager } from "./node/node-tasks.ts";
+import { NodeSession } from "./node/session.ts";
+import type { AgentEnvironment } from "./node/task-runner.ts";
+import {
+  createRoutingTableClient,
+  getPublishedPortOptions,
+  openProxyProcess,
+} from "./node/traffic.ts";
+import { startUsageMonitor } from "./node/usage.ts";
 import type { MembershipChange, RestartableAgent } from "./restartable-agent.ts";
-import { NodeSession } from "./session.ts";
-import type { AgentEnvironment } from "./task-runner.ts";
-import { createRoutingTableClient, getPublishedPortOptions, openProxyProcess } from "./traffic.ts";
-import { startUsageMonitor } from "./usage.ts";
 
 export interface SwarmNodeDeps {
   readonly inner: RestartableAgent;

@@ -7,8 +7,8 @@ import type { EngineRequest, EngineResponse } from "../../model/workload/index.t
 import { listRows } from "../../orchestrator/index.ts";
 import { withDefaultToken } from "../roles/index.ts";
 import { convertSwarmErrorsToResponse, SwarmRequestError } from "./errors.ts";
-import { initSwarm } from "./init.ts";
-import { joinSwarm } from "./join.ts";
+import { initSwarm } from "./joining/init.ts";
+import { joinSwarm } from "./joining/join.ts";
 import { EngineRequestBody } from "./request-body.ts";
 import { countManagers } from "./servers.ts";
 import type { SwarmNode } from "./swarm-node.ts";

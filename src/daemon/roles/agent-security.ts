@@ -3,7 +3,7 @@ import { type FileSystem, TlsContext, type TlsContextOptions } from "../../lib/p
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RuntimeConfig } from "../config/index.ts";
-import { getCertificateGracePeriodMs } from "./certificate-expiry.ts";
+import { getCertificateGracePeriodMs } from "./certificates/certificate-expiry.ts";
 import { loadKeyPair as certificateFilesOf, loadCaCertificates } from "./https.ts";
 
 /**

@@ -1,5 +1,5 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
-import { type MaybeAsync, observeOutcome } from "../../lib/util/maybe-async.ts";
+import { type MaybeAsync, observeOutcome } from "../../lib/util/async/maybe-async.ts";
 import type { MethodName, MethodRequest, MethodResponse, RpcBackend } from "../../model/index.ts";
 
 /**

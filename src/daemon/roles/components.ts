@@ -20,8 +20,8 @@ import { startHostMetrics } from "./host-metrics.ts";
 import { buildHttpConfig } from "./http-config.ts";
 import { loadHttpsOptions } from "./https.ts";
 import { startLocalAgent } from "./local-agent.ts";
+import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
 import type { HostAccessAuthorizer, NodeOptions, RunningClient, RunningServer } from "./options.ts";
-import { CatalogRemovalNotifier } from "./removal-notifier.ts";
 import { startWatches } from "./watches.ts";
 
 /**

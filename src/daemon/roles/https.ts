@@ -1,7 +1,7 @@
 import type { HttpsCredentials, HttpsOptions } from "../../api/consul/index.ts";
 import type { FileSystem, TlsIdentity } from "../../lib/platform/index.ts";
+import { decodeAsciiText } from "../../lib/util/encoding/text-file.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { decodeAsciiText } from "../../lib/util/text-file.ts";
 import type { ProtocolTlsSettings, RuntimeConfig } from "../config/index.ts";
 
 /** A certificate from `auto_encrypt` and its key, in PEM format. */

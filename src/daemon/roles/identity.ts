@@ -7,9 +7,9 @@ import { asNodeId, type NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { generateUuid } from "../../server/index.ts";
 import type { AgentIdentity } from "./agent-security.ts";
+import { runRenewalLoop } from "./certificates/renewal.ts";
 import { CERTIFICATE_RENEWAL_RETRY_MS } from "./limits.ts";
 import type { NodeOptions, RunningClient } from "./options.ts";
-import { runRenewalLoop } from "./renewal.ts";
 import type { ServerList } from "./server-list.ts";
 
 /**

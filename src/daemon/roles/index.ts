@@ -1,14 +1,14 @@
 export type { PoolMember } from "../../cluster/gossip/index.ts";
 export { withDefaultToken } from "./access/default-token.ts";
 export { type AgentIdentity, SWARM_DOMAIN } from "./agent-security.ts";
-export { type AutoConfigResult, runAutoConfig } from "./auto-config.ts";
-export { parseCertificateLifetimeMs } from "./certificate-expiry.ts";
+export { type AutoConfigResult, runAutoConfig } from "./certificates/auto-config.ts";
+export { parseCertificateLifetimeMs } from "./certificates/certificate-expiry.ts";
 export {
   buildCertificateIssueRequest,
   getCertificateIssuanceSettings,
   toSignedCertificate,
-} from "./certificate-signer.ts";
-
+} from "./certificates/certificate-signer.ts";
+export { runRenewalLoop } from "./certificates/renewal.ts";
 export { subscribeToServerAvailable } from "./local-agent.ts";
 export { buildMetricsOptions } from "./metric-options.ts";
 export type {
@@ -25,7 +25,6 @@ export {
   type RecoveryPlan,
   recoverCluster,
 } from "./recovery.ts";
-export { runRenewalLoop } from "./renewal.ts";
 export { disposeWithinTimeout, StartupAbortedError } from "./shutdown.ts";
 export { startAgent, startServerAgent } from "./start.ts";
 export { openNodeStorage } from "./storage.ts";

@@ -6,8 +6,8 @@ import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { isSyncRequest } from "./announcements.ts";
 import { loadCheckTlsIdentity } from "./https.ts";
+import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
 import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
-import { CatalogRemovalNotifier } from "./removal-notifier.ts";
 
 /**
  * Starts the local service and check manager, on both servers and clients. `backend` must use the

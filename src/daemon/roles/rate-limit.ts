@@ -1,7 +1,7 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
+import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
+import type { TokenBucket } from "../../lib/util/async/token-bucket.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { MaybeAsync } from "../../lib/util/maybe-async.ts";
-import type { TokenBucket } from "../../lib/util/token-bucket.ts";
 import type {
   MethodName,
   MethodRequest,

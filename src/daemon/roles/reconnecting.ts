@@ -8,7 +8,7 @@ import {
   parseAddress,
 } from "../../lib/platform/index.ts";
 import { SERVER_RECONNECT_INTERVAL_MS } from "./limits.ts";
-import type { GossipMemberSource } from "./member-source.ts";
+import type { GossipMemberSource } from "./membership/member-source.ts";
 
 interface ReconnectOptions {
   readonly lan: GossipService;

@@ -1,5 +1,5 @@
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
-import { type RateLimit, TokenBucket } from "../../lib/util/token-bucket.ts";
+import { type RateLimit, TokenBucket } from "../../lib/util/async/token-bucket.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodePlatform } from "./options.ts";

@@ -4,10 +4,10 @@ import { type BackupRepository, findBackup, listExpiredBackups } from "../../age
 import type { BackupStore } from "../../api/consul/index.ts";
 import { encryptBackup } from "../../cluster/storage/index.ts";
 import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { createChildAbortController } from "../../lib/util/abort.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { createChildAbortController } from "../../lib/util/async/abort.ts";
+import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 import type { BackupOptions } from "./backups.ts";

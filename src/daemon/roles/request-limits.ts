@@ -1,6 +1,6 @@
 import type { Counter, Logger, Platform } from "../../lib/platform/index.ts";
+import { type RateLimit, TokenBucket } from "../../lib/util/async/token-bucket.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type RateLimit, TokenBucket } from "../../lib/util/token-bucket.ts";
 import { type MethodName, RPC_METHODS } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { REQUEST_LIMIT_BURST_SECONDS, REQUEST_LIMIT_LOG_INTERVAL_MS } from "./limits.ts";

@@ -1,7 +1,7 @@
 // Startup code that is shared by servers and clients.
 
 import type { Logger } from "../../lib/platform/index.ts";
-import { coalesceConcurrentCalls } from "../../lib/util/coalesce-runs.ts";
+import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";

@@ -1,5 +1,5 @@
 import type { FileSystem } from "../../lib/platform/index.ts";
-import { decodeText } from "../../lib/util/text-file.ts";
+import { decodeText } from "../../lib/util/encoding/text-file.ts";
 import {
   DEAD_SERVER_TIMEOUT_MS,
   SERVER_FAILURE_TIMEOUT_MS,

@@ -1,6 +1,6 @@
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 
 /** Age of an unanswered call at which its server is probed. */

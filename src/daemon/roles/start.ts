@@ -21,15 +21,18 @@ import { isAclDefaultDeny } from "./access/restriction.ts";
 import type { AgentTokenStore } from "./access/tokens.ts";
 import { AgentTlsManager, SWARM_DOMAIN } from "./agent-security.ts";
 import { advertiseClusterId, announceLeader, announceSnapshotRestore } from "./announcements.ts";
-import { AutoConfigServer } from "./auto-config-server.ts";
-import { registerRpcCertificateMetrics } from "./certificate-metrics.ts";
-import { serveCertificateRequests } from "./certificate-signer.ts";
+import { AutoConfigServer } from "./certificates/auto-config-server.ts";
+import { registerRpcCertificateMetrics } from "./certificates/certificate-metrics.ts";
+import { serveCertificateRequests } from "./certificates/certificate-signer.ts";
 import { startClient } from "./client.ts";
 import { startAgentComponents } from "./components.ts";
 import { WanDatacenterRouter } from "./datacenters.ts";
-import { startConfiguredJoins } from "./joins.ts";
-import { leaveAsServer } from "./leave.ts";
-import { GossipMemberSource, toLanPoolMember } from "./member-source.ts";
+import { startConfiguredJoins } from "./membership/joins.ts";
+import { leaveAsServer } from "./membership/leave.ts";
+import { GossipMemberSource, toLanPoolMember } from "./membership/member-source.ts";
+import { openGossipPools } from "./membership/pools.ts";
+import { enforceMaxRejoinAge } from "./membership/rejoin-age.ts";
+import { createServerGossipOperations } from "./membership/server-pools.ts";
 import type {
   GossipPools,
   NodeOptions,
@@ -37,15 +40,12 @@ import type {
   RunningClient,
   RunningServer,
 } from "./options.ts";
-import { openGossipPools } from "./pools.ts";
 import { runPreflightChecks } from "./preflight.ts";
 import { rejoinConnectedServers } from "./reconnecting.ts";
 import { readRecoveryConfiguration } from "./recovery.ts";
-import { enforceMaxRejoinAge } from "./rejoin-age.ts";
 import { ReloadableSettings } from "./reloadable-settings.ts";
 import { RequestLimiter } from "./request-limits.ts";
 import { type AgentHandle, createAgentHandle, createAgentScope } from "./running-agent.ts";
-import { createServerGossipOperations } from "./server-pools.ts";
 import { buildServerSettings } from "./server-settings.ts";
 import type { ShutdownController } from "./shutdown.ts";
 import { openNodeStorage } from "./storage.ts";

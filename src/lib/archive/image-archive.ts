@@ -4,9 +4,9 @@ import { posix } from "node:path";
 import { Readable } from "node:stream";
 import { pack } from "tar-stream";
 import { collectBytes } from "../util/byte-collector.ts";
+import { parseJson } from "../util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { asJsonObject, isJsonArray } from "../util/json.ts";
-import { parseJson } from "../util/json-parse.ts";
 import { readEntries } from "./stream-entries.ts";
 
 const MANIFEST = "manifest.json";

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { enableTcpKeepAlive, formatAddress, getSystemErrorCode } from "../platform/index.ts";
-import { raceWithAbortSignal } from "../util/abort.ts";
+import { raceWithAbortSignal } from "../util/async/abort.ts";
 import { getErrorMessage, KvorumError } from "../util/errors.ts";
 import { list, nonNegativeIntSchema, optional, record, stringSchema } from "../util/schema.ts";
 import { ByteReader } from "./byte-reader.ts";

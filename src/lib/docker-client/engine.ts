@@ -9,9 +9,9 @@ import {
   type Platform,
   waitForTimeSlice,
 } from "../platform/index.ts";
+import { parseJson } from "../util/encoding/json-parse.ts";
 import { KvorumError } from "../util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../util/json.ts";
-import { parseJson } from "../util/json-parse.ts";
 import { type EngineAddress, parseDockerHost } from "./address.ts";
 import { parseDockerError } from "./errors.ts";
 import { API_VERSION, DOCKER_REQUEST_TIMEOUT_MS, UNPACED_OUTPUT_BYTES } from "./limits.ts";

@@ -1,6 +1,6 @@
+import { parseJson } from "../util/encoding/json-parse.ts";
 import { type ErrorCode, KvorumError } from "../util/errors.ts";
 import { isJsonObject } from "../util/json.ts";
-import { parseJson } from "../util/json-parse.ts";
 
 /** An error response from the Docker Engine, with its HTTP status and message. */
 export class DockerApiError extends KvorumError {

@@ -1,7 +1,7 @@
 import { type Clock, sleepUnlessAborted } from "../platform/index.ts";
-import { Backoff } from "../util/backoff.ts";
+import { Backoff } from "../util/async/backoff.ts";
+import { parseJson } from "../util/encoding/json-parse.ts";
 import { asJsonObject, isJsonObject, type JsonValue } from "../util/json.ts";
-import { parseJson } from "../util/json-parse.ts";
 import type { DockerClient } from "./engine.ts";
 import {
   EVENT_MAX_BYTES,

@@ -1,6 +1,6 @@
+import { parseJson } from "../util/encoding/json-parse.ts";
 import { splitImageReference } from "../util/image-reference.ts";
 import { asJsonObject } from "../util/json.ts";
-import { parseJson } from "../util/json-parse.ts";
 import type { DockerClient } from "./engine.ts";
 import { DockerApiError } from "./errors.ts";
 

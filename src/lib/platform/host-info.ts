@@ -1,7 +1,7 @@
 import { readFile, statfs } from "node:fs/promises";
 import os from "node:os";
 import type { JsonObject } from "../util/json.ts";
-import type { HostInfoProvider } from "./host-interfaces.ts";
+import type { HostInfoProvider } from "./net/host-interfaces.ts";
 
 const KIB = 1024;
 

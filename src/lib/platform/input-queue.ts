@@ -1,5 +1,5 @@
 import { getCurrentActivity, markActivity } from "../util/activity.ts";
-import { realClock } from "./clock.ts";
+import { getSharedBudget, type TickBudget } from "./event-loop/time-slicer.ts";
 import type { Clock } from "./interfaces.ts";
 import {
   INPUT_PAUSE_FACTOR,
@@ -7,7 +7,7 @@ import {
   MAX_INPUT_PAUSE_MS,
   TIME_SLICE_MS,
 } from "./limits.ts";
-import { getSharedBudget, type TickBudget } from "./time-slicer.ts";
+import { realClock } from "./time/clock.ts";
 
 /**
  * Runs the parsing and merging of request bodies one job at a time, in FIFO order and in time

@@ -1,6 +1,6 @@
 import type { Brand } from "../util/brand.ts";
-import type { EngineTransport } from "./engine-transport.ts";
-import type { TlsContext, TlsPeer } from "./tls-context.ts";
+import type { EngineTransport } from "./net/engine-transport.ts";
+import type { TlsContext, TlsPeer } from "./net/tls-context.ts";
 
 /** Monotonic time in milliseconds since an arbitrary origin. May be fractional. */
 export type MonotonicMs = Brand<number, "MonotonicMs">;

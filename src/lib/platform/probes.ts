@@ -2,10 +2,10 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { isIPv6, type Socket } from "node:net";
 import { KvorumError } from "../util/errors.ts";
-import { realClock } from "./clock.ts";
-import { Deadline } from "./deadline.ts";
 import { dial, dialTls, type TlsIdentity } from "./dial/index.ts";
-import { parseGoAddress } from "./go-address.ts";
+import { parseGoAddress } from "./net/go-address.ts";
+import { realClock } from "./time/clock.ts";
+import { Deadline } from "./time/deadline.ts";
 
 /** A health probe. Each probe rejects with the reason if the target is unhealthy. */
 export interface ProbeRequest {

@@ -3,7 +3,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { KvorumError } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import { Timer } from "./dial/index.ts";
-import type { Profiler } from "./host-interfaces.ts";
+import type { Profiler } from "./net/host-interfaces.ts";
 
 /** Profiles this process with V8's built-in tools. There is no overhead between profiles. */
 export class V8Profiler implements Profiler {

@@ -2,12 +2,26 @@ import { randomUUID } from "node:crypto";
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Scope } from "../util/scope.ts";
-import { PasswdUserDatabase } from "./accounts.ts";
-import { LinuxCgroupManager } from "./cgroups.ts";
-import { realClock } from "./clock.ts";
-import { OsDetachedProcessRunner } from "./detached.ts";
-import { LocalFileSystem } from "./files.ts";
+import { EventLoopLagProbe } from "./event-loop/loop-lag.ts";
+import { LocalFileSystem } from "./fs/files.ts";
+import { LocalPrivateFileWriter } from "./fs/private-files.ts";
 import { OsHostInfoProvider } from "./host-info.ts";
+import type {
+  AuditRecord,
+  EventLoopLagMonitor,
+  LogLevel,
+  MemoryLimits,
+  MetricsReader,
+  OsSignalSource,
+  Platform,
+  StopSignal,
+} from "./interfaces.ts";
+import { ProcessLogBroadcaster } from "./logging/log.ts";
+import { LocalLogFileAccessor } from "./logging/log-files.ts";
+import { formatLogJson, formatLogLine } from "./logging/log-format.ts";
+import { MetricFilter, type MetricFilterRules } from "./metrics/metric-filter.ts";
+import { MetricsRegistry } from "./metrics/metrics.ts";
+import { registerRuntimeMetrics } from "./metrics/runtime-metrics.ts";
 import type {
   CgroupManager,
   DetachedProcessRunner,
@@ -19,31 +33,17 @@ import type {
   ProcessRunner,
   Profiler,
   UserDatabase,
-} from "./host-interfaces.ts";
-import { NodeOutboundHttpClient } from "./http-client.ts";
-import type {
-  AuditRecord,
-  EventLoopLagMonitor,
-  LogLevel,
-  MemoryLimits,
-  MetricsReader,
-  OsSignalSource,
-  Platform,
-  StopSignal,
-} from "./interfaces.ts";
-import { ProcessLogBroadcaster } from "./log.ts";
-import { LocalLogFileAccessor } from "./log-files.ts";
-import { formatLogJson, formatLogLine } from "./log-format.ts";
-import { EventLoopLagProbe } from "./loop-lag.ts";
-import { MetricFilter, type MetricFilterRules } from "./metric-filter.ts";
-import { MetricsRegistry } from "./metrics.ts";
-import { RealNetwork } from "./network.ts";
-import { LocalPrivateFileWriter } from "./private-files.ts";
-import { OsProcessRunner } from "./processes.ts";
+} from "./net/host-interfaces.ts";
+import { NodeOutboundHttpClient } from "./net/http-client.ts";
+import { RealNetwork } from "./net/network.ts";
+import { PasswdUserDatabase } from "./process/accounts.ts";
+import { LinuxCgroupManager } from "./process/cgroups.ts";
+import { OsDetachedProcessRunner } from "./process/detached.ts";
+import { OsProcessRunner } from "./process/processes.ts";
 import { V8Profiler } from "./profiler.ts";
 import { SystemRandom } from "./random.ts";
-import { registerRuntimeMetrics } from "./runtime-metrics.ts";
 import { TelemetryExporter, type TelemetryTargets } from "./telemetry/exporter.ts";
+import { realClock } from "./time/clock.ts";
 import type { ResourceUsageReader } from "./usage/interfaces.ts";
 import { createResourceUsageReader } from "./usage/reader.ts";
 
@@ -186,7 +186,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
 /** Loads HTTP/2 on the first call. Most agents have no gRPC checks and start faster without it. */
 const lazyGrpcClient: GrpcClient = {
   call: async (request) => {
-    const { RealGrpcClient } = await import("./grpc-client.ts");
+    const { RealGrpcClient } = await import("./net/grpc-client.ts");
     return new RealGrpcClient().call(request);
   },
 };

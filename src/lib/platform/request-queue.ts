@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
+import type { MaybeAsync } from "../util/async/maybe-async.ts";
 import { CancelledError, KvorumError } from "../util/errors.ts";
-import type { MaybeAsync } from "../util/maybe-async.ts";
 import type { Clock } from "./interfaces.ts";
 import {
   MAX_QUEUED_WRITE_BYTES,

@@ -1,4 +1,4 @@
-import { quoteGoString } from "../util/go-quote.ts";
+import { quoteGoString } from "../util/encoding/go-quote.ts";
 import { joinWithLengthLimit, MAX_FORMAT_WIDTH, TemplateBudget } from "./budget.ts";
 import {
   formatTemplateValue,

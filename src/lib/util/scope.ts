@@ -1,6 +1,6 @@
 import { markActivity } from "./activity.ts";
 import { crashOnBug } from "./assert.ts";
-import { runInBackground } from "./background.ts";
+import { runInBackground } from "./async/background.ts";
 import { getErrorMessage } from "./errors.ts";
 
 /**

@@ -1,5 +1,5 @@
+import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { LruCache } from "../../lib/util/lru-cache.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
   type Authorizer,

@@ -1,4 +1,4 @@
-import { JsonDecodeError } from "../../lib/util/go-json.ts";
+import { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { AclAuthMethodRow, AclPolicyRow } from "../acl.ts";
 import type {

@@ -1,5 +1,6 @@
 import { formatDuration } from "../../lib/util/duration.ts";
-import { JsonDecodeError } from "../../lib/util/go-json.ts";
+import { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import {
   isJsonArray,
   isJsonObject,
@@ -8,7 +9,6 @@ import {
   quoteJson,
   writeJson,
 } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
 import type { ConfigEntryRow } from "../config-entries.ts";
 import { decodeJson, goString, goStruct } from "./go-struct.ts";
 

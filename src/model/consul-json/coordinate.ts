@@ -1,6 +1,6 @@
-import { JsonDecodeError } from "../../lib/util/go-json.ts";
+import { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
-import type { Coordinate } from "../../lib/util/network-coordinate.ts";
+import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "../coordinate.ts";
 import { decodeJson, goFloat64, goSlice, goString, goStruct, optional } from "./go-struct.ts";
 import { unsupportedEnterpriseField } from "./unsupported.ts";

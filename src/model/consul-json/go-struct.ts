@@ -14,8 +14,8 @@ import {
   readGoObject,
   readGoSlice,
   readGoString,
-} from "../../lib/util/go-json.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+} from "../../lib/util/encoding/go-json.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 
 /** The JSON contains a field that the struct does not define. */

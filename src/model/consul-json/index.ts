@@ -1,4 +1,4 @@
-export { JsonDecodeError } from "../../lib/util/go-json.ts";
+export { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
 export {
   type AclEncodeContext,
   writeAuthMethod,

@@ -1,6 +1,6 @@
+import { JsonByteWriter } from "../../lib/util/encoding/json-bytes.ts";
 import { flattenString } from "../../lib/util/flat-string.ts";
 import { quoteJsonBytes } from "../../lib/util/json.ts";
-import { JsonByteWriter } from "../../lib/util/json-bytes.ts";
 import type { KvEntry } from "../kv.ts";
 
 /** An encoded list and the end offset of each entry in it. */

@@ -1,5 +1,5 @@
-import { JsonDecodeError } from "../../lib/util/go-json.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import type { ServiceInstance, ServicePort } from "../catalog.ts";
 import { goBool, goInt, goSlice, goString, goStruct } from "./go-struct.ts";

@@ -1,4 +1,4 @@
-import { createTypeMismatchError } from "../../lib/util/go-json.ts";
+import { createTypeMismatchError } from "../../lib/util/encoding/go-json.ts";
 import { isJsonArray, isJsonObject, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { Session } from "../session.ts";
 import {

@@ -1,6 +1,6 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { createTypeMismatchError } from "../../lib/util/go-json.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { createTypeMismatchError } from "../../lib/util/encoding/go-json.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";

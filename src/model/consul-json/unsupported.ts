@@ -1,4 +1,4 @@
-import { JsonDecodeError } from "../../lib/util/go-json.ts";
+import { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { type GoFieldDecoder, UnknownFieldError } from "./go-struct.ts";
 

@@ -1,4 +1,4 @@
-import { LruCache } from "../../lib/util/lru-cache.ts";
+import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { FilterBudget } from "./budget.ts";
 import type { FilterExpression } from "./expression.ts";
 import { MAX_CACHED_FILTER_LENGTH, MAX_CACHED_FILTERS, MAX_CACHED_PATTERNS } from "./limits.ts";

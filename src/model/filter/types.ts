@@ -1,5 +1,5 @@
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { FilterBudget } from "./budget.ts";

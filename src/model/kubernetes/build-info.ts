@@ -1,4 +1,4 @@
-import { formatMetric } from "../../lib/util/metric-text.ts";
+import { formatMetric } from "../../lib/util/encoding/metric-text.ts";
 import { KUBERNETES_VERSION } from "./kinds.ts";
 
 /** Formats the metric by which the API server and the kubelet announce their version. */

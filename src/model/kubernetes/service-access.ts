@@ -1,4 +1,4 @@
-import { containsSubnet, formatSubnet, parseCidr, parseCidrs } from "../../lib/util/subnet.ts";
+import { containsSubnet, formatSubnet, parseCidr, parseCidrs } from "../../lib/util/net/subnet.ts";
 import type { Service } from "./networking.ts";
 
 /** Which clients may use the ports that a Kubernetes Service opens on the nodes. */

@@ -2,8 +2,8 @@
 import type { Kind } from "../kubernetes/index.ts";
 import type { ObjectKind } from "./apply.ts";
 import type { ServiceCondition } from "./conditions.ts";
+import type { ServiceRoute } from "./network/routing.ts";
 import type { ServiceOwner } from "./ownership.ts";
-import type { ServiceRoute } from "./routing.ts";
 
 export type ApplicationKind = "compose" | "stack" | "helm" | "namespace";
 

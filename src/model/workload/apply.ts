@@ -1,5 +1,5 @@
+import type { RouteSpec } from "./network/routing.ts";
 import type { ObjectOwner } from "./ownership.ts";
-import type { RouteSpec } from "./routing.ts";
 import type { NetworkSpec, WorkloadRows } from "./rows.ts";
 import type { ConfigSpec, SecretSpec, ServiceSpec, VolumeSpec } from "./spec.ts";
 

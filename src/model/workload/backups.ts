@@ -1,6 +1,6 @@
 // The backup labels of a volume, and the schedule that follows from them.
 
-import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { BackupJob, ServiceRow, VolumeRow } from "./rows.ts";

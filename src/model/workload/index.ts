@@ -32,25 +32,26 @@ export type {
   VolumeReleaseResponse,
   WorkloadExplainResponse,
 } from "./explanation.ts";
-export * from "./exposed-ports.ts";
 export { generateSwarmId, isSwarmId } from "./ids.ts";
-export * from "./ingress-annotations.ts";
 export * from "./instances.ts";
 export type * from "./logs.ts";
-export * from "./network-options.ts";
-export * from "./network-policy.ts";
+export * from "./network/exposed-ports.ts";
+export * from "./network/ingress-annotations.ts";
+export * from "./network/network-options.ts";
+export * from "./network/network-policy.ts";
+export * from "./network/password-file.ts";
+export * from "./network/route-hosts.ts";
+export * from "./network/route-label.ts";
+export * from "./network/route-options.ts";
+export * from "./network/routing.ts";
+export type * from "./network/traffic.ts";
 export * from "./nfs.ts";
 export * from "./node-labels.ts";
 export type * from "./object-summaries.ts";
 export type * from "./ownership.ts";
-export * from "./password-file.ts";
 export { getUnsupportedProcessOptions, isProcessUlimit } from "./process-options.ts";
 export * from "./queries.ts";
 export * from "./query-calls.ts";
-export * from "./route-hosts.ts";
-export * from "./route-label.ts";
-export * from "./route-options.ts";
-export * from "./routing.ts";
 export * from "./rows.ts";
 export * from "./run-state.ts";
 export { applyRequestSchema } from "./schemas/objects.ts";
@@ -64,7 +65,6 @@ export * from "./task-failures.ts";
 export * from "./task-features.ts";
 export * from "./task-stream.ts";
 export * from "./tmpfs-options.ts";
-export type * from "./traffic.ts";
 export * from "./view/container.ts";
 export * from "./view/service.ts";
 export {

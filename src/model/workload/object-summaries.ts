@@ -1,8 +1,8 @@
 // The rows of `Workload.Summarize`, which are also the JSON of the web UI's lists.
 import type { Explanation } from "../explanations.ts";
 import type { Kind } from "../kubernetes/index.ts";
+import type { RouteOptions } from "./network/route-options.ts";
 import type { ServiceOwner } from "./ownership.ts";
-import type { RouteOptions } from "./route-options.ts";
 
 export type ObjectSummary = SharedObjectSummary | RouteSummary | KindSummary;
 

@@ -3,8 +3,8 @@ import type { ResourceRow } from "../resources.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { CertificateRow } from "./certificates.ts";
 import type { ContainerStatus } from "./container.ts";
+import type { EndpointRow, RouteRow } from "./network/routing.ts";
 import type { OwnershipMetadata } from "./ownership.ts";
-import type { EndpointRow, RouteRow } from "./routing.ts";
 import type {
   ConfigSpec,
   EndpointSpec,

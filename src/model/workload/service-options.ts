@@ -7,7 +7,7 @@ import {
   parseRouteOptionLabel,
   ROUTE_LABEL,
   ROUTE_TLS_LABEL,
-} from "./route-label.ts";
+} from "./network/route-label.ts";
 import type { Labels } from "./spec.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { listTaskBackendPorts } from "./route-label.ts";
+import { listTaskBackendPorts } from "./network/route-label.ts";
 import type { TaskRow } from "./rows.ts";
 
 export interface StaleNodesRequest {

@@ -1,4 +1,4 @@
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { RpcBackend } from "../backend.ts";
 import {

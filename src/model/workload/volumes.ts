@@ -1,4 +1,4 @@
-import type { FrozenTree } from "../../lib/util/cow-tree.ts";
+import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import type { EngineVolume, NodeRow, StaleVolumeCopy, VolumeNodeRef, VolumeRow } from "./rows.ts";
 import type { Labels } from "./spec.ts";
 

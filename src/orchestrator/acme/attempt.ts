@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createCsr, getValidityPeriod } from "../../lib/pki/index.ts";
 import { Deadline, parseHttpDate, sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { Backoff, getBackoffMs } from "../../lib/util/backoff.ts";
+import { Backoff, getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AcmeOrder, IssuedCertificate } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";

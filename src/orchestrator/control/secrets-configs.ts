@@ -1,4 +1,4 @@
-import { findInvalidBase64Offset } from "../../lib/util/base64.ts";
+import { findInvalidBase64Offset } from "../../lib/util/encoding/base64.ts";
 import {
   type ConfigRow,
   ControlError,

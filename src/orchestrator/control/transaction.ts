@@ -1,5 +1,5 @@
-import { diffTrees } from "../../lib/util/cow-diff.ts";
-import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
+import { CowTree, type FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { writeJson } from "../../lib/util/json.ts";
 import type { RowInput } from "../../model/index.ts";

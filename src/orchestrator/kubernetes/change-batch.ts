@@ -3,8 +3,8 @@ import { buildResourceDeleteChange, buildResourcePutChange } from "../../model/i
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import type { WorkloadChange } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { HostOwners } from "./host-owners.ts";
 import { MultiMap } from "./multi-map.ts";
+import { HostOwners } from "./network/host-owners.ts";
 import { listIndexKeys } from "./topics.ts";
 
 export interface ChangeBatchOptions {

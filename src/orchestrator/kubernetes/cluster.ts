@@ -1,8 +1,8 @@
-import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
+import { containsAddress, parseCidr } from "../../lib/util/net/subnet.ts";
 import { DEFAULT_CLASS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import { ENDPOINT_NETWORK, generateSwarmId, type NetworkSpec } from "../../model/workload/index.ts";
 import { createNetworkRow } from "../control/networks/create.ts";
-import { INGRESS_CONTROLLER } from "./known-classes.ts";
+import { INGRESS_CONTROLLER } from "./network/known-classes.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { ensureDefaultRoles } from "./roles.ts";
 import { INDEXES, TOPICS } from "./topics.ts";

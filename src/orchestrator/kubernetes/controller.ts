@@ -1,6 +1,6 @@
 import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
-import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, isQuotaError } from "../../lib/util/errors.ts";
 import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";

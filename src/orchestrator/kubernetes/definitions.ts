@@ -1,4 +1,4 @@
-import { getPrefixRangeEnd, type TreeView } from "../../lib/util/cow-tree.ts";
+import { getPrefixRangeEnd, type TreeView } from "../../lib/util/collections/cow-tree.ts";
 import { buildResourcePrefix, listDefinitions, type ResourceRow } from "../../model/index.ts";
 import {
   asDefinition,

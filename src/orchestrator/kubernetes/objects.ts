@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import { listDefinitions, type ResourceRow } from "../../model/index.ts";
 import type {
   Condition,

@@ -37,8 +37,8 @@ import { findPodTask, isControllerCreatedPod, isPodOfTask } from "./pod-tasks.ts
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reportMissingToken } from "./service-accounts.ts";
 import type { Steps } from "./steps.ts";
-import { getTaskRevision } from "./template-revision.ts";
-import { syncService } from "./workloads.ts";
+import { getTaskRevision } from "./workloads/template-revision.ts";
+import { syncService } from "./workloads/workloads.ts";
 
 /** The owner and contents of the Pod object for a task. */
 export interface PodOwnerAndTemplate {

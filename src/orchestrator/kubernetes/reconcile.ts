@@ -1,30 +1,34 @@
 import type { AnyKubeObject } from "../../model/kubernetes/index.ts";
 import { reconcileDisruptionBudget } from "./budgets.ts";
-import { dropOutdatedOwners, finalizeStatefulSet, syncClaimOwners } from "./claim-retention.ts";
-import { reconcileClaim } from "./claims.ts";
 import { CLUSTER_ID, reconcileCluster } from "./cluster.ts";
-import { reconcileCronJob } from "./cron-jobs.ts";
-import { reconcileDaemonSet } from "./daemon-sets.ts";
 import { reconcileConfigMap, reconcileSecret } from "./data.ts";
 import { reconcileDefinition } from "./definitions.ts";
-import { reconcileDeployment } from "./deployments.ts";
 import { expireEvents } from "./events.ts";
 import { collectGarbage } from "./garbage.ts";
-import { reconcileIngress } from "./ingresses.ts";
-import { reconcileJob } from "./jobs.ts";
 import { reconcileNamespace } from "./namespaces.ts";
-import { reconcileNetworkPolicy } from "./network-policies.ts";
+import { reconcileIngress } from "./network/ingresses.ts";
+import { reconcileNetworkPolicy } from "./network/network-policies.ts";
+import { reconcileService } from "./network/services.ts";
 import { reconcileNode } from "./nodes.ts";
 import { isTerminating } from "./objects.ts";
 import { isDeploymentRevision, removeUnusedServices } from "./orphans.ts";
-import { reconcilePersistentVolume } from "./persistent-volumes.ts";
 import { reconcilePod } from "./pods.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
-import { reconcileReplicaSet } from "./replica-sets.ts";
 import { reconcileClusterRole } from "./roles.ts";
-import { reconcileService } from "./services.ts";
-import { createPodClaims, reconcileStatefulSet } from "./stateful-sets.ts";
 import type { Steps } from "./steps.ts";
+import {
+  dropOutdatedOwners,
+  finalizeStatefulSet,
+  syncClaimOwners,
+} from "./storage/claim-retention.ts";
+import { reconcileClaim } from "./storage/claims.ts";
+import { reconcilePersistentVolume } from "./storage/persistent-volumes.ts";
+import { reconcileCronJob } from "./workloads/cron-jobs.ts";
+import { reconcileDaemonSet } from "./workloads/daemon-sets.ts";
+import { reconcileDeployment } from "./workloads/deployments.ts";
+import { reconcileJob } from "./workloads/jobs.ts";
+import { reconcileReplicaSet } from "./workloads/replica-sets.ts";
+import { createPodClaims, reconcileStatefulSet } from "./workloads/stateful-sets.ts";
 
 /** Reconciles one object. If the object was deleted, removes what was generated from it. */
 export function* reconcileObject(pass: ReconcileContext): Steps {

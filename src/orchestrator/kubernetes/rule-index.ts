@@ -4,7 +4,7 @@ import {
   type RouteRule,
   type RouteSpec,
 } from "../../model/workload/index.ts";
-import { compareRoutes, isCanaryRoute } from "../route-order.ts";
+import { compareRoutes, isCanaryRoute } from "../routing/route-order.ts";
 
 /** A stored route, or the route of a service's labels with the ID and age of that service. */
 export interface IndexedRoute {

@@ -1,4 +1,4 @@
-import { CowTree, getPrefixRangeEnd, type TreeView } from "../../lib/util/cow-tree.ts";
+import { CowTree, getPrefixRangeEnd, type TreeView } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   buildResourceId,
@@ -21,9 +21,9 @@ import {
 } from "../../model/kubernetes/index.ts";
 import type { NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import type { RoutingTablePublisher } from "../routing-publisher.ts";
-import { HostIndex } from "./host-index.ts";
+import type { RoutingTablePublisher } from "../routing/routing-publisher.ts";
 import { MultiMap } from "./multi-map.ts";
+import { HostIndex } from "./network/host-index.ts";
 import { assignNodeNames, buildLoadBalancerStatus } from "./node-summary.ts";
 import { getEventExpiry, isTerminating, listNamespacedKinds } from "./objects.ts";
 import { diffRows, findOwnerId, OWNED_TABLES, type OwnedRow } from "./owned-rows.ts";

@@ -1,5 +1,5 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import { Heap, type HeapItem } from "../../lib/util/heap.ts";
+import { Heap, type HeapItem } from "../../lib/util/collections/heap.ts";
 import type { Steps } from "./steps.ts";
 
 /** A linked FIFO queue. Taking the first element of a `Set` is not O(1) after many deletions. */

@@ -1,4 +1,4 @@
-import { containsAddress, parseCidr } from "../../lib/util/subnet.ts";
+import { containsAddress, parseCidr } from "../../lib/util/net/subnet.ts";
 import { API_SERVICE } from "../../model/kubernetes/index.ts";
 import {
   API_RELAY_PORT,

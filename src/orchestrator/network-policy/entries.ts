@@ -1,6 +1,6 @@
 // Translates stored objects to the entries that nodes need to enforce network policies.
 import { isIPv4 } from "node:net";
-import { stripPrefixLength } from "../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../lib/util/net/subnet.ts";
 import type { ResourceRow } from "../../model/index.ts";
 import {
   isPolicyEnforced,

@@ -1,4 +1,4 @@
-import { diffTrees } from "../../lib/util/cow-diff.ts";
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { iterateResources, type ResourceRow } from "../../model/index.ts";
 import {
@@ -9,7 +9,7 @@ import {
   type PolicyUpdate,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { RoutingChangeLog } from "../routing-change-log.ts";
+import { RoutingChangeLog } from "../routing/routing-change-log.ts";
 import { withApiEgress } from "./api-access.ts";
 import { listSystemMembers, toPodMember, toResourceEntry } from "./entries.ts";
 

@@ -14,7 +14,7 @@ import {
   toRouteSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { readKeyPair } from "../route-certificates.ts";
+import { readKeyPair } from "../routing/route-certificates.ts";
 
 type Subject = Pick<ClusterProblem, "Service" | "Resource">;
 type Finding = Pick<ClusterProblem, "Severity" | "Message">;

@@ -18,8 +18,8 @@ import {
   findIngressRoute,
   HANDED_OVER_ANNOTATION,
   INHERITED_CLASS_LABEL,
-} from "../kubernetes/known-classes.ts";
-import { getTaskRevision, getTemplateRevision } from "../kubernetes/template-revision.ts";
+} from "../kubernetes/network/known-classes.ts";
+import { getTaskRevision, getTemplateRevision } from "../kubernetes/workloads/template-revision.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 import { MAX_OBJECT_WAIT_MS } from "./limits.ts";
 import { buildServiceProblem, type ServiceState } from "./service-state.ts";

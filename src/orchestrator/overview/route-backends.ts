@@ -10,9 +10,9 @@ import {
   type TaskSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { resolveBackend } from "../ingress-resolver.ts";
 import { ProxyAccessIndex } from "../network-policy/proxy-access.ts";
 import { isTaskTerminal } from "../plan/index.ts";
+import { resolveBackend } from "../routing/ingress-resolver.ts";
 import { SelectorIndex } from "../selector-index.ts";
 
 /** Matches the paths that are meant as a wildcard or a regular expression. */

@@ -9,10 +9,10 @@ import {
   readPasswordFile,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { HostIndex, toLabelRoute } from "../kubernetes/host-index.ts";
-import { describeHost, explainRefusedHosts } from "../kubernetes/ingress-hosts.ts";
+import { HostIndex, toLabelRoute } from "../kubernetes/network/host-index.ts";
+import { describeHost, explainRefusedHosts } from "../kubernetes/network/ingress-hosts.ts";
 import type { IndexedRoute } from "../kubernetes/rule-index.ts";
-import { listNodesWithoutRouteOptions } from "../legacy-routes.ts";
+import { listNodesWithoutRouteOptions } from "../routing/legacy-routes.ts";
 import { RouteBackendChecker } from "./route-backends.ts";
 
 const ROUTE_PROBLEM = { Severity: "warning", Service: "", Node: "" } as const;

@@ -23,8 +23,8 @@ import {
 } from "../../model/kubernetes/index.ts";
 import { listPersistentVolumes } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { getNextDueTime } from "../kubernetes/cron-schedule.ts";
 import { isTerminating } from "../kubernetes/objects.ts";
+import { getNextDueTime } from "../kubernetes/workloads/cron-schedule.ts";
 import { describeObject } from "./kubernetes.ts";
 import {
   MAX_METRICS_DELAY_MS,

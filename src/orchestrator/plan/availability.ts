@@ -2,7 +2,7 @@ import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { getTaskReadyTime, isTaskReady, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isRunning, shouldTaskRun } from "./states.ts";
-import { getCurrentStrategy } from "./update-config.ts";
+import { getCurrentStrategy } from "./updates/update-config.ts";
 
 /**
  * Returns the time at which a ready task becomes available, which is `minReadyMs` after it became

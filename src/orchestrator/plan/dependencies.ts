@@ -8,10 +8,10 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { isTaskScheduled } from "./node-loads.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
 import { groupBySlot, type SlotTaskList } from "./service-tasks.ts";
-import { TaskSpecMatcher } from "./spec-matcher.ts";
 import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";
+import { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 
 const GOALS = { started: "start", ready: "be ready", completed: "complete" } as const;
 

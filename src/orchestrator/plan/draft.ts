@@ -10,7 +10,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { assertMayAdd, assertMayChange, assertMayDelete } from "./invariants.ts";
-import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement-checker.ts";
+import { TaskPlacementChecker, type TaskPlacementStatus } from "./placement/placement-checker.ts";
 import type { PlanState } from "./plan-state.ts";
 import type { QuotaWaits } from "./quota-waits.ts";
 import {
@@ -19,9 +19,9 @@ import {
   type SlotKey,
   type SlotTaskList,
 } from "./service-tasks.ts";
-import { TaskSpecMatcher } from "./spec-matcher.ts";
 import { isRunning } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
+import { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 
 /** The planner's external inputs. */
 export interface PlanContext {

@@ -1,9 +1,9 @@
 import type { NodeRow } from "../../model/workload/index.ts";
-import { compilePlacement } from "./constraint-match.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { isNodeSchedulable } from "./filters.ts";
 import { isSlotOccupied } from "./identity.ts";
 import { addTask } from "./new-task.ts";
+import { compilePlacement } from "./placement/constraint-match.ts";
+import { isNodeSchedulable } from "./placement/filters.ts";
 import { getRelocationCause } from "./restart.ts";
 import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";
 

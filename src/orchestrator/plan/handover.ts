@@ -2,15 +2,15 @@ import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { isTaskReady, listSlotStorageTemplates, type TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { findFailingFilter } from "./filters.ts";
 import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { getPresumedRunningDeadline } from "./liveness.ts";
-import { isPendingTaskBlocked } from "./place.ts";
+import { findFailingFilter } from "./placement/filters.ts";
+import { isPendingTaskBlocked } from "./placement/place.ts";
+import { getTaskRequirements } from "./placement/task-requirements.ts";
 import { splitByJobRun } from "./restart.ts";
 import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import { getTaskRequirements } from "./task-requirements.ts";
 
 const PREPARED = getTaskStateRank("ready");
 

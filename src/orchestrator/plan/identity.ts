@@ -3,7 +3,7 @@ import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft, StopReason } from "./draft.ts";
 import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { isTaskScheduled } from "./node-loads.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
 import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
 

@@ -1,12 +1,9 @@
-export { allocateNetwork } from "./allocate-network.ts";
-export { findMissingCapability, POLICY_REQUIREMENTS } from "./capabilities.ts";
-export { parseConstraint } from "./constraint.ts";
-export { compileConstraints, compilePlacement } from "./constraint-match.ts";
 export { findBlockingDependency } from "./dependencies.ts";
 export { evictTask } from "./eviction.ts";
 export * from "./labels.ts";
-export type { NetworkAllocator } from "./networks.ts";
-export { isTaskScheduled } from "./node-loads.ts";
+export { allocateNetwork } from "./network/allocate-network.ts";
+export type { NetworkAllocator } from "./network/networks.ts";
+export { listHostPortClaims, listHostPortConflicts } from "./network/published-ports.ts";
 export {
   buildNodeStatus,
   formatNodeRemoval,
@@ -14,21 +11,18 @@ export {
   hasLeftCluster,
 } from "./node-status.ts";
 export { type AgentGossipState, NodePlanner } from "./nodes.ts";
-export { needsScheduling } from "./place.ts";
+export { findMissingCapability, POLICY_REQUIREMENTS } from "./placement/capabilities.ts";
+export { parseConstraint } from "./placement/constraint.ts";
+export { compileConstraints, compilePlacement } from "./placement/constraint-match.ts";
+export { isTaskScheduled } from "./placement/node-loads.ts";
+export { needsScheduling } from "./placement/place.ts";
+export { getJobSchedule } from "./placement/schedule.ts";
+export { includeRequestedNetworks } from "./placement/task-requirements.ts";
 export { Planner } from "./planner.ts";
 export { previewRebalancing } from "./preview.ts";
-export { listHostPortClaims, listHostPortConflicts } from "./published-ports.ts";
 export { QuotaWaits } from "./quota-waits.ts";
 export { RelocationChecker } from "./relocation.ts";
 export { isRestartAllowed } from "./restart-policy.ts";
-export {
-  applyServiceSpecUpdate,
-  buildNewService,
-  promoteService,
-  type RevisionContext,
-  rollBackService,
-} from "./revisions.ts";
-export { getJobSchedule } from "./schedule.ts";
 export { groupBySlot } from "./service-tasks.ts";
 export {
   BRIEF_WAIT_MS,
@@ -37,8 +31,6 @@ export {
   isUnreadyAcrossStops,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./slow-start.ts";
-export { haveSameWorkload } from "./spec-changes.ts";
-export { TaskSpecMatcher } from "./spec-matcher.ts";
 export {
   getTaskStateRank,
   hasRunningContainer,
@@ -48,9 +40,17 @@ export {
   shouldTaskRun,
 } from "./states.ts";
 export { omitStoreMetadata } from "./store-metadata.ts";
-export { includeRequestedNetworks } from "./task-requirements.ts";
-export { isAbsentFromNode } from "./volume-inventories.ts";
-export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes.ts";
+export {
+  applyServiceSpecUpdate,
+  buildNewService,
+  promoteService,
+  type RevisionContext,
+  rollBackService,
+} from "./updates/revisions.ts";
+export { haveSameWorkload } from "./updates/spec-changes.ts";
+export { TaskSpecMatcher } from "./updates/spec-matcher.ts";
+export { isAbsentFromNode } from "./volumes/volume-inventories.ts";
+export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes/volumes.ts";
 export { suggestRemedies } from "./why/advisor.ts";
 export { describeContainers } from "./why/containers.ts";
 export { describeTask } from "./why/describe-task.ts";

@@ -3,8 +3,8 @@
 // any state.
 import { assert } from "../../lib/util/assert.ts";
 import { getTaskView, type NodeRow, type TaskRow } from "../../model/workload/index.ts";
-import { isNodeSchedulable } from "./filters.ts";
-import { isTaskScheduled } from "./node-loads.ts";
+import { isNodeSchedulable } from "./placement/filters.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 

@@ -1,4 +1,4 @@
-import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import type { ServiceView, TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";

@@ -4,9 +4,9 @@ import { listEligibleNodes } from "./global.ts";
 import { isSlotOccupied } from "./identity.ts";
 import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
-import { needsScheduling } from "./place.ts";
+import { needsScheduling } from "./placement/place.ts";
+import { getJobSchedule } from "./placement/schedule.ts";
 import { getRelocationCause } from "./restart.ts";
-import { getJobSchedule } from "./schedule.ts";
 import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
 

@@ -1,6 +1,6 @@
 import type { NodeRow, TaskRow } from "../../model/workload/index.ts";
 import { PENDING_TASK_STOP_TIMEOUT_MS } from "./limits.ts";
-import { isTaskScheduled } from "./node-loads.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
 import { getTaskStateRank, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 const STARTING = getTaskStateRank("starting");

@@ -6,9 +6,9 @@ import {
   type TaskState,
 } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { isTaskScheduled } from "./node-loads.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
 import { getSlotKey } from "./service-tasks.ts";
-import { isBelowPartition } from "./update-config.ts";
+import { isBelowPartition } from "./updates/update-config.ts";
 
 interface NewTask {
   readonly slot: number;

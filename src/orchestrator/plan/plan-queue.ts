@@ -1,4 +1,4 @@
-import { Heap, type HeapItem } from "../../lib/util/heap.ts";
+import { Heap, type HeapItem } from "../../lib/util/collections/heap.ts";
 
 interface ScheduledEntry extends HeapItem {
   readonly id: string;

@@ -12,11 +12,11 @@ import {
   MAX_CONCURRENT_FAILOVERS_PER_NODE,
   NODES_PER_CONCURRENT_REBALANCE,
 } from "./limits.ts";
-import { NetworkAllocator } from "./networks.ts";
-import { NodeLoadTracker } from "./node-loads.ts";
-import { IngressPortRegistry } from "./published-ports.ts";
+import { NetworkAllocator } from "./network/networks.ts";
+import { IngressPortRegistry } from "./network/published-ports.ts";
+import { NodeLoadTracker } from "./placement/node-loads.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import { VolumeRegistry } from "./volume-objects.ts";
+import { VolumeRegistry } from "./volumes/volume-objects.ts";
 
 /**
  * Tracks cluster-wide usage of node resources, published ports and addresses. It reflects the

@@ -1,5 +1,5 @@
-import { diffTrees } from "../../lib/util/cow-diff.ts";
-import { CowTree } from "../../lib/util/cow-tree.ts";
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
+import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   getServiceView,
@@ -13,12 +13,9 @@ import {
   type WorkloadChange,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { allocateNetwork } from "./allocate-network.ts";
-import { listAwaitedLabels, listChangedLabels } from "./awaited-labels.ts";
 import { findUnmetDependency } from "./dependencies.ts";
 import { type PlanContext, ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
-import { isNodePropertyFilter } from "./filters.ts";
 import { countContainerRestarts, getFailureLimit } from "./job-failures.ts";
 import {
   DEFAULT_TASK_HISTORY_LIMIT,
@@ -26,9 +23,13 @@ import {
   MAX_LOST_TASK_SHUTDOWN_DELAY_MS,
   POLICY_RECHECK_INTERVAL_MS,
 } from "./limits.ts";
-import type { NetworkAllocator } from "./networks.ts";
-import { isTaskScheduled } from "./node-loads.ts";
-import { needsScheduling } from "./place.ts";
+import { allocateNetwork } from "./network/allocate-network.ts";
+import type { NetworkAllocator } from "./network/networks.ts";
+import { listAwaitedLabels, listChangedLabels } from "./placement/awaited-labels.ts";
+import { isNodePropertyFilter } from "./placement/filters.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
+import { needsScheduling } from "./placement/place.ts";
+import { includeRequestedNetworks } from "./placement/task-requirements.ts";
 import { PlanQueue } from "./plan-queue.ts";
 import { PlanState } from "./plan-state.ts";
 import { planServiceRemoval } from "./removal.ts";
@@ -36,10 +37,9 @@ import { planService } from "./service.ts";
 import { getSlotKey, ServiceTaskIndex } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
-import { includeRequestedNetworks } from "./task-requirements.ts";
-import { isUpdating } from "./update-status.ts";
-import { mayReplaceDeletedVolume, planVolumeUpkeep } from "./volume-upkeep.ts";
-import { usesVolumes } from "./volumes.ts";
+import { isUpdating } from "./updates/update-status.ts";
+import { mayReplaceDeletedVolume, planVolumeUpkeep } from "./volumes/volume-upkeep.ts";
+import { usesVolumes } from "./volumes/volumes.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "newVolumeId" | "nextRun" | "silentAgents">;
 

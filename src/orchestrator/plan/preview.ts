@@ -1,8 +1,8 @@
 import type { RebalancePlan, TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { findBestMove, getUnmovableReason } from "./balance.ts";
 import { MAX_REBALANCE_PREVIEW_MOVES } from "./limits.ts";
-import type { SchedulerNodeInfo } from "./node-loads.ts";
+import { findBestMove, getUnmovableReason } from "./placement/balance.ts";
+import type { SchedulerNodeInfo } from "./placement/node-loads.ts";
 import { PlanState } from "./plan-state.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 

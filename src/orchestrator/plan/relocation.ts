@@ -1,9 +1,9 @@
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { findFailingFilter, formatUnschedulableError } from "./filters.ts";
-import { NodeLoadTracker } from "./node-loads.ts";
+import { findFailingFilter, formatUnschedulableError } from "./placement/filters.ts";
+import { NodeLoadTracker } from "./placement/node-loads.ts";
+import { getTaskRequirements, toSchedulingState } from "./placement/task-requirements.ts";
 import { isTaskTerminal } from "./states.ts";
-import { getTaskRequirements, toSchedulingState } from "./task-requirements.ts";
 
 /** Tries out placements with the scheduler's filters, without changing the store. */
 export class RelocationChecker {

@@ -1,9 +1,9 @@
 import type { TaskDecisionSource, TaskRow, TaskState } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
-import { isTaskScheduled } from "./node-loads.ts";
-import { needsScheduling } from "./place.ts";
-import { isExemptFromUpdate } from "./update-config.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
+import { needsScheduling } from "./placement/place.ts";
+import { isExemptFromUpdate } from "./updates/update-config.ts";
 
 /** Stops a task whose spec version is no longer the service's current version. */
 export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {

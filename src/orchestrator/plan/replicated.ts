@@ -6,7 +6,7 @@ import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, isRunning, shouldTaskRun } from "./states.ts";
-import { isStateful } from "./volumes.ts";
+import { isStateful } from "./volumes/volumes.ts";
 
 /** Creates tasks for missing replicas in the lowest free slots, and removes surplus replicas. */
 export function planReplicas(draft: ServiceDraft, replicas: number): void {

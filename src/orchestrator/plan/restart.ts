@@ -3,7 +3,7 @@ import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask, mustKeepSpecVersion } from "./new-task.ts";
-import type { TaskPlacementStatus } from "./placement-checker.ts";
+import type { TaskPlacementStatus } from "./placement/placement-checker.ts";
 import {
   buildRestartHistory,
   getRestartDelayEnd,
@@ -12,7 +12,7 @@ import {
 } from "./restart-policy.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
-import { requiresLocalVolumeNode } from "./volumes.ts";
+import { requiresLocalVolumeNode } from "./volumes/volumes.ts";
 
 /**
  * Replaces tasks that have ended or cannot stay on their node, as far as the restart policy allows.

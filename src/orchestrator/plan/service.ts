@@ -1,26 +1,30 @@
 import type { ServiceDraft } from "./draft.ts";
-import { planEndpoint } from "./endpoint.ts";
 import { planGlobalService } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
-import { holdUpdateWithoutRoom } from "./held-update.ts";
 import { reapTasks } from "./history.ts";
 import { stopTasksInSlots } from "./identity.ts";
 import { enforceFailureLimit, mayStartJobTasks } from "./job-failures.ts";
 import { planJob } from "./jobs.ts";
-import { recreateOutdatedReplicas } from "./outdated-replicas.ts";
-import { placeTasks } from "./place.ts";
-import { planRebalancing } from "./rebalance.ts";
+import { planEndpoint } from "./network/endpoint.ts";
+import { replaceOrphanedSidecars } from "./network/shared-network.ts";
+import { placeTasks } from "./placement/place.ts";
+import { planRebalancing } from "./placement/rebalance.ts";
+import { planScheduledJobRun } from "./placement/schedule.ts";
 import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
-import { planScheduledJobRun } from "./schedule.ts";
-import { replaceOrphanedSidecars } from "./shared-network.ts";
-import { planSurgeRollingUpdate, stopTasksForRecreate } from "./surge-update.ts";
-import { planUpdate } from "./update.ts";
-import { getCurrentStrategy } from "./update-config.ts";
-import { recordImageVolumes, recordSearchedPaths, recordVolumes } from "./volume-records.ts";
-import { adoptTaskVolumes } from "./volume-takeover.ts";
-import { recordVolumeBindings } from "./volumes.ts";
+import { holdUpdateWithoutRoom } from "./updates/held-update.ts";
+import { recreateOutdatedReplicas } from "./updates/outdated-replicas.ts";
+import { planSurgeRollingUpdate, stopTasksForRecreate } from "./updates/surge-update.ts";
+import { planUpdate } from "./updates/update.ts";
+import { getCurrentStrategy } from "./updates/update-config.ts";
+import {
+  recordImageVolumes,
+  recordSearchedPaths,
+  recordVolumes,
+} from "./volumes/volume-records.ts";
+import { adoptTaskVolumes } from "./volumes/volume-takeover.ts";
+import { recordVolumeBindings } from "./volumes/volumes.ts";
 
 /**
  * Reconciles one service's tasks with its spec, as far as is currently possible. Yields between

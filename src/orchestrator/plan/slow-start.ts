@@ -2,7 +2,7 @@
 // status, so the reason for the stop records why it had not started.
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { isTaskReady, type TaskRow } from "../../model/workload/index.ts";
-import { isTaskScheduled } from "./node-loads.ts";
+import { isTaskScheduled } from "./placement/node-loads.ts";
 
 /** How long a new task may take to pull its image, start and become ready before it is reported. */
 export const TASK_STARTUP_GRACE_PERIOD_MS = 5 * 60_000;

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { stripPrefixLength } from "../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../lib/util/net/subnet.ts";
 import type {
   NetworkDetails,
   NetworkRow,

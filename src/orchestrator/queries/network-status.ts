@@ -4,7 +4,7 @@ import {
   getSubnetSize,
   parseSubnet,
   type Subnet,
-} from "../../lib/util/subnet.ts";
+} from "../../lib/util/net/subnet.ts";
 import type { NetworkRow, SubnetStatus } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 

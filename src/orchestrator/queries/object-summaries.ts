@@ -1,4 +1,4 @@
-import { getPrefixRangeEnd } from "../../lib/util/cow-tree.ts";
+import { getPrefixRangeEnd } from "../../lib/util/collections/cow-tree.ts";
 import { findDefinition } from "../../model/index.ts";
 import { isCustomKind } from "../../model/kubernetes/index.ts";
 import {

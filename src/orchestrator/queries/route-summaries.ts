@@ -14,11 +14,11 @@ import {
   toRouteSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { IngressResolver } from "../ingress-resolver.ts";
 import { type IndexedRoute, RuleIndex } from "../kubernetes/rule-index.ts";
 import { listAcmeFindings, listSecretFindings } from "../overview/certificates.ts";
 import { listPublishedPorts, RouteBackendChecker } from "../overview/route-backends.ts";
 import { findClosure } from "../overview/routes.ts";
+import { IngressResolver } from "../routing/ingress-resolver.ts";
 import { describeOwner } from "./service-details.ts";
 
 const MAX_CERTIFICATE_TEXT_LENGTH = 500;

@@ -1,5 +1,5 @@
+import { SetMap } from "../../lib/util/collections/set-map.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { SetMap } from "../../lib/util/set-map.ts";
 import {
   ENDPOINT_DOMAIN,
   listContainers,

@@ -1,5 +1,5 @@
-import { diffTrees } from "../../lib/util/cow-diff.ts";
-import { CowTree, type FrozenTree, type TreeView } from "../../lib/util/cow-tree.ts";
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
+import { CowTree, type FrozenTree, type TreeView } from "../../lib/util/collections/cow-tree.ts";
 import {
   isTaskNodeUnreachable,
   isTaskServing,

@@ -1,4 +1,4 @@
-import { SetMap } from "../../lib/util/set-map.ts";
+import { SetMap } from "../../lib/util/collections/set-map.ts";
 import {
   describeVolumeOwner,
   getVolumeDisplayName,

@@ -1,8 +1,8 @@
 import type { OutboundHttpClient } from "../../lib/platform/index.ts";
+import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { parseJson } from "../../lib/util/json-parse.ts";
-import { redactUrl } from "../../lib/util/redact-url.ts";
+import { redactUrl } from "../../lib/util/net/redact-url.ts";
 
 const TIMEOUT_MS = 10_000;
 const MAX_RESPONSE_BYTES = 1 << 20;

@@ -8,7 +8,7 @@ import type {
   MethodRequest,
   PagedMethodName,
 } from "../../model/index.ts";
-import { sortByNetworkDistanceInSteps } from "../near.ts";
+import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
 import { MIN_ROW_BYTES, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
 import { paginateInstancesInSteps } from "./instance-page.ts";
 import type { ReadMethodName, ReadMethodValue } from "./reads.ts";

@@ -1,7 +1,7 @@
+import { JsonSyntaxError, parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
-import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
 import {
   buildConfigEntry,
   type ConfigEntryRows,

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isUsableCoordinate } from "../../lib/util/network-coordinate.ts";
+import { isUsableCoordinate } from "../../lib/util/net/network-coordinate.ts";
 import type { MethodRequest } from "../../model/index.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
 

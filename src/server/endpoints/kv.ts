@@ -14,7 +14,7 @@ import {
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { LARGE_TXN_READ_BYTES, MAX_TXN_READ_BYTES } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
-import type { ReadStreamLimiter } from "../read-streams.ts";
+import type { ReadStreamLimiter } from "../reads/read-streams.ts";
 import { isReadOnlyOp, PageScan, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";

@@ -16,7 +16,7 @@ import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
 import { MAX_LOCAL_READ_ROWS, MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
-import type { ReadRouter } from "../reads.ts";
+import type { ReadRouter } from "../reads/reads.ts";
 import { PageScan, WatchSet } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
 import { orderQueryResults } from "./query-near.ts";

@@ -1,6 +1,6 @@
 import type { RandomSource } from "../../lib/platform/index.ts";
 import type { InstanceWithChecks, PreparedQuery, QuerySource } from "../../model/index.ts";
-import { sortByNetworkDistanceInSteps } from "../near.ts";
+import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**

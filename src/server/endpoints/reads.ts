@@ -15,7 +15,7 @@ import {
 import { EMPTY_ASSIGNMENTS, getTrustedCaCertificates } from "../../model/workload/index.ts";
 import { type AuthorizationContext, createUnknownTokenError } from "../access/authorization.ts";
 import { EMPTY_TOKEN_PERMISSIONS, resolveTokenPermissions } from "../access/grants.ts";
-import { sortByNetworkDistance } from "../near.ts";
+import { sortByNetworkDistance } from "../reads/near.ts";
 import {
   type AclFilteredKeyRange,
   type IndexedResult,
@@ -61,7 +61,7 @@ type Reader<M extends ReadMethodName> = (
 
 /**
  * The handlers that evaluate each read against local state. Consistency and blocking are handled in
- * `../reads.ts`.
+ * `../reads/reads.ts`.
  */
 export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   "KV.Get": (state, { key }, watch) => state.kv.get(key, watch),

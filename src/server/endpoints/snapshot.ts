@@ -6,10 +6,10 @@ import {
   waitForTimeSlice,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
-import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import type { StreamingRpcMethods } from "../../model/index.ts";
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
@@ -22,7 +22,7 @@ import {
   RESTORE_CHUNK_BYTES,
 } from "../limits.ts";
 import { createDiskShortageError } from "../quota/messages.ts";
-import type { ReadRouter } from "../reads.ts";
+import type { ReadRouter } from "../reads/reads.ts";
 import {
   type ArchiveHeader,
   checkStateFormat,

@@ -3,7 +3,7 @@ import { splitRows } from "../../lib/util/page-stream.ts";
 import { acceptsPages, type MethodRequest, type MethodResponse } from "../../model/index.ts";
 import type { PagedControlResult } from "../../model/workload/index.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
-import type { ReadStreamLimiter } from "../read-streams.ts";
+import type { ReadStreamLimiter } from "../reads/read-streams.ts";
 
 /** A row takes about 500 bytes, so a page is near `READ_PAGE_BYTES`. */
 const VOLUMES_PER_PAGE = 500;

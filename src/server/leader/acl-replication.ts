@@ -1,8 +1,8 @@
 import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
-import type { FrozenTree } from "../../lib/util/cow-tree.ts";
+import { asPromise } from "../../lib/util/async/maybe-async.ts";
+import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { asPromise } from "../../lib/util/maybe-async.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplicationStatus, AclRows, RpcBackend } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";

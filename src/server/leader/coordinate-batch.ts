@@ -1,5 +1,5 @@
 import type { Deadline } from "../../cluster/rpc/index.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeCoordinate } from "../../model/index.ts";

@@ -5,7 +5,7 @@ import {
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { parseDuration } from "../../lib/util/duration.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";

@@ -1,5 +1,5 @@
-import { diffTrees } from "../../lib/util/cow-diff.ts";
-import { CowTree, type FrozenTree } from "../../lib/util/cow-tree.ts";
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
+import { CowTree, type FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { isInFuture } from "../../lib/util/wall-time.ts";
 import type { AclChange, AclTokenRow } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";

@@ -1,5 +1,5 @@
 import { type Clock, type Logger, TimeSlicer } from "../../lib/platform/index.ts";
-import { getBackoffMs } from "../../lib/util/backoff.ts";
+import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import type { DeliveryResult, ReceiverRow } from "../../model/index.ts";
 import {
   FAILURES_BEFORE_PROBLEM,

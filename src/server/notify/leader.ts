@@ -4,7 +4,7 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { ReceiverRow } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
-import { listClusterProblems } from "../overview.ts";
+import { listClusterProblems } from "../overview/overview.ts";
 import { CourierPool } from "./couriers.ts";
 import {
   MAX_SCAN_INTERVAL_MS,

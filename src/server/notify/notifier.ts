@@ -15,7 +15,7 @@ import type {
 import type { ServerContext } from "../context.ts";
 import type { NotificationOptions } from "../interfaces.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
-import { listClusterProblems } from "../overview.ts";
+import { listClusterProblems } from "../overview/overview.ts";
 import { notifyAsLeader } from "./leader.ts";
 import { MAX_RECEIVERS, MAX_SILENCES } from "./limits.ts";
 import { reportQuorumLoss } from "./quorum.ts";

@@ -1,5 +1,5 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import { TokenBucket } from "../../lib/util/token-bucket.ts";
+import { TokenBucket } from "../../lib/util/async/token-bucket.ts";
 import type { KvWriteOp } from "../../model/index.ts";
 import {
   type CommandBodies,

@@ -1,6 +1,6 @@
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { Counter, Logger, Platform } from "../../lib/platform/index.ts";
-import { runInBackground } from "../../lib/util/background.ts";
+import { runInBackground } from "../../lib/util/async/background.ts";
 import { getErrorMessage, type KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { KvWriteOp, ServerStats, StoreCapacity } from "../../model/index.ts";

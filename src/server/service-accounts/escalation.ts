@@ -1,4 +1,4 @@
-import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import type { ResourceRow } from "../../model/index.ts";
 import type { KubeObject } from "../../model/kubernetes/index.ts";

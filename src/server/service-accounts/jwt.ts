@@ -8,7 +8,7 @@ import {
   sign,
   verify,
 } from "node:crypto";
-import { LruCache } from "../../lib/util/lru-cache.ts";
+import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 
 export const TOKEN_ISSUER = "https://kubernetes.default.svc.cluster.local";
 /** The audience of the tokens that the Kubernetes API accepts. */

@@ -1,4 +1,4 @@
-import type { TreeView } from "../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../lib/util/collections/cow-tree.ts";
 import { getResource, iterateResources, type ResourceRow } from "../../model/index.ts";
 import type { KubeObject, LabelSelector } from "../../model/kubernetes/index.ts";
 import { formatAccountName, type UserInfo } from "./users.ts";

@@ -5,7 +5,7 @@ import { PassThrough, pipeline, Readable } from "node:stream";
 import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
 import { DiskSpaceGuard, type FileSystem, type FileWriter } from "../../lib/platform/index.ts";
-import { waitForDrain } from "../../lib/util/drain.ts";
+import { waitForDrain } from "../../lib/util/async/drain.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { type ArchiveHeader, decodeArchiveMeta } from "./meta.ts";
 

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { pipeline, Readable } from "node:stream";
 import { createGzip } from "node:zlib";
 import { pack } from "tar-stream";
-import { waitForDrain } from "../../lib/util/drain.ts";
+import { waitForDrain } from "../../lib/util/async/drain.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { type ArchiveMeta, encodeArchiveMeta, STATE_FORMAT_VERSION } from "./meta.ts";
 

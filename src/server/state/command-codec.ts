@@ -1,7 +1,7 @@
 import { BugError } from "../../lib/util/assert.ts";
 import { BufferArena } from "../../lib/util/buffer-arena.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { Schema } from "../../lib/util/schema.ts";
 import { raiseVersionCommandSchema } from "./cluster-version.ts";
 import {

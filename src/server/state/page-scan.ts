@@ -1,4 +1,4 @@
-import { type CowTree, getPrefixRangeEnd } from "../../lib/util/cow-tree.ts";
+import { type CowTree, getPrefixRangeEnd } from "../../lib/util/collections/cow-tree.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import { MAX_WHOLE_READ_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
 

@@ -1,4 +1,4 @@
-import type { CowTree } from "../../lib/util/cow-tree.ts";
+import type { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { type AclTokenRow, MANAGEMENT_POLICY_ID, type ObjectRow } from "../../model/index.ts";
 import {
   type ClusterRow,

@@ -1,6 +1,6 @@
 import { byteStringToBase64, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
+import { decodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { decodeMsgpack } from "../../lib/util/msgpack.ts";
 import type { SnapshotRecord } from "./snapshot-format.ts";
 import { decodeKvRecord } from "./tables/kv-record.ts";
 

@@ -1,5 +1,5 @@
+import { checkMsgpack } from "../../lib/util/encoding/msgpack-check.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { checkMsgpack } from "../../lib/util/msgpack-check.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import { SnapshotLoader } from "./snapshot.ts";
 import { type SnapshotRecord, SnapshotRecordReader } from "./snapshot-format.ts";

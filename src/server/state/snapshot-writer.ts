@@ -1,4 +1,4 @@
-import { encodeMsgpack } from "../../lib/util/msgpack.ts";
+import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import type { KvEntry } from "../../model/index.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import { KV_HEADER_BYTES } from "./tables/kv-record.ts";

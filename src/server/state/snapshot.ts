@@ -1,6 +1,6 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
+import { decodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { decodeMsgpack } from "../../lib/util/msgpack.ts";
 import { bytesSchema, integerSchema, record, stringSchema } from "../../lib/util/schema.ts";
 import { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
 import type { LockDelay } from "./events.ts";

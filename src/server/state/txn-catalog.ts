@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { type CatalogNode, getUuidError, type TxnResult } from "../../model/index.ts";
 import { CommandRejectedError } from "./outcome.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";

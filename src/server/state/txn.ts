@@ -1,6 +1,6 @@
 import { assertNever, BugError } from "../../lib/util/assert.ts";
 import { type ByteString, utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { quoteGoBytes, quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoBytes, quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { integerSchema, list, record } from "../../lib/util/schema.ts";
 import {
   type CatalogVerb,

@@ -1,5 +1,5 @@
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
-import { quoteGoString } from "../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 
 /** A parsed number, or 0 with the error message from Go's `strconv`. */
 export interface NumberParseResult<T> {

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readlinkSync } from "node:fs";
 import { it } from "node:test";
-import { NodeOutboundHttpClient } from "../../../src/lib/platform/http-client.ts";
 import { dialInNamespace } from "../../../src/lib/platform/index.ts";
+import { NodeOutboundHttpClient } from "../../../src/lib/platform/net/http-client.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 

@@ -3,7 +3,7 @@ import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { LinuxCgroupManager } from "../../../src/lib/platform/cgroups.ts";
+import { LinuxCgroupManager } from "../../../src/lib/platform/process/cgroups.ts";
 import type {
   ContainerSpec,
   LogLine,

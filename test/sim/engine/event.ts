@@ -1,4 +1,4 @@
-import type { HeapItem } from "../../../src/lib/util/heap.ts";
+import type { HeapItem } from "../../../src/lib/util/collections/heap.ts";
 
 /** Event types, in Node.js event-loop order: timers, then I/O, then `soon`. */
 export type EventKind = "timer" | "io" | "soon" | "world";

@@ -1,5 +1,5 @@
+import { Heap } from "../../../src/lib/util/collections/heap.ts";
 import { getErrorMessage } from "../../../src/lib/util/errors.ts";
-import { Heap } from "../../../src/lib/util/heap.ts";
 import { type EventKind, type EventOwner, earlier, type SimEvent } from "./event.ts";
 import { hashText } from "./random.ts";
 

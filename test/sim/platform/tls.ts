@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
-import type { TlsContextOptions, TlsPeer } from "../../../src/lib/platform/tls-context.ts";
+import type { TlsContextOptions, TlsPeer } from "../../../src/lib/platform/net/tls-context.ts";
 
 /** @public The bundle substitutes this module for the product's, so it has the same exports. */
-export { getCertificateValidity } from "../../../src/lib/platform/tls-context.ts";
+export { getCertificateValidity } from "../../../src/lib/platform/net/tls-context.ts";
 
 /** Identifies the peers of simulated connections. It checks signatures and names, but no dates. */
 export class TlsContext {

@@ -9,7 +9,7 @@ const BUNDLED_PACKAGES = /^(@peculiar\/x509|tsyringe|jose|croner|tar-stream)$/;
 const substitutions: Plugin = {
   name: "substitutions",
   setup({ onResolve }) {
-    onResolve({ filter: /^\.\/tls-context\.ts$/ }, () => ({
+    onResolve({ filter: /^\.\/net\/tls-context\.ts$/ }, () => ({
       path: join(ROOT, "test/sim/platform/tls.ts"),
     }));
     onResolve({ filter: /^\.\/orchestrator\.ts$/ }, ({ resolveDir }) =>

@@ -1,7 +1,7 @@
 // The entry of the bundle. Code outside the sandbox gets these exports from `runInSandbox`.
 
 /** @public */
-export { LockDelayTracker } from "../../../src/server/lock-delays.ts";
+export { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 /** @public */
 export { StateStore, WatchSet } from "../../../src/server/state/index.ts";
 /** @public */

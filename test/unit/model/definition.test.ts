@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { parseJson } from "../../../src/lib/util/json-parse.ts";
+import { parseJson } from "../../../src/lib/util/encoding/json-parse.ts";
 import {
   decodeCheckDefinition,
   decodeRegistration,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import { parseJson } from "../../../src/lib/util/json-parse.ts";
+import { parseJson } from "../../../src/lib/util/encoding/json-parse.ts";
 import {
   type CatalogNode,
   type Check,

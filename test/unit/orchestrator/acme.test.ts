@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { createCa, createSelfSigned, signCsr } from "../../../src/lib/pki/index.ts";
+import { waitForAbort } from "../../../src/lib/util/async/wait-for-abort.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
-import { waitForAbort } from "../../../src/lib/util/wait-for-abort.ts";
 import type { AcmeSettings, RouteSpec } from "../../../src/model/workload/index.ts";
 import { AcmeError, type AcmeSession } from "../../../src/orchestrator/acme/authority.ts";
 import { CertificateManager } from "../../../src/orchestrator/acme/manager.ts";
-import { IngressResolver } from "../../../src/orchestrator/ingress-resolver.ts";
 import { listCertificateProblems } from "../../../src/orchestrator/overview/certificates.ts";
+import { IngressResolver } from "../../../src/orchestrator/routing/ingress-resolver.ts";
 import type { WorkloadStateView } from "../../../src/server/state/index.ts";
 import { CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { until } from "../../support/until.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SerialQueue } from "../../../src/lib/util/serial-queue.ts";
+import { SerialQueue } from "../../../src/lib/util/async/serial-queue.ts";
 import type { NodeAdmissionRequest } from "../../../src/model/workload/index.ts";
 import { NodeAdmissionQueue } from "../../../src/orchestrator/admissions.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";

@@ -9,7 +9,7 @@ import {
   RESTART_GRACE_LABEL,
 } from "../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
-import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/routing/routing-publisher.ts";
 import { ApiSwarm } from "./control/support.ts";
 
 const GRACE = { Labels: { [RESTART_GRACE_LABEL]: "4s" } };

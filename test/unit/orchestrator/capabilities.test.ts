@@ -9,7 +9,7 @@ import {
 } from "../../../src/model/workload/index.ts";
 import { shouldTaskRun } from "../../../src/orchestrator/plan/index.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
-import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.ts";
+import { VersionedRoutingTable } from "../../../src/orchestrator/routing/routing-table.ts";
 import { ApiSwarm } from "./control/support.ts";
 
 const CONTAINER = { ContainerSpec: { Image: "web" } };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CowTree } from "../../../src/lib/util/cow-tree.ts";
+import { CowTree } from "../../../src/lib/util/collections/cow-tree.ts";
 import { formatDeliveredImage, withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { DeliveryBroker } from "../../../src/orchestrator/delivery-broker.ts";
 import { SpareCopyPlanner } from "../../../src/orchestrator/spare-copies.ts";

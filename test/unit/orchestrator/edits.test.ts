@@ -8,7 +8,7 @@ import type {
 } from "../../../src/model/workload/index.ts";
 import { SERVICE_OPTION_LABELS } from "../../../src/model/workload/index.ts";
 import { promoteService } from "../../../src/orchestrator/plan/index.ts";
-import { classifySpecChange } from "../../../src/orchestrator/plan/spec-changes.ts";
+import { classifySpecChange } from "../../../src/orchestrator/plan/updates/spec-changes.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const SECOND = 1e9;

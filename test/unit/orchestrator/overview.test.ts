@@ -14,9 +14,9 @@ import {
   omitStoreMetadata,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "../../../src/orchestrator/plan/index.ts";
-import { isRoutable } from "../../../src/orchestrator/routing-backends.ts";
+import { isRoutable } from "../../../src/orchestrator/routing/routing-backends.ts";
 import type { WorkloadSummary } from "../../../src/server/index.ts";
-import { selectTenantWorkloads } from "../../../src/server/tenant-overview.ts";
+import { selectTenantWorkloads } from "../../../src/server/overview/tenant-overview.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { POLICY_ENFORCED_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
 import { NetworkPolicyPublisher } from "../../../src/orchestrator/network-policy/publisher.ts";
-import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/routing/routing-publisher.ts";
 import { StaleNodeFinder } from "../../../src/orchestrator/stale-nodes.ts";
 import { buildWorkload, KubeSwarm } from "./kubernetes/support.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";

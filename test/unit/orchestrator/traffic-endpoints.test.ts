@@ -11,8 +11,8 @@ import {
 import { describeSecretOrConfigUsage } from "../../../src/orchestrator/control/secrets-configs.ts";
 import { warnAboutMissingRouteSecrets } from "../../../src/orchestrator/control/services/labels.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
-import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
-import { VersionedRoutingTable } from "../../../src/orchestrator/routing-table.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/routing/routing-publisher.ts";
+import { VersionedRoutingTable } from "../../../src/orchestrator/routing/routing-table.ts";
 import { SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 

@@ -6,8 +6,8 @@ import {
   MAX_RETAINED_ROUTING_CHANGES,
   ROUTING_WATCHER_IDLE_TIMEOUT_MS,
 } from "../../../src/orchestrator/limits.ts";
-import { RoutingChangeLog } from "../../../src/orchestrator/routing-change-log.ts";
-import { RoutingTablePublisher } from "../../../src/orchestrator/routing-publisher.ts";
+import { RoutingChangeLog } from "../../../src/orchestrator/routing/routing-change-log.ts";
+import { RoutingTablePublisher } from "../../../src/orchestrator/routing/routing-publisher.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const EndpointSpec = {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as nextTick } from "node:timers/promises";
 import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
-import { MetricsRegistry } from "../../../src/lib/platform/metrics.ts";
+import { MetricsRegistry } from "../../../src/lib/platform/metrics/metrics.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { AclChange, Session } from "../../../src/model/index.ts";

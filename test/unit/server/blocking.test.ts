@@ -3,12 +3,12 @@ import { describe, it } from "node:test";
 import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import type { Clock, MonotonicMs } from "../../../src/lib/platform/index.ts";
 import type { ByteString } from "../../../src/lib/util/byte-string.ts";
-import { BlockingQueryManager } from "../../../src/server/blocking.ts";
 import {
   WATCH_NOTIFY_ROWS_PER_SLICE,
   WATCH_NOTIFY_TIME_SLICE_MS,
 } from "../../../src/server/limits.ts";
-import { FairLockNotifier } from "../../../src/server/lock-handover.ts";
+import { FairLockNotifier } from "../../../src/server/locks/lock-handover.ts";
+import { BlockingQueryManager } from "../../../src/server/reads/blocking.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { StoreHarness } from "./state/harness.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CatalogReadCache } from "../../../src/server/catalog-read-cache.ts";
 import { MAX_READ_CACHE_ENTRIES } from "../../../src/server/limits.ts";
+import { CatalogReadCache } from "../../../src/server/reads/catalog-read-cache.ts";
 import { WatchSet } from "../../../src/server/state/index.ts";
 import { READ } from "./cluster.ts";
 import { StoreHarness } from "./state/harness.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
-import type { Coordinate } from "../../../src/lib/util/network-coordinate.ts";
+import type { Coordinate } from "../../../src/lib/util/net/network-coordinate.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
 

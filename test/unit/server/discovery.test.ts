@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
-import { asPromise } from "../../../src/lib/util/maybe-async.ts";
+import { asPromise } from "../../../src/lib/util/async/maybe-async.ts";
 import type {
   Check,
   InstanceQuery,

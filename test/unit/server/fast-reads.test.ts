@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
+import { type MaybeAsync, SyncFuture } from "../../../src/lib/util/async/maybe-async.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import { type MaybeAsync, SyncFuture } from "../../../src/lib/util/maybe-async.ts";
 import type { MethodResponse, ReadOptions } from "../../../src/model/index.ts";
 import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";

@@ -3,13 +3,13 @@ import { describe, it } from "node:test";
 import type { LeadershipStatus } from "../../../src/cluster/raft/index.ts";
 import type { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
+import { watchLeaderContactLoss } from "../../../src/server/leader-contact.ts";
+import { LEADER_CONTACT_TIMEOUT_MS } from "../../../src/server/limits.ts";
+import { FairLockNotifier } from "../../../src/server/locks/lock-handover.ts";
 import {
   BlockingQueryManager,
   type BlockingQueryRequirement,
-} from "../../../src/server/blocking.ts";
-import { watchLeaderContactLoss } from "../../../src/server/leader-contact.ts";
-import { LEADER_CONTACT_TIMEOUT_MS } from "../../../src/server/limits.ts";
-import { FairLockNotifier } from "../../../src/server/lock-handover.ts";
+} from "../../../src/server/reads/blocking.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 

@@ -4,7 +4,7 @@ import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
 import { EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
 import type { KvEntry } from "../../../src/model/index.ts";
 import { LOCK_HANDOVER_GRACE_MS, MAX_LOCK_NOTIFY_DELAY_MS } from "../../../src/server/limits.ts";
-import { FairLockNotifier, type LockWaiter } from "../../../src/server/lock-handover.ts";
+import { FairLockNotifier, type LockWaiter } from "../../../src/server/locks/lock-handover.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const entry = (session: string, lockIndex: number): KvEntry => ({

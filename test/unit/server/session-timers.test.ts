@@ -7,7 +7,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { SessionTimers } from "../../../src/server/leader/session-ttl.ts";
 import { MAX_LOCK_DELAYS, MAX_SESSION_DESTROYS_IN_FLIGHT } from "../../../src/server/limits.ts";
-import { LockDelayTracker } from "../../../src/server/lock-delays.ts";
+import { LockDelayTracker } from "../../../src/server/locks/lock-delays.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { createWarningLog } from "../../support/warning-log.ts";
 import { key, OTHER, SESSION, StoreHarness, session } from "./state/harness.ts";

@@ -10,9 +10,9 @@ import type {
   OutputTail,
 } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import { DOCKER_STREAM_MAX_BYTES, SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { formatCommandOutput } from "./output.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";

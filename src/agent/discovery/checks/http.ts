@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { redactUrl } from "../../../lib/util/redact-url.ts";
+import { redactUrl } from "../../../lib/util/net/redact-url.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";

@@ -1,6 +1,6 @@
 import { RecurringTask } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import type { ConcurrencyLimiter } from "../../../lib/util/concurrency-limiter.ts";
+import type { ConcurrencyLimiter } from "../../../lib/util/async/concurrency-limiter.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { CHECK_INTERVAL_MIN_MS } from "../limits.ts";
 import { CheckThresholds } from "./thresholds.ts";

@@ -9,7 +9,7 @@ import type {
   RandomSource,
   TlsIdentity,
 } from "../../../lib/platform/index.ts";
-import type { ConcurrencyLimiter } from "../../../lib/util/concurrency-limiter.ts";
+import type { ConcurrencyLimiter } from "../../../lib/util/async/concurrency-limiter.ts";
 import type { CheckDefinition, RpcBackend } from "../../../model/index.ts";
 import type { LocalState } from "../local-state.ts";
 

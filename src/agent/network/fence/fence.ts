@@ -6,12 +6,12 @@ import {
   type ProcessRunner,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
-import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
-import { stripPrefixLength } from "../../../lib/util/subnet.ts";
 import {
   isUnknownMethodError,
   listTaskPortKeys,

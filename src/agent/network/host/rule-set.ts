@@ -1,4 +1,4 @@
-import { formatSubnet, parseSubnet } from "../../../lib/util/subnet.ts";
+import { formatSubnet, parseSubnet } from "../../../lib/util/net/subnet.ts";
 
 /** Rules by chain name, each as `iptables-save` prints it after `-A CHAIN`. */
 export type IptablesChains = ReadonlyMap<string, readonly string[]>;

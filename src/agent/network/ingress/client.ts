@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 import { TLSSocket } from "node:tls";
-import { matchesAnySubnet, type Subnet } from "../../../lib/util/subnet.ts";
+import { matchesAnySubnet, type Subnet } from "../../../lib/util/net/subnet.ts";
 import type { HttpExchange } from "./exchange.ts";
 
 /** The origin of a request. */

@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
-import { runInBackground } from "../../../lib/util/background.ts";
-import { parseCidrs, type Subnet } from "../../../lib/util/subnet.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
+import { parseCidrs, type Subnet } from "../../../lib/util/net/subnet.ts";
 import {
   type IngressProxyConfig,
   type IngressRoute,

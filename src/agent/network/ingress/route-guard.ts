@@ -1,6 +1,6 @@
 import type { Logger } from "../../../lib/platform/index.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
-import { matchesAnySubnet, parseSubnet } from "../../../lib/util/subnet.ts";
+import { matchesAnySubnet, parseSubnet } from "../../../lib/util/net/subnet.ts";
 import {
   type BasicAuthOptions,
   getPasswordFileId,

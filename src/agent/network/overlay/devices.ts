@@ -1,6 +1,6 @@
 import type { Clock } from "../../../lib/platform/index.ts";
+import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import {
   buildBridgePortCommands,
   getBridgeVirtualIps,

@@ -1,6 +1,6 @@
 import { type DockerClient, inspectOrEmpty } from "../../../lib/docker-client/index.ts";
 import { asJsonObject } from "../../../lib/util/json.ts";
-import { stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { NodeNetworks } from "../../../model/workload/index.ts";
 
 /**

@@ -1,5 +1,6 @@
 import { open } from "node:fs/promises";
 import type { ProcessRunner } from "../../../lib/platform/index.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   asJsonObject,
@@ -8,7 +9,6 @@ import {
   type JsonObject,
   type JsonValue,
 } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import { Firewall, ignoreCommandFailure, runNetworkCommand } from "../host/index.ts";
 import type { ForwardingEntry, ForwardingTable } from "./forwarding-table.ts";
 import { OVERLAY_NAMESPACE } from "./names.ts";

@@ -1,5 +1,5 @@
 import type { Clock } from "../../../lib/platform/index.ts";
-import { stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { NodeNetworks } from "../../../model/workload/index.ts";
 import { IP_RELEASE_GRACE_PERIOD_MS } from "./limits.ts";
 import type { IpamBackend } from "./plugin/ipam-driver.ts";

@@ -1,7 +1,7 @@
 import type { FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
 import { MAX_QUEUED_DEVICE_CHANGES } from "./limits.ts";
 

@@ -8,9 +8,9 @@ import {
   startStandbyServer,
   stopStandbyServer,
 } from "../../../lib/platform/index.ts";
-import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { assert, crashOnBug } from "../../../lib/util/assert.ts";
-import { Backoff } from "../../../lib/util/backoff.ts";
+import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
+import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";

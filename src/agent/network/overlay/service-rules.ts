@@ -1,5 +1,5 @@
 import { isIPv4 } from "node:net";
-import { stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type {
   EndpointRoutingInfo,
   ServiceRoutingInfo,

@@ -1,6 +1,6 @@
 // Builds the classic BPF program that limits a bridge port to the addresses of its container.
 import { isIPv4 } from "node:net";
-import { parseSubnet } from "../../../lib/util/subnet.ts";
+import { parseSubnet } from "../../../lib/util/net/subnet.ts";
 
 /** The addresses that a container has on one interface. */
 export interface InterfaceAddresses {

@@ -1,7 +1,7 @@
 import { type Clock, formatAddress, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import type { KernelNetworkClient, NetworkLink } from "./kernel.ts";
 import {
   MAX_QUEUED_DEVICE_CHANGES,

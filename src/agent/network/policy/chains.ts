@@ -8,7 +8,7 @@ import {
   parseCidrs,
   type Subnet,
   subnetsOverlap,
-} from "../../../lib/util/subnet.ts";
+} from "../../../lib/util/net/subnet.ts";
 import type { PolicyDirection, PolicyPeer } from "../../../model/workload/index.ts";
 
 const PREFIX = "KVORUM-NP-";

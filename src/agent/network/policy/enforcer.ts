@@ -6,9 +6,9 @@ import {
   sleepUnlessAborted,
   TimeSlicer,
 } from "../../../lib/platform/index.ts";
-import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { Backoff } from "../../../lib/util/backoff.ts";
+import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
+import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {

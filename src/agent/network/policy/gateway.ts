@@ -5,7 +5,7 @@ import {
   inspectOrEmpty,
 } from "../../../lib/docker-client/index.ts";
 import { asJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import { stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import { ENDPOINT_NETWORK, POD_NETWORK_PREFIX } from "../../../model/workload/index.ts";
 import type { GatewayState } from "./rule-sets.ts";
 

@@ -14,8 +14,8 @@ import {
   withoutAdminCapabilities,
 } from "../../../lib/platform/index.ts";
 import { assert, crashOnBug } from "../../../lib/util/assert.ts";
-import { Backoff } from "../../../lib/util/backoff.ts";
-import { coalesceConcurrentCalls } from "../../../lib/util/coalesce-runs.ts";
+import { Backoff } from "../../../lib/util/async/backoff.ts";
+import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   createTrafficMetrics,

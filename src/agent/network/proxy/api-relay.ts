@@ -7,7 +7,7 @@ import {
   type Network,
   parseAddress,
 } from "../../../lib/platform/index.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { API_RELAY_PORT } from "../../../model/workload/index.ts";
 import {

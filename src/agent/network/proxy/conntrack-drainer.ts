@@ -1,6 +1,6 @@
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type Conntrack, getDestinationKey, type PortDestination } from "./conntrack.ts";
 import { getPortChainName, type IpFamily, type RoutesByIptablesChain } from "./kernel-rules.ts";

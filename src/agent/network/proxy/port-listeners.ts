@@ -1,8 +1,8 @@
 import type { Clock, Logger, Network, RandomSource } from "../../../lib/platform/index.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { parseCidrs } from "../../../lib/util/subnet.ts";
+import { parseCidrs } from "../../../lib/util/net/subnet.ts";
 import { RoundRobinBalancer } from "./balancer.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";
 import type { PublishedPort } from "./interfaces.ts";

@@ -1,4 +1,4 @@
-import { containsAddress, type Subnet } from "../../../lib/util/subnet.ts";
+import { containsAddress, type Subnet } from "../../../lib/util/net/subnet.ts";
 import type { RoundRobinBalancer } from "./balancer.ts";
 import type { TrafficMetrics } from "./metrics.ts";
 import type { ProxyProtocol } from "./proxy-header.ts";

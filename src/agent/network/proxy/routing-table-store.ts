@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { IngressRoute, ServiceRoutingInfo } from "../../../model/workload/index.ts";
 import { ROUTING_TABLE_SAVE_DELAY_MS } from "./limits.ts";

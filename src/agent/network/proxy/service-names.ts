@@ -1,5 +1,5 @@
 import { isIPv4 } from "node:net";
-import { containsAddress, parseSubnet, stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { containsAddress, parseSubnet, stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import {
   ENDPOINT_DOMAIN,
   type NetworkRow,

@@ -4,7 +4,7 @@ import {
   type Logger,
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { BatchedByteCounter } from "./byte-counts.ts";
 import type { ProxiedConnectionTracker } from "./connection-tracker.ts";

@@ -9,8 +9,8 @@ import {
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
-import { Backoff } from "../../../lib/util/backoff.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
+import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { NetworkRow, RoutingTableUpdate, TaskRow } from "../../../model/workload/index.ts";

@@ -6,7 +6,7 @@ import type {
   Network,
 } from "../../../lib/platform/index.ts";
 import { formatAddress } from "../../../lib/platform/index.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import type { ProxyBackend } from "./balancer.ts";
 import { MAX_PENDING_DATAGRAMS, MAX_UDP_CLIENTS, UDP_IDLE_TIMEOUT_MS } from "./limits.ts";
 import { isClientAllowed, type PublishedPortRoute } from "./route.ts";

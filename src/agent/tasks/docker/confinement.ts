@@ -6,7 +6,7 @@ import {
   inspectOrEmpty,
 } from "../../../lib/docker-client/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import { listContainers, type TaskSpec } from "../../../model/workload/index.ts";
 import type { ContainerInterface, OverlayNetworkProvider } from "../interfaces.ts";
 import { getObjectField } from "./container-state.ts";

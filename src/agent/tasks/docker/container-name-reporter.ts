@@ -1,9 +1,9 @@
 import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { OverlayNetworkProvider } from "../interfaces.ts";
 import { LABEL_NETWORK, LABEL_TASK_ID } from "../labels.ts";

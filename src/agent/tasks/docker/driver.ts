@@ -1,7 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { TimeSlicer } from "../../../lib/platform/index.ts";
-import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";

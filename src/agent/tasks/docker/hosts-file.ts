@@ -1,7 +1,7 @@
 // Docker Engine 28 writes an IPv4 address from an IPAM plugin to `/etc/hosts` as `::ffff:10.0.0.2`,
 // so a container's own name resolves to an IPv6 address. Such a container gets the agent's file.
 import { isJsonArray, type JsonObject } from "../../../lib/util/json.ts";
-import { stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import { type ContainerSpec, listContainers, type TaskRow } from "../../../model/workload/index.ts";
 import { getObjectField } from "./container-state.ts";
 

@@ -1,10 +1,10 @@
 import { DockerApiError, type DockerClient, pullImage } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import { raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObject } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import { REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";

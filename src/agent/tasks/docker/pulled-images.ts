@@ -1,10 +1,10 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { coalesceConcurrentCalls } from "../../../lib/util/coalesce-runs.ts";
+import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import { MAX_PULLED_IMAGES } from "../limits.ts";
 
 export interface PulledImageStoreOptions {

@@ -1,5 +1,5 @@
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { asJsonObject, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import { type ContainerSpec, getTaskView } from "../../../model/workload/index.ts";
 import { TaskError } from "../errors.ts";
 import type { TaskAssignment } from "../interfaces.ts";

@@ -3,8 +3,8 @@
 
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import { getContainerName, getTaskView } from "../../../model/workload/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { LABEL_CONTAINER, LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";

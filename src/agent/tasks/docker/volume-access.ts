@@ -1,8 +1,8 @@
 import { buffer } from "node:stream/consumers";
 import { extract, pack } from "tar-stream";
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import { TaskError } from "../errors.ts";
 import type { IdOffset } from "../task-files.ts";
 

@@ -1,6 +1,6 @@
 import type { DetachedProcess, FileSystem } from "../../../lib/platform/index.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { PortConfig, TaskRow } from "../../../model/workload/index.ts";
 import type { ContainerAttemptId } from "../interfaces.ts";
 

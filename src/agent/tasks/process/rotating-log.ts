@@ -1,5 +1,5 @@
 import type { Clock, LogFileAccessor } from "../../../lib/platform/index.ts";
-import { SerialQueue } from "../../../lib/util/serial-queue.ts";
+import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { MAX_TIMESTAMPS_PER_LOG_FILE, PROCESS_LOG_MAX_BYTES } from "../limits.ts";
 
 /** A file can far outgrow its limit before the next rotation, which drops the excess anyway. */

@@ -1,7 +1,7 @@
 import type { Writable } from "node:stream";
 import { formatFixedWidthNanoTime, startProcess } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
 import type {
   ExecAction,

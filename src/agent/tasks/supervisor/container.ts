@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import { createChildAbortController } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { Backoff, getBackoffMs } from "../../../lib/util/backoff.ts";
+import { createChildAbortController } from "../../../lib/util/async/abort.ts";
+import { Backoff, getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   CONTAINER_PAUSED_REASON,

@@ -1,6 +1,6 @@
 import type { FileSystem } from "../../../lib/platform/index.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { ContainerStatus } from "../../../model/workload/index.ts";
 
 export interface ContainerRecord {

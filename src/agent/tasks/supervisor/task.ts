@@ -1,8 +1,8 @@
 import { setMaxListeners } from "node:events";
 import { Deadline, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import { createChildAbortController, raceWithAbortSignal } from "../../../lib/util/abort.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getBackoffMs } from "../../../lib/util/backoff.ts";
+import { createChildAbortController, raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
+import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { getTaskView, TASK_DEADLINE_EXCEEDED } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";

@@ -1,4 +1,4 @@
-import { buildKvUrlPath } from "../../../lib/util/kv-url-path.ts";
+import { buildKvUrlPath } from "../../../lib/util/net/kv-url-path.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";

@@ -1,7 +1,7 @@
-import { createChildAbortController } from "../../../lib/util/abort.ts";
+import { createChildAbortController } from "../../../lib/util/async/abort.ts";
+import { waitForAbort } from "../../../lib/util/async/wait-for-abort.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { buildKvUrlPath } from "../../../lib/util/kv-url-path.ts";
-import { waitForAbort } from "../../../lib/util/wait-for-abort.ts";
+import { buildKvUrlPath } from "../../../lib/util/net/kv-url-path.ts";
 import {
   type Answer,
   type CallOptions,

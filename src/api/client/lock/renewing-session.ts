@@ -1,5 +1,5 @@
+import { parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import { StatusError } from "../errors.ts";
 import { ignoreRequestError, LockApi, type LockEnvironment } from "./lock-api.ts";
 

@@ -1,5 +1,5 @@
+import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
-import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { Indexed, KvPair } from "../kv.ts";
 import {
   type DistributedLock,

@@ -1,8 +1,8 @@
 import { posix } from "node:path";
+import { decodeText } from "../../../lib/util/encoding/text-file.ts";
+import { exceedsYamlTokenLimit, MAX_YAML_TOKENS } from "../../../lib/util/encoding/yaml-size.ts";
 import { FileError } from "../../../lib/util/file-error.ts";
 import { runAllSteps, type StepRunner } from "../../../lib/util/steps.ts";
-import { decodeText } from "../../../lib/util/text-file.ts";
-import { exceedsYamlTokenLimit, MAX_YAML_TOKENS } from "../../../lib/util/yaml-size.ts";
 import { ExpansionBudget } from "../budget.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import {

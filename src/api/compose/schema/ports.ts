@@ -1,4 +1,4 @@
-import { parseIpBytes } from "../../../lib/util/ip.ts";
+import { parseIpBytes } from "../../../lib/util/net/ip.ts";
 import { createComposeError, type SourceLocation } from "../diagnostics.ts";
 import { MAX_SERVICE_PORTS } from "../limits.ts";
 import type { YamlValue } from "../syntax/yaml.ts";

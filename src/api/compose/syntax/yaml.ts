@@ -13,8 +13,8 @@ import {
   type YAMLError,
   type YAMLMap,
 } from "yaml";
+import { parseWithoutStackTraces, parseYamlSyntax } from "../../../lib/util/encoding/yaml-size.ts";
 import { runAllSteps } from "../../../lib/util/steps.ts";
-import { parseWithoutStackTraces, parseYamlSyntax } from "../../../lib/util/yaml-size.ts";
 import {
   createComposeError,
   type DiagnosticCollector,

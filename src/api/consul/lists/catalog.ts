@@ -1,5 +1,5 @@
 import { TimeSlicer } from "../../../lib/platform/index.ts";
-import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
+import { bracketIpv6Host } from "../../../lib/util/net/bracket-ipv6.ts";
 import type {
   CatalogNodeDetails,
   InstanceWithChecks,

@@ -1,4 +1,4 @@
-import { bracketIpv6Host } from "../../../lib/util/bracket-ipv6.ts";
+import { bracketIpv6Host } from "../../../lib/util/net/bracket-ipv6.ts";
 import type { InstanceWithChecks } from "../../../model/index.ts";
 import { parseReadOptions, readListFromBackend } from "../reads.ts";
 import {

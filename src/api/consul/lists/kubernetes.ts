@@ -8,9 +8,9 @@ import {
   isResourceKind,
 } from "../../../model/kubernetes/index.ts";
 import type { KindSummary } from "../../../model/workload/index.ts";
-import { selectListRows } from "../list-response.ts";
 import { parseReadOptions, readFromBackend, readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { selectListRows } from "../responses/list-response.ts";
 import type { RouteContext } from "../route.ts";
 import { ignoreOperationalError } from "./conditions.ts";
 import { readSummaries, readWorkloadsActive } from "./objects.ts";

@@ -8,9 +8,9 @@ import {
   type VolumeDetails,
   type WorkloadQuery,
 } from "../../../model/workload/index.ts";
-import { type ListRows, selectListRows } from "../list-response.ts";
 import { parseReadOptions, parseWriteOptions, readFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { type ListRows, selectListRows } from "../responses/list-response.ts";
 import type { RouteContext } from "../route.ts";
 import { forEachRow, type UiListHandler, type UiRowHealthStatus } from "./row.ts";
 

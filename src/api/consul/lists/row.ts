@@ -1,7 +1,7 @@
 import type { JsonValue } from "../../../lib/util/json.ts";
 import type { Check, Explanation, ReadMeta } from "../../../model/index.ts";
-import { forEachPage, type ListRows } from "../list-response.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { forEachPage, type ListRows } from "../responses/list-response.ts";
 import type { RouteContext } from "../route.ts";
 
 export type UiRowHealthStatus = "critical" | "warning" | "passing" | "none";

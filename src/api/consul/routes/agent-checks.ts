@@ -8,8 +8,8 @@ import {
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { rejectNamespaceParam } from "../reads.ts";
+import { emptyResponse, jsonResponse, textResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { emptyResponse, jsonResponse, textResponse } from "../route-response.ts";
 import { applyRequestToken, createLocalRegistryRoutes } from "./agent-local.ts";
 import { parseMaintenanceRequest } from "./agent-maintenance.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";

@@ -12,8 +12,8 @@ import { createBadRequestError } from "../errors.ts";
 import type { LocalServiceRegistry } from "../interfaces.ts";
 import { rejectNamespaceParam } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { jsonResponse, type RouteResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
 const FORMAT = queryParam(
   "format",

@@ -1,8 +1,8 @@
 import { rejectNamespaceParam } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import type { RouteResponse } from "../responses/route-response.ts";
+import { emptyResponse, jsonResponse } from "../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
-import type { RouteResponse } from "../route-response.ts";
-import { emptyResponse, jsonResponse } from "../route-response.ts";
 
 /** Describes a kind of local registration: services or checks. */
 interface LocalResource {

@@ -1,5 +1,5 @@
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import type { MaintenanceRequest } from "../interfaces.ts";
 import { parseBool } from "../numbers.ts";
 import type { HttpApiRequest } from "../request.ts";

@@ -8,13 +8,13 @@ import {
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseWaitOptions, rejectNamespaceParam } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   emptyResponse,
   jsonResponse,
   type RouteResponse,
   textResponse,
-} from "../route-response.ts";
+} from "../responses/route-response.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import { applyRequestToken, createLocalRegistryRoutes } from "./agent-local.ts";
 import { parseMaintenanceRequest } from "./agent-maintenance.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";

@@ -2,8 +2,8 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { decodeAgentToken } from "../../../model/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
+import { emptyResponse, textResponse } from "../responses/route-response.ts";
 import { pathParam, type Route } from "../route.ts";
-import { emptyResponse, textResponse } from "../route-response.ts";
 import { createAclRoute } from "./acl/shared.ts";
 
 export const agentTokenRoutes: readonly Route[] = [

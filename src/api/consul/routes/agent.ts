@@ -11,10 +11,10 @@ import { memberFilterType } from "../../../model/filter/index.ts";
 import type { AgentMember } from "../../../model/index.ts";
 import { requirePermission } from "../agent-acl.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
-import { respondWithList } from "../list-response.ts";
-import { endWhenDenied, streamLog } from "../log-stream.ts";
+import { respondWithList } from "../responses/list-response.ts";
+import { endWhenDenied, streamLog } from "../responses/log-stream.ts";
+import { bytesResponse, emptyResponse, jsonResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { bytesResponse, emptyResponse, jsonResponse } from "../route-response.ts";
 import { compileRowFilter } from "./catalog-filter.ts";
 
 export const agentRoutes: readonly Route[] = [

@@ -8,9 +8,9 @@ import {
   serviceNodeFilterType,
 } from "../../../model/filter/index.ts";
 import type { MethodRequest, ReadResponse } from "../../../model/index.ts";
-import { forEachPage } from "../list-response.ts";
 import { readListFromBackend } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { forEachPage } from "../responses/list-response.ts";
 import type { RouteContext } from "../route.ts";
 
 /** The name of a service and its tags. */

@@ -23,8 +23,8 @@ import {
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { parseCacheControl } from "../cache-control.ts";
 import { buildCacheHeaders, CACHE_PARAMETERS, readThroughCache } from "../cached.ts";
+import { requireUpgradedServers } from "../connections/upgrade.ts";
 import { MAX_WHOLE_LIST_ROWS } from "../limits.ts";
-import { type ListFormat, respondWithList, selectListRows } from "../list-response.ts";
 import { addLiveAgentWarning, getNodeRemovalHeaders } from "../live-agent.ts";
 import {
   buildConsistencyHeaders,
@@ -40,6 +40,13 @@ import {
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { type ListFormat, respondWithList, selectListRows } from "../responses/list-response.ts";
+import {
+  jsonResponse,
+  type RouteResponse,
+  TRUE_RESPONSE,
+  textResponse,
+} from "../responses/route-response.ts";
 import {
   NO_BODY,
   pathParam,
@@ -49,19 +56,12 @@ import {
   type RouteParameter,
 } from "../route.ts";
 import {
-  jsonResponse,
-  type RouteResponse,
-  TRUE_RESPONSE,
-  textResponse,
-} from "../route-response.ts";
-import {
   needsWanTranslation,
   translateInstanceAddresses,
   translateNodeAddress,
   translateRowsIfRemote,
   translateServiceAddress,
 } from "../translate-addresses.ts";
-import { requireUpgradedServers } from "../upgrade.ts";
 import { readFilteredServices, type ServiceTagsEntry } from "./catalog-filter.ts";
 
 const NODE = pathParam("node", "The node's name or id");

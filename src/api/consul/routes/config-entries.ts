@@ -1,9 +1,9 @@
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { writeJson } from "../../../lib/util/json.ts";
 import { CONFIG_ENTRY_KINDS, decodeConfigEntry, writeConfigEntry } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { respondWithList } from "../list-response.ts";
+import { requireUpgradedServers } from "../connections/upgrade.ts";
 import { parseUint } from "../numbers.ts";
 import {
   parseReadOptions,
@@ -14,9 +14,9 @@ import {
   WRITE_PARAMETERS,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { respondWithList } from "../responses/list-response.ts";
+import { buildQueryMetaHeaders, jsonResponse, textResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { buildQueryMetaHeaders, jsonResponse, textResponse } from "../route-response.ts";
-import { requireUpgradedServers } from "../upgrade.ts";
 
 const NO_EFFECT = "Config entries have no effect, because Kvorum has no service mesh";
 const PATH = pathParam("name", "KIND/NAME, or KIND to list the entries of a kind");

@@ -6,7 +6,6 @@ import {
   writeNodeCoordinate,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { respondWithList, selectListRows } from "../list-response.ts";
 import {
   getTargetDatacenter,
   parseReadOptions,
@@ -17,8 +16,9 @@ import {
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { respondWithList, selectListRows } from "../responses/list-response.ts";
+import { buildQueryMetaHeaders, emptyResponse, jsonResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { buildQueryMetaHeaders, emptyResponse, jsonResponse } from "../route-response.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const SEGMENT = queryParam(

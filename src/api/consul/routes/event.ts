@@ -11,6 +11,7 @@ import {
   WRITE_PARAMETERS,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { jsonResponse, type RouteResponse } from "../responses/route-response.ts";
 import {
   NO_BODY,
   pathParam,
@@ -19,7 +20,6 @@ import {
   type Route,
   type RouteContext,
 } from "../route.ts";
-import { jsonResponse, type RouteResponse } from "../route-response.ts";
 
 const PAYLOAD: RequestBodyRule = {
   kind: "collect",

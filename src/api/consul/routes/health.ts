@@ -1,5 +1,5 @@
+import type { MaybeAsync } from "../../../lib/util/async/maybe-async.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { MaybeAsync } from "../../../lib/util/maybe-async.ts";
 import {
   type Check,
   type InstanceWithChecks,
@@ -11,7 +11,6 @@ import {
   writeInstanceWithChecks,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
-import { type ListFormat, respondWithList } from "../list-response.ts";
 import { parseBool } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
@@ -23,6 +22,8 @@ import {
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { type ListFormat, respondWithList } from "../responses/list-response.ts";
+import type { RouteResponse } from "../responses/route-response.ts";
 import {
   NO_BODY,
   pathParam,
@@ -31,7 +32,6 @@ import {
   type RouteContext,
   type RouteParameter,
 } from "../route.ts";
-import type { RouteResponse } from "../route-response.ts";
 import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import {
   getNearParam,

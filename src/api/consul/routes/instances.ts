@@ -1,6 +1,5 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { ServiceInstanceSortKey } from "../../../model/index.ts";
-import { respondWithList, selectListRows } from "../list-response.ts";
 import {
   buildConsistencyHeaders,
   parseLimitParam,
@@ -12,6 +11,7 @@ import {
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { respondWithList, selectListRows } from "../responses/list-response.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
 import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import { INSTANCES_FORMAT, parsePassingParam } from "./health.ts";

@@ -1,7 +1,6 @@
 import { runPageSteps } from "../../../lib/platform/index.ts";
 import { compareStrings, sortInSteps } from "../../../lib/util/sort-steps.ts";
 import { ServiceSummaries, writeNodeDetails } from "../../../model/index.ts";
-import { forEachPage, respondWithList, selectListRows } from "../list-response.ts";
 import {
   parseNodeMetaParams,
   parseReadOptions,
@@ -10,8 +9,9 @@ import {
   rejectNamespaceParam,
   withReadErrorHeaders,
 } from "../reads.ts";
+import { forEachPage, respondWithList, selectListRows } from "../responses/list-response.ts";
+import { buildQueryMetaHeaders, emptyResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { buildQueryMetaHeaders, emptyResponse } from "../route-response.ts";
 import { requirePathParam } from "./catalog.ts";
 
 const FILTER = queryParam("filter", "text", "A filter expression that entries must match");

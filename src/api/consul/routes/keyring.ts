@@ -1,4 +1,4 @@
-import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
+import { findInvalidBase64Offset } from "../../../lib/util/encoding/base64.ts";
 import {
   decodeKeyringKey,
   type KeyringOperation,
@@ -9,8 +9,8 @@ import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { combineErrors, createBadRequestError } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { emptyResponse, jsonResponse } from "../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
-import { emptyResponse, jsonResponse } from "../route-response.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 
 const MAX_RELAY_FACTOR = 5;

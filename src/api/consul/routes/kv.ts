@@ -1,8 +1,8 @@
+import { type MaybeAsync, mapWhenReady } from "../../../lib/util/async/maybe-async.ts";
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { flattenString } from "../../../lib/util/flat-string.ts";
 import { quoteJsonBytes } from "../../../lib/util/json.ts";
-import { type MaybeAsync, mapWhenReady } from "../../../lib/util/maybe-async.ts";
 import {
   type KvEntry,
   KvListCache,
@@ -29,7 +29,6 @@ import {
   WRITE_PARAMETERS,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   buildQueryMetaHeaders,
   bytesResponse,
@@ -38,7 +37,8 @@ import {
   jsonResponse,
   type RouteResponse,
   TRUE_RESPONSE,
-} from "../route-response.ts";
+} from "../responses/route-response.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 
 const KEY = pathParam(
   "key",

@@ -11,6 +11,13 @@ import {
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import {
+  buildQueryMetaHeaders,
+  emptyResponse,
+  jsonResponse,
+  type RouteResponse,
+  textResponse,
+} from "../responses/route-response.ts";
+import {
   NO_BODY,
   pathParam,
   queryParam,
@@ -18,13 +25,6 @@ import {
   type RouteContext,
   type RouteParameter,
 } from "../route.ts";
-import {
-  buildQueryMetaHeaders,
-  emptyResponse,
-  jsonResponse,
-  type RouteResponse,
-  textResponse,
-} from "../route-response.ts";
 import { requirePathParam } from "./catalog.ts";
 import { parsePassingParam } from "./health.ts";
 

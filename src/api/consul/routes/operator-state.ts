@@ -9,8 +9,12 @@ import {
   WRITE_PARAMETERS,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import {
+  buildQueryMetaHeaders,
+  jsonResponse,
+  type RouteResponse,
+} from "../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
-import { buildQueryMetaHeaders, jsonResponse, type RouteResponse } from "../route-response.ts";
 
 /** The operator routes that Consul added after 1.8.7. */
 export const operatorStateRoutes: readonly Route[] = [

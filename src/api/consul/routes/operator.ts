@@ -19,8 +19,13 @@ import {
   WRITE_PARAMETERS,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import {
+  emptyResponse,
+  FALSE_RESPONSE,
+  jsonResponse,
+  TRUE_RESPONSE,
+} from "../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
-import { emptyResponse, FALSE_RESPONSE, jsonResponse, TRUE_RESPONSE } from "../route-response.ts";
 
 /**
  * Operator routes. Adding a server and transferring leadership are Kvorum extensions, for clusters

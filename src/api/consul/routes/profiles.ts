@@ -1,8 +1,8 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { DEFAULT_CPU_PROFILE_SECONDS, MAX_CPU_PROFILE_SECONDS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
+import { bytesResponse, jsonResponse, textResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { bytesResponse, jsonResponse, textResponse } from "../route-response.ts";
 
 /**
  * Serves process profiles at Go's `pprof` paths, where the `debug` command expects them. The

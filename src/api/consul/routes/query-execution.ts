@@ -7,7 +7,6 @@ import {
   writeQueryInstance,
 } from "../../../model/index.ts";
 import { readThroughCache } from "../cached.ts";
-import { respondWithList, selectListRows } from "../list-response.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
 import {
   buildConsistencyHeaders,
@@ -16,8 +15,9 @@ import {
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { respondWithList, selectListRows } from "../responses/list-response.ts";
+import { jsonResponse, type RouteResponse, textResponse } from "../responses/route-response.ts";
 import type { RouteContext } from "../route.ts";
-import { jsonResponse, type RouteResponse, textResponse } from "../route-response.ts";
 import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import { getNearParam } from "./catalog.ts";
 

@@ -4,7 +4,6 @@ import { decodePreparedQuery, writePreparedQuery } from "../../../model/index.ts
 import { createJsonBodyRule, decodeBody } from "../body.ts";
 import { CACHE_PARAMETERS } from "../cached.ts";
 import { MethodNotAllowedError } from "../errors.ts";
-import { respondWithList } from "../list-response.ts";
 import {
   buildConsistencyHeaders,
   parseReadOptions,
@@ -16,8 +15,9 @@ import {
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
+import { respondWithList } from "../responses/list-response.ts";
+import { emptyResponse, jsonResponse, type RouteResponse } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
-import { emptyResponse, jsonResponse, type RouteResponse } from "../route-response.ts";
 import { DECODE_ERROR_PREFIX } from "./catalog.ts";
 import {
   executePreparedQuery,

@@ -8,7 +8,6 @@ import {
   writeSessions,
 } from "../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../body.ts";
-import { respondWithList } from "../list-response.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -20,13 +19,14 @@ import {
   withReadErrorHeaders,
 } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, pathParam, type Route } from "../route.ts";
+import { respondWithList } from "../responses/list-response.ts";
 import {
   buildQueryMetaHeaders,
   jsonResponse,
   TRUE_RESPONSE,
   textResponse,
-} from "../route-response.ts";
+} from "../responses/route-response.ts";
+import { NO_BODY, pathParam, type Route } from "../route.ts";
 
 const SESSION = pathParam("session", "The session's id");
 const NODE_CHECK = "serfHealth";

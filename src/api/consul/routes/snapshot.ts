@@ -3,13 +3,13 @@ import { writeJson } from "../../../lib/util/json.ts";
 import type { ReadOptions } from "../../../model/index.ts";
 import { getTargetDatacenter, parseWriteOptions } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
-import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 import {
   buildQueryMetaHeaders,
   bytesResponse,
   emptyResponse,
   jsonResponse,
-} from "../route-response.ts";
+} from "../responses/route-response.ts";
+import { NO_BODY, queryParam, type Route, type RouteContext } from "../route.ts";
 
 const DC = queryParam("dc", "text", "The target datacenter. Defaults to the agent's datacenter");
 

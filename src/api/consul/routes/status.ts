@@ -1,8 +1,8 @@
 import { quoteJson } from "../../../lib/util/json.ts";
 import { writeStringList } from "../../../model/index.ts";
 import { getTargetDatacenter, parseReadOptions } from "../reads.ts";
+import { jsonResponse } from "../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
-import { jsonResponse } from "../route-response.ts";
 
 const DC = queryParam("dc", "text", "The datacenter to query");
 

@@ -1,6 +1,6 @@
 import { assertNever } from "../../../lib/util/assert.ts";
+import { quoteGoBytes } from "../../../lib/util/encoding/go-quote.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { quoteGoBytes } from "../../../lib/util/go-quote.ts";
 import {
   decodeTxn,
   type TxnError,
@@ -10,7 +10,7 @@ import {
   writeTxnResult,
 } from "../../../model/index.ts";
 import { decodeBody } from "../body.ts";
-import { type ListFormat, respondWithList, selectListRows } from "../list-response.ts";
+import { requireUpgradedServers } from "../connections/upgrade.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
 import {
   parseReadOptions,
@@ -18,9 +18,9 @@ import {
   READ_PARAMETERS,
   readListFromBackend,
 } from "../reads.ts";
+import { type ListFormat, respondWithList, selectListRows } from "../responses/list-response.ts";
+import { buildQueryMetaHeaders, jsonResponse } from "../responses/route-response.ts";
 import type { Route, RouteContext } from "../route.ts";
-import { buildQueryMetaHeaders, jsonResponse } from "../route-response.ts";
-import { requireUpgradedServers } from "../upgrade.ts";
 
 /** Maximum number of operations per transaction, as in Consul. */
 const MAX_OPS = 128;

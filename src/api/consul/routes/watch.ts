@@ -5,10 +5,10 @@ import { parseUint } from "../numbers.ts";
 import { QueryParams } from "../query.ts";
 import type { HttpApiRequest } from "../request.ts";
 import { resolveRequestTarget } from "../resolve.ts";
+import { bytesResponse } from "../responses/route-response.ts";
+import { type WatchSpec, WatchStream } from "../responses/watch-stream.ts";
 import { NO_BODY, queryParam, type Route } from "../route.ts";
-import { bytesResponse } from "../route-response.ts";
 import { RouteTable } from "../table.ts";
-import { type WatchSpec, WatchStream } from "../watch-stream.ts";
 
 /**
  * Read endpoints that accept `index` but never block. They cannot be watched, because a stream

@@ -1,7 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
+import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
-import { parseJson } from "../../../lib/util/json-parse.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { TimestampedEvent } from "./log.ts";
 import { formatEngineTimestamp } from "./time.ts";

@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
 import type { Clock } from "../../../lib/platform/index.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import { LOG_PROBE_NAME_PREFIX } from "../../../model/workload/index.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { ApiServerInfo } from "../node-engine.ts";

@@ -1,5 +1,5 @@
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
 
 const NANOS = 1_000_000_000n;
 const DIGITS = 9;

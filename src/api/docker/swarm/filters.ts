@@ -1,6 +1,6 @@
-import { formatGoTypeError } from "../../../lib/util/go-type-error.ts";
+import { formatGoTypeError } from "../../../lib/util/encoding/go-type-error.ts";
+import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
-import { JsonSyntaxError, parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 import type { Labels } from "../../../model/workload/index.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
 import { SwarmApiError } from "./errors.ts";

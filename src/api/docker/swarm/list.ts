@@ -1,5 +1,5 @@
 import { type Clock, TimeSlicer } from "../../../lib/platform/index.ts";
-import type { FrozenTree } from "../../../lib/util/cow-tree.ts";
+import type { FrozenTree } from "../../../lib/util/collections/cow-tree.ts";
 import { type JsonValue, writeLargeJson } from "../../../lib/util/json.ts";
 import { prependPages } from "../../../lib/util/page-stream.ts";
 import type { EngineResponse } from "../../../model/workload/index.ts";

@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { RoutedRequest } from "./request-context.ts";
 

@@ -1,5 +1,5 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
-import type { TreeView } from "../../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
 import {
   getResource,
   getResourceId,

@@ -1,6 +1,6 @@
 import { createWebSocketStream, type WebSocket } from "ws";
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { nonNegativeIntSchema, record } from "../../../lib/util/schema.ts";
 import type { StreamFrame, TaskStream } from "../../../model/workload/index.ts";

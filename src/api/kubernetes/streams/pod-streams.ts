@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { createWebSocketStream } from "ws";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
 import {

@@ -2,7 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { Duplex, Writable } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { Clock } from "../../../lib/platform/index.ts";
-import { waitForDrain } from "../../../lib/util/drain.ts";
+import { waitForDrain } from "../../../lib/util/async/drain.ts";
 import { createBadRequestError } from "../../../model/kubernetes/schema/index.ts";
 
 /**

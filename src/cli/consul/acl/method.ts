@@ -1,5 +1,5 @@
+import { parseJsonFile } from "../../../lib/util/encoding/json-parse.ts";
 import { indentJson, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
-import { parseJsonFile } from "../../../lib/util/json-parse.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
 import type { Command, Terminal } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";

@@ -6,8 +6,8 @@ import {
   type TranslatedProject,
   type TranslatedService,
 } from "../../../api/compose/index.ts";
+import { mapConcurrently } from "../../../lib/util/async/map-concurrently.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { mapConcurrently } from "../../../lib/util/map-concurrently.ts";
 import { isProcessImage, parseDeliveredImage } from "../../../model/workload/index.ts";
 import type { DockerCommandContext } from "../command.ts";
 import { findRegistryAuth } from "../registry-auth.ts";

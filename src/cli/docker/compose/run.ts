@@ -10,7 +10,7 @@ import {
 } from "../../../api/compose/index.ts";
 import { realClock } from "../../../lib/platform/index.ts";
 import { assert } from "../../../lib/util/assert.ts";
-import { runInBackground } from "../../../lib/util/background.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
 import { BadRequestError, getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   type ApplyRequest,

@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { containsAddress, parseCidr, stripPrefixLength } from "../../../lib/util/subnet.ts";
+import { containsAddress, parseCidr, stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { FlagSet } from "../../flags.ts";
 import { splitAtFirstSeparator } from "./values.ts";
 

@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 
 /** Parses a CPU count such as `0.5` into billionths of a CPU. */
 export function parseNanoCpus(text: string): number {

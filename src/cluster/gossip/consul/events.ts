@@ -1,5 +1,5 @@
+import { decodeMsgpack, encodeMsgpack } from "../../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../../lib/util/msgpack.ts";
 import { Re2Pattern } from "../../../lib/util/re2-pattern.ts";
 import { USER_EVENT_PREFIX } from "../../../model/index.ts";
 import type { GossipUserEvent } from "../types.ts";

@@ -3,7 +3,7 @@ import {
   estimateRttSeconds,
   isUsableCoordinate as isUsable,
   computeRawDistanceSeconds as rawDistance,
-} from "../../../lib/util/network-coordinate.ts";
+} from "../../../lib/util/net/network-coordinate.ts";
 import type { Coordinate } from "./messages.ts";
 
 export { estimateRttSeconds };

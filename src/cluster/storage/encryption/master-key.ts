@@ -1,7 +1,7 @@
 import { createSecretKey, type KeyObject } from "node:crypto";
 import type { FileSystem } from "../../../lib/platform/index.ts";
+import { decodeAsciiText } from "../../../lib/util/encoding/text-file.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { decodeAsciiText } from "../../../lib/util/text-file.ts";
 
 /** The operator's key, which is used only to wrap data keys. */
 export type MasterKey = KeyObject;

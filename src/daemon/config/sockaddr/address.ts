@@ -1,4 +1,4 @@
-import { formatIpNumber } from "../../../lib/util/ip.ts";
+import { formatIpNumber } from "../../../lib/util/net/ip.ts";
 import type { NetInterface } from "../interfaces.ts";
 import { parseIpToBigInt } from "../ip.ts";
 

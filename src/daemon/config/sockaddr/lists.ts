@@ -1,5 +1,5 @@
+import { parseCidr } from "../../../lib/util/net/subnet.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
-import { parseCidr } from "../../../lib/util/subnet.ts";
 import type { NetInterface } from "../interfaces.ts";
 import { isInNetwork, parseIpToBigInt } from "../ip.ts";
 import {

@@ -7,8 +7,8 @@ import {
   type Query,
   warnOfUnknownFields,
 } from "../../../api/client/index.ts";
+import { parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { parseSingleJsonValue } from "../../../lib/util/json-parse.ts";
 
 export interface RequestOptions {
   /** Cancels the request. A write may still be applied. */

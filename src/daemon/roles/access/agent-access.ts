@@ -1,7 +1,7 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
 import { type Clock, sleepUnlessAborted, TimeSlicer } from "../../../lib/platform/index.ts";
+import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { LruCache } from "../../../lib/util/lru-cache.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import {
   ALLOW_ALL,

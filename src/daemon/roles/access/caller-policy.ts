@@ -1,6 +1,6 @@
 import { hostname } from "node:os";
 import type { CallerAuthorizationPolicy } from "../../../api/callers/index.ts";
-import { parseCidrs } from "../../../lib/util/subnet.ts";
+import { parseCidrs } from "../../../lib/util/net/subnet.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import type { ClusterRow } from "../../../model/workload/index.ts";
 import type { StateStore } from "../../../server/state/index.ts";

@@ -1,8 +1,8 @@
 import type { PeerAuthorizer, RpcPeer, RpcTransport } from "../../../cluster/rpc/index.ts";
 import { CERTIFICATE_BACKDATE_MS } from "../../../lib/pki/index.ts";
 import { assertNever } from "../../../lib/util/assert.ts";
+import { type MaybeAsync, toAwaitable } from "../../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type MaybeAsync, toAwaitable } from "../../../lib/util/maybe-async.ts";
 import type {
   MethodName,
   MethodRequest,

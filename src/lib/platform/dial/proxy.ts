@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { containsAddress, matchesAnySubnet, parseCidr, parseCidrs } from "../../util/subnet.ts";
+import { containsAddress, matchesAnySubnet, parseCidr, parseCidrs } from "../../util/net/subnet.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

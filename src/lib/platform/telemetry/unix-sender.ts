@@ -1,7 +1,7 @@
 import { crashOnBug } from "../../util/assert.ts";
 import { getErrorMessage } from "../../util/errors.ts";
 import type { Logger } from "../interfaces.ts";
-import { openUnixDatagramSocket, type UnixDatagramSocket } from "../unix-datagram.ts";
+import { openUnixDatagramSocket, type UnixDatagramSocket } from "../net/unix-datagram.ts";
 import type { MetricLineSender } from "./line-sender.ts";
 import { packDatagrams } from "./statsd.ts";
 

@@ -1,8 +1,8 @@
 import { readdir } from "node:fs/promises";
 import { basename } from "node:path";
 import { setImmediate as yieldToEventLoop } from "node:timers/promises";
-import { computeTaskProcessMarker } from "../detached.ts";
 import { PROCESS_SCAN_CONCURRENCY } from "../limits.ts";
+import { computeTaskProcessMarker } from "../process/detached.ts";
 import type { CgroupReader } from "./cgroup.ts";
 import type { UsageCounters } from "./interfaces.ts";
 import { extractNumberByPattern, readKernelFile, TICKS_PER_SECOND } from "./kernel-files.ts";

@@ -2,7 +2,7 @@ import {
   type PatchOperation,
   resolvePointer,
   tryPatchOperation,
-} from "../../../lib/util/json-patch.ts";
+} from "../../../lib/util/encoding/json-patch.ts";
 import { createBadRequestError, createRequestTooLargeError, StatusError } from "./errors.ts";
 import { exceedsDepth, isUnstructuredObject, toObjectOrEmpty } from "./fields.ts";
 import { JSON_CONTAINER_BYTES, MAX_BODY_BYTES, MAX_BODY_DEPTH } from "./limits.ts";

@@ -9,7 +9,7 @@ import {
   stringSchema,
 } from "../../../lib/util/schema.ts";
 import { type ApplyRequest, OBJECT_KINDS } from "../apply.ts";
-import type { RouteRule, RouteSpec } from "../routing.ts";
+import type { RouteRule, RouteSpec } from "../network/routing.ts";
 import type {
   EngineVolume,
   NetworkIpam,

@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { containsAddress, parseCidr } from "../../../lib/util/subnet.ts";
+import { containsAddress, parseCidr } from "../../../lib/util/net/subnet.ts";
 import {
   ControlError,
   generateSwarmId,

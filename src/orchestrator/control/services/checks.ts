@@ -1,5 +1,5 @@
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
 import { isImageReference } from "../../../lib/util/image-reference.ts";
 import {
   type ContainerSpec,

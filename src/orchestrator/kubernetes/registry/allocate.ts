@@ -5,7 +5,7 @@ import {
   formatSubnetAddress,
   getSubnetSize,
   parseSubnet,
-} from "../../../lib/util/subnet.ts";
+} from "../../../lib/util/net/subnet.ts";
 import { buildResourceId, getResource } from "../../../model/index.ts";
 import {
   API_SERVICE,

@@ -1,7 +1,7 @@
 import { type Clock, waitForTimeSlice } from "../../../lib/platform/index.ts";
+import { SerialQueue } from "../../../lib/util/async/serial-queue.ts";
 import { estimateSizeBySampling } from "../../../lib/util/estimate-size.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
-import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { LARGE_OBJECT_BYTES } from "./limits.ts";
 
 /** Returns the server's queue. The APIs' limits on writes in flight bound its length. */

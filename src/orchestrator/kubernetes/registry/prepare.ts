@@ -20,8 +20,8 @@ import {
 import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { markExternalClass } from "../external-provisioners.ts";
-import { withForeignDefaultClass } from "../ingress-classes.ts";
+import { withForeignDefaultClass } from "../network/ingress-classes.ts";
+import { markExternalClass } from "../storage/external-provisioners.ts";
 import type { RegistryContext } from "./context.ts";
 
 /** Metadata that only the server sets. */

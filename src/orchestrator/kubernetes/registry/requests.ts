@@ -18,7 +18,7 @@ import {
 } from "../../../model/kubernetes/index.ts";
 import { createForbiddenError, getNestedField } from "../../../model/kubernetes/schema/index.ts";
 import { createUpgradeRequiredError, type WorkloadStateView } from "../../../server/state/index.ts";
-import { listClassWarnings } from "../known-classes.ts";
+import { listClassWarnings } from "../network/known-classes.ts";
 import { isControllerCreatedPod } from "../pod-tasks.ts";
 import { hasApiAccess } from "../translate/api-access.ts";
 import { Admission, type ReviewCodec } from "../webhooks/admission.ts";

@@ -15,7 +15,7 @@ import {
 import { ensurePodNetwork } from "../cluster.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
-import { REVISION_LABEL } from "../template-revision.ts";
+import { REVISION_LABEL } from "../workloads/template-revision.ts";
 import { addApiAccess, mountApiAccess } from "./api-access.ts";
 import { toProtocol, translateContainer } from "./container.ts";
 import type { PodContext } from "./downward-api.ts";

@@ -5,8 +5,8 @@ import type { Duplex } from "node:stream";
 import { connect } from "node:tls";
 import { createFrameSocket, inputQueue, readBoundedBody } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { checkJsonValueCount } from "../../../lib/util/encoding/json-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { checkJsonValueCount } from "../../../lib/util/json-size.ts";
 import { getResource, iterateResources } from "../../../model/index.ts";
 import {
   listServiceBackends,

@@ -1,4 +1,4 @@
-import type { TreeView } from "../../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
 import { listResources, type ResourceRow } from "../../../model/index.ts";
 import {
   asWebhookConfiguration,

@@ -1,5 +1,5 @@
-import { runInBackground } from "../../../lib/util/background.ts";
-import { getBackoffMs } from "../../../lib/util/backoff.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
+import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { MAX_RETRY_DELAY_MS, MIN_RETRY_DELAY_MS } from "../limits.ts";
 import type { WebhookContext } from "./client.ts";

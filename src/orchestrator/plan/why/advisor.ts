@@ -1,10 +1,10 @@
 import { type Explanation, recognizeExplanation } from "../../../model/index.ts";
 import type { TaskRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { NodeLoadTracker, type SchedulerNodeInfo } from "../node-loads.ts";
-import { needsScheduling } from "../place.ts";
+import { NodeLoadTracker, type SchedulerNodeInfo } from "../placement/node-loads.ts";
+import { needsScheduling } from "../placement/place.ts";
+import { toSchedulingState } from "../placement/task-requirements.ts";
 import { isTaskTerminal } from "../states.ts";
-import { toSchedulingState } from "../task-requirements.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
 import { VolumeBindingExplainer } from "./volume-bindings.ts";
 import { suggestBlockedSlotFix } from "./waiting.ts";

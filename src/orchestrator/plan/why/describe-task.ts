@@ -14,7 +14,7 @@ import {
   type TaskRow,
   type TaskState,
 } from "../../../model/workload/index.ts";
-import { needsScheduling } from "../place.ts";
+import { needsScheduling } from "../placement/place.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";
 

@@ -17,7 +17,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
-import { needsScheduling } from "../place.ts";
+import { needsScheduling } from "../placement/place.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { suggestRemedies } from "./advisor.ts";
 import { describeTask } from "./describe-task.ts";

@@ -3,19 +3,19 @@ import {
   type LabelSelector,
   type TaskRow,
 } from "../../../model/workload/index.ts";
-import { satisfiesAffinity } from "../affinity.ts";
-import { findMissingCapability } from "../capabilities.ts";
-import { parseConstraint } from "../constraint.ts";
-import { compileConstraints } from "../constraint-match.ts";
-import { lacksDevice, listFailingFilters, type SchedulerFilterName } from "../filters.ts";
-import { getFreeGenericResources } from "../generic-resources.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
-import type { SchedulerNodeInfo } from "../node-loads.ts";
+import { satisfiesAffinity } from "../placement/affinity.ts";
+import { findMissingCapability } from "../placement/capabilities.ts";
+import { parseConstraint } from "../placement/constraint.ts";
+import { compileConstraints } from "../placement/constraint-match.ts";
+import { lacksDevice, listFailingFilters, type SchedulerFilterName } from "../placement/filters.ts";
+import { getFreeGenericResources } from "../placement/generic-resources.ts";
+import type { SchedulerNodeInfo } from "../placement/node-loads.ts";
 import {
   getTaskRequirements,
   type SchedulingClusterState,
   type TaskRequirements,
-} from "../task-requirements.ts";
+} from "../placement/task-requirements.ts";
 
 interface UnmetRequirement {
   readonly needs: TaskRequirements;

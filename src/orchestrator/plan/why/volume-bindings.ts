@@ -11,14 +11,14 @@ import {
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
-import type { NodeLoadTracker } from "../node-loads.ts";
-import { needsScheduling } from "../place.ts";
+import type { NodeLoadTracker } from "../placement/node-loads.ts";
+import { needsScheduling } from "../placement/place.ts";
+import { toSchedulingState } from "../placement/task-requirements.ts";
 import { getSlotKey, groupBySlot, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
-import { toSchedulingState } from "../task-requirements.ts";
-import { VolumeRegistry } from "../volume-objects.ts";
-import { locateTaskData } from "../volume-placement.ts";
-import { requiresLocalVolumeNode, resolveVolumeNode, usesVolumes } from "../volumes.ts";
+import { VolumeRegistry } from "../volumes/volume-objects.ts";
+import { locateTaskData } from "../volumes/volume-placement.ts";
+import { requiresLocalVolumeNode, resolveVolumeNode, usesVolumes } from "../volumes/volumes.ts";
 import { suggestSchedulingFixes } from "./remedies.ts";
 
 /** Suggests remedies for tasks that wait for their data. Each says if it gives up that data. */

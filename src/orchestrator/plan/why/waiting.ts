@@ -9,8 +9,8 @@ import {
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { findUnmetDependency } from "../dependencies.ts";
-import { isTaskScheduled } from "../node-loads.ts";
 import { formatNodeRemoval } from "../node-status.ts";
+import { isTaskScheduled } from "../placement/node-loads.ts";
 import { groupBySlot } from "../service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { describeContainers } from "./containers.ts";

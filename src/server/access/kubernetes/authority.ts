@@ -1,7 +1,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { type Clock, TimeSlicer } from "../../../lib/platform/index.ts";
+import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { LruCache } from "../../../lib/util/lru-cache.ts";
 import { ALLOW_ALL, type Authorizer } from "../../../model/acl/index.ts";
 import { ANONYMOUS_SECRET } from "../../../model/index.ts";
 import {

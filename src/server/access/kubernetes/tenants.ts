@@ -1,5 +1,5 @@
-import { diffTrees } from "../../../lib/util/cow-diff.ts";
-import { CowTree } from "../../../lib/util/cow-tree.ts";
+import { diffTrees } from "../../../lib/util/collections/cow-diff.ts";
+import { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import type { AclGrants, Authorizer } from "../../../model/acl/index.ts";
 import { type AclTokenRow, getResource } from "../../../model/index.ts";
 import type { StateStore } from "../../state/index.ts";

@@ -1,4 +1,4 @@
-import type { TreeView } from "../../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
 import {
   ASSIGNMENT_POLL_DELAY_PER_NODE_MS,
   ASSIGNMENT_THROTTLE_DECAY_MS,

@@ -1,4 +1,4 @@
-import { encodeMsgpack } from "../../../lib/util/msgpack.ts";
+import { encodeMsgpack } from "../../../lib/util/encoding/msgpack.ts";
 
 interface EncodedField {
   readonly name: string;

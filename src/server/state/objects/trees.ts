@@ -1,6 +1,6 @@
-import { CowTree } from "../../../lib/util/cow-tree.ts";
+import { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import { dedupeEqualValues } from "../../../lib/util/dedupe-values.ts";
-import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
+import { decodeMsgpack } from "../../../lib/util/encoding/msgpack.ts";
 import { measureIndexEntry, measureObjectRow } from "../size.ts";
 import type { SnapshotChunkWriter } from "../snapshot-writer.ts";
 import { createRowWriter, type SnapshotTable } from "../tables/table.ts";

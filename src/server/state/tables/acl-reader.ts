@@ -1,4 +1,4 @@
-import type { CowTree, FrozenTree } from "../../../lib/util/cow-tree.ts";
+import type { CowTree, FrozenTree } from "../../../lib/util/collections/cow-tree.ts";
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import type { AclPolicyRow, AclRows, AclTable } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";

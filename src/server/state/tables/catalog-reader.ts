@@ -1,4 +1,4 @@
-import type { CowTree } from "../../../lib/util/cow-tree.ts";
+import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import { estimateSize } from "../../../lib/util/estimate-size.ts";
 import { isUuid } from "../../../lib/util/uuid.ts";
 import type { CatalogNode, ServiceInstance, ServiceWithNode } from "../../../model/index.ts";

@@ -1,5 +1,5 @@
 import type { ByteString } from "../../../lib/util/byte-string.ts";
-import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
+import { getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
 import type { KeyRange, KvEntry, KvWriteOp } from "../../../model/index.ts";
 import { createIndexedResult, createResultWithTableIndex, type IndexedResult } from "../indexed.ts";
 import { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES } from "../limits.ts";

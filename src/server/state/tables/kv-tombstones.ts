@@ -1,5 +1,5 @@
 import type { ByteString } from "../../../lib/util/byte-string.ts";
-import { type CowTree, getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
+import { type CowTree, getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
 import { integerSchema, record, stringSchema } from "../../../lib/util/schema.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { TOMBSTONES_PER_REAP_STEP } from "../limits.ts";

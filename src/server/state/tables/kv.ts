@@ -1,7 +1,7 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
-import { getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWriteOp } from "../../../model/index.ts";
 import { defineCommand } from "../command.ts";

@@ -1,4 +1,4 @@
-import type { TreeView } from "../../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
 import { iterateResources, type ResourceRow } from "../../../model/index.ts";
 import { isPolicyEnforced, matchesSelector } from "../../../model/kubernetes/index.ts";
 import { getTaskLabels, type TaskRow } from "../../../model/workload/index.ts";

@@ -1,5 +1,5 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { runAllSteps } from "../../../lib/util/steps.ts";
 import type { CatalogNode } from "../../../model/index.ts";

@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { record, stringSchema } from "../../../lib/util/schema.ts";
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
 import { type PreparedQuery, queryInputSchema } from "../../../model/index.ts";

@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { integerSchema, record, stringSchema } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import {

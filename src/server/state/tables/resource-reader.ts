@@ -1,4 +1,4 @@
-import type { TreeView } from "../../../lib/util/cow-tree.ts";
+import type { TreeView } from "../../../lib/util/collections/cow-tree.ts";
 import type { ResourceChange, ResourceRow } from "../../../model/index.ts";
 import { createIndexedResult, type IndexedResult } from "../indexed.ts";
 import { type PageScan, selectRows } from "../page-scan.ts";

@@ -1,4 +1,4 @@
-import type { CowTree } from "../../../lib/util/cow-tree.ts";
+import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { record, stringSchema } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";

@@ -1,5 +1,5 @@
-import { CowTree, type TreeView } from "../../../lib/util/cow-tree.ts";
-import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
+import { CowTree, type TreeView } from "../../../lib/util/collections/cow-tree.ts";
+import { decodeMsgpack } from "../../../lib/util/encoding/msgpack.ts";
 import {
   integerSchema,
   list,

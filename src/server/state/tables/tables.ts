@@ -1,4 +1,4 @@
-import type { SavePoint } from "../../../lib/util/cow-tree.ts";
+import type { SavePoint } from "../../../lib/util/collections/cow-tree.ts";
 import { ObjectTableStore } from "../objects/trees.ts";
 import {
   AUTOPILOT_TABLE,

@@ -1,4 +1,8 @@
-import { type CowTree, type FrozenTree, getPrefixRangeEnd } from "../../../lib/util/cow-tree.ts";
+import {
+  type CowTree,
+  type FrozenTree,
+  getPrefixRangeEnd,
+} from "../../../lib/util/collections/cow-tree.ts";
 import type { ResourceRow } from "../../../model/index.ts";
 import {
   type AssignedNode,

@@ -1,4 +1,4 @@
-import { diffTrees } from "../../../../src/lib/util/cow-diff.ts";
+import { diffTrees } from "../../../../src/lib/util/collections/cow-diff.ts";
 import type { ServiceRow } from "../../../../src/model/workload/index.ts";
 import type { StateStore, WorkloadStateView } from "../../../../src/server/state/index.ts";
 import type { EngineEvent } from "../../docker/engine.ts";

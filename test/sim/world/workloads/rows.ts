@@ -1,5 +1,5 @@
 // Reads the store for the invariants, without the planner's indexes and views of specs.
-import type { FrozenTree } from "../../../../src/lib/util/cow-tree.ts";
+import type { FrozenTree } from "../../../../src/lib/util/collections/cow-tree.ts";
 import {
   isTaskNodeUnreachable,
   isTaskReady,

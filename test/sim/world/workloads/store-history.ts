@@ -1,5 +1,5 @@
-import { diffTrees } from "../../../../src/lib/util/cow-diff.ts";
-import type { FrozenTree } from "../../../../src/lib/util/cow-tree.ts";
+import { diffTrees } from "../../../../src/lib/util/collections/cow-diff.ts";
+import type { FrozenTree } from "../../../../src/lib/util/collections/cow-tree.ts";
 import type { StateStore, WorkloadStateView } from "../../../../src/server/state/index.ts";
 
 const MAX_VIEWS = 500;

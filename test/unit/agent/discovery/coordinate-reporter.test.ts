@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { CoordinateReporter, toAgentMember } from "../../../../src/agent/discovery/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Coordinate } from "../../../../src/lib/util/network-coordinate.ts";
+import type { Coordinate } from "../../../../src/lib/util/net/network-coordinate.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";

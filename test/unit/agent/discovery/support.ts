@@ -4,7 +4,7 @@ import {
   type LocalAgentSettings,
 } from "../../../../src/agent/discovery/index.ts";
 import { EMPTY_CHECK_DEFINITION } from "../../../../src/agent/discovery/sidecar.ts";
-import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import type {
   HttpClientRequest,
   HttpClientResponse,

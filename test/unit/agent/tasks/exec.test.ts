@@ -6,7 +6,7 @@ import {
   encodeDockerFrame,
   parseDockerHost,
 } from "../../../../src/lib/docker-client/index.ts";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { MockEngine } from "./mock-engine.ts";
 

@@ -6,14 +6,14 @@ import { describe, it } from "node:test";
 import { FileVolumeWriter } from "../../../../src/agent/tasks/file-volumes.ts";
 import type { TaskFields } from "../../../../src/agent/tasks/task-data.ts";
 import { TaskFileStore } from "../../../../src/agent/tasks/task-files.ts";
-import { replaceDirectoryAtomically } from "../../../../src/lib/platform/atomic-directory.ts";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
+import { TimeSlicer } from "../../../../src/lib/platform/event-loop/time-slicer.ts";
+import { replaceDirectoryAtomically } from "../../../../src/lib/platform/fs/atomic-directory.ts";
 import type {
   DirectoryContent,
   Logger,
   PrivateFileWriter,
 } from "../../../../src/lib/platform/index.ts";
-import { TimeSlicer } from "../../../../src/lib/platform/time-slicer.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import type { TaskVolume } from "../../../../src/model/workload/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";

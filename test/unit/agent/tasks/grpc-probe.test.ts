@@ -6,8 +6,8 @@ import { buffer } from "node:stream/consumers";
 import { describe, it } from "node:test";
 import type { ContainerAssignment } from "../../../../src/agent/tasks/interfaces.ts";
 import { runContainerAction } from "../../../../src/agent/tasks/supervisor/actions.ts";
-import { RealGrpcClient } from "../../../../src/lib/platform/grpc-client.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
+import { RealGrpcClient } from "../../../../src/lib/platform/net/grpc-client.ts";
 
 const SERVING = 1;
 const NOT_SERVING = 2;

@@ -5,9 +5,9 @@ import type { AddressInfo } from "node:net";
 import { it } from "node:test";
 import type { ContainerAssignment } from "../../../../src/agent/tasks/interfaces.ts";
 import { runContainerAction } from "../../../../src/agent/tasks/supervisor/actions.ts";
-import { RealGrpcClient } from "../../../../src/lib/platform/grpc-client.ts";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
+import { RealGrpcClient } from "../../../../src/lib/platform/net/grpc-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
 
 it("follows the redirects of an HTTP probe only to the same host, and only on request", async (t) => {
   const server = createServer(({ url = "" }, response) => {

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { join } from "node:path";
+import { parseJson } from "../../../../src/lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonObject } from "../../../../src/lib/util/json.ts";
-import { parseJson } from "../../../../src/lib/util/json-parse.ts";
 
 interface Container {
   readonly labels: JsonObject;

@@ -8,10 +8,10 @@ import {
   type LogFileChunk,
   RotatingStreamLog,
 } from "../../../../src/agent/tasks/process/rotating-log.ts";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
-import { LocalLogFileAccessor } from "../../../../src/lib/platform/log-files.ts";
+import { LocalLogFileAccessor } from "../../../../src/lib/platform/logging/log-files.ts";
 import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { cannotRun } from "../../../support/missing.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";

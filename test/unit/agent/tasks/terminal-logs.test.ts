@@ -3,7 +3,7 @@ import { Readable } from "node:stream";
 import { it } from "node:test";
 import { streamContainerLogs } from "../../../../src/agent/tasks/docker/logs.ts";
 import { DockerApiError, type DockerClient } from "../../../../src/lib/docker-client/index.ts";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import type { LogLine } from "../../../../src/model/workload/index.ts";
 
 const logOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };

@@ -6,12 +6,12 @@ import { handleRoute } from "../../../../src/api/consul/access.ts";
 import { QueryParams } from "../../../../src/api/consul/query.ts";
 import { HttpApiRequest, type RequestTransportInfo } from "../../../../src/api/consul/request.ts";
 import { resolveRequestTarget } from "../../../../src/api/consul/resolve.ts";
+import { emptyResponse } from "../../../../src/api/consul/responses/route-response.ts";
 import type { Route, RouteContext } from "../../../../src/api/consul/route.ts";
-import { emptyResponse } from "../../../../src/api/consul/route-response.ts";
 import { HTTP_API_ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../../../src/api/consul/table.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { parseCidrs } from "../../../../src/lib/util/subnet.ts";
+import { parseCidrs } from "../../../../src/lib/util/net/subnet.ts";
 import { classifyRoute, type RouteClass } from "../../../e2e/cluster/gate/classification.ts";
 import { buildSampleRequest } from "../../../e2e/cluster/gate/http-samples.ts";
 

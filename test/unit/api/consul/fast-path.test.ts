@@ -3,11 +3,11 @@ import { after, before, describe, it } from "node:test";
 import {
   FastPathHeaders,
   parseFastPathRequest,
-} from "../../../../src/api/consul/fast-path-request.ts";
+} from "../../../../src/api/consul/connections/fast-path-request.ts";
 import { type HttpServer, startHttpServer } from "../../../../src/api/consul/index.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
+import { SyncFuture } from "../../../../src/lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { SyncFuture } from "../../../../src/lib/util/maybe-async.ts";
 import type { MethodResponse, RpcBackend } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";

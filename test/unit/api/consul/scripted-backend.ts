@@ -4,7 +4,6 @@ import type {
   HttpConfig,
   HttpOptions,
 } from "../../../../src/api/consul/index.ts";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
 import type {
   Clock,
   LogBroadcaster,
@@ -12,6 +11,7 @@ import type {
   LogLine,
   Metrics,
 } from "../../../../src/lib/platform/index.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { EMPTY_BYTES } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type {

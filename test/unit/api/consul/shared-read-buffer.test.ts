@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { after, before, describe, it } from "node:test";
-import { enableSharedReadBuffer } from "../../../../src/api/consul/shared-read-buffer.ts";
+import { enableSharedReadBuffer } from "../../../../src/api/consul/connections/shared-read-buffer.ts";
 import { TestLog } from "./scripted-backend.ts";
 
 describe("enableSharedReadBuffer", () => {

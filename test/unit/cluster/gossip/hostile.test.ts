@@ -7,7 +7,7 @@ import { encodeDatagram, encodeStream } from "../../../../src/cluster/gossip/wir
 import { compressMessage } from "../../../../src/cluster/gossip/wire/layers.ts";
 import { encodeMessage } from "../../../../src/cluster/gossip/wire/memberlist.ts";
 import { encodeSerfMessage } from "../../../../src/cluster/gossip/wire/serf.ts";
-import { mapConcurrently } from "../../../../src/lib/util/map-concurrently.ts";
+import { mapConcurrently } from "../../../../src/lib/util/async/map-concurrently.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
 import { startTestMember, type TestGossipMember } from "./support/pools.ts";

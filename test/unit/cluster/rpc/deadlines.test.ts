@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DeadlineScheduler } from "../../../../src/cluster/rpc/index.ts";
-import { Heap, type HeapItem } from "../../../../src/lib/util/heap.ts";
+import { Heap, type HeapItem } from "../../../../src/lib/util/collections/heap.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 describe("DeadlineScheduler", () => {

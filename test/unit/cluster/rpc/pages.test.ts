@@ -4,7 +4,7 @@ import { DeadlineScheduler } from "../../../../src/cluster/rpc/index.ts";
 import { OutgoingCalls } from "../../../../src/cluster/rpc/outgoing-calls.ts";
 import { RpcSendQueue } from "../../../../src/cluster/rpc/send-queue.ts";
 import type { Clock } from "../../../../src/lib/platform/index.ts";
-import { encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
+import { encodeMsgpack } from "../../../../src/lib/util/encoding/msgpack.ts";
 import { getMorePages } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MAX_FRAME_BYTES, MAX_REUSED_REPLY_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { ReplyReader, ReplyWriter } from "../../../../src/cluster/rpc/replies.ts";
-import { encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
+import { encodeMsgpack } from "../../../../src/lib/util/encoding/msgpack.ts";
 
 const read = (text: string, index = 7): object => ({
   value: [text],

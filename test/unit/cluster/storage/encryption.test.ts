@@ -8,7 +8,7 @@ import {
   openDataDirectory,
   openLevelDbStorage,
 } from "../../../../src/cluster/storage/index.ts";
-import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import type { FileSystem } from "../../../../src/lib/platform/index.ts";
 import { asLogIndex } from "../../../../src/lib/util/ids.ts";
 import { until } from "../../../support/until.ts";

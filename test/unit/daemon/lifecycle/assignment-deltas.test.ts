@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
+import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/node/assignment-watcher.ts";
 import type { MethodRequest, RpcBackend } from "../../../../src/model/index.ts";
 import type { NodeAssignments, WorkloadChange } from "../../../../src/model/workload/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
+import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/node/assignment-watcher.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
-import { SyncFuture } from "../../../../src/lib/util/maybe-async.ts";
+import { SyncFuture } from "../../../../src/lib/util/async/maybe-async.ts";
 import type { ReadOptions, ReadResponse, RpcBackend } from "../../../../src/model/index.ts";
 import type {
   AssignedNode,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import type { TaskRunner } from "../../../../src/agent/tasks/index.ts";
 import { streamClusterTaskLogs } from "../../../../src/daemon/lifecycle/cluster-logs.ts";
-import { LogSender } from "../../../../src/daemon/lifecycle/log-sender.ts";
+import { LogSender } from "../../../../src/daemon/lifecycle/node/log-sender.ts";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
+import { initClusterOffline } from "../../../../src/daemon/lifecycle/joining/offline-init.ts";
 import { MembershipFile } from "../../../../src/daemon/lifecycle/membership.ts";
-import { initClusterOffline } from "../../../../src/daemon/lifecycle/offline-init.ts";
 import { getCertificateDigest, parseJoinToken } from "../../../../src/lib/pki/index.ts";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
-import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { TaskServiceRegistrar } from "../../../../src/daemon/lifecycle/registrations.ts";
+import { TaskServiceRegistrar } from "../../../../src/daemon/lifecycle/node/registrations.ts";
 import type { RunningClient } from "../../../../src/daemon/roles/index.ts";
 import { startAgent } from "../../agent/discovery/support.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";

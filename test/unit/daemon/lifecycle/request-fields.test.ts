@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { initSwarm as initWithSettings } from "../../../../src/api/docker/init-swarm.ts";
-import { initSwarm } from "../../../../src/daemon/lifecycle/init.ts";
-import { parseInitSettings } from "../../../../src/daemon/lifecycle/init-settings.ts";
-import { joinSwarm } from "../../../../src/daemon/lifecycle/join.ts";
+import { initSwarm } from "../../../../src/daemon/lifecycle/joining/init.ts";
+import { parseInitSettings } from "../../../../src/daemon/lifecycle/joining/init-settings.ts";
+import { joinSwarm } from "../../../../src/daemon/lifecycle/joining/join.ts";
 import { EngineRequestBody } from "../../../../src/daemon/lifecycle/request-body.ts";
 import type { SwarmNode } from "../../../../src/daemon/lifecycle/swarm-node.ts";
 import type { EngineRequest } from "../../../../src/model/workload/index.ts";

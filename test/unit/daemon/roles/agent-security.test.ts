@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { AgentTlsManager } from "../../../../src/daemon/roles/agent-security.ts";
-import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { CLIENT_KEY, SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 import { createServerConfig } from "../../server/cluster.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ApiMetricsBackend } from "../../../../src/daemon/roles/api-metrics.ts";
-import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics/metrics.ts";
+import { SyncFuture } from "../../../../src/lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { SyncFuture } from "../../../../src/lib/util/maybe-async.ts";
 import type { MethodResponse, RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { type BackupOptions, BackupScheduler } from "../../../../src/daemon/roles/backups.ts";
-import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/rejoin-age.ts";
+import { enforceMaxRejoinAge } from "../../../../src/daemon/roles/membership/rejoin-age.ts";
 import { RepositoryScheduler } from "../../../../src/daemon/roles/repository.ts";
 import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { AutoConfigServer } from "../../../../src/daemon/roles/auto-config-server.ts";
+import type { AutoConfigServer } from "../../../../src/daemon/roles/certificates/auto-config-server.ts";
 import {
   type CertificateSignerOptions,
   createCertificateSigner,
-} from "../../../../src/daemon/roles/certificate-signer.ts";
+} from "../../../../src/daemon/roles/certificates/certificate-signer.ts";
 import { createCa, createCsr } from "../../../../src/lib/pki/index.ts";
 import type { TlsPeer } from "../../../../src/lib/platform/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";

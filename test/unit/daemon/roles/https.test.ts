@@ -9,7 +9,7 @@ import {
   loadHttpsCredentials,
   loadHttpsOptions,
 } from "../../../../src/daemon/roles/https.ts";
-import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import {
   CLIENT_CERT,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftConfiguration } from "../../../../src/cluster/raft/index.ts";
-import { leaveAsServer } from "../../../../src/daemon/roles/leave.ts";
+import { leaveAsServer } from "../../../../src/daemon/roles/membership/leave.ts";
 import type { Logger } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";

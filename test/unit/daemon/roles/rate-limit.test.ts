@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RateLimitedBackend } from "../../../../src/daemon/roles/rate-limit.ts";
-import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
-import { TokenBucket } from "../../../../src/lib/util/token-bucket.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics/metrics.ts";
+import { TokenBucket } from "../../../../src/lib/util/async/token-bucket.ts";
 import type { RpcBackend } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";

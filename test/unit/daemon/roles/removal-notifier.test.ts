@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { LocalAgent } from "../../../../src/agent/discovery/index.ts";
-import { CatalogRemovalNotifier } from "../../../../src/daemon/roles/removal-notifier.ts";
+import { CatalogRemovalNotifier } from "../../../../src/daemon/roles/membership/removal-notifier.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { MethodRequest } from "../../../../src/model/index.ts";
 import { ScriptedBackend, TestLog } from "../../api/consul/scripted-backend.ts";

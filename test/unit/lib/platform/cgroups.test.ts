@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { LinuxCgroupManager } from "../../../../src/lib/platform/cgroups.ts";
+import { LinuxCgroupManager } from "../../../../src/lib/platform/process/cgroups.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 
 describe("control groups", () => {

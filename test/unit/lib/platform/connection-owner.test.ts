@@ -7,7 +7,7 @@ import {
   getConnectionOwner,
   markAsHealthCheckConnection,
   SUPPORTS_SOCKET_OWNER_LOOKUP,
-} from "../../../../src/lib/platform/connection-owner.ts";
+} from "../../../../src/lib/platform/net/connection-owner.ts";
 
 describe("the owner of a TCP connection", () => {
   async function identify(prepare: (client: Socket) => unknown): Promise<string> {

@@ -5,7 +5,7 @@ import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
 const files = new LocalFileSystem();
@@ -19,7 +19,7 @@ after(() => rm(directory, { recursive: true }));
 describe("directory lock", () => {
   it("is taken over from a killed holder, but not from a live one", async (t) => {
     const script = `
-      import { LocalFileSystem } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
+      import { LocalFileSystem } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/fs/files.ts"))};
       await new LocalFileSystem().lock(${JSON.stringify(directory)});
       process.stdout.write("held");
       setInterval(() => {}, 1000);`;
@@ -89,7 +89,7 @@ describe("directory lock", () => {
     )
       return cannotRun(t, "a C compiler");
     const script = `
-      import { LocalFileSystem } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
+      import { LocalFileSystem } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/fs/files.ts"))};
       const take = () => new LocalFileSystem().lock(${JSON.stringify(directory)});
       const lock = await take();
       await take().catch(() => process.stdout.write("held"));

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import http2, { type ServerHttp2Stream } from "node:http2";
 import net, { type Server } from "node:net";
 import { describe, it } from "node:test";
-import { parseGoAddress } from "../../../../src/lib/platform/go-address.ts";
-import { RealGrpcClient } from "../../../../src/lib/platform/grpc-client.ts";
+import { parseGoAddress } from "../../../../src/lib/platform/net/go-address.ts";
+import { RealGrpcClient } from "../../../../src/lib/platform/net/grpc-client.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
 import { SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
 

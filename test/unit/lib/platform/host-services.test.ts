@@ -5,11 +5,11 @@ import http2 from "node:http2";
 import https from "node:https";
 import type { AddressInfo } from "node:net";
 import { describe, it } from "node:test";
-import { RealGrpcClient } from "../../../../src/lib/platform/grpc-client.ts";
 import { OsHostInfoProvider } from "../../../../src/lib/platform/host-info.ts";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
-import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
-import { TailBuffer } from "../../../../src/lib/platform/tail-buffer.ts";
+import { RealGrpcClient } from "../../../../src/lib/platform/net/grpc-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
+import { OsProcessRunner } from "../../../../src/lib/platform/process/processes.ts";
+import { TailBuffer } from "../../../../src/lib/platform/process/tail-buffer.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
 import { captureLongTimers, LONG_TIMEOUT_MS } from "../../../support/long-timers.ts";
 import {

@@ -4,7 +4,7 @@ import http from "node:http";
 import https from "node:https";
 import { connect, createServer } from "node:net";
 import { after, describe, it } from "node:test";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
 import { listenOnFreePort } from "../../../support/listening.ts";
 import { captureLongTimers, LONG_TIMEOUT_MS } from "../../../support/long-timers.ts";
 import { SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";

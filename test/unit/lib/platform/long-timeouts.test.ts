@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
 import { createTimeoutSignal, Timer } from "../../../../src/lib/platform/index.ts";
-import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
+import { OsProcessRunner } from "../../../../src/lib/platform/process/processes.ts";
 import { listProjectFiles, readProjectFile } from "../../../architecture/files.ts";
 
 const MONTH_MS = 720 * 3_600_000;

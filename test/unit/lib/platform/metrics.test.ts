@@ -6,7 +6,7 @@ import {
   type MonotonicMs,
   type UnixMs,
 } from "../../../../src/lib/platform/index.ts";
-import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics/metrics.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
 const START = Date.UTC(2026, 10, 20, 10, 48, 33);

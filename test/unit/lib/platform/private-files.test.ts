@@ -3,8 +3,8 @@ import { createHook } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
-import { LocalPrivateFileWriter } from "../../../../src/lib/platform/private-files.ts";
+import { LocalPrivateFileWriter } from "../../../../src/lib/platform/fs/private-files.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
 describe("a tmpfs directory", () => {

@@ -3,7 +3,7 @@ import { rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { describe, it } from "node:test";
 import { PROCESS_OUTPUT_DRAIN_TIMEOUT_MS } from "../../../../src/lib/platform/limits.ts";
-import { OsProcessRunner } from "../../../../src/lib/platform/processes.ts";
+import { OsProcessRunner } from "../../../../src/lib/platform/process/processes.ts";
 
 function stall(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);

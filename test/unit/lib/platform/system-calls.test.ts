@@ -3,8 +3,8 @@ import dgram from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
-import { enableTcpKeepAlive } from "../../../../src/lib/platform/keep-alive.ts";
-import { RealNetwork } from "../../../../src/lib/platform/network.ts";
+import { enableTcpKeepAlive } from "../../../../src/lib/platform/net/keep-alive.ts";
+import { RealNetwork } from "../../../../src/lib/platform/net/network.ts";
 import { loadSystemCalls, type SystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { cannotRun } from "../../../support/missing.ts";
 

@@ -6,8 +6,8 @@ import {
   type Network,
 } from "../../../../src/lib/platform/index.ts";
 import { TELEMETRY_SAMPLES_MAX } from "../../../../src/lib/platform/limits.ts";
-import { MetricFilter } from "../../../../src/lib/platform/metric-filter.ts";
-import { MetricsRegistry } from "../../../../src/lib/platform/metrics.ts";
+import { MetricFilter } from "../../../../src/lib/platform/metrics/metric-filter.ts";
+import { MetricsRegistry } from "../../../../src/lib/platform/metrics/metrics.ts";
 import {
   TelemetryExporter,
   type TelemetryTargets,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, describe, it } from "node:test";
-import { computeTaskProcessMarker } from "../../../../src/lib/platform/detached.ts";
+import { computeTaskProcessMarker } from "../../../../src/lib/platform/process/detached.ts";
 import { createResourceUsageReader } from "../../../../src/lib/platform/usage/reader.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { lockDataDirectory } from "../../../../src/lib/platform/directory-lock.ts";
+import { lockDataDirectory } from "../../../../src/lib/platform/fs/directory-lock.ts";
 import { cannotRun } from "../../../support/missing.ts";
 import { until } from "../../../support/until.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Backoff, getBackoffMs } from "../../../../src/lib/util/backoff.ts";
+import { Backoff, getBackoffMs } from "../../../../src/lib/util/async/backoff.ts";
 
 describe("a backoff", () => {
   it("doubles up to its maximum, and starts again after a reset", () => {

@@ -4,7 +4,7 @@
 import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { RecurringTask, realClock } from "../../../../src/lib/platform/index.ts";
 import { assert } from "../../../../src/lib/util/assert.ts";
-import { runInBackground } from "../../../../src/lib/util/background.ts";
+import { runInBackground } from "../../../../src/lib/util/async/background.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ScriptedBackend, testOptions } from "../../api/consul/scripted-backend.ts";
 import { createFakeBackend, startRpc, testNodeId } from "../../cluster/rpc/helpers.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { coalesceConcurrentCalls } from "../../../../src/lib/util/coalesce-runs.ts";
+import { coalesceConcurrentCalls } from "../../../../src/lib/util/async/coalesce-runs.ts";
 
 describe("coalesceConcurrentCalls", () => {
   it("coalesces all calls made during a run into one follow-up run", async () => {

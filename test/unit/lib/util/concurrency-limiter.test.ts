@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { ConcurrencyLimiter } from "../../../../src/lib/util/concurrency-limiter.ts";
+import { ConcurrencyLimiter } from "../../../../src/lib/util/async/concurrency-limiter.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 describe("ConcurrencyLimiter", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { diffTrees } from "../../../../src/lib/util/cow-diff.ts";
-import { CowTree } from "../../../../src/lib/util/cow-tree.ts";
+import { diffTrees } from "../../../../src/lib/util/collections/cow-diff.ts";
+import { CowTree } from "../../../../src/lib/util/collections/cow-tree.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
 describe("diffTrees", () => {

@@ -6,7 +6,7 @@ import {
   readGoMapEntries,
   readGoSlice,
   readGoString,
-} from "../../../../src/lib/util/go-json.ts";
+} from "../../../../src/lib/util/encoding/go-json.ts";
 
 const ROOT = { struct: "", path: "" };
 const stringDecoder = { zero: "", read: readGoString };

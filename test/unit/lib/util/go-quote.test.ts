@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import { quoteGoBytes, quoteGoString } from "../../../../src/lib/util/go-quote.ts";
+import { quoteGoBytes, quoteGoString } from "../../../../src/lib/util/encoding/go-quote.ts";
 
 describe("quoteGoString (Go strconv.Quote)", () => {
   for (const [text, quoted] of [

@@ -7,7 +7,7 @@ import {
   ipToBigInt,
   parseIpBytes,
   unmapIpv4,
-} from "../../../../src/lib/util/ip.ts";
+} from "../../../../src/lib/util/net/ip.ts";
 
 describe("IP addresses", () => {
   for (const [input, expected] of [

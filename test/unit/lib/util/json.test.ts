@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { bytesToByteString } from "../../../../src/lib/util/byte-string.ts";
+import { parseJson, parseSingleJsonValue } from "../../../../src/lib/util/encoding/json-parse.ts";
 import {
   indentJson,
   type JsonValue,
@@ -8,7 +9,6 @@ import {
   quoteJsonBytes,
   writeJson,
 } from "../../../../src/lib/util/json.ts";
-import { parseJson, parseSingleJsonValue } from "../../../../src/lib/util/json-parse.ts";
 
 describe("writeJson (Go encoding/json)", () => {
   const cases: readonly (readonly [JsonValue, string])[] = [

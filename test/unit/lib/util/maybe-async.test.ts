@@ -1,6 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { mapWhenReady, SyncFuture, toAwaitable } from "../../../../src/lib/util/maybe-async.ts";
+import {
+  mapWhenReady,
+  SyncFuture,
+  toAwaitable,
+} from "../../../../src/lib/util/async/maybe-async.ts";
 
 describe("SyncFuture", () => {
   it("delivers its value synchronously and only once, whether settled before or after subscribing", () => {

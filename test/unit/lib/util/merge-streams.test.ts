@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { mergeStreams } from "../../../../src/lib/util/merge-streams.ts";
+import { mergeStreams } from "../../../../src/lib/util/async/merge-streams.ts";
 
 async function* emit(items: readonly number[], end?: () => Promise<void>): AsyncGenerator<number> {
   yield* items;

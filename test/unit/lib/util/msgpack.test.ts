@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/encoding/msgpack.ts";
 
 describe("MessagePack", () => {
   it("returns a large result in memory of its own, which later calls do not overwrite", () => {

@@ -6,7 +6,7 @@ import {
   matchesAnySubnet,
   parseCidr,
   parseCidrs,
-} from "../../../../src/lib/util/subnet.ts";
+} from "../../../../src/lib/util/net/subnet.ts";
 
 const CIDRS = [
   "0.0.0.0/0",

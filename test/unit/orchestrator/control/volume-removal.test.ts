@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CowTree } from "../../../../src/lib/util/cow-tree.ts";
+import { CowTree } from "../../../../src/lib/util/collections/cow-tree.ts";
 import type {
   ControlRequest,
   ServiceSpec,

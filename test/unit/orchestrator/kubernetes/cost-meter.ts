@@ -1,5 +1,5 @@
 import type { Clock } from "../../../../src/lib/platform/index.ts";
-import type { FrozenTree } from "../../../../src/lib/util/cow-tree.ts";
+import type { FrozenTree } from "../../../../src/lib/util/collections/cow-tree.ts";
 import { estimateSize } from "../../../../src/lib/util/estimate-size.ts";
 import { WORKLOAD_TABLES } from "../../../../src/model/workload/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { getNextDueTime } from "../../../../src/orchestrator/kubernetes/cron-schedule.ts";
+import { getNextDueTime } from "../../../../src/orchestrator/kubernetes/workloads/cron-schedule.ts";
 
 /** A Friday. */
 const ORIGIN = Date.UTC(2027, 0, 1);

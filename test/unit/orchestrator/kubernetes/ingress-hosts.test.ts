@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { RouteMatcher } from "../../../../src/agent/network/ingress/route-matcher.ts";
-import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
 import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { IngressResolver } from "../../../../src/orchestrator/routing/ingress-resolver.ts";
 import { KubeSwarm } from "./support.ts";
 
 const backend = { service: { name: "web", port: { number: 80 } } };

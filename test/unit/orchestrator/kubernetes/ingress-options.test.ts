@@ -11,15 +11,15 @@ import {
   checkLabels,
   checkRouteOptionSupport,
 } from "../../../../src/orchestrator/control/services/labels.ts";
-import { IngressResolver } from "../../../../src/orchestrator/ingress-resolver.ts";
-import { translatePath } from "../../../../src/orchestrator/kubernetes/ingress-paths.ts";
-import { listClassWarnings } from "../../../../src/orchestrator/kubernetes/known-classes.ts";
-import { closeRoutesWithOptions } from "../../../../src/orchestrator/legacy-routes.ts";
+import { translatePath } from "../../../../src/orchestrator/kubernetes/network/ingress-paths.ts";
+import { listClassWarnings } from "../../../../src/orchestrator/kubernetes/network/known-classes.ts";
 import { findPodNetwork } from "../../../../src/orchestrator/network-policy/table.ts";
 import { listKubernetesProblems } from "../../../../src/orchestrator/overview/kubernetes.ts";
 import { listRouteProblems } from "../../../../src/orchestrator/overview/routes.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
-import { RoutingTablePublisher } from "../../../../src/orchestrator/routing-publisher.ts";
+import { IngressResolver } from "../../../../src/orchestrator/routing/ingress-resolver.ts";
+import { closeRoutesWithOptions } from "../../../../src/orchestrator/routing/legacy-routes.ts";
+import { RoutingTablePublisher } from "../../../../src/orchestrator/routing/routing-publisher.ts";
 import { buildWorkload, KubeSwarm } from "./support.ts";
 
 const NGINX = "nginx.ingress.kubernetes.io/";

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { listWarnings } from "../../../../src/api/kubernetes/warnings.ts";
 import { readServiceAccess, type Service } from "../../../../src/model/kubernetes/index.ts";
 import { readIngressAnnotations } from "../../../../src/model/workload/index.ts";
-import { VersionedRoutingTable } from "../../../../src/orchestrator/routing-table.ts";
+import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
 import { buildWorkload, KubeSwarm } from "./support.ts";
 
 const CLOUD = "service.beta.kubernetes.io/";

@@ -14,7 +14,7 @@ import {
 } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createDefaultNetworks } from "../../../../src/orchestrator/control/networks/defaults.ts";
 import { KubernetesController } from "../../../../src/orchestrator/kubernetes/controller.ts";
-import { RoutingTablePublisher } from "../../../../src/orchestrator/routing-publisher.ts";
+import { RoutingTablePublisher } from "../../../../src/orchestrator/routing/routing-publisher.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import { FakeSwarm, type FakeSwarmOptions } from "../support/fake-swarm.ts";
 

@@ -9,7 +9,7 @@ import {
   type TaskStatus,
 } from "../../../../src/model/workload/index.ts";
 import type { ServiceDraft, StopReason } from "../../../../src/orchestrator/plan/draft.ts";
-import type { TaskPlacementStatus } from "../../../../src/orchestrator/plan/placement-checker.ts";
+import type { TaskPlacementStatus } from "../../../../src/orchestrator/plan/placement/placement-checker.ts";
 import {
   getRelocationCause,
   planRestarts,

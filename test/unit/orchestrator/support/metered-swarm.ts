@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createEngineAdapter } from "../../../../src/api/docker/swarm/index.ts";
 import { createCa } from "../../../../src/lib/pki/index.ts";
 import type { Clock, MonotonicMs } from "../../../../src/lib/platform/index.ts";
-import type { FrozenTree } from "../../../../src/lib/util/cow-tree.ts";
+import type { FrozenTree } from "../../../../src/lib/util/collections/cow-tree.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import {
   type EngineResponse,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { TimeSlicer } from "../../../../src/lib/platform/index.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import {
   type AclRows,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { realClock } from "../../../../src/lib/platform/clock.ts";
+import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type {

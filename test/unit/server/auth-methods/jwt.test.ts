@@ -5,7 +5,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
 import { CompactSign } from "jose";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
 import { createAuthMethods } from "../../../../src/server/auth-methods/index.ts";
 
 const NOW = 1_800_000_000;

@@ -4,7 +4,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
 import { createKubernetesMethod } from "../../../../src/server/auth-methods/kubernetes.ts";
 import { EXPIRED_CERT, SERVER_CERT, SERVER_KEY, TEST_CA_CERT } from "../../../support/tls.ts";
 

@@ -2,12 +2,15 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { CancelledError } from "../../../../src/lib/util/errors.ts";
-import { ComputedReadLimiter, getComputedReadKind } from "../../../../src/server/computed-reads.ts";
 import {
   MAX_COMPUTED_READS_PER_KIND,
   MAX_WAITING_COMPUTED_READS,
   READ_STREAM_QUEUE_MS,
 } from "../../../../src/server/limits.ts";
+import {
+  ComputedReadLimiter,
+  getComputedReadKind,
+} from "../../../../src/server/reads/computed-reads.ts";
 import { until } from "../../../support/until.ts";
 import { LargeCluster } from "./large-cluster.ts";
 

@@ -3,7 +3,6 @@ import { describe, it } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { realClock } from "../../../../src/lib/platform/index.ts";
 import { TIME_SLICE_MS } from "../../../../src/lib/platform/limits.ts";
-import { watchRetainedMemory } from "../../../../src/server/large-reads.ts";
 import {
   MAX_READ_STREAMS_PER_METHOD,
   MIN_READ_STREAM_RETAINED_BYTES,
@@ -12,7 +11,8 @@ import {
   READ_STREAM_IDLE_MS,
   READ_STREAM_QUEUE_MS,
 } from "../../../../src/server/limits.ts";
-import { ReadStreamLimiter } from "../../../../src/server/read-streams.ts";
+import { watchRetainedMemory } from "../../../../src/server/reads/large-reads.ts";
+import { ReadStreamLimiter } from "../../../../src/server/reads/read-streams.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 import { StoreHarness } from "../state/harness.ts";

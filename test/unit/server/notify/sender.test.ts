@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
-import { NodeOutboundHttpClient } from "../../../../src/lib/platform/http-client.ts";
+import { NodeOutboundHttpClient } from "../../../../src/lib/platform/net/http-client.ts";
 import type { DeliveryResult, ReceiverSpec } from "../../../../src/model/index.ts";
 import type { Notice } from "../../../../src/server/notify/planner.ts";
 import { MessageSender } from "../../../../src/server/notify/sender.ts";

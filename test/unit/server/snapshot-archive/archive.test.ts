@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import { pack } from "tar-stream";
-import { LocalFileSystem } from "../../../../src/lib/platform/files.ts";
+import { LocalFileSystem } from "../../../../src/lib/platform/fs/files.ts";
 import { asLogIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import {
   checkStateFormat,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { BugError } from "../../../../src/lib/util/assert.ts";
-import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
+import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/encoding/msgpack.ts";
 import { decodeCommand } from "../../../../src/server/state/command-codec.ts";
 import type { Command } from "../../../../src/server/state/index.ts";
 import { encodeCommand } from "../../../../src/server/state/index.ts";

@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../../../lib/util/errors.ts";
 import { asJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
-import { containsAddress, parseCidr } from "../../../../lib/util/subnet.ts";
+import { containsAddress, parseCidr } from "../../../../lib/util/net/subnet.ts";
 import type { EngineNetwork } from "../engine-network.ts";
 import { parseEngineNetwork } from "../engine-network.ts";
 import { deriveContainerMac } from "../forwarding-table.ts";

@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { type Logger, listenOnUnixSocket, Timer } from "../../../../lib/platform/index.ts";
 import { collectBytes } from "../../../../lib/util/byte-collector.ts";
+import { parseJson } from "../../../../lib/util/encoding/json-parse.ts";
 import { BadRequestError, getErrorMessage } from "../../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
-import { parseJson } from "../../../../lib/util/json-parse.ts";
 import { getOwnEntry } from "../../../../lib/util/objects.ts";
 import { MAX_REQUEST_BYTES, PLUGIN_SHUTDOWN_GRACE_MS } from "../limits.ts";
 

@@ -13,7 +13,6 @@ import {
 import { requirePermission } from "../../agent-acl.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { respondWithList, selectListRows } from "../../list-response.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -24,14 +23,15 @@ import {
   withReadErrorHeaders,
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
-import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
+import { respondWithList, selectListRows } from "../../responses/list-response.ts";
 import {
   buildQueryMetaHeaders,
   jsonResponse,
   type RouteResponse,
   TRUE_RESPONSE,
   textResponse,
-} from "../../route-response.ts";
+} from "../../responses/route-response.ts";
+import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
 import { createAclRoute, getAclRows } from "./shared.ts";
 
 const ID = pathParam("id", "The token's secret");

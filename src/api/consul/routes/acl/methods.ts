@@ -14,8 +14,8 @@ import {
 import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { parseWriteOptions, READ_PARAMETERS, WRITE_PARAMETERS } from "../../reads.ts";
+import { TRUE_RESPONSE } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
-import { TRUE_RESPONSE } from "../../route-response.ts";
 import {
   type AclTableCodec,
   createAclDeleteRoute,

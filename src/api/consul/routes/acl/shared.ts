@@ -11,8 +11,8 @@ import type {
   ReadMeta,
 } from "../../../../model/index.ts";
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
+import { requireUpgradedServers } from "../../connections/upgrade.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { respondWithList, selectListRows } from "../../list-response.ts";
 import {
   parseReadOptions,
   parseWriteOptions,
@@ -23,13 +23,7 @@ import {
   withReadErrorHeaders,
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
-import {
-  NO_BODY,
-  pathParam,
-  type Route,
-  type RouteContext,
-  type RouteParameter,
-} from "../../route.ts";
+import { respondWithList, selectListRows } from "../../responses/list-response.ts";
 import {
   buildQueryMetaHeaders,
   emptyResponse,
@@ -37,8 +31,14 @@ import {
   type RouteResponse,
   TRUE_RESPONSE,
   textResponse,
-} from "../../route-response.ts";
-import { requireUpgradedServers } from "../../upgrade.ts";
+} from "../../responses/route-response.ts";
+import {
+  NO_BODY,
+  pathParam,
+  type Route,
+  type RouteContext,
+  type RouteParameter,
+} from "../../route.ts";
 
 const ACL_DISABLED = "ACL support disabled";
 

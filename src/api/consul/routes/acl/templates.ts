@@ -13,8 +13,8 @@ import { decodeTemplateVariable, type TemplatedPolicy } from "../../../../model/
 import { createJsonBodyRule } from "../../body.ts";
 import { createBadRequestError } from "../../errors.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, type Route } from "../../route.ts";
-import { jsonResponse } from "../../route-response.ts";
 import { createAclRoute, decodeAclBody } from "./shared.ts";
 
 const NAME = pathParam("name", "The template's name, such as builtin/service");

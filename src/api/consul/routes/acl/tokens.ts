@@ -7,6 +7,7 @@ import {
   writeToken,
 } from "../../../../model/index.ts";
 import { createJsonBodyRule } from "../../body.ts";
+import { requireUpgradedServers } from "../../connections/upgrade.ts";
 import { createBadRequestError, MethodNotAllowedError } from "../../errors.ts";
 import { parseBool } from "../../numbers.ts";
 import {
@@ -18,9 +19,8 @@ import {
   withReadErrorHeaders,
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import type { RouteResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
-import type { RouteResponse } from "../../route-response.ts";
-import { requireUpgradedServers } from "../../upgrade.ts";
 import { encodeExpandedTokenFields } from "./expanded-token.ts";
 import {
   type AclTableCodec,

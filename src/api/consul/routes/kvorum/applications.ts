@@ -11,8 +11,8 @@ import { ROWS_PER_LIST_PAGE } from "../../limits.ts";
 import { queryApplications } from "../../lists/applications.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { jsonResponse, type RouteResponse } from "../../route-response.ts";
 
 const ID = pathParam(
   "id",

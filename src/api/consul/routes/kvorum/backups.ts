@@ -7,15 +7,15 @@ import {
   type VolumeBackupStatus,
 } from "../../../../model/workload/index.ts";
 import type { BackupStore } from "../../interfaces.ts";
-import { respondWithList } from "../../list-response.ts";
 import type { HttpApiRequest } from "../../request.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+import { respondWithList } from "../../responses/list-response.ts";
 import {
   bytesResponse,
   emptyResponse,
   jsonResponse,
   type RouteResponse,
-} from "../../route-response.ts";
+} from "../../responses/route-response.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const VOLUME = queryParam("volume", "text", "A volume's name or ID");
 const VOLUME_ID = pathParam("id", "The volume's full ID");

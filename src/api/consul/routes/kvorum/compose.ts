@@ -1,5 +1,5 @@
 import { inputQueue } from "../../../../lib/platform/index.ts";
-import { findInvalidBase64Offset } from "../../../../lib/util/base64.ts";
+import { findInvalidBase64Offset } from "../../../../lib/util/encoding/base64.ts";
 import { BadRequestError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
@@ -23,8 +23,8 @@ import {
   WRITE_PARAMETERS,
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import type { Route, RouteContext } from "../../route.ts";
-import { jsonResponse, type RouteResponse } from "../../route-response.ts";
 import { decodeApplyRequest } from "./workload.ts";
 
 interface ComposeRequest extends UploadedProject {

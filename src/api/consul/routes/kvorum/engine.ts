@@ -7,14 +7,14 @@ import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { getEngineApiPath } from "../../privileges.ts";
 import { parseReadOptions, parseWriteOptions, readFromBackend } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
-import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 import {
   buildQueryMetaHeaders,
   bytesResponse,
   emptyResponse,
   jsonResponse,
   type RouteResponse,
-} from "../../route-response.ts";
+} from "../../responses/route-response.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
 
 const SUMMARIES: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
   GET: "Read the cluster's services, tasks, nodes, secrets, configs and networks in Docker Engine API format",

@@ -17,7 +17,6 @@ import {
   recognizeExplanation,
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
-import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../../event-stream.ts";
 import {
   DEFAULT_JOURNAL_PAGE_SIZE,
   JOURNAL_FOLLOW_PAGE_SIZE,
@@ -27,8 +26,13 @@ import {
 import { parseUint } from "../../numbers.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { formatStreamEndEvent, SLOW_CLIENT_EVENT } from "../../responses/event-stream.ts";
+import {
+  bytesResponse,
+  type EventStreamBody,
+  jsonResponse,
+} from "../../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { bytesResponse, type EventStreamBody, jsonResponse } from "../../route-response.ts";
 import { withWorkloadAccess } from "../../workload-access.ts";
 
 type JournalRequest = MethodRequest<"Journal.Read">;

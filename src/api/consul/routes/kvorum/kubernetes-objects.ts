@@ -7,8 +7,8 @@ import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { countKinds, findResource, parseResourceTarget } from "../../lists/kubernetes.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse, type RouteResponse, textResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { jsonResponse, type RouteResponse, textResponse } from "../../route-response.ts";
 
 const MASK = "********";
 const PATH_FORMAT = "`KIND/NAMESPACE/NAME`, or `KIND/NAME` for a cluster-scoped kind";

@@ -16,8 +16,8 @@ import {
   WRITE_PARAMETERS,
 } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { emptyResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { emptyResponse } from "../../route-response.ts";
 
 type Workload = Deployment | StatefulSet | DaemonSet;
 type ListObjects = <T>(target: ResourceTarget) => Promise<readonly (readonly [T, index: number])[]>;

@@ -2,8 +2,8 @@ import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { writeJson } from "../../../../lib/util/json.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { jsonResponse, type RouteResponse } from "../../route-response.ts";
 
 export const kubernetesRoutes: readonly Route[] = [
   {

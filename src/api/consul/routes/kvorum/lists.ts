@@ -12,8 +12,8 @@ import {
 import { parseUint } from "../../numbers.ts";
 import { READ_PARAMETERS, withReadErrorHeaders } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { buildQueryMetaHeaders, jsonResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
-import { buildQueryMetaHeaders, jsonResponse } from "../../route-response.ts";
 
 /**
  * Lists for the web UI. The agent searches, sorts and paginates them, so that the browser never

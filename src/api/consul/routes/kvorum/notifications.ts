@@ -22,8 +22,8 @@ import {
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
-import { jsonResponse, type RouteResponse } from "../../route-response.ts";
 
 const RECEIVER = [pathParam("name", "The receiver's name"), ...WRITE_PARAMETERS];
 const SILENCE = [

@@ -3,8 +3,8 @@ import { KvorumError } from "../../../../lib/util/errors.ts";
 import { type ClusterOverview, describeProblem, getProblemId } from "../../../../model/index.ts";
 import { parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse } from "../../responses/route-response.ts";
 import { NO_BODY, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { jsonResponse } from "../../route-response.ts";
 import { withWorkloadAccess } from "../../workload-access.ts";
 
 /** Kvorum extensions that summarize the cluster's health for the web UI and for watches. */

@@ -19,8 +19,8 @@ import {
 import { createJsonBodyRule, decodeBody } from "../../body.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse } from "../../responses/route-response.ts";
 import { pathParam, type Route } from "../../route.ts";
-import { jsonResponse } from "../../route-response.ts";
 
 interface OperationBody {
   readonly key: string;

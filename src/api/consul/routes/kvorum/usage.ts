@@ -6,8 +6,8 @@ import {
 } from "../../../../model/index.ts";
 import { parseDurationParamMs, parseWriteOptions } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
-import { jsonResponse, type RouteResponse } from "../../route-response.ts";
 
 const DATACENTER = queryParam(
   "dc",

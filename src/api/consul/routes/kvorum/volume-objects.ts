@@ -1,15 +1,15 @@
 import { KvorumError } from "../../../../lib/util/errors.ts";
 import { unwrapControlResult, type VolumeDetails } from "../../../../model/workload/index.ts";
+import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
 import {
   forEachPage,
   type ListRows,
   respondWithList,
   selectListRows,
-} from "../../list-response.ts";
-import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
-import type { HttpApiRequest } from "../../request.ts";
+} from "../../responses/list-response.ts";
+import { jsonResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { jsonResponse } from "../../route-response.ts";
 
 const VOLUME = pathParam("name", "The volume's name, `NAME@NODE`, ID or ID prefix");
 

@@ -1,8 +1,8 @@
 import type { ArchiveLink } from "../../../../lib/archive/index.ts";
 import { sleepUnlessAborted, TimeSlicer } from "../../../../lib/platform/index.ts";
 import { assert, crashOnBug } from "../../../../lib/util/assert.ts";
+import { waitForAbort } from "../../../../lib/util/async/wait-for-abort.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../../../lib/util/errors.ts";
-import { waitForAbort } from "../../../../lib/util/wait-for-abort.ts";
 import { type WriteOptions, withExplanations } from "../../../../model/index.ts";
 import type {
   StartedTransfers,
@@ -12,8 +12,8 @@ import type {
 import { TRANSFER_POLL_INTERVAL_MS } from "../../limits.ts";
 import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
+import { bytesResponse, emptyResponse, jsonResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
-import { bytesResponse, emptyResponse, jsonResponse } from "../../route-response.ts";
 
 const VOLUME = [pathParam("name", "The volume's name, `NAME@NODE` or ID"), ...WRITE_PARAMETERS];
 const STARTED = "The `transfers` that were started, one for each volume, and `warnings`";

@@ -1,5 +1,5 @@
+import { mergeStreams } from "../../../../lib/util/async/merge-streams.ts";
 import { BadRequestError } from "../../../../lib/util/errors.ts";
-import { mergeStreams } from "../../../../lib/util/merge-streams.ts";
 import type {
   LogSource,
   ServiceLogRecord,
@@ -8,8 +8,8 @@ import type {
 } from "../../../../model/workload/index.ts";
 import { requirePermission } from "../../agent-acl.ts";
 import type { QueryParams } from "../../query.ts";
+import { bytesResponse } from "../../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route } from "../../route.ts";
-import { bytesResponse } from "../../route-response.ts";
 
 /** Maximum number of services in one request. Each has its own session on the leader. */
 const MAX_SERVICES = 50;

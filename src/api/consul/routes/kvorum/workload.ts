@@ -25,13 +25,13 @@ import {
   readListFromBackend,
   WRITE_PARAMETERS,
 } from "../../reads.ts";
-import { NO_BODY, pathParam, type Route } from "../../route.ts";
 import {
   buildQueryMetaHeaders,
   emptyResponse,
   jsonResponse,
   type RouteResponse,
-} from "../../route-response.ts";
+} from "../../responses/route-response.ts";
+import { NO_BODY, pathParam, type Route } from "../../route.ts";
 
 /** Routes that read and change the workload model directly. */
 export const workloadRoutes: readonly Route[] = [

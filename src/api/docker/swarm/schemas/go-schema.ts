@@ -1,4 +1,4 @@
-import { findInvalidBase64Offset } from "../../../../lib/util/base64.ts";
+import { findInvalidBase64Offset } from "../../../../lib/util/encoding/base64.ts";
 import {
   type GoDecoder,
   type GoIntegerRange,
@@ -14,7 +14,7 @@ import {
   readGoObject,
   readGoSlice,
   readGoString,
-} from "../../../../lib/util/go-json.ts";
+} from "../../../../lib/util/encoding/go-json.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import { createBadRequestError } from "../../../../orchestrator/index.ts";
 

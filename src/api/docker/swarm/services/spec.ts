@@ -1,4 +1,4 @@
-import { quoteGoString } from "../../../../lib/util/go-quote.ts";
+import { quoteGoString } from "../../../../lib/util/encoding/go-quote.ts";
 import type {
   EndpointSpec,
   PortConfig,

@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
-import { containsAddress, parseCidr } from "../../../util/subnet.ts";
+import { containsAddress, parseCidr } from "../../../util/net/subnet.ts";
 
 /** The address policy table of RFC 6724, section 2.1. */
 const KINDS = [

@@ -1,5 +1,5 @@
-import { findInvalidBase64Offset } from "../../../../lib/util/base64.ts";
-import { parseIpBytes } from "../../../../lib/util/ip.ts";
+import { findInvalidBase64Offset } from "../../../../lib/util/encoding/base64.ts";
+import { parseIpBytes } from "../../../../lib/util/net/ip.ts";
 import { parseTime } from "../../../../model/kubernetes/index.ts";
 import { validateDnsLabel, validateDnsSubdomain } from "../validation/names.ts";
 

@@ -1,4 +1,4 @@
-import { parseIpBytes } from "../../../../lib/util/ip.ts";
+import { parseIpBytes } from "../../../../lib/util/net/ip.ts";
 import type { StringValidator } from "./checker.ts";
 
 function defineRule(maxLength: number, pattern: RegExp, message: string): StringValidator {

@@ -1,4 +1,4 @@
-import { containsSubnet, parseCidr } from "../../../../lib/util/subnet.ts";
+import { containsSubnet, parseCidr } from "../../../../lib/util/net/subnet.ts";
 import type {
   NetworkPolicy,
   NetworkPolicyPeer,

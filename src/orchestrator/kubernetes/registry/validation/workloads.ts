@@ -15,7 +15,7 @@ import {
   toLabelRequirements,
 } from "../../../../model/kubernetes/index.ts";
 import { getNestedField, omitFields } from "../../../../model/kubernetes/schema/index.ts";
-import { getNextDueTime } from "../../cron-schedule.ts";
+import { getNextDueTime } from "../../workloads/cron-schedule.ts";
 import type { FieldErrorCollector } from "./checker.ts";
 import { validateCountOrPercentage, validateSelector } from "./common.ts";
 import { validateClaimSpec } from "./data.ts";

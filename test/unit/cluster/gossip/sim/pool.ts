@@ -8,7 +8,7 @@ import {
   type PushPullNode,
 } from "../../../../../src/cluster/gossip/core/index.ts";
 import { encodeMessage } from "../../../../../src/cluster/gossip/wire/memberlist.ts";
-import { Heap, type HeapItem } from "../../../../../src/lib/util/heap.ts";
+import { Heap, type HeapItem } from "../../../../../src/lib/util/collections/heap.ts";
 
 export interface PoolOptions {
   readonly seed: number;

@@ -1,0 +1,62 @@
+import { isJsonObject } from "../../../lib/util/json.ts";
+import type { EngineRequest, EngineResponse } from "../../../model/workload/index.ts";
+import { assertCanListen, checkDataPathAddress, resolveManagerAddresses } from "../addresses.ts";
+import { SwarmRequestError } from "../errors.ts";
+import { usesSwarmIssuedCertificate } from "../identity.ts";
+import { EngineRequestBody } from "../request-body.ts";
+import type { SwarmNode } from "../swarm-node.ts";
+import { logUnknownFields } from "../unknown-fields.ts";
+import { createBootstrapMembership } from "./bootstrap-membership.ts";
+import { parseInitSettings } from "./init-settings.ts";
+
+const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+
+/**
+ * Handles `POST /swarm/init`: makes this agent the first server of a new cluster and responds with
+ * its node ID. `AccessToken` is an extension to Docker's API: a UUID that enables ACLs and becomes
+ * the management token. Throws `SwarmRequestError`.
+ */
+export async function initSwarm(node: SwarmNode, request: EngineRequest): Promise<EngineResponse> {
+  const body = new EngineRequestBody(request.body);
+  logUnknownFields(node, "init", body);
+  const { config, id: agentId } = node.agent;
+  const requested = {
+    listen: body.text("ListenAddr"),
+    advertise: body.text("AdvertiseAddr"),
+    own: config.advertiseAddr,
+  };
+  const addresses = resolveManagerAddresses({ ...requested, interfaces: node.interfaces() });
+  checkDataPathAddress(body.text("DataPathAddr"), addresses.advertise, node.interfaces());
+  const { options, availability } = parseInitSettings(body);
+  const accessToken = body.text("AccessToken");
+  if (accessToken !== "" && !UUID.test(accessToken))
+    throw new SwarmRequestError(400, "AccessToken is not a UUID");
+  if (body.flag("ForceNewCluster") && node.manager) {
+    await node.forceNewCluster();
+    const { nodeId } = await node.settled();
+    return { status: 200, body: nodeId };
+  }
+  node.assertNotInSwarm();
+  await assertCanListen(addresses.listen);
+  const secured = usesSwarmIssuedCertificate(node.agent);
+  const ca = body.object("Spec")?.["CAConfig"];
+  const certificateExpiryNs = isJsonObject(ca) ? ca["NodeCertExpiry"] : undefined;
+  const cluster = {
+    datacenter: config.datacenter,
+    options,
+    secured,
+    accessToken,
+    certificateExpiryNs,
+  };
+  const state = await createBootstrapMembership({
+    ...cluster,
+    agentId,
+    addresses,
+    availability,
+    now: node.clock.wall(),
+    random: node.random,
+  });
+  await node.change({ state, leaves: false });
+  const { nodeId } = await node.settled();
+  return { status: 200, body: nodeId };
+}

@@ -1,0 +1,60 @@
+import type { Kubelet } from "../../../agent/kubelet/index.ts";
+import type { TaskRunner } from "../../../agent/tasks/index.ts";
+import type { UsageMonitor } from "../../../agent/usage/index.ts";
+import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import type { Scope } from "../../../lib/util/scope.ts";
+import type { RpcBackend } from "../../../model/index.ts";
+import type { RunningClient, RunningServer } from "../../roles/index.ts";
+import { ADMISSION_RETRY_MS, KUBELET_UPGRADE_RETRY_MS } from "../limits.ts";
+import { fetchKubernetesEnabled } from "./node-calls.ts";
+
+export interface OnDemandKubeletOptions {
+  readonly agent: RunningServer | RunningClient;
+  readonly nodeId: string;
+  readonly runner: TaskRunner;
+  readonly usage: UsageMonitor;
+  readonly directory: string;
+  readonly platform: { readonly clock: Clock };
+  readonly logger: Logger;
+}
+
+/** Loads and starts the kubelet's metrics and log files once the Kubernetes API is turned on. */
+export function startKubeletOnDemand(scope: Scope, options: OnDemandKubeletOptions): Kubelet {
+  const { agent, platform, logger } = options;
+  const { config, ownBackend: backend } = agent;
+  let kubelet: Kubelet | undefined;
+  scope.spawn("kubelet", async (signal) => {
+    await waitForKubernetes(backend, platform.clock, signal);
+    if (signal.aborted) return;
+    const { startKubelet } = await import("../../../agent/kubelet/index.ts");
+    if (signal.aborted) return;
+    kubelet = startKubelet(scope, {
+      ...options,
+      backend,
+      nodeName: agent.name,
+      clock: platform.clock,
+      logger: logger.named("kubelet"),
+      writesLogsAlways: config.engine.podLogFiles,
+      listen: { address: config.bindAddr, port: config.ports.kubelet },
+      acceptsAnyPort: config.devMode,
+    });
+  });
+  return { removeLogs: async () => kubelet?.removeLogs() };
+}
+
+async function waitForKubernetes(
+  backend: RpcBackend,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<void> {
+  while (!signal.aborted) {
+    try {
+      if (await fetchKubernetesEnabled(backend, signal)) return;
+    } catch (error) {
+      if (!(error instanceof KvorumError)) throw error;
+      const delayMs = error.code === "not-found" ? KUBELET_UPGRADE_RETRY_MS : ADMISSION_RETRY_MS;
+      await sleepUnlessAborted(clock, delayMs, signal);
+    }
+  }
+}

@@ -1,0 +1,109 @@
+import type { RaftConfiguration, RaftNode, RaftStatus } from "../../../cluster/raft/index.ts";
+import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import type { RpcBackend } from "../../../model/index.ts";
+import { LEAVE_STEP_TIMEOUT_MS } from "../limits.ts";
+import type { GossipPools } from "../options.ts";
+
+interface LeaveServerOptions {
+  readonly raft: Pick<RaftNode, "onConfiguration"> & {
+    status(): Pick<RaftStatus, "id" | "configuration">;
+  };
+  /** Sends requests with the agent's own token. */
+  readonly backend: RpcBackend;
+  readonly pools: GossipPools | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Transfers leadership if this server is the leader. */
+  readonly handOver: () => Promise<void>;
+  /** How long to drain requests after leaving (`performance.leave_drain_time`). */
+  readonly drainMs: number;
+}
+
+/**
+ * Gracefully removes a server from its cluster: transfers leadership, leaves the gossip pools,
+ * leaves the Raft configuration (unless it is the last voter) and drains requests. A failed step
+ * does not block the next.
+ */
+export async function leaveAsServer({
+  raft,
+  backend,
+  pools,
+  clock,
+  logger,
+  handOver,
+  drainMs,
+}: LeaveServerOptions): Promise<void> {
+  const step = async (what: string, run: () => Promise<void>): Promise<void> => {
+    try {
+      await withTimeout(clock, LEAVE_STEP_TIMEOUT_MS, run());
+    } catch (error) {
+      logger.warn(`${what} while leaving`, { error: getErrorMessage(error) });
+    }
+  };
+  await step("Failed to transfer leadership", handOver);
+  // Leave the pools first. Otherwise the leader would see a live server outside Raft and add it
+  // back.
+  await leaveGossipPools(pools);
+  await step("Failed to leave the Raft configuration", () => leaveRaft(raft, backend));
+  if (pools !== undefined) await new Promise<void>((resolve) => clock.after(drainMs, resolve));
+}
+
+/** Gracefully leaves the gossip pools. Never rejects. */
+export async function leaveGossipPools(pools: GossipPools | undefined): Promise<void> {
+  await Promise.all([pools?.wan?.leave(), pools?.lan.leave()]);
+}
+
+/**
+ * Removes this server from the Raft configuration. The leader may already have removed the server
+ * after seeing it leave the gossip pool.
+ */
+async function leaveRaft(raft: LeaveServerOptions["raft"], backend: RpcBackend): Promise<void> {
+  const { id, configuration } = raft.status();
+  const others = configuration.servers.filter(
+    (server) => server.id !== id && server.suffrage === "voter",
+  );
+  if (others.length === 0 || !hasServer(configuration, id)) return;
+  try {
+    await backend.call("Operator.RaftRemovePeer", {
+      id,
+      address: "",
+      options: { datacenter: "", token: "" },
+    });
+  } catch (error) {
+    if (
+      !(error instanceof KvorumError) ||
+      (error.code !== "unknown-server" && error.code !== "permission-denied")
+    )
+      throw error;
+    // If the agent's token lacks permission, wait for the leader to remove this server. Stopping
+    // earlier would leave an absent voter in the configuration.
+    if (error.code === "permission-denied") await waitForRemoval(raft);
+  }
+}
+
+function waitForRemoval(raft: LeaveServerOptions["raft"]): Promise<void> {
+  return new Promise((resolve) => {
+    const { id } = raft.status();
+    const check = (configuration: RaftConfiguration): void => {
+      if (hasServer(configuration, id)) return;
+      subscription[Symbol.dispose]();
+      resolve();
+    };
+    const subscription = raft.onConfiguration(check);
+    check(raft.status().configuration);
+  });
+}
+
+function hasServer({ servers }: RaftConfiguration, id: string): boolean {
+  return servers.some((server) => server.id === id);
+}
+
+function withTimeout(clock: Clock, ms: number, run: Promise<void>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(ms, () =>
+      reject(new KvorumError("timeout", `Timed out after ${ms} ms`)),
+    );
+    run.then(resolve, reject).finally(() => timer[Symbol.dispose]());
+  });
+}

@@ -1,0 +1,171 @@
+import {
+  formatWanNodeName,
+  type PoolMember,
+  parseServerTags,
+} from "../../../cluster/gossip/index.ts";
+import { type Clock, formatAddress } from "../../../lib/platform/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { asNodeId } from "../../../lib/util/ids.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
+import type { JournalPayload } from "../../../model/index.ts";
+import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
+import { broadcastSyncRequest } from "../announcements.ts";
+import { MEMBERS_CACHE_TTL_MS } from "../limits.ts";
+import type { GossipPools } from "../options.ts";
+
+/**
+ * Provides a server with the LAN pool's members. Includes only members whose tags identify them
+ * as agents of this datacenter.
+ */
+export class GossipMemberSource implements MemberSource {
+  readonly #pools: GossipPools;
+  readonly #datacenter: string;
+  readonly #clock: Pick<Clock, "now">;
+  /**
+   * Converts a pool member to an agent and caches the result. Failed members bypass this cache,
+   * because their result includes the time since the failure.
+   */
+  readonly #convertCached: (member: PoolMember) => { readonly agent: LanPoolMember | undefined };
+  /**
+   * The cached list. Several server components read it on every change, and a pool can have
+   * thousands of members.
+   */
+  #list:
+    | {
+        readonly createdAt: number;
+        readonly from: readonly PoolMember[];
+        readonly agents: readonly LanPoolMember[];
+      }
+    | undefined;
+  /** Whether the list contains a failed member, whose failure duration changes with time. */
+  #hasFailed = false;
+
+  constructor(pools: GossipPools, datacenter: string, clock: Pick<Clock, "now">) {
+    this.#pools = pools;
+    this.#datacenter = datacenter;
+    this.#clock = clock;
+    this.#convertCached = memoizeByObject((member) => ({
+      agent: toLanPoolMember(member, datacenter, 0),
+    }));
+    pools.lan.onMember(() => {
+      this.#list = undefined;
+    });
+  }
+
+  members(): readonly LanPoolMember[] {
+    const now = this.#clock.now();
+    if (this.#list === undefined || now - this.#list.createdAt >= MEMBERS_CACHE_TTL_MS) {
+      const from = this.#pools.lan.members();
+      const same = this.#list?.from === from && !this.#hasFailed ? this.#list.agents : undefined;
+      this.#hasFailed = false;
+      this.#list = {
+        createdAt: now,
+        from,
+        agents:
+          same ??
+          from.map((member) => this.#toAgent(member, now)).filter((agent) => agent !== undefined),
+      };
+    }
+    return this.#list.agents;
+  }
+
+  onChange(listener: () => void): Disposable {
+    return this.#pools.lan.onMember(() => listener());
+  }
+
+  suspicions(): readonly SuspectedMember[] {
+    const now = this.#clock.now();
+    return this.#pools.lan.accusations().map(({ name, sinceMs, accusers }) => ({
+      name,
+      forMs: now - sinceMs,
+      accusers: accusers.length,
+    }));
+  }
+
+  onSuspicion(listener: () => void): Disposable {
+    return this.#pools.lan.onSuspicion(() => listener());
+  }
+
+  onEvent(listener: (event: JournalPayload) => void): Disposable {
+    const { lan } = this.#pools;
+    const members = lan.onMember(({ change, member }) => {
+      if (change !== "update")
+        listener({
+          kind: "member",
+          node: member.name,
+          change: change === "reap" ? "forgotten" : change,
+        });
+    });
+    const suspicions = lan.onSuspicion(({ name, accusers }) =>
+      listener({ kind: "suspicion", node: name, accusers }),
+    );
+    return {
+      [Symbol.dispose]: () => {
+        members[Symbol.dispose]();
+        suspicions[Symbol.dispose]();
+      },
+    };
+  }
+
+  hasDeparted(name: string): boolean {
+    return this.#pools.lan.hasDeparted(name);
+  }
+
+  hasLeft(): boolean {
+    return this.#pools.lan.stopped;
+  }
+
+  requestSync(names: readonly string[]): void {
+    broadcastSyncRequest(this.#pools.lan, names);
+  }
+
+  async forceLeave(name: string): Promise<void> {
+    const { lan, wan } = this.#pools;
+    await Promise.all([
+      ignoreNotFound(lan.forceLeave(name)),
+      ignoreNotFound(wan?.forceLeave(formatWanNodeName(name, this.#datacenter))),
+    ]);
+  }
+
+  #toAgent(member: PoolMember, now: number): LanPoolMember | undefined {
+    this.#hasFailed ||= member.status === "failed";
+    return member.status === "failed"
+      ? toLanPoolMember(member, this.#datacenter, now)
+      : this.#convertCached(member).agent;
+  }
+}
+
+/**
+ * Converts a LAN pool member to an agent, or returns `undefined` if it is not an agent of the
+ * datacenter.
+ */
+export function toLanPoolMember(
+  member: PoolMember,
+  datacenter: string,
+  now: number,
+): LanPoolMember | undefined {
+  const { name, tags, status, goneSinceMs, ip, port } = member;
+  if (status === "none" || tags.get("dc") !== datacenter) return undefined;
+  const server = parseServerTags(member);
+  if (server === undefined && tags.get("role") !== "node") return undefined;
+  return {
+    id: asNodeId(tags.get("id") ?? ""),
+    name,
+    address: formatAddress(ip, server?.port ?? port),
+    server: server !== undefined,
+    status,
+    failedForMs:
+      status === "failed" && goneSinceMs !== undefined ? Math.max(0, now - goneSinceMs) : 0,
+    version: server?.build ?? "",
+    expect: server?.expect ?? 0,
+    bootstrap: server?.bootstrap ?? false,
+  };
+}
+
+async function ignoreNotFound(leaving: Promise<void> | undefined): Promise<void> {
+  try {
+    await leaving;
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+  }
+}

@@ -1,0 +1,147 @@
+import { dirname } from "node:path";
+import {
+  applyTimingOverrides,
+  buildClientTags,
+  buildLanServerTags,
+  buildWanServerTags,
+  createLanMergeGuard,
+  createWanMergeGuard,
+  DEV_TIMING,
+  formatWanNodeName,
+  type GossipService,
+  getPoolFilePaths,
+  LAN_TIMING,
+  loadInitialGossipKeys,
+  type MergeGuard,
+  type PoolKind,
+  type ServerTags,
+  startGossip,
+  WAN_TIMING,
+} from "../../../cluster/gossip/index.ts";
+import { parseAddress } from "../../../lib/platform/index.ts";
+import type { NodeId } from "../../../lib/util/ids.ts";
+import { type GossipPoolSettings, isInNetwork, type RuntimeConfig } from "../../config/index.ts";
+import type { GossipPools, NodePlatform } from "../options.ts";
+
+export interface OpenGossipPoolsOptions {
+  readonly config: RuntimeConfig;
+  readonly platform: NodePlatform;
+  readonly id: NodeId;
+  /** The server's RPC address, or `undefined` for a client. */
+  readonly rpcAddress: string | undefined;
+}
+
+/**
+ * Opens the configured gossip pools, or returns `undefined` if gossip is disabled. The caller must
+ * close them. Rejects as `startGossip` does.
+ */
+export async function openGossipPools(
+  request: OpenGossipPoolsOptions,
+): Promise<GossipPools | undefined> {
+  const { lan, wan } = request.config.gossip;
+  if (lan === undefined) return undefined;
+  const wanPool =
+    wan === undefined || request.rpcAddress === undefined
+      ? undefined
+      : await openPool("wan", wan, request);
+  try {
+    const wanJoinPort = wanPool === undefined ? undefined : parseAddress(wanPool.address).port;
+    return { lan: await openPool("lan", lan, request, wanJoinPort), wan: wanPool };
+  } catch (error) {
+    await wanPool?.[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+async function openPool(
+  kind: PoolKind,
+  pool: GossipPoolSettings,
+  request: OpenGossipPoolsOptions,
+  wanJoinPort?: number,
+): Promise<GossipService> {
+  const { config, platform, id } = request;
+  const { datacenter, nodeName, dataDir, devMode, gossip } = config;
+  const files = dataDir === "" ? undefined : getPoolFilePaths(dataDir, kind);
+  if (files !== undefined)
+    await platform.files.makeDirectory(dirname(files.snapshot), { private: true });
+  const keyring = gossip.keyringFile ? files?.keyring : undefined;
+  const keys = await loadInitialGossipKeys(platform.files, {
+    path: keyring,
+    encrypt: gossip.encrypt,
+  });
+  const { verifyIncoming, verifyOutgoing } = gossip;
+  const guard =
+    kind === "lan"
+      ? createLanMergeGuard({ datacenter, name: nodeName, id, pool: () => opened })
+      : createWanMergeGuard();
+  let opened: GossipService | undefined;
+  opened = await startGossip(
+    {
+      name: kind === "lan" ? nodeName : formatWanNodeName(nodeName, datacenter),
+      bind: pool.bind,
+      advertise: pool.advertise,
+      tags: buildTags(kind, request, wanJoinPort),
+      timing: applyTimingOverrides(
+        devMode ? DEV_TIMING : kind === "lan" ? LAN_TIMING : WAN_TIMING,
+        pool.timing,
+      ),
+      encryption:
+        keys === undefined
+          ? undefined
+          : {
+              keys,
+              ...(keyring === undefined ? {} : { file: keyring }),
+              verifyIncoming,
+              verifyOutgoing,
+            },
+      guard: restrictToNetworks(pool.allowedNetworks, guard),
+      snapshotFile: files?.snapshot,
+      rejoinAfterLeave: config.join.rejoinAfterLeave,
+      reconnectTimeoutMs: pool.reconnectTimeoutMs,
+      label: kind,
+    },
+    platform,
+  );
+  return opened;
+}
+
+function buildTags(
+  kind: PoolKind,
+  { config, id, rpcAddress }: OpenGossipPoolsOptions,
+  wanJoinPort: number | undefined,
+): ReadonlyMap<string, string> {
+  const { datacenter, bootstrap, devMode, bootstrapExpect } = config;
+  const acls = config.access.enabled ? 1 : 0;
+  if (rpcAddress === undefined)
+    return buildClientTags({
+      datacenter,
+      id,
+      acls,
+      reconnectTimeoutMs: config.advertiseReconnectTimeoutMs,
+    });
+  const { port } = parseAddress(rpcAddress);
+  const server: ServerTags = {
+    datacenter,
+    id,
+    acls,
+    port,
+    expect: bootstrapExpect,
+    bootstrap: bootstrap && !devMode,
+  };
+  return kind === "lan"
+    ? buildLanServerTags({ ...server, wanJoinPort })
+    : buildWanServerTags(server);
+}
+
+/** Wraps a merge guard to first reject nodes outside the allowed networks. */
+function restrictToNetworks(networks: readonly string[], guard: MergeGuard): MergeGuard {
+  if (networks.length === 0) return guard;
+  const { refuseList } = guard;
+  return {
+    refuse: (node) =>
+      networks.some((network) => isInNetwork(node.ip, network))
+        ? guard.refuse(node)
+        : `its address ${node.ip} is in none of the allowed networks`,
+    ...(refuseList === undefined ? {} : { refuseList: (nodes) => refuseList(nodes) }),
+  };
+}

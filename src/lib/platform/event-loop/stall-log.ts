@@ -1,0 +1,53 @@
+import type { Clock, EventLoopStall, Logger } from "../interfaces.ts";
+import {
+  EVENT_LOOP_STALL_THRESHOLD_MS,
+  SEVERE_STALL_MS,
+  STALL_LOG_INTERVAL_MS,
+  STALL_LOG_LINES_PER_INTERVAL,
+} from "../limits.ts";
+
+/**
+ * Returns a listener that logs stalls with their cause. Each interval logs a few causes once each,
+ * and any stall that is twice as long as those logged before it.
+ */
+export function createStallLogger(
+  logger: Logger,
+  clock: Pick<Clock, "now">,
+): (stall: EventLoopStall) => void {
+  const loggedCauses = new Set<string>();
+  let intervalStart = Number.NEGATIVE_INFINITY;
+  let longestLoggedMs = 0;
+  let suppressed = 0;
+  return (stall) => {
+    const isOwnWork = stall.workMs > EVENT_LOOP_STALL_THRESHOLD_MS;
+    const isSevere = stall.totalMs >= SEVERE_STALL_MS;
+    // Short pauses for garbage collection or other processes are normal, and are only metrics.
+    if (!isOwnWork && !isSevere) return;
+    if (clock.now() - intervalStart >= STALL_LOG_INTERVAL_MS) {
+      intervalStart = clock.now();
+      loggedCauses.clear();
+      longestLoggedMs = 0;
+    }
+    const isCollecting = stall.gcMs + stall.markingMs > stall.offCpuMs;
+    const otherCause = isCollecting ? "garbage collection" : "process not running";
+    const cause = isOwnWork ? stall.cause : otherCause;
+    const isNewCause = !loggedCauses.has(cause) && loggedCauses.size < STALL_LOG_LINES_PER_INTERVAL;
+    if (!isNewCause && stall.totalMs < 2 * longestLoggedMs) {
+      suppressed += 1;
+      return;
+    }
+    loggedCauses.add(cause);
+    longestLoggedMs = Math.max(longestLoggedMs, stall.totalMs);
+    logger[isSevere ? "warn" : "info"]("Event loop stalled", {
+      cause,
+      total_ms: Math.round(stall.totalMs),
+      work_ms: Math.round(stall.workMs),
+      gc_ms: Math.round(stall.gcMs),
+      ...(stall.markingMs >= 1 ? { marking_ms: Math.round(stall.markingMs) } : {}),
+      off_cpu_ms: Math.round(stall.offCpuMs),
+      ...(isOwnWork ? { cause_ms: Math.round(stall.causeMs) } : {}),
+      ...(suppressed > 0 ? { suppressed } : {}),
+    });
+    suppressed = 0;
+  };
+}

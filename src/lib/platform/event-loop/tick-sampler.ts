@@ -1,0 +1,249 @@
+import { closeSync, openSync, readSync } from "node:fs";
+import {
+  constants,
+  type PerformanceEntry,
+  PerformanceObserver,
+  performance,
+} from "node:perf_hooks";
+import {
+  type ActivityKind,
+  getCurrentActivity,
+  markActivity,
+  setActivityEndListener,
+} from "../../util/activity.ts";
+import type { EventLoopStall } from "../interfaces.ts";
+import {
+  BUSY_LOOP_SAMPLE_INTERVAL_MS,
+  MAX_PARKED_TICKS,
+  MAX_TICK_SAMPLES_PER_INTERVAL,
+  MIN_ATTRIBUTED_ACTIVITY_MS,
+  MIN_BUSY_MS_PER_INTERVAL,
+  MIN_RECORDED_STALL_MS,
+  SAMPLER_PARK_DELAY_MS,
+} from "../limits.ts";
+
+/** Node delivers a collection's entry up to two ticks after the tick in which it happened. */
+const GC_ENTRY_DELAY_TICKS = 3;
+
+interface Span {
+  readonly start: number;
+  readonly end: number;
+}
+
+/** A long tick whose garbage collection time is not known yet. */
+interface LongTick extends Span, Pick<EventLoopStall, "totalMs" | "cause" | "causeMs"> {
+  readonly cpuMs: number;
+}
+
+/**
+ * Measures event-loop ticks, and reports the long ones. A process has at most one sampler.
+ *
+ * A sample costs microseconds, so the sampler has three modes:
+ * - `tick`: an unreferenced immediate samples every tick, without keeping the loop from sleeping.
+ * - `timer`: ticks are frequent, and a timer samples many of them together.
+ * - `parked`: no activity was marked lately, so only `poll` or the next mark takes a sample.
+ *
+ * A sample of several ticks overestimates a stall by the work of the other ticks.
+ */
+export class TickSampler implements Disposable {
+  readonly #report: (stall: EventLoopStall) => void;
+  readonly #cpu = new ThreadCpuClock();
+  readonly #gcObserver: PerformanceObserver;
+  readonly #unreported: LongTick[] = [];
+  /** Time of each activity since the last sample. */
+  readonly #activityMs = new Map<string, number>();
+  #gcPauses: Span[] = [];
+  /** The latest period of incremental marking. Its end is infinite while it lasts. */
+  #marking: Span = { start: 0, end: 0 };
+  #isDisposed = false;
+  #mode: "tick" | "timer" | "parked" = "tick";
+  #activeAt = performance.now();
+  #tickCountWhenParked = 0;
+  #sampledAt = performance.now();
+  #idleAtSampleMs = readIdleMs();
+  #markedAt = this.#sampledAt;
+  #idleAtMarkMs = this.#idleAtSampleMs;
+  #cpuBaselineMs = this.#cpu.readMs();
+  #busySinceBaselineMs = 0;
+  #intervalStart = 0;
+  #samplesInInterval = 0;
+
+  /** `onMarking` is called when V8 starts or finishes marking the heap for a full collection. */
+  constructor(report: (stall: EventLoopStall) => void, onMarking: (isMarking: boolean) => void) {
+    this.#report = report;
+    this.#gcObserver = new PerformanceObserver((list) => {
+      const neededFrom = this.#unreported[0]?.start ?? this.#sampledAt;
+      const entries = list.getEntries();
+      const pauses = entries.map(({ startTime, duration }) => ({
+        start: startTime,
+        end: startTime + duration,
+      }));
+      this.#gcPauses = [...this.#gcPauses, ...pauses].filter(({ end }) => end > neededFrom);
+      for (const entry of entries) {
+        const kind = getGcKind(entry);
+        const { start, end } = this.#marking;
+        if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) {
+          if (Number.isFinite(end))
+            this.#marking = { start: entry.startTime, end: Number.POSITIVE_INFINITY };
+          onMarking(true);
+        } else if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) {
+          this.#marking = { start, end: Math.min(end, entry.startTime) };
+          onMarking(false);
+        }
+      }
+    });
+    this.#gcObserver.observe({ entryTypes: ["gc"] });
+    setActivityEndListener((kind, name) => {
+      this.#activeAt = performance.now();
+      if (this.#mode === "parked") this.#sample();
+      else this.#endActivity(kind, name, this.#activeAt);
+    });
+    setImmediate(this.#sample).unref();
+  }
+
+  /** Call this about once per second, to detect stalls in unmarked work while the process idles. */
+  poll(): void {
+    if (this.#mode === "parked") this.#sample();
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true;
+    setActivityEndListener(undefined);
+    this.#gcObserver.disconnect();
+    this.#cpu[Symbol.dispose]();
+  }
+
+  #endActivity(kind: ActivityKind, name: string, now: number): void {
+    const elapsedMs = now - this.#markedAt;
+    this.#markedAt = now;
+    if (elapsedMs < MIN_ATTRIBUTED_ACTIVITY_MS) return;
+    const idleMs = readIdleMs();
+    const busyMs = elapsedMs - (idleMs - this.#idleAtMarkMs);
+    this.#idleAtMarkMs = idleMs;
+    if (busyMs < MIN_ATTRIBUTED_ACTIVITY_MS) return;
+    const cause = kind === "unknown" ? kind : `${kind} ${name}`;
+    this.#activityMs.set(cause, (this.#activityMs.get(cause) ?? 0) + busyMs);
+  }
+
+  readonly #sample = (): void => {
+    if (this.#isDisposed) return;
+    const now = performance.now();
+    const idleMs = readIdleMs();
+    const busyMs = now - this.#sampledAt - (idleMs - this.#idleAtSampleMs);
+    // A parked sampler cannot tell a stall from many short ticks, so it resumes sampling.
+    const isCrowded =
+      this.#mode === "parked" && readTickCount() - this.#tickCountWhenParked > MAX_PARKED_TICKS;
+    if (isCrowded) this.#activeAt = now;
+    const otherTicksMs = this.#mode === "tick" ? 0 : BUSY_LOOP_SAMPLE_INTERVAL_MS;
+    if (!isCrowded && busyMs >= MIN_RECORDED_STALL_MS + otherTicksMs)
+      this.#recordLongTick(now, busyMs);
+    else this.#updateCpuBaseline(busyMs);
+    this.#sampledAt = this.#markedAt = now;
+    this.#idleAtSampleMs = this.#idleAtMarkMs = idleMs;
+    markActivity("unknown", "");
+    if (this.#activityMs.size > 0) this.#activityMs.clear();
+    this.#scheduleSample(now, busyMs);
+  };
+
+  #scheduleSample(now: number, busyMs: number): void {
+    if (now - this.#intervalStart >= BUSY_LOOP_SAMPLE_INTERVAL_MS) {
+      this.#intervalStart = now;
+      this.#samplesInInterval = 0;
+    }
+    const isBusy =
+      ++this.#samplesInInterval >= MAX_TICK_SAMPLES_PER_INTERVAL ||
+      (this.#mode === "timer" && busyMs >= MIN_BUSY_MS_PER_INTERVAL);
+    if (isBusy) {
+      this.#mode = "timer";
+      setTimeout(this.#sample, BUSY_LOOP_SAMPLE_INTERVAL_MS).unref();
+    } else if (now - this.#activeAt < SAMPLER_PARK_DELAY_MS) {
+      this.#mode = "tick";
+      setImmediate(this.#sample).unref();
+    } else {
+      this.#mode = "parked";
+      this.#tickCountWhenParked = readTickCount();
+    }
+  }
+
+  /** Reads the CPU clock only after several milliseconds of work, because it is a system call. */
+  #updateCpuBaseline(busyMs: number): void {
+    this.#busySinceBaselineMs += busyMs;
+    if (this.#busySinceBaselineMs < MIN_RECORDED_STALL_MS / 2) return;
+    this.#cpuBaselineMs = this.#cpu.readMs();
+    this.#busySinceBaselineMs = 0;
+  }
+
+  #recordLongTick(now: number, totalMs: number): void {
+    const { kind, name } = getCurrentActivity();
+    this.#endActivity(kind, name, now);
+    let longest = { cause: "many short activities", causeMs: 0 };
+    for (const [cause, causeMs] of this.#activityMs)
+      if (causeMs > longest.causeMs) longest = { cause, causeMs };
+    const cpuNowMs = this.#cpu.readMs();
+    const cpuMs = Math.min(totalMs, cpuNowMs - this.#cpuBaselineMs);
+    this.#cpuBaselineMs = cpuNowMs;
+    this.#busySinceBaselineMs = 0;
+    this.#unreported.push({ start: this.#sampledAt, end: now, totalMs, cpuMs, ...longest });
+    this.#reportAfter(GC_ENTRY_DELAY_TICKS);
+  }
+
+  #reportAfter(ticks: number): void {
+    if (ticks > 0) return void setImmediate(() => this.#reportAfter(ticks - 1));
+    const tick = this.#unreported.shift();
+    if (tick === undefined || this.#isDisposed) return;
+    const { totalMs, cpuMs, cause, causeMs } = tick;
+    let gcMs = 0;
+    for (const pause of this.#gcPauses) gcMs += getOverlapMs(tick, pause);
+    gcMs = Math.min(gcMs, totalMs);
+    // The CPU time of a collection is unknown, so use the smaller of the two upper bounds.
+    const runningMs = Math.min(cpuMs, totalMs - gcMs);
+    const markingMs = Math.min(runningMs, getOverlapMs(tick, this.#marking));
+    const [workMs, offCpuMs] = [runningMs - markingMs, totalMs - gcMs - runningMs];
+    this.#report({ totalMs, workMs, gcMs, markingMs, offCpuMs, cause, causeMs });
+  }
+}
+
+function getOverlapMs(a: Span, b: Span): number {
+  return Math.max(0, Math.min(a.end, b.end) - Math.max(a.start, b.start));
+}
+
+function getGcKind(entry: PerformanceEntry): number {
+  return (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail.kind;
+}
+
+/** Returns the total time that the event loop has waited for events. */
+function readIdleMs(): number {
+  return performance.nodeTiming.idleTime;
+}
+
+function readTickCount(): number {
+  return performance.nodeTiming.uvMetricsInfo.loopCount;
+}
+
+/** The CPU time of the main thread on Linux, and of the whole process elsewhere. */
+class ThreadCpuClock implements Disposable {
+  readonly #buffer = Buffer.alloc(64);
+  readonly #fd: number | undefined;
+
+  constructor() {
+    try {
+      this.#fd = openSync("/proc/thread-self/schedstat", "r");
+    } catch {
+      this.#fd = undefined; // This system has no scheduler statistics.
+    }
+  }
+
+  readMs(): number {
+    if (this.#fd !== undefined) {
+      const length = readSync(this.#fd, this.#buffer, 0, this.#buffer.length, 0);
+      const runNs = Number.parseInt(this.#buffer.toString("latin1", 0, length), 10);
+      if (runNs > 0) return runNs / 1e6;
+    }
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1000;
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#fd !== undefined) closeSync(this.#fd);
+  }
+}

@@ -1,0 +1,193 @@
+import {
+  chmod,
+  type FileHandle,
+  mkdir,
+  open,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  stat,
+  statfs,
+} from "node:fs/promises";
+import { dirname } from "node:path";
+import { getErrorMessage, KvorumError } from "../../util/errors.ts";
+import type { DiskSpace, FileSystem, FileWriter } from "../interfaces.ts";
+import { lockDataDirectory } from "./directory-lock.ts";
+
+/**
+ * Only the owner may access the agent's files, because they hold keys, tokens and stored values.
+ */
+const PRIVATE_FILE_MODE = 0o600;
+const PRIVATE_DIRECTORY_MODE = 0o700;
+
+/** The local file system. Failures have code `disk` and include the path. */
+export class LocalFileSystem implements FileSystem {
+  async read(path: string): Promise<Buffer | undefined> {
+    return withDiskError("read", path, () => unlessMissing(readFile(path)));
+  }
+
+  async readAt(path: string, offset: number, length: number): Promise<Buffer> {
+    return withDiskError("read", path, async () => {
+      const file = await open(path, "r");
+      try {
+        return await readFully(file, offset, length);
+      } finally {
+        await file.close();
+      }
+    });
+  }
+
+  async size(path: string): Promise<number | undefined> {
+    return withDiskError("stat", path, async () => (await unlessMissing(stat(path)))?.size);
+  }
+
+  space(path: string): Promise<DiskSpace | undefined> {
+    return measureDiskSpace(path);
+  }
+
+  async create(path: string): Promise<FileWriter> {
+    return withDiskError(
+      "create",
+      path,
+      async () => new RealFileWriter(path, await open(path, "w", PRIVATE_FILE_MODE)),
+    );
+  }
+
+  async replace(path: string, content: Uint8Array): Promise<void> {
+    const temporary = `${path}.tmp`;
+    const writer = await this.create(temporary);
+    try {
+      await writer.write(content);
+      await writer.sync();
+    } finally {
+      await writer.close();
+    }
+    await this.rename(temporary, path);
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    await withDiskError("rename", from, async () => {
+      await rename(from, to);
+      await syncDirectory(dirname(to));
+    });
+  }
+
+  async remove(path: string): Promise<void> {
+    await withDiskError("remove", path, () => rm(path, { recursive: true, force: true }));
+  }
+
+  async makeDirectory(
+    path: string,
+    { private: isPrivate = false }: { readonly private?: boolean } = {},
+  ): Promise<void> {
+    await withDiskError("create directory", path, async () => {
+      const first = await mkdir(path, {
+        recursive: true,
+        mode: isPrivate ? PRIVATE_DIRECTORY_MODE : 0o755,
+      });
+      if (first !== undefined) await syncDirectory(dirname(path));
+      else if (isPrivate) await restrictToOwner(path);
+    });
+  }
+
+  async list(path: string): Promise<readonly string[]> {
+    const names = await withDiskError("list", path, () => unlessMissing(readdir(path)));
+    return (names ?? []).sort();
+  }
+
+  async lock(path: string): Promise<AsyncDisposable> {
+    return withDiskError("lock", path, () => lockDataDirectory(path));
+  }
+}
+
+/**
+ * Measures the file system that holds `path`. Returns `undefined` if that is impossible, as on some
+ * network file systems. A write then reports any real problem.
+ */
+export async function measureDiskSpace(path: string): Promise<DiskSpace | undefined> {
+  const measured = await Promise.all([stat(path), statfs(path)]).catch(() => undefined);
+  if (measured === undefined) return undefined;
+  const [{ dev }, { bsize, blocks, bavail }] = measured;
+  return blocks === 0
+    ? undefined
+    : { device: dev, capacityBytes: blocks * bsize, freeBytes: bavail * bsize };
+}
+
+class RealFileWriter implements FileWriter {
+  readonly #path: string;
+  readonly #file: FileHandle;
+
+  constructor(path: string, file: FileHandle) {
+    this.#path = path;
+    this.#file = file;
+  }
+
+  async write(bytes: Uint8Array): Promise<void> {
+    await withDiskError("write", this.#path, async () => {
+      for (let at = 0; at < bytes.length; ) {
+        const { bytesWritten } = await this.#file.write(bytes, at, bytes.length - at);
+        at += bytesWritten;
+      }
+    });
+  }
+
+  async sync(): Promise<void> {
+    await withDiskError("sync", this.#path, () => this.#file.sync());
+  }
+
+  async close(): Promise<void> {
+    await withDiskError("close", this.#path, () => this.#file.close());
+  }
+}
+
+/**
+ * Removes the group and other permissions that an earlier version left on a directory. Does not
+ * change a directory owned by another user.
+ */
+async function restrictToOwner(path: string): Promise<void> {
+  const { mode, uid } = await stat(path);
+  if ((mode & 0o077) !== 0 && uid === process.getuid?.())
+    await chmod(path, mode & PRIVATE_DIRECTORY_MODE);
+}
+
+/** Syncs a directory to make its entries durable. */
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  try {
+    await directory.sync();
+  } finally {
+    await directory.close();
+  }
+}
+
+async function readFully(file: FileHandle, offset: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafe(length);
+  let filled = 0;
+  while (filled < length) {
+    const { bytesRead } = await file.read(bytes, filled, length - filled, offset + filled);
+    if (bytesRead === 0) break;
+    filled += bytesRead;
+  }
+  return bytes.subarray(0, filled);
+}
+
+async function unlessMissing<T>(work: Promise<T>): Promise<T | undefined> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
+    throw error;
+  }
+}
+
+async function withDiskError<T>(action: string, path: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (error instanceof KvorumError) throw error;
+    throw new KvorumError("disk", `Cannot ${action} "${path}": ${getErrorMessage(error)}`, {
+      cause: error,
+    });
+  }
+}

@@ -1,0 +1,52 @@
+import type { LogLevel, LogLine } from "../interfaces.ts";
+
+const PADDED: { readonly [K in LogLevel]: string } = {
+  trace: "[TRACE]",
+  debug: "[DEBUG]",
+  info: "[INFO] ",
+  warn: "[WARN] ",
+  error: "[ERROR]",
+};
+const RANKS: { readonly [K in LogLevel]: number } = {
+  trace: 0,
+  debug: 1,
+  info: 2,
+  warn: 3,
+  error: 4,
+};
+
+/** Reports whether `level` is at least as severe as `minLevel`. */
+export function isLevelAtLeast(level: LogLevel, minLevel: LogLevel): boolean {
+  return RANKS[level] >= RANKS[minLevel];
+}
+
+/**
+ * Formats a line as Consul's agent does, without a newline: `2026-11-20T10:42:50.123Z [INFO] agent:
+ * message: key=value`.
+ */
+export function formatLogLine(line: LogLine): string {
+  let text = `${new Date(line.at).toISOString()} ${PADDED[line.level]} ${line.name}: ${line.message}`;
+  let separator = ": ";
+  for (const [key, value] of Object.entries(line.fields ?? {})) {
+    if (value === undefined) continue;
+    text += `${separator}${key}=${typeof value === "string" && needsQuotes(value) ? JSON.stringify(value) : value}`;
+    separator = " ";
+  }
+  return text;
+}
+
+/** Formats a line as a JSON object with the field names of Consul's `log_json`. */
+export function formatLogJson(line: LogLine): string {
+  return JSON.stringify({
+    "@level": line.level,
+    "@message": line.message,
+    "@module": line.name,
+    // Consul uses microsecond precision.
+    "@timestamp": new Date(line.at).toISOString().replace("Z", "000Z"),
+    ...line.fields,
+  });
+}
+
+function needsQuotes(value: string): boolean {
+  return /[ \t\n\r]/.test(value);
+}

@@ -1,0 +1,172 @@
+import { assert } from "../../util/assert.ts";
+import type { Counter, Gauge, Histogram, MetricLabels, MetricsSeries } from "../interfaces.ts";
+import type { TelemetrySink } from "../telemetry/sink.ts";
+import type { SummarySeries } from "./summary.ts";
+
+/** Count, sum, minimum, maximum and standard deviation of one interval, for the JSON metrics. */
+class MetricAggregate {
+  #count = 0;
+  #sum = 0;
+  #sumOfSquares = 0;
+  #min = 0;
+  #max = 0;
+
+  add(value: number): void {
+    this.#min = this.#count === 0 || value < this.#min ? value : this.#min;
+    this.#max = this.#count === 0 || value > this.#max ? value : this.#max;
+    this.#count++;
+    this.#sum += value;
+    this.#sumOfSquares += value * value;
+  }
+
+  /**
+   * Returns the values in Consul's format. An empty interval reports zeros, so that no series is
+   * missing or NaN.
+   */
+  toSeries(name: string, labels: MetricLabels, intervalMs: number): MetricsSeries {
+    return {
+      Name: name,
+      Count: this.#count,
+      Rate: this.#sum / (intervalMs / 1000),
+      Sum: this.#sum,
+      Min: this.#min,
+      Max: this.#max,
+      Mean: this.#count === 0 ? 0 : this.#sum / this.#count,
+      Stddev: this.#deviation(),
+      Labels: labels,
+    };
+  }
+
+  /**
+   * Returns the sample standard deviation (divided by n - 1), as Consul does, or 0 for fewer than
+   * two values.
+   */
+  #deviation(): number {
+    if (this.#count < 2) return 0;
+    const variance =
+      (this.#sumOfSquares - (this.#sum * this.#sum) / this.#count) / (this.#count - 1);
+    return Math.sqrt(Math.max(0, variance)); // Rounding can make the variance slightly negative.
+  }
+}
+
+/** Holds the external sink, if any, to which series forward their values. */
+export interface TelemetrySinkHolder {
+  sink: TelemetrySink | undefined;
+}
+
+export type MetricKind = "counter" | "gauge" | "histogram";
+export type AnyMetricSeries = CounterSeries | GaugeSeries | HistogramSeries;
+
+/** The series that share one Prometheus metric name. */
+export interface MetricFamily {
+  readonly kind: MetricKind;
+  readonly name: string;
+  readonly help: string;
+  readonly series: AnyMetricSeries[];
+}
+
+/** One counter under one set of labels. */
+export class CounterSeries implements Counter {
+  readonly name: string;
+  readonly labels: MetricLabels;
+  open = new MetricAggregate();
+  closed = new MetricAggregate();
+  /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
+  muted = false;
+  /** Total since the process started. */
+  total = 0;
+  readonly #sinkHolder: TelemetrySinkHolder;
+
+  constructor(
+    name: string,
+    { labels, sink }: { readonly labels: MetricLabels; readonly sink: TelemetrySinkHolder },
+  ) {
+    this.name = name;
+    this.labels = labels;
+    this.#sinkHolder = sink;
+  }
+
+  add(amount: number): void {
+    assert(amount >= 0, "a counter increment must not be negative");
+    if (this.muted) return;
+    this.open.add(amount);
+    this.total += amount;
+    this.#sinkHolder.sink?.counter(this, amount);
+  }
+
+  rotateInterval(): void {
+    this.closed = this.open;
+    this.open = new MetricAggregate();
+  }
+}
+
+/** One gauge under one set of labels. */
+export class GaugeSeries implements Gauge {
+  readonly name: string;
+  readonly labels: MetricLabels;
+  value = 0;
+  /** Whether a filter excludes this series. The value is then recorded but not forwarded. */
+  muted = false;
+  readonly #sinkHolder: TelemetrySinkHolder;
+
+  constructor(
+    name: string,
+    { labels, sink }: { readonly labels: MetricLabels; readonly sink: TelemetrySinkHolder },
+  ) {
+    this.name = name;
+    this.labels = labels;
+    this.#sinkHolder = sink;
+  }
+
+  /** Sets the value. Non-finite values are stored as 0, so that they do not reach dashboards. */
+  set(value: number): void {
+    this.value = Number.isFinite(value) ? value : 0;
+    if (!this.muted) this.#sinkHolder.sink?.gauge(this, this.value);
+  }
+
+  rotateInterval(): void {
+    // A gauge keeps its value across intervals.
+  }
+}
+
+/** One histogram under one set of labels. */
+export class HistogramSeries implements Histogram {
+  readonly name: string;
+  readonly labels: MetricLabels;
+  open = new MetricAggregate();
+  closed = new MetricAggregate();
+  /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
+  muted = false;
+  readonly summary: SummarySeries;
+  readonly #sinkHolder: TelemetrySinkHolder;
+
+  constructor(
+    name: string,
+    {
+      labels,
+      summary,
+      sink,
+    }: {
+      readonly labels: MetricLabels;
+      readonly summary: SummarySeries;
+      readonly sink: TelemetrySinkHolder;
+    },
+  ) {
+    this.name = name;
+    this.labels = labels;
+    this.#sinkHolder = sink;
+    this.summary = summary;
+  }
+
+  observe(value: number): void {
+    if (this.muted || !Number.isFinite(value)) return;
+    this.open.add(value);
+    this.summary.observe(value);
+    this.#sinkHolder.sink?.sample(this, value);
+  }
+
+  rotateInterval(): void {
+    this.closed = this.open;
+    this.open = new MetricAggregate();
+  }
+}

@@ -1,0 +1,178 @@
+import { readFile, stat } from "node:fs/promises";
+import { isIPv4, type Server, type Socket, SocketAddress } from "node:net";
+import { endianness, networkInterfaces } from "node:os";
+import { SO_PEERCRED, SOL_SOCKET } from "../linux.ts";
+import { loadSystemCalls } from "../system-calls.ts";
+import { getSocketFd } from "./socket-fd.ts";
+
+/** The other end of an accepted connection, as far as the operating system can identify it. */
+export type ConnectionOwner =
+  /**
+   * Root, the user running this process, or a user allowed by the Unix socket's file permissions.
+   */
+  | { readonly kind: "privileged" }
+  | { readonly kind: "user"; readonly uid: number }
+  /** The client is on another host or in another network namespace. */
+  | { readonly kind: "remote" }
+  /**
+   * The client is a health check run by this process. The connection is untrusted, because any API
+   * client could have registered a check with this URL.
+   */
+  | { readonly kind: "health-check" }
+  /** The client is a local process, but the operating system does not report socket owners. */
+  | { readonly kind: "unsupported" }
+  /**
+   * The client could not be identified, because it has closed its socket or `/proc/net` is not
+   * readable.
+   */
+  | { readonly kind: "unknown" };
+
+/**
+ * Number of attempts to find a socket in `/proc/net`. The kernel lists sockets page by page and can
+ * skip an entry if sockets open or close during the read.
+ */
+const LOOKUP_ATTEMPTS = 3;
+const OTHERS_MAY_WRITE = 0o002;
+
+/** Whether this system reports the owners of local TCP connections. */
+export const SUPPORTS_SOCKET_OWNER_LOOKUP: boolean = process.platform === "linux";
+
+const owners = new WeakMap<Socket, Promise<ConnectionOwner>>();
+/** Local endpoints of the connections that health checks have open. */
+const healthChecks = new Set<string>();
+
+/** Identifies the client of an accepted connection. The result is cached per connection. */
+export function getConnectionOwner(socket: Socket): Promise<ConnectionOwner> {
+  const owner = owners.get(socket) ?? identify(socket);
+  owners.set(socket, owner);
+  return owner;
+}
+
+/**
+ * Marks an outgoing connection as a health check, so that the agent's API does not grant it the
+ * privileges of the agent's own user.
+ */
+export function markAsHealthCheckConnection(socket: Socket): void {
+  const endpoint = getEndpoint(socket.localAddress, socket.localPort);
+  if (endpoint === undefined) return;
+  const key = `${endpoint} ${getEndpoint(socket.remoteAddress, socket.remotePort)}`;
+  healthChecks.add(key);
+  socket.once("close", () => healthChecks.delete(key));
+}
+
+async function identify(socket: Socket): Promise<ConnectionOwner> {
+  const listener = (socket as { readonly server?: Server }).server?.address();
+  if (typeof listener === "string") return identifyUnixPeer(socket, listener);
+  const client = getEndpoint(socket.remoteAddress, socket.remotePort);
+  const server = getEndpoint(socket.localAddress, socket.localPort);
+  if (client === undefined || server === undefined) return { kind: "unknown" };
+  if (healthChecks.has(`${client} ${server}`)) return { kind: "health-check" };
+  const address = canonicalAddress(socket.remoteAddress ?? "");
+  if (!isLocalAddress(address)) return { kind: "remote" };
+  if (!SUPPORTS_SOCKET_OWNER_LOOKUP) return { kind: "unsupported" };
+  for (let attempt = 0; attempt < LOOKUP_ATTEMPTS; attempt++) {
+    const uid = findSocketOwner(await readSocketTables(), client, server);
+    // Discard the result if this socket has closed, because another process may have reused the
+    // same pair of endpoints.
+    if (socket.destroyed) break;
+    if (uid !== undefined) return ownerWithUid(uid);
+  }
+  return { kind: "unknown" };
+}
+
+/**
+ * Identifies the client of a Unix socket. If the socket is not world-writable, its file permissions
+ * have already authorized the client.
+ */
+async function identifyUnixPeer(socket: Socket, path: string): Promise<ConnectionOwner> {
+  const file = await stat(path).catch(() => undefined);
+  if (file !== undefined && (file.mode & OTHERS_MAY_WRITE) === 0) return { kind: "privileged" };
+  const calls = await loadSystemCalls();
+  const fd = getSocketFd(socket) ?? -1;
+  const ucred = Buffer.alloc(12); // pid, uid, gid
+  const size = Buffer.alloc(4);
+  size.writeUInt32LE(ucred.length);
+  if (
+    calls === undefined ||
+    fd < 0 ||
+    calls.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ucred, size) < 0
+  )
+    return { kind: "unknown" };
+  return ownerWithUid(ucred.readUInt32LE(4));
+}
+
+function ownerWithUid(uid: number): ConnectionOwner {
+  return uid === 0 || uid === process.geteuid?.() ? { kind: "privileged" } : { kind: "user", uid };
+}
+
+function isLocalAddress(address: string): boolean {
+  if (address.startsWith("127.") || address === "::1") return true;
+  return Object.values(networkInterfaces()).some((each) =>
+    each?.some((own) => canonicalAddress(own.address) === address),
+  );
+}
+
+let lastRead: Promise<unknown> = Promise.resolve();
+let nextRead: Promise<string> | undefined;
+
+/**
+ * Reads the kernel's TCP socket tables. A call that arrives during a read waits for the next read,
+ * so it never gets stale data. All waiting callers share that next read.
+ */
+function readSocketTables(): Promise<string> {
+  nextRead ??= lastRead.then(async () => {
+    nextRead = undefined;
+    // A system without IPv6 has no second table.
+    const tables = ["/proc/net/tcp", "/proc/net/tcp6"].map((path) =>
+      readFile(path, "latin1").catch(() => ""),
+    );
+    return (await Promise.all(tables)).join("\n");
+  });
+  lastRead = nextRead.then(() => undefined);
+  return nextRead;
+}
+
+/**
+ * Searches the text of `/proc/net/tcp` or `tcp6` for the socket that connects `client` to `server`
+ * (both `address:port`). Returns the uid of its owner, or `undefined` if no process has the socket
+ * open.
+ */
+export function findSocketOwner(
+  tables: string,
+  client: string,
+  server: string,
+): number | undefined {
+  const clientPort = Number(client.slice(client.lastIndexOf(":") + 1));
+  const hexPort = clientPort.toString(16).toUpperCase().padStart(4, "0");
+  for (const [line] of tables.matchAll(new RegExp(`^ *\\d+: \\w+:${hexPort} .*`, "gm"))) {
+    const [, local = "", remote = "", , , , , uid, , inode] = line.trim().split(/ +/);
+    // The kernel lists a socket that its process has closed with inode 0, and often with uid 0.
+    if (inode !== "0" && decodeEndpoint(local) === client && decodeEndpoint(remote) === server)
+      return Number(uid);
+  }
+  return undefined;
+}
+
+/** Decodes `ADDRESS:PORT` in hex, where the address consists of 32-bit words in host byte order. */
+function decodeEndpoint(text: string): string | undefined {
+  const [hex = "", port = ""] = text.split(":");
+  const bytes = Buffer.from(hex, "hex");
+  if (endianness() === "LE") bytes.swap32();
+  const address =
+    bytes.length === 4 ? bytes.join(".") : bytes.toString("hex").replace(/(.{4})(?!$)/g, "$1:");
+  return getEndpoint(address, Number.parseInt(port, 16));
+}
+
+function getEndpoint(address: string | undefined, port: number | undefined): string | undefined {
+  return address === undefined || port === undefined
+    ? undefined
+    : `${canonicalAddress(address)}:${port}`;
+}
+
+/** Compresses an IPv6 address, drops its zone, and unwraps an IPv4-mapped address. */
+function canonicalAddress(address: string): string {
+  if (isIPv4(address)) return address;
+  const compressed = new SocketAddress({ address: address.replace(/%.*/, ""), family: "ipv6" })
+    .address;
+  return compressed.replace(/^::ffff:(?=\d+\.)/, "");
+}

@@ -1,0 +1,57 @@
+import type { Socket } from "node:net";
+import {
+  KEEPALIVE_FALLBACK_IDLE_MS,
+  KEEPALIVE_PROBES,
+  TCP_KEEPALIVE_INTERVAL_MS,
+} from "../limits.ts";
+import {
+  IPPROTO_TCP,
+  SO_KEEPALIVE,
+  SOL_SOCKET,
+  TCP_KEEPCNT,
+  TCP_KEEPIDLE,
+  TCP_KEEPINTVL,
+} from "../linux.ts";
+import { loadSystemCalls, type SystemCalls } from "../system-calls.ts";
+import { getSocketFd } from "./socket-fd.ts";
+
+let calls: SystemCalls | undefined;
+let isLoadStarted = false;
+
+/**
+ * Enables TCP keepalive with a five-minute timeout, as Go servers do, so that connections survive
+ * the restart of a network switch. If native system calls are unavailable, uses Node's built-in
+ * keepalive. That implementation drops the connection 10 seconds after the first unanswered probe,
+ * so it is given a longer idle time.
+ */
+export function enableTcpKeepAlive(socket: Socket): void {
+  if (!isLoadStarted) {
+    isLoadStarted = true;
+    void loadSystemCalls().then((found) => {
+      calls = found;
+    });
+  }
+  const fd = calls === undefined ? undefined : getSocketFd(socket);
+  if (calls === undefined || fd === undefined) {
+    socket.setKeepAlive(true, KEEPALIVE_FALLBACK_IDLE_MS);
+    return;
+  }
+  const seconds = TCP_KEEPALIVE_INTERVAL_MS / 1000;
+  setSocketOption(calls, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
+  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPINTVL, seconds);
+  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
+}
+
+const VALUE = Buffer.alloc(4);
+
+function setSocketOption(
+  { setsockopt }: SystemCalls,
+  fd: number,
+  level: number,
+  name: number,
+  value: number,
+): void {
+  VALUE.writeInt32LE(value);
+  setsockopt(fd, level, name, VALUE, VALUE.length);
+}

@@ -1,0 +1,100 @@
+import type { Socket } from "node:net";
+import { assert } from "../../util/assert.ts";
+import { formatAddress } from "../dial/index.ts";
+import type { Connection, ConnectionHandlers, TlsHandshakeOptions } from "../interfaces.ts";
+import type { TlsPeer } from "./tls-context.ts";
+
+/** A TCP connection that can be upgraded to TLS. */
+export class SocketConnection implements Connection {
+  readonly remote: string;
+  readonly local: string;
+  #socket: Socket;
+  #handlers: ConnectionHandlers | undefined;
+  #failure: Error | undefined;
+  #isHandshaking = false;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    this.remote = formatAddress(socket.remoteAddress, socket.remotePort);
+    this.local = formatAddress(socket.localAddress, socket.localPort);
+  }
+
+  get buffered(): number {
+    return this.#socket.writableLength;
+  }
+
+  /** Starts delivering events to `handlers`. */
+  open(handlers: ConnectionHandlers): void {
+    this.#handlers = handlers;
+    this.#watchClose(this.#socket);
+    if (!this.#isHandshaking) this.#listen();
+  }
+
+  write(bytes: Uint8Array): boolean {
+    // Closure is reported through onClose.
+    if (this.#isHandshaking || this.#socket.destroyed || this.#socket.writableEnded) return false;
+    return this.#socket.write(bytes);
+  }
+
+  end(): void {
+    this.#socket.end();
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#socket.resume();
+  }
+
+  secure({ context, first, serverName, onSecure }: TlsHandshakeOptions): void {
+    assert(!this.#isHandshaking, "only one TLS handshake may run on a connection");
+    const tcp = this.#socket;
+    this.#isHandshaking = true;
+    for (const event of ["data", "drain", "end"]) tcp.removeAllListeners(event);
+    const outcome = {
+      onSecure: (socket: Socket, peer: TlsPeer) => {
+        this.#socket = socket;
+        this.#isHandshaking = false;
+        this.#watchClose(socket);
+        onSecure(peer);
+        this.#listen();
+      },
+      onFailed: (error: Error) => {
+        this.#isHandshaking = false;
+        this.#failure ??= error;
+        if (tcp.closed) this.#handlers?.onClose(this.#failure);
+        else tcp.destroy();
+      },
+    };
+    if (first === undefined) context.handshakeAsClient(tcp, serverName, outcome);
+    else {
+      tcp.pause();
+      tcp.unshift(first);
+      context.handshakeAsServer(tcp, outcome);
+    }
+  }
+
+  #watchClose(socket: Socket): void {
+    socket.on("error", (error) => {
+      this.#failure ??= error;
+    });
+    socket.on("close", () => {
+      if (socket === this.#socket && !this.#isHandshaking) this.#handlers?.onClose(this.#failure);
+    });
+  }
+
+  #listen(): void {
+    const socket = this.#socket;
+    const handlers = this.#handlers;
+    if (handlers === undefined) return;
+    socket.on("data", (bytes: Buffer) => handlers.onData(bytes));
+    socket.on("drain", () => handlers.onDrain?.());
+    socket.on("end", () => (handlers.onEnd === undefined ? socket.end() : handlers.onEnd()));
+  }
+}

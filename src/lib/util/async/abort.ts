@@ -1,0 +1,26 @@
+import { CancelledError } from "../errors.ts";
+
+/**
+ * Waits for a promise. Rejects with `CancelledError` if `signal` aborts first, without canceling
+ * the underlying operation.
+ */
+export function raceWithAbortSignal<T>(result: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(new CancelledError());
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort, { once: true });
+    result.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
+/** Returns a controller that also aborts with `parent`, and when it is disposed. */
+export function createChildAbortController(parent: AbortSignal): AbortController & Disposable {
+  const controller = new AbortController();
+  const abort = (): void => {
+    parent.removeEventListener("abort", abort);
+    controller.abort(parent.reason);
+  };
+  if (parent.aborted) abort();
+  else parent.addEventListener("abort", abort);
+  return Object.assign(controller, { [Symbol.dispose]: abort });
+}

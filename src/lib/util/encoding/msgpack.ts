@@ -1,0 +1,84 @@
+import { Packr, RESET_BUFFER_MODE, Unpackr } from "msgpackr";
+import { getErrorMessage, KvorumError } from "../errors.ts";
+import { checkMsgpack } from "./msgpack-check.ts";
+
+const packr = new Packr({
+  useRecords: false,
+  mapsAsObjects: true,
+  encodeUndefinedAsNil: false,
+  int64AsType: "bigint",
+});
+/**
+ * Fallback encoder for objects with more than 65,535 keys, which the faster default encoder cannot
+ * write.
+ */
+const widePackr = new Packr({
+  useRecords: false,
+  mapsAsObjects: true,
+  encodeUndefinedAsNil: false,
+  int64AsType: "bigint",
+  variableMapSize: true,
+});
+const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true, int64AsType: "bigint" });
+/** Decoder for data with a `__proto__` key, which the default decoder would rename. */
+const mapUnpackr = new Unpackr({ useRecords: false, mapsAsObjects: false, int64AsType: "bigint" });
+
+/**
+ * Encodes plain data as MessagePack: objects, arrays, strings, numbers, booleans, `undefined`,
+ * `Uint8Array` and 64-bit `bigint`. Numbers and bigints keep their types when decoded. Throws an
+ * error with code `too-large` for a value that cannot be encoded, such as a bigint beyond 64 bits.
+ * The result may be a view into a larger buffer, but is never overwritten.
+ */
+export function encodeMsgpack(value: unknown): Buffer {
+  try {
+    return packAndCopy(packr, value);
+  } catch {
+    return encodeWide(value);
+  }
+}
+
+/**
+ * Lets the encoder reuse its buffer. By default it fills one large buffer after another, and those
+ * live long enough to need a full garbage collection.
+ */
+function packAndCopy(encoder: Packr, value: unknown): Buffer {
+  return Buffer.from(encoder.pack(value, RESET_BUFFER_MODE));
+}
+
+function encodeWide(value: unknown): Buffer {
+  try {
+    return packAndCopy(widePackr, value);
+  } catch (cause) {
+    throw new KvorumError("too-large", `Cannot encode message: ${getErrorMessage(cause)}`, {
+      cause,
+    });
+  }
+}
+
+/**
+ * Decodes the output of `encodeMsgpack`. Safe for untrusted input: lengths, depth and extension
+ * types are validated before any value is created.
+ *
+ * With `isBounded`, it also refuses millions of values, which only large responses have.
+ *
+ * Binary values in the result are views into `bytes`. Throws `KvorumError` with code `corrupt`.
+ */
+export function decodeMsgpack(bytes: Uint8Array, isBounded = false): unknown {
+  const { error, hasProto, isOversized } = checkMsgpack(bytes);
+  if (isBounded && isOversized)
+    throw new KvorumError("corrupt", "Cannot decode message: it has too many values");
+  if (error !== undefined) throw new KvorumError("corrupt", `Cannot decode message: ${error}`);
+  try {
+    return hasProto ? mapsToObjects(mapUnpackr.unpack(bytes)) : unpackr.unpack(bytes);
+  } catch (cause) {
+    throw new KvorumError("corrupt", "Cannot decode message: not MessagePack", { cause });
+  }
+}
+
+function mapsToObjects(value: unknown): unknown {
+  if (value instanceof Map)
+    return Object.fromEntries(
+      [...value].map(([name, member]: [string, unknown]) => [name, mapsToObjects(member)]),
+    );
+  return Array.isArray(value) ? value.map(mapsToObjects) : value;
+}

@@ -1,0 +1,54 @@
+import { getResource } from "../../../model/index.ts";
+import type { Ingress } from "../../../model/kubernetes/index.ts";
+import type { RouteRow } from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { qualifyName } from "../objects.ts";
+import { validateDnsSubdomain } from "../registry/validation/names.ts";
+
+export const INGRESS_CONTROLLER = "kvorum.io/ingress";
+/** The classes that Kvorum serves unless an IngressClass gives them to another controller. */
+export const BUILT_IN_CLASSES = ["kvorum", "nginx", "traefik"];
+export const CLASS_ANNOTATION = "kubernetes.io/ingress.class";
+/** Marks a route that is kept for another controller's IngressClass, with the UID of that class. */
+export const INHERITED_CLASS_LABEL = "kvorum.io/inherited-class";
+/** Marks an Ingress that Kvorum has served, and now leaves to the controller of its class. */
+export const HANDED_OVER_ANNOTATION = "kvorum.io/handed-over";
+
+export function findIngressRoute(
+  view: WorkloadStateView,
+  { metadata }: Ingress,
+): RouteRow | undefined {
+  const name = qualifyName(metadata.namespace ?? "", metadata.name);
+  return view.routes.get(view.idOf("routes", name) ?? "");
+}
+
+/** Returns a warning if Kvorum will not serve an Ingress because of its class. */
+export function listClassWarnings(view: WorkloadStateView, ingress: Ingress): readonly string[] {
+  const name = ingress.spec.ingressClassName || ingress.metadata.annotations?.[CLASS_ANNOTATION];
+  if (!name) return [];
+  const found = getResource(view.resources, "IngressClass", undefined, name)?.object;
+  if (found === undefined) return BUILT_IN_CLASSES.includes(name) ? [] : [formatUnknownClass(name)];
+  const controller = found.spec?.controller;
+  const inheritedUid = findIngressRoute(view, ingress)?.spec.Labels[INHERITED_CLASS_LABEL];
+  if (controller === INGRESS_CONTROLLER || inheritedUid === found.metadata.uid) return [];
+  return [
+    `Kvorum's proxy does not serve this Ingress, because the IngressClass ${name} belongs to the controller ${controller}`,
+  ];
+}
+
+/** Returns why no controller serves an Ingress, if it names a class that does not exist. */
+export function explainUnknownClass(
+  view: WorkloadStateView,
+  { spec, metadata }: Ingress,
+): string | undefined {
+  const name = spec.ingressClassName || metadata.annotations?.[CLASS_ANNOTATION];
+  // A name that no IngressClass can have is an annotation for a controller that needs none.
+  if (!name || BUILT_IN_CLASSES.includes(name) || validateDnsSubdomain(name) !== undefined)
+    return undefined;
+  const found = getResource(view.resources, "IngressClass", undefined, name);
+  return found === undefined ? formatUnknownClass(name) : undefined;
+}
+
+export function formatUnknownClass(name: string): string {
+  return `This Ingress is not served, because no IngressClass is named ${name}. To serve the class on every node, an operator can create one with the controller ${INGRESS_CONTROLLER}`;
+}

@@ -1,0 +1,196 @@
+import type { ResourceRow } from "../../../model/index.ts";
+import {
+  type LoadBalancerStatus,
+  readServiceAccess,
+  type Service,
+  type ServiceAccess,
+  type ServicePort,
+} from "../../../model/kubernetes/index.ts";
+import {
+  type EndpointPort,
+  SERVICE_OPTION_LABELS,
+  type ServiceEndpointSpec,
+} from "../../../model/workload/index.ts";
+import { listNodesWithoutRouteOptions } from "../../routing/legacy-routes.ts";
+import { recordWarning } from "../events.ts";
+import { INGRESS_PORTS, MAX_LOAD_BALANCER_ADDRESSES } from "../limits.ts";
+import { isTerminating, toObjectOwner } from "../objects.ts";
+import { isPodFinished, isPodReady } from "../pod-status.ts";
+import type { ReconcileContext } from "../reconcile-context.ts";
+import type { Steps } from "../steps.ts";
+import { INDEXES, ROW_INDEXES, TOPICS } from "../topics.ts";
+import { toProtocol } from "../translate/container.ts";
+import { API_SERVICE_ID, syncApiService } from "./api-service.ts";
+import { syncEndpointObjects } from "./endpoint-slices.ts";
+
+/** Translates a Service to an endpoint, and reports its addresses. */
+export function* reconcileService(pass: ReconcileContext): Steps {
+  const servers = pass.id === API_SERVICE_ID ? syncApiService(pass) : undefined;
+  const service = pass.get("Service", pass.name);
+  if (service !== undefined && servers !== undefined)
+    return pass.syncRow("endpoints", { ...translateService(pass, service), ApiServers: servers });
+  pass.syncRow("endpoints", service && translateService(pass, service));
+  if (service === undefined) return;
+  yield* syncEndpointObjects(pass, service);
+  const { allow, closed } = readServiceAccess(service);
+  if (closed !== undefined)
+    recordWarning(pass, service, "PortClosed", `The ports stay closed because of ${closed}`);
+  const outdated = allow === undefined ? [] : reportOutdatedNodes(pass, service);
+  if (service.spec.type !== "LoadBalancer" || closed !== undefined) {
+    pass.put({ ...service, status: { loadBalancer: {} } });
+    return;
+  }
+  yield* reportPortConflicts(pass, service);
+  const serving = (yield* listServingAddresses(pass, service)).filter(
+    (ip) => !outdated.includes(ip),
+  );
+  pass.put({ ...service, status: reportClosedPorts(pass, service, serving) });
+}
+
+export function getEndpointName(namespace: string, serviceName: string): string {
+  return `${serviceName}.${namespace}`;
+}
+
+function translateService(pass: ReconcileContext, service: Service): ServiceEndpointSpec {
+  const { selector, clusterIP, externalName, ports = [], ...spec } = service.spec;
+  const access = readServiceAccess(service);
+  const { publishLocally } = SERVICE_OPTION_LABELS;
+  const keepsClient = service.metadata.annotations?.[publishLocally] === "true";
+  return {
+    Name: getEndpointName(pass.namespace, service.metadata.name),
+    Labels: keepsClient ? { [publishLocally]: "true" } : {},
+    Namespace: pass.namespace,
+    Owner: toObjectOwner(service),
+    Ports: ports.map((port) => translatePort(service, port, access)),
+    ...(selector && { Selector: selector }),
+    ...(clusterIP && clusterIP !== "None" && { Address: clusterIP }),
+    ...(spec.type === "ExternalName" && externalName && { ExternalName: externalName }),
+    ...(spec.publishNotReadyAddresses === true && { IncludeNotReady: true }),
+    ...(spec.externalTrafficPolicy === "Local" && { LocalOnly: true }),
+    ...(spec.sessionAffinity === "ClientIP" && { Sticky: true }),
+  };
+}
+
+function translatePort(
+  service: Service,
+  port: ServicePort,
+  { allow, closed }: ServiceAccess,
+): EndpointPort {
+  const published = new Set(port.nodePort === undefined ? [] : [port.nodePort]);
+  // As in Kubernetes, the restrictions of a load balancer do not apply to its node ports.
+  const external = service.spec.type === "LoadBalancer" ? port.port : port.nodePort;
+  if (external !== undefined) {
+    if (allow === undefined && closed === undefined) published.add(external);
+    else published.delete(external);
+  }
+  return {
+    ...(port.name && { Name: port.name }),
+    Protocol: toProtocol(port.protocol),
+    Port: port.port,
+    TargetPort: port.targetPort,
+    ...(published.size > 0 && { Published: [...published] }),
+    ...(allow && external !== undefined && { Restricted: { Port: external, Allow: allow } }),
+  };
+}
+
+/** Returns the addresses of the nodes that cannot enforce source ranges, and records an event. */
+function reportOutdatedNodes(pass: ReconcileContext, service: Service): readonly string[] {
+  pass.subscribe(TOPICS.nodeStates);
+  // Source ranges of ports and route options have the same feature level.
+  const nodeIds = listNodesWithoutRouteOptions(pass.view.nodes);
+  const message =
+    "The ports stay closed on nodes that run an older release, because they cannot enforce source ranges. Upgrade those nodes";
+  if (nodeIds.length > 0) recordWarning(pass, service, "PortClosed", message);
+  return nodeIds.flatMap((nodeId) => pass.getNode(nodeId)?.status.address ?? []);
+}
+
+/** Lists the addresses of the nodes that are asked to open the ports of a load balancer. */
+function* listServingAddresses(
+  pass: ReconcileContext,
+  { spec }: Service,
+): Steps<readonly string[]> {
+  if (spec.externalTrafficPolicy !== "Local")
+    return pass.getLoadBalancerStatus().loadBalancer?.ingress?.flatMap(({ ip }) => ip ?? []) ?? [];
+  const addresses = new Set<string>();
+  for (const pod of yield* pass.select("Pod", spec.selector && { matchLabels: spec.selector })) {
+    const isServing = spec.publishNotReadyAddresses ? !isPodFinished(pod) : isPodReady(pod);
+    if (isServing && !isTerminating(pod) && pod.status?.hostIP) addresses.add(pod.status.hostIP);
+    yield;
+  }
+  return [...addresses].sort().slice(0, MAX_LOAD_BALANCER_ADDRESSES);
+}
+
+/**
+ * Records an event for each port that a node cannot open, and returns the status without the nodes
+ * that have none of the ports. If no node remains, all are listed for their node ports.
+ */
+function reportClosedPorts(
+  pass: ReconcileContext,
+  service: Service,
+  addresses: readonly string[],
+): LoadBalancerStatus {
+  const { ports = [] } = service.spec;
+  const errorsByPort = ports.map(({ port, protocol }) => {
+    const key = `${port}/${toProtocol(protocol)}`;
+    const errors = pass.index.ports?.listPortErrors(key) ?? new Map<string, string>();
+    const [first] = [...errors.keys()].sort();
+    if (first !== undefined) {
+      const others = errors.size > 1 ? " and other nodes" : "";
+      const message = `Port ${key} is closed on ${pass.getNodeName(first) ?? first}${others}: ${errors.get(first)}`;
+      recordWarning(pass, service, "PortUnavailable", message);
+    }
+    return errors;
+  });
+  const closedAddresses = [...(errorsByPort[0]?.keys() ?? [])]
+    .filter((nodeId) => errorsByPort.every((errors) => errors.has(nodeId)))
+    .map((nodeId) => pass.getNode(nodeId)?.status.address);
+  const open = addresses.filter((ip) => !closedAddresses.includes(ip));
+  const ingress = (open.length > 0 ? open : addresses).map((ip) => ({ ip }));
+  return { loadBalancer: ingress.length > 0 ? { ingress } : {} };
+}
+
+function* reportPortConflicts(pass: ReconcileContext, service: Service): Steps {
+  for (const port of service.spec.ports ?? []) {
+    const holder = yield* findPortHolder(pass, service, port);
+    yield;
+    if (holder === undefined) continue;
+    const message = `Port ${port.port} is used by ${holder}; use the node port instead`;
+    recordWarning(pass, service, "PortInUse", message);
+  }
+}
+
+/**
+ * Returns a description of the service or component that already uses a load balancer's port on the
+ * nodes, or `undefined` if the load balancer can use the port.
+ */
+function* findPortHolder(
+  pass: ReconcileContext,
+  service: Service,
+  { port, protocol }: ServicePort,
+): Steps<string | undefined> {
+  if (protocol === "TCP" && INGRESS_PORTS.includes(port)) {
+    pass.subscribe(TOPICS.ingressProxy);
+    if (pass.view.routes.size > 0) return "the ingress proxy";
+  }
+  const publishers = ROW_INDEXES.servicesByPort(toProtocol(protocol), port);
+  pass.subscribe(publishers);
+  const [publisherId] = [...pass.index.members.get(publishers)].sort();
+  if (publisherId !== undefined) return `service ${pass.view.services.get(publisherId)?.spec.Name}`;
+  const balancers = INDEXES.loadBalancersByPort(toProtocol(protocol), port);
+  pass.subscribe(TOPICS.spec(balancers));
+  const oldest = yield* pass.index.summarize(balancers, () => findOldestUid(pass, balancers));
+  return oldest === undefined || oldest === service.metadata.uid
+    ? undefined
+    : "another load balancer";
+}
+
+function* findOldestUid({ view, index }: ReconcileContext, key: string): Steps<string | undefined> {
+  let oldest: ResourceRow | undefined;
+  for (const id of [...index.members.get(key)].sort()) {
+    const row = view.resources.get(id);
+    if (row !== undefined && (oldest === undefined || row.createIndex < oldest.createIndex))
+      oldest = row;
+    yield;
+  }
+  return oldest?.object.metadata.uid;
+}

@@ -1,0 +1,150 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  getWorkloadServiceName,
+  type KubeObject,
+  NAME_SUFFIX_ANNOTATION,
+  QUOTA_REFUSAL_MESSAGE,
+} from "../../../model/kubernetes/index.ts";
+import {
+  generateSwarmId,
+  type ServiceRow,
+  type ServiceSpec,
+  type TaskRow,
+  type TaskSpec,
+} from "../../../model/workload/index.ts";
+import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../../plan/index.ts";
+import { admitTemplate } from "../admitted-templates.ts";
+import { recordCreationFailure, recordEvent, reportQuotaRefusal } from "../events.ts";
+import { MAX_LABEL_LENGTH } from "../limits.ts";
+import { hashValue, toObjectOwner } from "../objects.ts";
+import { findOrphanedService, findService } from "../orphans.ts";
+import type { ReconcileContext } from "../reconcile-context.ts";
+import type { Steps } from "../steps.ts";
+import { restoreServiceLinks } from "../translate/service-links.ts";
+import { type PodSource, translatePod } from "../translate/task.ts";
+import { findFatalProblem, findRuleViolation } from "../validation.ts";
+import { getTaskRevision } from "./template-revision.ts";
+
+const REPLACEMENT_FIELDS = {
+  // The stored form of `always` is an absent policy.
+  always: {},
+  "on-failure": { RestartPolicy: { Condition: "on-failure" } },
+  never: { RestartPolicy: { Condition: "none" } },
+} as const;
+
+/** A Kubernetes workload and the settings of the service that runs its pods. */
+export interface Workload {
+  readonly object: KubeObject;
+  readonly pod: PodSource;
+  readonly service: Pick<ServiceSpec, "Mode" | "UpdateConfig" | "Identity" | "Suspended">;
+  /** When a pod that has ended is replaced by a new one. */
+  readonly replace: keyof typeof REPLACEMENT_FIELDS;
+  /** Whether the template's ControllerRevision is not stored yet. Later Pods are built from it. */
+  readonly awaitsRevision?: boolean;
+  /** Overrides for the translated task spec. */
+  readonly adjust?: (task: TaskSpec) => TaskSpec;
+}
+
+/** Creates or updates the service of a workload, and returns its tasks. */
+export function* syncService(
+  pass: ReconcileContext,
+  workload: Workload,
+): Steps<readonly TaskRow[]> {
+  const row =
+    findService(pass, workload.object) ?? (yield* findOrphanedService(pass, workload.object));
+  const tasks = row === undefined ? [] : pass.listTasks(row.id);
+  const spec = yield* buildServiceSpec(pass, workload, row);
+  if (row !== undefined && pass.quotaWaits?.isWaiting(row.id) && !pass.creationFailure)
+    recordCreationFailure(pass, workload.object, QUOTA_REFUSAL_MESSAGE);
+  if (spec === undefined || deepEqual(row?.spec, spec)) return tasks;
+  const problem = findFatalProblem(pass, spec);
+  if (problem !== undefined) {
+    recordCreationFailure(pass, workload.object, problem);
+    return tasks;
+  }
+  yield;
+  const isTranslated = spec.TaskTemplate !== row?.spec.TaskTemplate;
+  const violation = isTranslated ? findRuleViolation(pass, spec) : undefined;
+  if (violation !== undefined)
+    recordEvent(pass, workload.object, {
+      type: "Warning",
+      reason: "InvalidSpec",
+      message: violation,
+    });
+  if (isTranslated) reportQuotaRefusal(pass, workload.object);
+  if (row === undefined) createService(pass, spec);
+  else {
+    const updated = applyServiceSpecUpdate(row, spec, { at: pass.now, listTasks: () => tasks });
+    pass.write({ table: "services", seen: row.modifyIndex, put: omitStoreMetadata(updated) });
+  }
+  return tasks;
+}
+
+function* buildServiceSpec(
+  pass: ReconcileContext,
+  workload: Workload,
+  row: ServiceRow | undefined,
+): Steps<ServiceSpec | undefined> {
+  const { object, pod, service, replace, adjust = (task) => task } = workload;
+  const header = {
+    Name: row?.spec.Name ?? chooseServiceName(pass, object),
+    Labels: {},
+    Namespace: pass.namespace,
+    Owner: toObjectOwner(object),
+    ...service,
+  };
+  // Reuse the stored task spec if the pod template is unchanged. Translating again could produce a
+  // different spec and restart the pods, because the translation also depends on other objects and
+  // on the Kvorum version.
+  if (row !== undefined && getTaskRevision(row.spec.TaskTemplate) === pod.revision) {
+    const { TaskTemplate, EndpointSpec } = row.spec;
+    yield* restoreServiceLinks(pass, TaskTemplate);
+    return { ...header, TaskTemplate, ...(EndpointSpec && { EndpointSpec }) };
+  }
+  if (row !== undefined && workload.awaitsRevision === true) {
+    reportQuotaRefusal(pass, object);
+    return pass.wasOverQuota ? scaleStoredSpec(row, workload) : undefined;
+  }
+  const admitted = admitTemplate(pass, object, pod);
+  if (admitted === undefined)
+    return row && pass.creationFailure !== undefined ? scaleStoredSpec(row, workload) : undefined;
+  const { mutated } = admitted;
+  const translated = yield* translatePod(pass, { ...pod, template: mutated ?? pod.template });
+  if (translated === undefined) return undefined;
+  const TaskTemplate = {
+    ...adjust(translated.TaskTemplate),
+    ...REPLACEMENT_FIELDS[replace],
+    ...(mutated && { AdmittedTemplate: JSON.stringify(mutated) }),
+  };
+  return { ...header, ...translated, TaskTemplate };
+}
+
+/**
+ * Applies a workload's replica count to the revision that runs while its new one is refused. A
+ * stopped workload stays stopped, because its data may already be migrated for the new revision.
+ */
+function scaleStoredSpec({ spec }: ServiceRow, { service }: Workload): ServiceSpec {
+  const isRunning = (spec.Mode?.Replicated?.Replicas ?? 0) > 0;
+  return isRunning ? { ...spec, Mode: service.Mode } : spec;
+}
+
+/**
+ * Returns the name for a workload's service, with a suffix if the name is taken, too long, or not
+ * its creator's to register.
+ */
+function chooseServiceName(
+  { namespace, view }: ReconcileContext,
+  { metadata }: KubeObject,
+): string {
+  const base = getWorkloadServiceName(namespace, metadata.name);
+  const isAllowed = metadata.annotations?.[NAME_SUFFIX_ANNOTATION] === undefined;
+  const isFree = view.idOf("services", base) === undefined;
+  if (isAllowed && isFree && base.length <= MAX_LABEL_LENGTH) return base;
+  const suffix = `-${hashValue(metadata.uid)}`;
+  return base.slice(0, MAX_LABEL_LENGTH - suffix.length) + suffix;
+}
+
+function createService(pass: ReconcileContext, spec: ServiceSpec): void {
+  const put = buildNewService(generateSwarmId(pass.random), spec, pass.now);
+  pass.write({ table: "services", seen: 0, put });
+}

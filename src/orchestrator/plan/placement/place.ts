@@ -1,0 +1,470 @@
+import {
+  getTaskView,
+  hasComposeStorage,
+  type NodeRow,
+  type TaskRow,
+  type VolumeNodeRef,
+} from "../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { buildNodeFailurePredicate, type NodeFailurePredicate } from "../failure-history.ts";
+import { MAX_AFFINITY_TASKS_PER_PLAN } from "../limits.ts";
+import { allocateTaskAddresses } from "../network/endpoint.ts";
+import {
+  findOwnerTask,
+  getSharedRequirements,
+  locateSidecarData,
+} from "../network/shared-network.ts";
+import { listRemoteVolumeNames } from "../plan-state.ts";
+import { findResumedTask } from "../resume.ts";
+import { getSlotKey } from "../service-tasks.ts";
+import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { listEmptyStartWarnings } from "../volumes/volume-deletions.ts";
+import {
+  type DataLocation,
+  listTaskVolumeNames,
+  locateTaskData,
+} from "../volumes/volume-placement.ts";
+import { attachVolumes } from "../volumes/volume-records.ts";
+import {
+  hasPersistentVolumes,
+  isStateful,
+  resolveVolumeNode,
+  usesVolumes,
+} from "../volumes/volumes.ts";
+import { CandidateNodeQueue } from "./candidates.ts";
+import { getDeviceSearchDeadline } from "./devices.ts";
+import {
+  explainMissingCapability,
+  findFailingFilter,
+  formatUnschedulableError,
+  type SchedulerFilterName,
+} from "./filters.ts";
+import { claimGenericResources } from "./generic-resources.ts";
+import type { SchedulerNodeInfo } from "./node-loads.ts";
+import { getNodeRanking } from "./strategy.ts";
+import type { TaskRequirements } from "./task-requirements.ts";
+
+const UNUSABLE_COPIES =
+  "every suitable node has a stale, held or missing copy of its volumes; see kvorum volume ls";
+
+/**
+ * Assigns a node to each unscheduled task, yielding after each one. Tasks with the same spec are
+ * scheduled as a group.
+ */
+export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
+  const groups = new Map<number, TaskRow[]>();
+  for (const [, tasks] of draft.openSlots()) {
+    for (const task of tasks) {
+      if (!needsScheduling(task)) continue;
+      if (awaitsDependency(draft, task)) {
+        markPending(draft, task, {}, draft.unmetDependency ?? "");
+        continue;
+      }
+      const group = groups.get(task.specIndex);
+      if (group === undefined) groups.set(task.specIndex, [task]);
+      else group.push(task);
+    }
+  }
+  if (groups.size === 0) return;
+  const failures = buildNodeFailurePredicate(draft);
+  for (const group of groups.values()) {
+    yield;
+    if (group.some((task) => affectsNextPlacement(draft, task)))
+      yield* placeOneByOne(draft, group, failures);
+    else yield* placeGroup(draft, group, failures);
+  }
+}
+
+/**
+ * Reports whether placing one task can change which nodes are eligible for the service's other
+ * tasks.
+ */
+function affectsNextPlacement({ service }: ServiceDraft, { spec }: TaskRow): boolean {
+  const sharesData =
+    hasPersistentVolumes(spec) || (hasComposeStorage(service) && isStateful(service));
+  return sharesData || getTaskView(spec).placement.Affinities.length > 0;
+}
+
+function* placeOneByOne(
+  draft: ServiceDraft,
+  group: readonly TaskRow[],
+  failures: NodeFailurePredicate,
+): Generator<void, void> {
+  let placed = 0;
+  for (const [position, task] of group.entries()) {
+    const isFull = placed === MAX_AFFINITY_TASKS_PER_PLAN || draft.planState.volumes.isFull;
+    if (isFull) return draft.scheduleReplan(draft.context.now);
+    yield* placeGroup(draft, [task], failures);
+    if (!needsScheduling(draft.task(task) ?? task)) placed += 1;
+    // This task could not be placed. The remaining tasks are not tied to specific nodes or volumes,
+    // so they will fail for the same reason and can be handled as one group.
+    else if (task.slot !== 0 && !hasPersistentVolumes(task.spec) && !isStateful(draft.service))
+      return yield* placeGroup(draft, group.slice(position + 1), failures);
+  }
+}
+
+function awaitsDependency(draft: ServiceDraft, task: TaskRow): boolean {
+  return draft.unmetDependency !== undefined && draft.isCurrent(task);
+}
+
+/**
+ * Reports whether a pending task is blocked by a dependency, by its volumes, by the search for its
+ * devices or by the owner of its network. Stopping another task would not unblock it.
+ */
+export function isPendingTaskBlocked(draft: ServiceDraft, task: TaskRow): boolean {
+  return (
+    awaitsDependency(draft, task) ||
+    task.spec.NetworkOwner !== undefined ||
+    locateData(draft, task).kind === "blocked" ||
+    getDeviceSearchDeadline(draft, task, getSharedRequirements(draft, task)) !== undefined
+  );
+}
+
+function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {
+  const { service, planState, context } = draft;
+  const { volumes, nodeLoads } = planState;
+  const slot = draft.slot(getSlotKey(task));
+  const remote = checkRemovedRemoteUsers(draft, task);
+  if (remote !== undefined) return remote;
+  const own = locateTaskData({ service, slot, volumes, nodeLoads, now: context.now }, task);
+  if (own.kind === "node") return checkRemovedUsers(draft, task, own.node) ?? own;
+  return own.kind === "none" ? (locateSidecarData(draft, task) ?? own) : own;
+}
+
+/**
+ * Blocks a Docker task while a removed service is still stopping on its data. Otherwise, renaming a
+ * database's service would run two servers on one volume.
+ */
+function checkRemovedUsers(
+  { service, planState }: ServiceDraft,
+  task: TaskRow,
+  node: VolumeNodeRef,
+): DataLocation | undefined {
+  if (service.spec.Owner?.FrontEnd === "kubernetes") return undefined;
+  const removed = planState.listRemovedTasks(node.nodeId);
+  for (const name of listTaskVolumeNames(service, task)) {
+    const row = planState.volumes.find(name) ?? planState.volumes.findPlace(name, node)?.row;
+    // The row of a directory does not outlive its service, so the mounts are compared too.
+    const user = removed.find(
+      ({ volumes, spec }) =>
+        volumes?.some(({ volumeId }) => volumeId === row?.id) ||
+        getTaskView(spec).main.Mounts?.some(({ Source }) => Source === name),
+    );
+    if (user === undefined) continue;
+    const error = `waiting for the removed service ${user.serviceName} to stop using ${name}`;
+    return { kind: "blocked", error, remedies: [] };
+  }
+  return undefined;
+}
+
+/** Like `checkRemovedUsers`, for volumes such as NFS, whose users can be on any node. */
+function checkRemovedRemoteUsers(
+  { planState }: ServiceDraft,
+  task: TaskRow,
+): DataLocation | undefined {
+  for (const name of listRemoteVolumeNames(task)) {
+    const user = planState.findRemovedRemoteUser(name);
+    if (user === undefined) continue;
+    const error = `waiting for the removed service ${user.serviceName} to stop using ${name}`;
+    return { kind: "blocked", error, remedies: [] };
+  }
+  return undefined;
+}
+
+export function needsScheduling(task: TaskRow): boolean {
+  return (
+    (task.status.state === "new" || task.status.state === "pending") &&
+    shouldTaskRun(task) &&
+    !isTaskTerminal(task)
+  );
+}
+
+function* placeGroup(
+  draft: ServiceDraft,
+  tasks: readonly TaskRow[],
+  failures: NodeFailurePredicate,
+): Generator<void, void> {
+  const [first] = tasks;
+  if (first === undefined) return;
+  const { nodeLoads } = draft.planState;
+  const needs = getSharedRequirements(draft, first);
+  const fits = (host: SchedulerNodeInfo): boolean => findFailingFilter(host, needs) === undefined;
+  const failed: TaskRow[] = [];
+  // Global tasks already have a node, so only check that they fit.
+  const free: TaskRow[] = [];
+  /** The nodes on which the free tasks would mount stale, held or missing data. */
+  const excluded = new Set<string>();
+  for (const task of tasks) {
+    yield;
+    if (draft.planState.volumes.isFull && usesVolumes(draft.service, task)) {
+      draft.scheduleReplan(draft.context.now);
+      continue;
+    }
+    const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
+    const isResuming = resumed !== undefined && draft.getFitness(resumed).kind === "good";
+    // The files of the stopped task are final only once it has ended.
+    if (isResuming && !isTaskTerminal(resumed)) continue;
+    const data = locateData(draft, task);
+    if (data.kind === "blocked") {
+      markPending(draft, task, {}, data.error);
+      if (data.until !== undefined) draft.scheduleReplan(data.until);
+      continue;
+    }
+    const searchDeadline = getDeviceSearchDeadline(draft, task, needs);
+    if (searchDeadline !== undefined) {
+      markPending(draft, task, {}, `looking for a node that has ${needs.devices.join(", ")}`);
+      draft.scheduleReplan(searchDeadline);
+      continue;
+    }
+    if (task.spec.NetworkOwner !== undefined) {
+      placeSidecar(draft, task, { ownerName: task.spec.NetworkOwner.Service, data, needs });
+      continue;
+    }
+    if (task.nodeId === "") {
+      const lastHost = isResuming ? nodeLoads.host(resumed.nodeId) : undefined;
+      if (data.kind === "node") placeBound(draft, task, data, { ...needs, isPinned: true });
+      else if (lastHost && fits(lastHost) && ![...data.excluded].includes(lastHost.node.id))
+        assign(draft, task, { host: lastHost, needs, candidates: 1 });
+      else {
+        free.push(task);
+        for (const nodeId of data.excluded) excluded.add(nodeId);
+      }
+      continue;
+    }
+    const host = nodeLoads.host(task.nodeId);
+    if (host !== undefined && fits(host)) assign(draft, task, { host, needs, candidates: 1 });
+    else failed.push(task);
+  }
+  if (free.length > 0) {
+    const silent = draft.context.silentAgents();
+    const isSilent = ({ agentId }: NodeRow): boolean => silent.size > 0 && silent.has(agentId);
+    const options = {
+      serviceId: needs.serviceId,
+      preferences: needs.placement.Preferences,
+      order: getNodeRanking(draft.service, needs),
+      failures,
+      isSilent,
+      fits: (host: SchedulerNodeInfo) => !excluded.has(host.node.id) && fits(host),
+    };
+    const candidates = new CandidateNodeQueue(nodeLoads.hosts(), options);
+    for (const task of free) {
+      if (draft.planState.volumes.isFull && usesVolumes(draft.service, task)) {
+        draft.scheduleReplan(draft.context.now);
+        break;
+      }
+      const placed = candidates.place(task.slot, (host) =>
+        assign(draft, task, { host, needs, candidates: candidates.count }),
+      );
+      if (!placed && excluded.size > 0 && [...nodeLoads.hosts()].some(fits))
+        markPending(draft, task, {}, UNUSABLE_COPIES);
+      else if (!placed) failed.push(task);
+      yield;
+    }
+  }
+  if (failed.length > 0) markUnschedulable(draft, failed, needs);
+}
+
+/** Assigns a task to the node of the task whose network it joins, or leaves it pending. */
+function placeSidecar(
+  draft: ServiceDraft,
+  task: TaskRow,
+  {
+    ownerName,
+    data,
+    needs,
+  }: {
+    readonly ownerName: string;
+    readonly data: Exclude<DataLocation, { readonly kind: "blocked" }>;
+    readonly needs: TaskRequirements;
+  },
+): void {
+  const { nodeLoads } = draft.planState;
+  const owner = findOwnerTask(draft, task, ownerName);
+  if ("error" in owner) return markPending(draft, task, {}, owner.error);
+  const host = nodeLoads.host(owner.nodeId);
+  const excluded = countNodesExcludedByFilter(host ? [host] : [], { ...needs, isPinned: true });
+  const hasData =
+    data.kind === "node"
+      ? resolveVolumeNode(data.node, nodeLoads) === host
+      : !data.excluded.has(owner.nodeId);
+  if (host !== undefined && hasData && Object.keys(excluded).length === 0)
+    return assign(draft, { ...task, networkTaskId: owner.id }, { host, needs, candidates: 1 });
+  const problem = hasData ? formatUnschedulableError(excluded) : "its data is on another node";
+  const place = `it must run beside ${ownerName} on ${host?.node.description?.Hostname}`;
+  markPending(draft, task, excluded, `${problem}: ${place}; recreate that service to move both`);
+}
+
+/** Assigns a task to the node that holds its data, or leaves it pending. */
+function placeBound(
+  draft: ServiceDraft,
+  task: TaskRow,
+  { node: dataNode, warning }: Extract<DataLocation, { readonly kind: "node" }>,
+  needs: TaskRequirements,
+): void {
+  const host = resolveVolumeNode(dataNode, draft.planState.nodeLoads);
+  const excluded = countNodesExcludedByFilter(host === undefined ? [] : [host], needs);
+  if (host !== undefined && Object.keys(excluded).length === 0)
+    return assign(draft, task, { host, needs, candidates: 1, warning });
+  const volumes = listTaskVolumeNames(draft.service, task);
+  const own =
+    volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
+  const subject = volumes.length === 0 ? "the data of its sidecar is" : own;
+  const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
+  const cause = host?.available === true ? explainMissingCapability([host], needs) : undefined;
+  markPending(
+    draft,
+    task,
+    excluded,
+    `${formatUnschedulableError(excluded)}: ${binding}${cause === undefined ? "" : `; ${cause}`}`,
+  );
+}
+
+function describeOutage(node: NodeRow | undefined): string {
+  if (node === undefined) return ", which was removed";
+  if (node.status.state !== "ready")
+    return node.status.state === "down" ? ", which is down" : ", which is not ready";
+  return { active: "", drain: ", which is drained", pause: ", which is paused" }[
+    node.spec.Availability
+  ];
+}
+
+/**
+ * Allocates a task's addresses, or records the error on the task. This happens only once a node is
+ * chosen, so that unschedulable tasks cannot use up a network that running services need.
+ */
+function ensureAddresses(draft: ServiceDraft, task: TaskRow): TaskRow | undefined {
+  const attached = allocateTaskAddresses(draft, task);
+  if (!("error" in attached)) return attached;
+  const { error, full } = attached;
+  if (task.status.error !== error) {
+    const { now, index } = draft.context;
+    const reason = {
+      kind: "pending",
+      at: now,
+      index,
+      by: task.reason?.by ?? "scheduler",
+      message: task.reason?.message ?? "",
+    } as const;
+    draft.put({
+      ...task,
+      status: { ...task.status, error },
+      reason: full ? { ...reason, excluded: { addresses: 1 } } : reason,
+    });
+  }
+  return undefined;
+}
+
+function assign(
+  draft: ServiceDraft,
+  task: TaskRow,
+  {
+    host,
+    needs,
+    candidates,
+    warning,
+  }: {
+    readonly host: SchedulerNodeInfo;
+    readonly needs: TaskRequirements;
+    readonly candidates: number;
+    readonly warning?: string | undefined;
+  },
+): void {
+  const attached = ensureAddresses(draft, task);
+  if (attached === undefined) return;
+  const { now, index } = draft.context;
+  const cause = task.reason ?? { by: "scheduler", message: "" };
+  const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
+  const deletions = listEmptyStartWarnings(draft, task, host.node);
+  const message = [cause.message, warning, ...deletions].filter(Boolean).join("; ");
+  draft.put({
+    ...attached,
+    ...attachVolumes(draft, task, host.node),
+    ...(resumed?.nodeId === host.node.id && { resumes: resumed.id }),
+    nodeId: host.node.id,
+    genericResources: needs.generic.size === 0 ? [] : claimGenericResources(host, needs),
+    status: {
+      ...task.status,
+      state: "assigned",
+      at: now,
+      message: "scheduler assigned task to node",
+      error: "",
+    },
+    reason: { kind: "placed", at: now, index, by: cause.by, message, candidates },
+  });
+}
+
+/** Marks unschedulable tasks as pending and records the reason if it has changed. */
+function markUnschedulable(
+  draft: ServiceDraft,
+  tasks: readonly TaskRow[],
+  needs: TaskRequirements,
+): void {
+  const { nodeLoads } = draft.planState;
+  const anywhere = tasks.some(({ nodeId }) => nodeId === "")
+    ? countNodesExcludedByFilter(nodeLoads.hosts(), needs)
+    : {};
+  const anyCause =
+    anywhere.capabilities === undefined
+      ? undefined
+      : explainMissingCapability(nodeLoads.hosts(), needs);
+  for (const task of tasks) {
+    const own = task.nodeId === "" ? undefined : nodeLoads.host(task.nodeId);
+    const excluded =
+      task.nodeId === ""
+        ? anywhere
+        : countNodesExcludedByFilter(own === undefined ? [] : [own], needs);
+    const cause =
+      task.nodeId === ""
+        ? anyCause
+        : explainMissingCapability(own === undefined ? [] : [own], needs);
+    markPending(
+      draft,
+      task,
+      excluded,
+      cause === undefined
+        ? formatUnschedulableError(excluded)
+        : `${formatUnschedulableError(excluded)}: ${cause}`,
+    );
+  }
+}
+
+function markPending(
+  draft: ServiceDraft,
+  task: TaskRow,
+  excluded: Readonly<Record<string, number>>,
+  error: string,
+): void {
+  if (task.status.state === "pending" && task.status.error === error) return;
+  const { now, index } = draft.context;
+  draft.put({
+    ...task,
+    status: {
+      ...task.status,
+      state: "pending",
+      at: task.status.state === "pending" ? task.status.at : now,
+      message: "pending task scheduling",
+      error,
+    },
+    reason: {
+      kind: "pending",
+      at: now,
+      index,
+      by: task.reason?.by ?? "scheduler",
+      message: task.reason?.message ?? "",
+      excluded,
+    },
+  });
+}
+
+/** Counts the nodes that each filter excludes. */
+function countNodesExcludedByFilter(
+  hosts: Iterable<SchedulerNodeInfo>,
+  needs: TaskRequirements,
+): Readonly<Partial<Record<SchedulerFilterName, number>>> {
+  const counts: Partial<Record<SchedulerFilterName, number>> = {};
+  for (const host of hosts) {
+    const filter = findFailingFilter(host, needs);
+    if (filter !== undefined) counts[filter] = (counts[filter] ?? 0) + 1;
+  }
+  return counts;
+}

@@ -1,0 +1,51 @@
+import { getScheduleBaseTime } from "../../../lib/util/wall-time.ts";
+import { getServiceView, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { MAX_CONCURRENT_JOB_RUNS } from "../limits.ts";
+import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+
+interface Schedule {
+  readonly scheduled: boolean;
+  readonly expression: string;
+  readonly timeZone: string;
+  readonly overlap: "forbid" | "allow" | "replace";
+}
+
+export function getJobSchedule({ spec }: Pick<ServiceRow, "spec">): Schedule {
+  const { schedule = "", timeZone = "", overlap = "forbid" } = getServiceView(spec).options;
+  return { scheduled: schedule !== "", expression: schedule, timeZone, overlap };
+}
+
+/**
+ * Starts the next run of a scheduled job when it is due. If several runs were missed, only one is
+ * started.
+ */
+export function planScheduledJobRun(draft: ServiceDraft): void {
+  const schedule = getJobSchedule(draft.service);
+  const { now } = draft.context;
+  if (!schedule.scheduled) return;
+  const job = draft.service.job ?? { iteration: 0, startedAt: draft.service.createdAt };
+  const { startedAt, skippedAt = 0 } = job;
+  const lastAt = Math.max(getScheduleBaseTime(startedAt, now), getScheduleBaseTime(skippedAt, now));
+  const due = draft.context.nextRun(schedule, lastAt);
+  if (due === undefined) return;
+  if (due > now) return draft.scheduleReplan(due);
+  // Do not count a global task on a lost node as active, because it would block all later runs.
+  const isActive = (task: TaskRow): boolean =>
+    shouldTaskRun(task) &&
+    !isTaskTerminal(task) &&
+    !(task.slot === 0 && draft.getFitness(task).kind === "lost");
+  const runs = new Set(
+    draft
+      .slots()
+      .flatMap(([, slot]) => slot.filter(isActive).map(({ jobIteration }) => jobIteration)),
+  );
+  const skip =
+    schedule.overlap === "allow"
+      ? runs.size >= MAX_CONCURRENT_JOB_RUNS
+      : schedule.overlap === "forbid" && runs.size > 0;
+  draft.changeService({
+    job: skip ? { ...job, skippedAt: now } : { iteration: job.iteration + 1, startedAt: now },
+  });
+  draft.scheduleReplan(draft.context.nextRun(schedule, now) ?? Number.POSITIVE_INFINITY);
+}

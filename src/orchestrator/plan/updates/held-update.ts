@@ -1,0 +1,28 @@
+import type { TaskRow } from "../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { HELD_UPDATE_RECHECK_INTERVAL_MS } from "../limits.ts";
+import { shouldTaskRun } from "../states.ts";
+import { getCurrentStrategy, isBelowPartition } from "./update-config.ts";
+
+/**
+ * Holds an update while the store has no room for the rest of it. The update then stops no task,
+ * and outdated tasks are replaced with their own version, which needs no room.
+ */
+export function holdUpdateWithoutRoom(draft: ServiceDraft): void {
+  const { service, view, context } = draft;
+  if (view.isJob || view.isSuspended) return;
+  const outdated: TaskRow[] = [];
+  for (const [, [task]] of draft.areSettledCurrent ? draft.openSlots() : draft.slots()) {
+    if (task === undefined || draft.isCurrent(task)) continue;
+    const isScaledDown = task.reason?.kind === "stopped" && task.reason.by === "scale";
+    const isPartitioned = task.slot !== 0 && isBelowPartition(service, task);
+    if (!isScaledDown && !isPartitioned) outdated.push(task);
+  }
+  if (context.hasRoomToUpdate?.(outdated, view.taskSpec) !== false) return;
+  // A service that recreates its tasks must never run both versions at once.
+  const isUpdated = (task: TaskRow): boolean => shouldTaskRun(task) && draft.isCurrent(task);
+  const { recreates } = getCurrentStrategy(service);
+  if (recreates && draft.slots().some(([, slot]) => slot.some(isUpdated))) return;
+  draft.heldVersion = outdated[0];
+  draft.awaitRoom(context.now + HELD_UPDATE_RECHECK_INTERVAL_MS);
+}

@@ -1,0 +1,314 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  getServiceView,
+  type JobRun,
+  type ServiceRow,
+  type ServiceSpec,
+  type ServiceVersion,
+  type TaskRow,
+  type UpdateStatus,
+} from "../../../model/workload/index.ts";
+import { MAX_SERVICE_VERSIONS } from "../limits.ts";
+import { getJobSchedule } from "../placement/schedule.ts";
+import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import type { StoreMetadata } from "../store-metadata.ts";
+import {
+  classifySpecChange,
+  haveSameJobWorkload,
+  haveSameWorkload,
+  isUpdateForced,
+  type SpecChangeKind,
+  withModeOf,
+} from "./spec-changes.ts";
+
+export interface RevisionContext {
+  /** Time of the change, in Unix milliseconds. */
+  readonly at: number;
+  /** Returns the service's tasks, which show whether its current version is healthy. */
+  listTasks(): readonly TaskRow[];
+}
+
+/** Returns the row of a new service. The first run of a job starts at `now`. */
+export function buildNewService(
+  id: string,
+  spec: ServiceSpec,
+  now: number,
+): Omit<ServiceRow, StoreMetadata> {
+  return {
+    id,
+    spec,
+    specIndex: 0,
+    previousSpec: undefined,
+    previousSpecIndex: undefined,
+    endpoint: { spec: {}, ports: [], virtualIps: [] },
+    updateStatus: undefined,
+    job: getServiceView(spec).isJob ? { iteration: 0, startedAt: now } : undefined,
+    versions: [],
+  };
+}
+
+/**
+ * Returns the service with a new spec. The old spec is added to the version history unless only the
+ * replica count changed. A new update or job run starts only if the workload changed.
+ */
+export function applyServiceSpecUpdate(
+  service: ServiceRow,
+  spec: ServiceSpec,
+  context: RevisionContext,
+): ServiceRow {
+  const change = classifySpecChange(service.spec, spec);
+  const isScaledOnly = deepEqual(withModeOf(service.spec, spec), spec);
+  const specIndex = change === "none" ? service.specIndex : nextSpecIndex(service);
+  const isStillPromoted = change === "scheduling" && service.promotedIndex === service.specIndex;
+  return {
+    ...service,
+    ...asPrevious(service),
+    spec,
+    specIndex,
+    ...(isStillPromoted ? { promotedIndex: specIndex } : {}),
+    versions: isScaledOnly
+      ? service.versions
+      : addVersion(service, context.at, isHealthy(service, context)),
+    updateStatus: statusAfterEdit(service, spec, change),
+    job: jobAfterEdit(service, spec, context.at, isUpdateForced(service.spec, spec)),
+  };
+}
+
+/**
+ * Returns the service after a rollback, or `undefined` if the target version does not exist. A
+ * rollback to a numbered version keeps the current replica count. Otherwise the rollback restores
+ * the previous spec, including its replica count. If the previous spec never became healthy, the
+ * last healthy version is restored.
+ */
+export function rollBackService(
+  service: ServiceRow,
+  context: RevisionContext,
+  number?: number,
+): ServiceRow | undefined {
+  const { previousSpec, previousSpecIndex = 0 } = service;
+  const version =
+    number === undefined
+      ? replaceUnhealthyPrevious(service, context)
+      : service.versions.find((one) => one.number === number);
+  let target: ServiceRow;
+  if (version !== undefined)
+    target = withVersion(service, version, context.at, isHealthy(service, context));
+  else if (number === undefined && previousSpec !== undefined)
+    target = { ...service, spec: previousSpec, specIndex: previousSpecIndex };
+  else return undefined;
+  const updateStatus = createUpdateStatus(
+    "rollback_started",
+    "manually requested rollback",
+    context.at,
+  );
+  return {
+    ...target,
+    ...asPrevious(service),
+    updateStatus,
+    job: jobAfterEdit(service, target.spec, context.at, false),
+  };
+}
+
+/**
+ * Returns the service after the automatic rollback of a failed update. The rollback restores the
+ * last healthy version, or the oldest version if none is known to have been healthy. The replica
+ * count does not change.
+ */
+export function rollBackFailedUpdate(
+  service: ServiceRow,
+  at: number,
+  message: string,
+): ServiceRow | undefined {
+  const version = lastHealthyVersion(service) ?? service.versions.at(-1);
+  if (version === undefined) return undefined;
+  const updateStatus = createUpdateStatus("rollback_started", message, at);
+  return {
+    ...withVersion(service, version, at, false),
+    previousSpec: undefined,
+    previousSpecIndex: undefined,
+    updateStatus,
+  };
+}
+
+/** Resumes an update that paused after updating its canary tasks. */
+export function promoteService(service: ServiceRow, at: number): ServiceRow {
+  return {
+    ...service,
+    promotedIndex: service.specIndex,
+    updateStatus: createUpdateStatus("updating", "update in progress", at),
+  };
+}
+
+export function createUpdateStatus(
+  state: UpdateStatus["state"],
+  message: string,
+  at: number,
+): UpdateStatus {
+  return { state, startedAt: at, completedAt: undefined, message };
+}
+
+function asPrevious({
+  spec,
+  specIndex,
+}: ServiceRow): Pick<ServiceRow, "previousSpec" | "previousSpecIndex"> {
+  return { previousSpec: spec, previousSpecIndex: specIndex };
+}
+
+/** Returns a spec index that the service has never used. */
+function nextSpecIndex({ specIndex, modifyIndex }: ServiceRow): number {
+  return Math.max(specIndex + 1, modifyIndex);
+}
+
+/**
+ * Returns the update status after an edit. An unfinished update continues if the workload is
+ * unchanged.
+ */
+function statusAfterEdit(
+  { updateStatus, spec: before }: ServiceRow,
+  after: ServiceSpec,
+  change: SpecChangeKind,
+): UpdateStatus | undefined {
+  if (updateStatus === undefined || updateStatus.completedAt !== undefined || change === "workload")
+    return undefined;
+  const { state, startedAt } = updateStatus;
+  if (change === "none" && deepEqual(getPauseRules(before), getPauseRules(after)))
+    return updateStatus;
+  // Resume a paused update, since the edit may have fixed the cause. If not, the planner pauses it
+  // again.
+  if (state === "paused") return createUpdateStatus("updating", "update in progress", startedAt);
+  return state === "rollback_paused"
+    ? createUpdateStatus("rollback_started", "rollback resumed", startedAt)
+    : updateStatus;
+}
+
+/** Returns the settings that decide whether an update pauses. */
+function getPauseRules(spec: ServiceSpec): readonly unknown[] {
+  const { update, rollback, options } = getServiceView(spec);
+  const failureRules = [update, rollback].map(
+    (strategy) => strategy.kind === "batches" && [strategy.onFailure, strategy.maxFailureRatio],
+  );
+  return [options.canaries, options.updateDeadlineMs, failureRules];
+}
+
+/**
+ * Returns a job's run state after an edit. A new run starts if it is forced or the workload
+ * changed. A scheduled job starts a new run only if forced.
+ */
+function jobAfterEdit(
+  service: ServiceRow,
+  spec: ServiceSpec,
+  at: number,
+  isForced: boolean,
+): JobRun | undefined {
+  const { job, spec: before } = service;
+  if (job === undefined) return undefined;
+  const [oldSchedule, schedule] = [getJobSchedule(service), getJobSchedule({ spec })];
+  const isResized = getCompletions(before) !== getCompletions(spec);
+  const isChanged = isResized || !haveSameJobWorkload(before, spec);
+  if (isForced || (isChanged && !schedule.scheduled))
+    return { iteration: job.iteration + 1, startedAt: at };
+  let next = job;
+  // If the schedule changed, record the time so that earlier occurrences do not count as missed
+  // runs.
+  if (schedule.expression !== oldSchedule.expression || schedule.timeZone !== oldSchedule.timeZone)
+    next = { ...next, skippedAt: at };
+  if (oldSchedule.scheduled && !schedule.scheduled && job.iteration === 0)
+    return { ...next, completions: 0 };
+  return isResized ? { ...next, completions: job.completions ?? getCompletions(before) } : next;
+}
+
+function getCompletions(spec: ServiceSpec): number {
+  const { mode } = getServiceView(spec);
+  return mode.kind === "replicated-job" ? mode.completions : 1;
+}
+
+/** Returns whether the current spec was fully rolled out and its tasks ran successfully. */
+function isHealthy(
+  { spec, specIndex, updateStatus }: ServiceRow,
+  { at, listTasks }: RevisionContext,
+): boolean {
+  const { update, isJob, taskSpec } = getServiceView(spec);
+  if (updateStatus?.state === "completed" && update.onFailure !== "continue") return true;
+  if (!isJob && updateStatus !== undefined && updateStatus.completedAt === undefined) return false;
+  const tasks = listTasks();
+  const samples = new Map(tasks.map((task) => [task.specIndex, task.spec]));
+  const currentIndexes = new Set(
+    [...samples].flatMap(([index, sample]) =>
+      index === specIndex || haveSameWorkload(sample, taskSpec) ? [index] : [],
+    ),
+  );
+  const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
+  // If the current version has no tasks, treat it as healthy unless tasks of an older version are
+  // still waiting to be replaced.
+  if (current.length === 0)
+    return !tasks.some((task) => shouldTaskRun(task) && !isTaskTerminal(task));
+  const { monitorMs } = update;
+  return current.some((task) => {
+    const { state, startedAt, at: changedAt } = task.status;
+    if (task.jobIteration !== undefined && state === "complete") return true;
+    if (task.status.ready === false && task.status.readyChangedAt === undefined) return false;
+    return startedAt !== undefined && (isRunning(task) ? at : changedAt) - startedAt >= monitorMs;
+  });
+}
+
+function lastHealthyVersion({ versions }: ServiceRow): ServiceVersion | undefined {
+  return versions.find(({ unhealthy }) => unhealthy !== true);
+}
+
+/**
+ * Returns the last healthy version as the rollback target if the previous spec never became
+ * healthy. Otherwise returns `undefined`.
+ */
+function replaceUnhealthyPrevious(
+  service: ServiceRow,
+  context: RevisionContext,
+): ServiceVersion | undefined {
+  const { previousSpec, spec, versions } = service;
+  const healthy = lastHealthyVersion(service);
+  if (previousSpec === undefined || healthy === undefined) return undefined;
+  const isSame = (a: ServiceSpec, b: ServiceSpec): boolean => classifySpecChange(a, b) === "none";
+  // As in Docker, a second rollback undoes the first one.
+  if (isSame(healthy.spec, previousSpec) || isSame(healthy.spec, spec)) return undefined;
+  const isUnhealthy = isSame(previousSpec, spec)
+    ? !isHealthy(service, context)
+    : versions.find((version) => isSame(version.spec, previousSpec))?.unhealthy;
+  return isUnhealthy === true ? healthy : undefined;
+}
+
+function withVersion(
+  service: ServiceRow,
+  version: ServiceVersion,
+  at: number,
+  wasHealthy: boolean,
+): ServiceRow {
+  return {
+    ...service,
+    spec: withModeOf(version.spec, service.spec),
+    specIndex: nextSpecIndex(service),
+    versions: addVersion(service, at, wasHealthy),
+  };
+}
+
+/**
+ * Adds the current spec to the version history. When the history is full, the last healthy version
+ * is never evicted.
+ */
+function addVersion(
+  { spec, versions }: ServiceRow,
+  at: number,
+  wasHealthy: boolean,
+): readonly ServiceVersion[] {
+  const all = [
+    {
+      number: (versions[0]?.number ?? 0) + 1,
+      spec,
+      at,
+      ...(wasHealthy ? {} : { unhealthy: true }),
+    },
+    ...versions,
+  ];
+  const healthyAt = all.findIndex(({ unhealthy }) => unhealthy !== true);
+  return healthyAt < MAX_SERVICE_VERSIONS
+    ? all.slice(0, MAX_SERVICE_VERSIONS)
+    : [...all.slice(0, MAX_SERVICE_VERSIONS - 1), ...all.slice(healthyAt, healthyAt + 1)];
+}

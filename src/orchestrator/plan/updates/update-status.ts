@@ -1,0 +1,29 @@
+import type { ServiceRow } from "../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { createUpdateStatus } from "./revisions.ts";
+
+/** Reports whether an update or a rollback is in progress and not paused. */
+export function isUpdating({ updateStatus }: ServiceRow): boolean {
+  return updateStatus?.state === "updating" || updateStatus?.state === "rollback_started";
+}
+
+/** Records the start of an update, unless one is in progress. */
+export function beginUpdate(draft: ServiceDraft): void {
+  if (isUpdating(draft.service)) return;
+  draft.changeService({
+    updateStatus: createUpdateStatus("updating", "update in progress", draft.context.now),
+  });
+}
+
+/** Records the end of the update or rollback, if one is in progress. */
+export function completeUpdate(draft: ServiceDraft): void {
+  const { updateStatus } = draft.service;
+  if (updateStatus === undefined || !isUpdating(draft.service)) return;
+  const [state, message] =
+    updateStatus.state === "rollback_started"
+      ? (["rollback_completed", "rollback completed"] as const)
+      : (["completed", "update completed"] as const);
+  draft.changeService({
+    updateStatus: { ...updateStatus, state, message, completedAt: draft.context.now },
+  });
+}

@@ -1,0 +1,80 @@
+import {
+  type EngineVolume,
+  getVolumeLocalName,
+  isEngineManagedVolume,
+  type NodeRow,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import { hasLeftCluster } from "../node-status.ts";
+
+/** A volume that a node has reported. */
+export interface ReportedVolume {
+  readonly nodeId: string;
+  readonly volume: EngineVolume;
+}
+
+const INDEXED_FIELDS = ["localName", "id", "name", "service"] as const;
+
+/** Indexes the volumes that the nodes have reported. */
+export class InventoryIndex {
+  readonly #byField = new Map<string, Set<ReportedVolume>>();
+  readonly #byNode = new Map<string, ReadonlyMap<string, ReportedVolume>>();
+  readonly #unreported = new Map<string, NodeRow>();
+
+  /** The nodes that may hold volumes, and will report them, but have not done so yet. */
+  get unreported(): Iterable<NodeRow> {
+    return this.#unreported.values();
+  }
+
+  put(nodeId: string, node: NodeRow | undefined): void {
+    for (const reported of this.#byNode.get(nodeId)?.values() ?? [])
+      for (const key of listKeys(reported.volume)) {
+        const group = this.#byField.get(key);
+        if (group?.delete(reported) && group.size === 0) this.#byField.delete(key);
+      }
+    this.#byNode.delete(nodeId);
+    this.#unreported.delete(nodeId);
+    if (node === undefined) return;
+    if (node.inventory === undefined) {
+      if (willReportVolumes(node)) this.#unreported.set(nodeId, node);
+      return;
+    }
+    const all = node.inventory.volumes.map((volume) => ({ nodeId, volume }));
+    this.#byNode.set(nodeId, new Map(all.map((one) => [one.volume.localName, one])));
+    for (const reported of all)
+      for (const key of listKeys(reported.volume))
+        this.#byField.set(key, (this.#byField.get(key) ?? new Set()).add(reported));
+  }
+
+  get(nodeId: string, localName: string): EngineVolume | undefined {
+    return this.#byNode.get(nodeId)?.get(localName)?.volume;
+  }
+
+  list(field: (typeof INDEXED_FIELDS)[number], value: string): readonly ReportedVolume[] {
+    return [...(this.#byField.get(`${field} ${value}`) ?? [])];
+  }
+}
+
+function listKeys(volume: EngineVolume): readonly string[] {
+  return INDEXED_FIELDS.flatMap((field) =>
+    volume[field] === undefined ? [] : [`${field} ${volume[field]}`],
+  );
+}
+
+/**
+ * Reports whether a node's silence means that its data is unknown. An older agent never reports,
+ * and a node without an engine has no volumes.
+ */
+export function willReportVolumes(node: NodeRow): boolean {
+  const { description, status } = node;
+  if (description === undefined) return status.state === "unknown";
+  return description.ReportsVolumes === true && !hasLeftCluster(node);
+}
+
+/** Reports whether a node has listed all of its volumes, and this one is not among them. */
+export function isAbsentFromNode(row: VolumeRow, { inventory }: NodeRow): boolean {
+  if (inventory === undefined || inventory.isPartial === true || !isEngineManagedVolume(row))
+    return false;
+  const localName = getVolumeLocalName(row);
+  return !inventory.volumes.some((volume) => volume.localName === localName);
+}

@@ -1,0 +1,546 @@
+// Decides on which nodes a task finds its data.
+import {
+  describeFailedRestore,
+  formatVolumeReference,
+  getServiceView,
+  getTaskView,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  hasComposeStorage,
+  isDockerAnonymousName,
+  isHeldAfterFailedRestore,
+  isSameMachine,
+  isVolumeHeld,
+  listPersistentVolumes,
+  listSlotStorage,
+  type NodeRow,
+  SERVICE_OPTION_LABELS,
+  type ServiceRow,
+  type TaskRow,
+  toVolumeNodeRef,
+  type VolumeNodeRef,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
+import { compilePlacement, type NodePredicate } from "../placement/constraint-match.ts";
+import { isAbsentFromNode } from "./volume-inventories.ts";
+import {
+  describeVolumeNodeConflict,
+  resolveVolumeClaims,
+  type VolumeContext,
+  type VolumePlace,
+} from "./volume-objects.ts";
+import {
+  countReplicas,
+  type DataHolder,
+  listAdoptableCopies,
+  listDeclaredDirectories,
+  listSilentNodes,
+  listSlotHolders,
+  listUnclaimedCopies,
+  mayAdoptData,
+} from "./volume-search.ts";
+import { findForeignWriter, findUnreportedNode } from "./volume-takeover.ts";
+import {
+  findSlotVolumeNode,
+  isLeftBehindBy,
+  requiresLocalVolumeNode,
+  resolveVolumeNode,
+  usesVolumes,
+} from "./volumes.ts";
+
+export type DataLocation =
+  /** The task has no data yet. It may run on any node whose ID is not in `excluded`. */
+  | { readonly kind: "none"; readonly excluded: ReadonlySet<string> }
+  | { readonly kind: "node"; readonly node: VolumeNodeRef; readonly warning?: string }
+  | DataObstacle;
+
+interface DataObstacle {
+  readonly kind: "blocked";
+  readonly error: string;
+  readonly remedies: readonly string[];
+  /** The Unix time in milliseconds at which the obstacle disappears by itself. */
+  readonly until?: number | undefined;
+}
+
+/** One volume or directory of a task, and the nodes that have data for it. */
+interface Finding {
+  readonly name: string;
+  readonly holders: readonly DataHolder[];
+}
+
+const ANYWHERE: DataLocation = { kind: "none", excluded: new Set() };
+
+/** Returns the node that holds a task's data, if any, or the reason why no node can run the task. */
+export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocation {
+  const { service, volumes, nodeLoads } = context;
+  const unreported = findUnreportedNode(context);
+  if (unreported !== undefined)
+    return block(
+      `waiting for ${listHostnames([{ node: unreported }])} to report the volumes of the previous task`,
+      "Start the node's Docker Engine, or remove the node",
+    );
+  if (!usesVolumes(service, task)) return ANYWHERE;
+  const claims = resolveVolumeClaims(task, volumes.find);
+  if ("error" in claims)
+    return claims.conflicting !== undefined
+      ? block(claims.error, ...listConflictRemedies(claims.conflicting))
+      : block(claims.error, `Create the volume, or use another one: ${claims.error}`);
+  const rows = claims.volumes.map(({ row }) => row);
+  const held = rows.find(
+    (row) => isVolumeHeld(row, context.now) && !isHeldOnLostNode(context, task, row),
+  );
+  if (held !== undefined) return describeHold(held);
+  const own =
+    task.nodeId === ""
+      ? findSlotNode(context, task)
+      : toVolumeNodeRef(task.nodeId, nodeLoads.host(task.nodeId)?.node);
+  const { dataNode } = claims;
+  if (own !== undefined && dataNode !== undefined && !isSameMachine(own, dataNode))
+    return block(
+      task.nodeId === ""
+        ? describeVolumeNodeConflict(own, dataNode)
+        : `its volumes are on node ${dataNode.hostname}`,
+      ...listConflictRemedies(rows),
+      ...listSlotStorage(service, task)
+        .filter(({ kind }) => kind !== "named")
+        .flatMap(({ localName }) => volumes.findPlace(localName, own) ?? [])
+        .flatMap(({ row }) => listAdoptionRemedies(row, dataNode)),
+    );
+  const bound = own ?? dataNode;
+  if (!volumes.isTracking) return bound === undefined ? ANYWHERE : { kind: "node", node: bound };
+  const checkInheritance = task.slot === 0 ? checkPredecessorData : checkInheritedData;
+  const doubt =
+    own && (checkInheritance(context, task, own) ?? checkLeftBehind(context, task, own));
+  if (doubt !== undefined) return doubt;
+  const found = searchData(context, task, { rows, bound, hasSlotNode: own !== undefined });
+  if (found !== undefined && "kind" in found) return found;
+  if (found === undefined) return { kind: "none", excluded: listBlockedNodes(context, task, rows) };
+  const node = resolveVolumeNode(found, nodeLoads)?.node;
+  if (node === undefined) return { kind: "node", node: found };
+  return findObstacle(context, task, rows, node) ?? checkWriters(context, task, rows, node, found);
+}
+
+/** Lists the names of the volumes and directories that tie a task to a node. */
+export function listTaskVolumeNames(service: ServiceRow, task: TaskRow): readonly string[] {
+  return [
+    ...listSlotStorage(service, task).map(({ localName }) => localName),
+    ...listPersistentVolumes(task).map(({ volumeName }) => volumeName),
+  ];
+}
+
+/** Returns the node of a task's slot. The slot follows its data if that is now on another node. */
+function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | undefined {
+  const { service, slot, volumes, nodeLoads, now } = context;
+  if (!requiresLocalVolumeNode(service, task)) return undefined;
+  const findNode = (id: string): NodeRow | undefined => nodeLoads.host(id)?.node;
+  const bound = findSlotVolumeNode(service, task.slot, slot, { findNode, now });
+  if (bound === undefined || !volumes.isTracking) return bound;
+  const node = resolveVolumeNode(bound, nodeLoads)?.node;
+  const follow = (ref: VolumeNodeRef, at: NodeRow | undefined): VolumeNodeRef | undefined => {
+    const places = listSlotStorage(service, task, at).flatMap(
+      ({ localName }) => volumes.findPlace(localName, ref) ?? [],
+    );
+    return places.some(({ isStale }) => !isStale) ? ref : places[0]?.row.binding;
+  };
+  const followed = follow(bound, node);
+  if (followed !== undefined || node !== undefined) return followed ?? bound;
+  const heir = findHeir(context, task, bound.hostname);
+  if (heir === undefined) return bound;
+  const inherited = toVolumeNodeRef(heir.id, heir);
+  return follow(inherited, heir) ?? inherited;
+}
+
+/** Returns the node that has the name of a slot's removed node, if it also has the slot's volumes. */
+function findHeir(
+  { service, volumes, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  hostname: string,
+): NodeRow | undefined {
+  return [...nodeLoads.hosts()]
+    .map(({ node }) => node)
+    .filter((node) => node.description?.Hostname === hostname)
+    .find((node) =>
+      listSlotStorage(service, task, node).some(
+        ({ localName }) =>
+          volumes.findPlace(localName, toVolumeNodeRef(node.id, node)) ??
+          volumes.inventories.get(node.id, localName),
+      ),
+    );
+}
+
+/**
+ * Checks the volumes without a row that a slot would take over from a node that is no longer in the
+ * cluster. If the cluster was rebuilt from a snapshot, only their labels tell of a later move.
+ */
+function checkInheritedData(
+  context: VolumeContext,
+  task: TaskRow,
+  heir: VolumeNodeRef,
+): DataObstacle | undefined {
+  const { service, volumes, nodeLoads } = context;
+  const boundId = service.volumeBindings?.[task.slot]?.nodeId;
+  const node = resolveVolumeNode(heir, nodeLoads)?.node;
+  if (!boundId || nodeLoads.host(boundId) !== undefined || node === undefined) return undefined;
+  for (const { kind, localName: name } of listSlotStorage(service, task, node)) {
+    if (kind === "bind" || volumes.findPlace(name, heir) !== undefined) continue;
+    const silent = listSilentNodes(context, []).filter(({ status }) => status.state !== "down");
+    if (silent.length > 0) return describeSilence(silent, [{ name, holders: [] }]);
+    const { generation = 0 } = volumes.inventories.get(node.id, name) ?? {};
+    const newer = volumes.inventories
+      .list("localName", name)
+      .filter(({ volume }) => (volume.generation ?? 0) > generation)
+      .flatMap(({ nodeId }) => nodeLoads.host(nodeId) ?? []);
+    if (newer.length > 0)
+      return block(
+        `the data for ${name} on ${heir.hostname} may be outdated, because a volume of that name has moved to ${listHostnames(newer)}`,
+        `Choose a copy with: kvorum volume adopt --node NODE ${name}`,
+      );
+  }
+  return undefined;
+}
+
+/**
+ * Makes a slot wait if it has followed one restored or adopted volume to a new node, where it would
+ * create its other volumes or directories empty.
+ */
+function checkLeftBehind(
+  { service, volumes, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  own: VolumeNodeRef,
+): DataObstacle | undefined {
+  if (task.nodeId !== "") return undefined;
+  const storage = listSlotStorage(service, task, nodeLoads.host(own.nodeId)?.node);
+  const names = storage.map(({ localName }) => localName);
+  if (!names.some((name) => volumes.findPlace(name, own)?.row.generation)) return undefined;
+  const origins = names.flatMap((name) => volumes.findPlace(name, own)?.row.staleCopies ?? []);
+  // Several Compose services can share a volume, but its row records only one service.
+  const isSharedOnLostOrigin = ({ row, node }: VolumePlace): boolean =>
+    hasComposeStorage(service) &&
+    row.data === "required" &&
+    origins.some((origin) => origin.isSuperseded !== true && isSameMachine(origin, node)) &&
+    (nodeLoads.host(node.nodeId)?.node.status.state ?? "down") === "down";
+  const left = names
+    .filter((name) => volumes.findPlace(name, own) === undefined)
+    .flatMap((name) => volumes.listPlaces(name))
+    .find((one) => !one.isStale && (isLeftBehindBy(service, one.row) || isSharedOnLostOrigin(one)));
+  if (left === undefined) return undefined;
+  const error = describeVolumeNodeConflict(own, left.node);
+  if (left.row.spec.HostPath !== undefined)
+    return block(error, ...listAdoptionRemedies(left.row, own));
+  const reference = formatVolumeReference(left.row);
+  return block(
+    error,
+    `If ${left.node.hostname} is up, run: kvorum volume move ${reference} ${own.hostname}`,
+    `If it is lost, run: kvorum volume restore --node ${own.hostname} ${reference}`,
+    ...listAdoptionRemedies(left.row, own),
+  );
+}
+
+function listAdoptionRemedies(row: VolumeRow, { hostname }: VolumeNodeRef): readonly string[] {
+  const target = `--node ${hostname} ${formatVolumeReference(row)}`;
+  return [
+    `If ${hostname} has a copy, run: kvorum volume adopt ${target}`,
+    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+  ];
+}
+
+/**
+ * Makes a global task wait while a removed node of the same name still has its volume. The volume
+ * passes to the new node only after all nodes have reported their data.
+ */
+function checkPredecessorData(
+  { service, volumes, nodeLoads }: VolumeContext,
+  task: TaskRow,
+  heir: VolumeNodeRef,
+): DataObstacle | undefined {
+  const isLeftBehind = ({ row, node, isStale }: VolumePlace): boolean =>
+    !isStale &&
+    row.data === "required" &&
+    node.hostname === heir.hostname &&
+    nodeLoads.host(node.nodeId) === undefined;
+  for (const { localName } of listSlotStorage(service, task, nodeLoads.host(heir.nodeId)?.node)) {
+    if (volumes.findPlace(localName, heir) !== undefined) continue;
+    const row = volumes.listPlaces(localName).find(isLeftBehind)?.row;
+    if (row === undefined) continue;
+    const target = `--node ${heir.hostname} ${formatVolumeReference(row)}`;
+    return block(
+      `the data of volume ${localName} was on an earlier node named ${heir.hostname}`,
+      `Bring the data back with: kvorum volume restore ${target}`,
+      `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+    );
+  }
+  return undefined;
+}
+
+/**
+ * Looks for the data of a task's unbound volumes. Returns the node on which the task must run, or
+ * `undefined` if it has no data anywhere.
+ */
+function searchData(
+  context: VolumeContext,
+  task: TaskRow,
+  known: {
+    readonly rows: readonly VolumeRow[];
+    readonly bound: VolumeNodeRef | undefined;
+    readonly hasSlotNode: boolean;
+  },
+): VolumeNodeRef | DataObstacle | undefined {
+  const { service } = context;
+  const unbound = known.rows.filter(mayAdoptData);
+  // A user who releases a slot has chosen to start without its data.
+  const isReleased = service.volumeBindings?.[task.slot] !== undefined;
+  const storage = known.hasSlotNode || isReleased ? [] : listSlotStorage(service, task);
+  if (unbound.length + storage.length === 0) return known.bound;
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
+  const findings: readonly Finding[] = [
+    ...unbound.map((row) => ({ name: row.spec.Name, holders: listAdoptableCopies(context, row) })),
+    ...storage.map((one) => ({
+      name: one.localName,
+      holders: listSlotHolders(context, task, one, isEligible),
+    })),
+  ];
+  const found = findings.filter(({ holders }) => holders.length > 0);
+  const paths = [
+    ...storage.flatMap(({ kind, localName }) => (kind === "bind" ? [localName] : [])),
+    ...listDeclaredDirectories(context, task),
+  ];
+  // A node that is down may not answer for a long time, so it matters only if no other has data.
+  const isFound = found.length > 0 || known.bound !== undefined;
+  const silent = listSilentNodes(context, paths).filter(
+    (node) => node.status.state !== "down" || (!isFound && isEligible(node)),
+  );
+  if (silent.length > 0) return describeSilence(silent, findings);
+  const [foreign] = unbound.flatMap((row) => checkEarlierNamespace(context, row) ?? []);
+  if (foreign !== undefined) return foreign;
+  return found.length === 0 ? known.bound : chooseHolder(context, found, known.bound, isEligible);
+}
+
+/**
+ * Makes a claim wait if only another namespace of the same name has left data for it. That can be
+ * another tenant's data, or the claim's own from before the cluster was rebuilt.
+ */
+function checkEarlierNamespace(context: VolumeContext, row: VolumeRow): DataObstacle | undefined {
+  const copies = listUnclaimedCopies(context, row);
+  if (copies.length === 0 || listAdoptableCopies(context, row).length > 0) return undefined;
+  const { Name } = row.spec;
+  return block(
+    `the data for ${Name} on ${listHostnames(copies)} may belong to an earlier namespace of that name, so an operator must decide`,
+    `To use the data, run: kvorum volume adopt --node NODE ${Name}`,
+    `To start with an empty volume, without the data, run: kvorum volume adopt --empty --node NODE ${Name}`,
+  );
+}
+
+/** Returns the one node that has all the data, or asks the user to choose. */
+function chooseHolder(
+  { service }: VolumeContext,
+  found: readonly Finding[],
+  bound: VolumeNodeRef | undefined,
+  isEligible: NodePredicate,
+): VolumeNodeRef | DataObstacle {
+  const [{ name, holders } = { name: "", holders: [] }] = found;
+  const lacks = (node: VolumeNodeRef): Finding | undefined =>
+    found.find((one) => !one.holders.some((holder) => isSameMachine(toRef(holder), node)));
+  const complete = holders.filter((holder) => lacks(toRef(holder)) === undefined);
+  const first = complete[0] ?? holders[0];
+  const expected = bound ?? (first && toRef(first));
+  const elsewhere = expected && lacks(expected);
+  if (expected !== undefined && elsewhere !== undefined)
+    return block(
+      `its data is on different nodes: ${elsewhere.name} is on ${listHostnames(elsewhere.holders)}, and the rest on ${expected.hostname}`,
+      `Bring the volumes to one node with: kvorum volume move ${elsewhere.name} ${expected.hostname}`,
+      `To start it without the data of ${elsewhere.name}, run: kvorum volume adopt --empty --node ${expected.hostname} ${elsewhere.name}`,
+    );
+  if (bound !== undefined) return bound;
+  const eligible = preferHolders(complete, ({ node }) => isEligible(node));
+  const candidates = preferHolders(eligible, ({ row }) => row !== undefined);
+  const [chosen] = preferHolders(candidates, ({ node }) => node.status.state === "ready");
+  // No choice is needed if every copy gets a replica, or if other services use them all.
+  const unboundSlots = countReplicas(service) - Object.keys(service.volumeBindings ?? {}).length;
+  const hasOneVolume = getServiceView(service.spec).task.storage.some(
+    ({ kind }) => kind === "persistent",
+  );
+  const mayShare = !hasOneVolume && candidates.every(({ reported }) => !reported?.generation);
+  const isClear =
+    candidates.length === 1 ||
+    (mayShare && candidates.length <= unboundSlots) ||
+    (!hasOneVolume && candidates.every(({ row }) => row !== undefined && row.data !== "removable"));
+  if (chosen !== undefined && isClear && chosen.isDoubtful !== true) return toRef(chosen);
+  const isDoubtful = candidates.length === 1;
+  return block(
+    isDoubtful
+      ? `the data for ${name} on ${listHostnames(candidates)} may be outdated, because a volume of that name has moved`
+      : `several nodes have data for ${name}: ${listHostnames(candidates)}${describeLastMove(candidates)}`,
+    `Choose a copy with${isDoubtful ? "" : " a placement constraint, or with"}: kvorum volume adopt --node NODE ${name}`,
+    `If it is the same data on a shared file system, list it in the service label ${SERVICE_OPTION_LABELS.sharedMounts}`,
+  );
+}
+
+/** Names the copy that a forgotten move has made last, if the copies' labels show one. */
+function describeLastMove(holders: readonly DataHolder[]): string {
+  const getGeneration = ({ reported }: DataHolder): number => reported?.generation ?? 0;
+  const [newest, next] = holders.toSorted((a, b) => getGeneration(b) - getGeneration(a));
+  if (!newest || !next || getGeneration(newest) === getGeneration(next)) return "";
+  const outage = newest.node.status.state === "down" ? ", which is down" : "";
+  return `; the other copies are probably stale, because it last moved to ${toRef(newest).hostname}${outage}`;
+}
+
+/** Returns the holders that match, or all of them if none does. */
+function preferHolders(
+  holders: readonly DataHolder[],
+  matches: (holder: DataHolder) => boolean,
+): readonly DataHolder[] {
+  const matching = holders.filter(matches);
+  return matching.length > 0 ? matching : holders;
+}
+
+/** Returns the IDs of the nodes on which a task without data would mount the wrong data. */
+function listBlockedNodes(
+  context: VolumeContext,
+  task: TaskRow,
+  rows: readonly VolumeRow[],
+): ReadonlySet<string> {
+  const names = [
+    ...rows.map(getVolumeLocalName),
+    ...listSlotStorage(context.service, task).map(({ localName }) => localName),
+  ];
+  const blocked = new Set<string>();
+  for (const place of names.flatMap((name) => context.volumes.listPlaces(name))) {
+    const node = resolveVolumeNode(place.node, context.nodeLoads)?.node;
+    if (node !== undefined && checkPlace(place, node, context.now)) blocked.add(node.id);
+  }
+  // A user who has created an empty directory, perhaps with an owner, means it to be used.
+  const isEligible = compilePlacement(getTaskView(task.spec).placement);
+  const paths = names.filter((name) => name.startsWith("/"));
+  for (const path of [...paths, ...listDeclaredDirectories(context, task)]) {
+    const hosts = [...context.nodeLoads.hosts()].filter(
+      ({ available, node }) => available && isEligible(node),
+    );
+    const hasPath = (node: NodeRow): boolean => node.inventory?.paths?.[path] === "empty";
+    if (!hosts.some(({ node }) => hasPath(node) && !blocked.has(node.id))) continue;
+    for (const { node } of hosts) if (!hasPath(node)) blocked.add(node.id);
+  }
+  return blocked;
+}
+
+function findObstacle(
+  context: VolumeContext,
+  task: TaskRow,
+  rows: readonly VolumeRow[],
+  node: NodeRow,
+): DataObstacle | undefined {
+  const { service, volumes, now } = context;
+  const names = [
+    ...rows.map(getVolumeLocalName),
+    ...listSlotStorage(service, task, node).map(({ localName }) => localName),
+  ];
+  for (const name of names) {
+    const place = volumes.findPlace(name, toVolumeNodeRef(node.id, node));
+    if (place?.isStale === false && isHeldOnLostNode(context, task, place.row)) continue;
+    const obstacle = place && checkPlace(place, node, now);
+    if (obstacle !== undefined) return obstacle;
+  }
+  return undefined;
+}
+
+/** Returns the location `found`, unless a container outside the cluster must stop first. */
+function checkWriters(
+  context: VolumeContext,
+  task: TaskRow,
+  rows: readonly VolumeRow[],
+  node: NodeRow,
+  found: VolumeNodeRef,
+): DataLocation {
+  const writer = findForeignWriter(context, task, rows, node);
+  if (writer === undefined) return { kind: "node", node: found };
+  const { container, localName, isBlocking } = writer;
+  const warning = `warning: it started while container ${container} could also write to ${localName}`;
+  if (!isBlocking) return { kind: "node", node: found, warning };
+  const hostname = listHostnames([{ node }]);
+  const override = `To let both write to it, run: kvorum volume adopt --node ${hostname} ${localName}`;
+  return block(
+    `container ${container} on ${hostname} is still using ${localName}; stop it first`,
+    `On ${hostname}, run docker compose down, or remove the Swarm service or stack`,
+    ...(isDockerAnonymousName(localName) ? [] : [override]),
+  );
+}
+
+/** Returns the reason why no task may mount a volume on a node, if there is one. */
+function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacle | undefined {
+  const { row, isStale } = place;
+  const name = getVolumeDisplayName(row);
+  const { hostname } = place.node;
+  if (isStale)
+    return block(
+      `node ${hostname} has only a stale copy of volume ${name}, which is now on ${row.binding?.hostname}`,
+      `To delete the stale copy and its data, run: kvorum volume rm ${name}@${hostname}`,
+    );
+  if (row.removing === true) return block(`volume ${name} is being removed`);
+  if (isVolumeHeld(row, now)) return describeHold(row);
+  if (row.data !== "required" || !isAbsentFromNode(row, node)) return undefined;
+  const reference = formatVolumeReference(row);
+  const namesakes = node.inventory?.volumes.filter((volume) => volume.name === name) ?? [];
+  return block(
+    `the data of volume ${name} is missing on node ${hostname}`,
+    ...namesakes.map(
+      ({ localName }) =>
+        `To use the data of another claim that had this name, run: kvorum volume adopt --from ${localName} ${reference}`,
+    ),
+    `If the volume has a backup, run: kvorum volume restore ${reference}`,
+    `If you have an archive of the data, run: kvorum volume import ${reference} FILE`,
+    `If another node has the data, run: kvorum volume adopt --node NODE ${reference}`,
+    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${reference}`,
+  );
+}
+
+function listConflictRemedies(rows: readonly VolumeRow[]): readonly string[] {
+  const places = rows.flatMap((row) =>
+    row.binding?.nodeId ? [`${formatVolumeReference(row)} is on ${row.binding.hostname}`] : [],
+  );
+  return [
+    `Bring the volumes to one node (${places.join(", ")}) with: kvorum volume move VOLUME NODE`,
+    "If one of the nodes is lost, run: kvorum volume restore --node NODE VOLUME",
+  ];
+}
+
+/**
+ * Reports whether an unassigned task waits for a held volume's node rather than for the hold. A hold
+ * counts as a normal wait, so it would hide the outage.
+ */
+function isHeldOnLostNode(
+  { nodeLoads, now }: VolumeContext,
+  task: TaskRow,
+  row: VolumeRow,
+): boolean {
+  if (task.nodeId !== "" || !isVolumeHeld(row, now)) return false;
+  return nodeLoads.host(row.binding?.nodeId ?? "")?.node.status.state === "down";
+}
+
+function describeHold(row: VolumeRow): DataObstacle {
+  if (isHeldAfterFailedRestore(row)) return block(describeFailedRestore(row));
+  const error = `volume ${getVolumeDisplayName(row)} is held for ${row.hold?.reason}`;
+  return { ...block(error, "The task starts when that has ended"), until: row.hold?.until };
+}
+
+function describeSilence(nodes: readonly NodeRow[], findings: readonly Finding[]): DataObstacle {
+  const name = findings[0]?.name ?? "";
+  return block(
+    `waiting for ${listHostnames(nodes.map((node) => ({ node })))} to report whether it has data for ${name}`,
+    "Start the node's agent and Docker Engine, remove the node, or exclude it with a constraint",
+    `To start without waiting, and without any data that the node has, run: kvorum volume adopt --empty --node NODE ${name}`,
+  );
+}
+
+function block(error: string, ...remedies: readonly string[]): DataObstacle {
+  return { kind: "blocked", error, remedies };
+}
+
+function toRef({ node }: DataHolder): VolumeNodeRef {
+  return toVolumeNodeRef(node.id, node);
+}
+
+function listHostnames(holders: readonly DataHolder[]): string {
+  const names = holders.map((holder) => toRef(holder).hostname).sort();
+  const more = names.length - MAX_NODES_IN_EXPLANATION;
+  return `${names.slice(0, MAX_NODES_IN_EXPLANATION).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+}

@@ -1,0 +1,293 @@
+// Keeps the volume rows in step with the tasks that use them.
+import { BugError } from "../../../lib/util/assert.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import {
+  buildSlotVolumeSpec,
+  ENGINE_VOLUME_LABELS,
+  getServiceView,
+  getVolumeDisplayName,
+  getVolumeLocalName,
+  hasBackupLabels,
+  hasComposeStorage,
+  isEngineManagedVolume,
+  isOneOff,
+  isSameMachine,
+  isSharedVolume,
+  isVolumeHeld,
+  listSlotStorage,
+  listUncoveredTargets,
+  type NodeRow,
+  type SlotStorage,
+  type TaskRow,
+  toVolumeNodeRef,
+  type VolumeNodeRef,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { MAX_IMAGE_VOLUMES } from "../limits.ts";
+import { hasTaskEverStarted } from "../liveness.ts";
+import { listSearchedDevices } from "../placement/devices.ts";
+import { isTaskScheduled } from "../placement/node-loads.ts";
+import { noteSlowStart, noteUnreadyTime } from "../slow-start.ts";
+import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isAbsentFromNode } from "./volume-inventories.ts";
+import { resolveVolumeClaims } from "./volume-objects.ts";
+import { listAdoptableCopies, listDeclaredDirectories } from "./volume-search.ts";
+import { adoptSubstitutes, listServiceVolumes } from "./volume-takeover.ts";
+import { hasPersistentVolumes, usesVolumes } from "./volumes.ts";
+
+/**
+ * Binds a task's volumes to the node that was chosen for it, and returns the fields to store with
+ * the task. Each row is written even if it is unchanged, so that the assignment conflicts with a
+ * concurrent hold or removal.
+ */
+export function attachVolumes(
+  draft: ServiceDraft,
+  task: TaskRow,
+  node: NodeRow,
+): Pick<TaskRow, "volumes" | "keepsAnonymousVolumes" | "adoptedVolumes"> {
+  const { service, planState } = draft;
+  const { isTracking } = planState.volumes;
+  const declared = hasPersistentVolumes(task.spec) ? bindDeclaredVolumes(draft, task, node) : [];
+  if (!isTracking) return declared.length === 0 ? {} : { volumes: declared };
+  const isCompose = hasComposeStorage(service);
+  const ref = toVolumeNodeRef(node.id, node);
+  const keepsAnonymousVolumes =
+    isCompose && !isOneOff(service.spec) && node.description?.ReportsVolumes === true;
+  if (keepsAnonymousVolumes) adoptSubstitutes(draft, task, node);
+  const slotStorage = listSlotStorage(draft.service, task, node);
+  const adopted = slotStorage.flatMap(({ adopted, localName }) =>
+    adopted === undefined ? [] : [[adopted.name, localName] as const],
+  );
+  const mounted = slotStorage.flatMap((storage) => {
+    const isExpected =
+      storage.kind === "anonymous"
+        ? keepsAnonymousVolumes && (storage.mount ?? storage.adopted) !== undefined
+        : isCompose;
+    // Compose services share data, so the next one must find this volume before it exists.
+    const row =
+      planState.volumes.findPlace(storage.localName, ref)?.row ??
+      (isExpected ? buildSlotVolume(draft, storage, node) : undefined);
+    if (row === undefined) return [];
+    planState.volumes.write(markInUse(row));
+    return [{ name: "", volumeId: row.id }];
+  });
+  const volumes = [...declared, ...mounted];
+  return {
+    ...(volumes.length > 0 && { volumes }),
+    ...(keepsAnonymousVolumes && { keepsAnonymousVolumes }),
+    ...(adopted.length > 0 && { adoptedVolumes: Object.fromEntries(adopted) }),
+  };
+}
+
+function bindDeclaredVolumes(
+  { planState, context }: ServiceDraft,
+  task: TaskRow,
+  node: NodeRow,
+): NonNullable<TaskRow["volumes"]> {
+  const { volumes } = planState;
+  const claims = resolveVolumeClaims(task, volumes.find);
+  if ("error" in claims) throw new BugError(`Task ${task.id} was placed, but ${claims.error}`);
+  const binding = { ...toVolumeNodeRef(node.id, node), index: context.index };
+  for (const { row } of claims.volumes.filter((one) => !isSharedVolume(one.row.spec))) {
+    if (row.binding?.nodeId) {
+      volumes.write(markInUse(row.binding.nodeId === node.id ? row : { ...row, binding }));
+      continue;
+    }
+    const copy = listAdoptableCopies(planState, row).find((one) => one.node.id === node.id);
+    const { localName: LocalName, generation } = copy?.reported ?? {};
+    const adopted = LocalName && { spec: { ...row.spec, LocalName }, data: "required" as const };
+    // The declared volume takes the place of the row that a Swarm service left.
+    const previous = volumes.findPlace(LocalName ?? getVolumeLocalName(row), binding)?.row;
+    if (previous?.service !== undefined) volumes.delete(previous);
+    volumes.write({ ...row, binding, ...adopted, ...(generation && { generation }) });
+  }
+  return claims.volumes.map(({ name, row }) => ({
+    name,
+    volumeId: row.id,
+    ...(isSharedVolume(row.spec) && { options: row.spec.Driver?.Options ?? {} }),
+  }));
+}
+
+/** A user may have just deleted a removable volume, so its data is not required until a start. */
+function markInUse(row: VolumeRow): VolumeRow {
+  const { data, ...unused } = row;
+  return data === "removable" ? unused : row;
+}
+
+function buildSlotVolume(
+  { service, context, planState }: ServiceDraft,
+  storage: SlotStorage,
+  node: NodeRow,
+): VolumeRow {
+  const id = context.newVolumeId();
+  const reported = planState.volumes.inventories.get(node.id, storage.localName);
+  const { generation } = reported ?? {};
+  return {
+    id,
+    createIndex: 0,
+    modifyIndex: 0,
+    createdAt: context.now,
+    updatedAt: context.now,
+    spec: buildSlotVolumeSpec(id, storage, service.spec),
+    service: service.spec.Name,
+    binding: { ...toVolumeNodeRef(node.id, node), index: context.index },
+    ...(generation && { generation }),
+    // `docker volume prune` could delete it before the task has a container.
+    ...(storage.adopted && reported && { data: "required" }),
+  };
+}
+
+/**
+ * Gives a row to each volume that a task has started with, and marks its data as required. Stops
+ * the tasks whose volumes are held or have moved. Returns whether anything is left to record, in
+ * which case no task may be deleted yet.
+ */
+export function* recordVolumes(draft: ServiceDraft): Generator<void, boolean> {
+  const { volumes } = draft.planState;
+  if (!volumes.isTracking) return false;
+  let hasChanges = false;
+  // While an update removes a service's volumes, its settled slots still use them.
+  const mayUseVolumes =
+    !draft.areSettledCurrent || usesVolumes(draft.service, { slot: 1, spec: draft.view.taskSpec });
+  for (const [, slot] of mayUseVolumes ? draft.slots() : draft.openSlots()) {
+    for (const task of slot) {
+      const node = draft.findNode(task.nodeId);
+      if (node === undefined || !isTaskScheduled(task) || volumes.checkedTasks.has(task)) continue;
+      if (volumes.isFull) {
+        draft.scheduleReplan(draft.context.now);
+        return true;
+      }
+      if (recordTaskVolumes(draft, task, slot, node)) hasChanges = true;
+      else if (!draft.isGrowthPaused) volumes.checkedTasks.add(task);
+      yield;
+    }
+  }
+  return hasChanges;
+}
+
+/** Returns whether the task or one of its volumes needed a change. */
+function recordTaskVolumes(
+  draft: ServiceDraft,
+  task: TaskRow,
+  slot: readonly TaskRow[],
+  node: NodeRow,
+): boolean {
+  const { service, context } = draft;
+  const { volumes } = draft.planState;
+  if (!shouldTaskRun(task) || !usesVolumes(service, task)) return false;
+  const ref = toVolumeNodeRef(node.id, node);
+  const uses = [
+    ...(task.volumes ?? []).flatMap(({ name, volumeId }) => {
+      const row = name === "" ? undefined : volumes.get(volumeId);
+      return row === undefined ? [] : [{ row, storage: undefined }];
+    }),
+    ...listSlotStorage(service, task, node)
+      .filter(({ kind, adopted }) => kind !== "anonymous" || task.keepsAnonymousVolumes || adopted)
+      .map((storage) => ({ row: volumes.findPlace(storage.localName, ref)?.row, storage })),
+  ];
+  const [obstacle] = uses.flatMap(
+    ({ row }) => (row && findStopReason(row, ref, context.now)) ?? [],
+  );
+  if (obstacle !== undefined) {
+    if (isTaskTerminal(task)) return false;
+    const reason = noteUnreadyTime(obstacle, task, slot, context.now);
+    draft.stop(task, { by: "user", message: noteSlowStart(reason, task, context.now) });
+    return true;
+  }
+  if (!hasTaskEverStarted(task)) return false;
+  let hasChanges = false;
+  for (const { row: stored, storage } of uses) {
+    const isNew = stored === undefined && storage !== undefined;
+    if (isNew && draft.isGrowthPaused) {
+      draft.scheduleReplan(context.growthPausedUntil);
+      continue;
+    }
+    const row = isNew ? buildSlotVolume(draft, storage, node) : stored;
+    if (row === undefined || !isKnownToExist(row, node, task)) continue;
+    const updated = describeUse(draft, task, row, storage);
+    if (updated === stored) continue;
+    hasChanges = true;
+    if (!volumes.write(updated)) draft.scheduleReplan(context.now);
+  }
+  return hasChanges;
+}
+
+/** A task can start without creating a volume, for example if its init container fails. */
+function isKnownToExist(row: VolumeRow, node: NodeRow, { status }: TaskRow): boolean {
+  const isReported = node.inventory !== undefined && node.inventory.isPartial !== true;
+  if (isReported && isEngineManagedVolume(row)) return !isAbsentFromNode(row, node);
+  // A pod can have a claim that none of its containers mounts.
+  return row.service !== undefined && status.startedAt !== undefined;
+}
+
+function findStopReason(row: VolumeRow, node: VolumeNodeRef, now: number): string | undefined {
+  const name = getVolumeDisplayName(row);
+  if (isVolumeHeld(row, now)) return `volume ${name} is held for ${row.hold?.reason}`;
+  return row.binding?.nodeId && !isSameMachine(row.binding, node)
+    ? `volume ${name} is now on node ${row.binding.hostname}`
+    : undefined;
+}
+
+/** Returns a row as it should be now that a task has started with it, or the same row. */
+function describeUse(
+  draft: ServiceDraft,
+  task: TaskRow,
+  row: VolumeRow,
+  storage: SlotStorage | undefined,
+): VolumeRow {
+  const { spec } = draft.service;
+  // A global service starts with an empty volume on each new node, so such a volume is required
+  // only if it is backed up. A claim exists once in the cluster, even if a DaemonSet mounts it.
+  const isPerNode = row.service !== undefined && getServiceView(spec).isGlobal;
+  const isBackedUp = hasBackupLabels(row) || row.backup?.savedAt !== undefined;
+  const isRequired = row.binding !== undefined && (isBackedUp || !isPerNode);
+  const used = isRequired && row.data !== "required" ? { ...row, data: "required" as const } : row;
+  if (storage === undefined || !draft.isCurrent(task)) return used;
+  if (row.service !== spec.Name && row.service !== "") return used;
+  const current = buildSlotVolumeSpec(row.id, storage, spec);
+  const isCurrent = row.service === spec.Name && deepEqual(current, row.spec);
+  return isCurrent ? used : { ...used, spec: current, service: spec.Name };
+}
+
+/** Stores the paths of the image's volumes, which only the nodes can find out. */
+export function recordImageVolumes(draft: ServiceDraft): void {
+  const { service, planState } = draft;
+  if (!planState.volumes.isTracking || !hasComposeStorage(service)) return;
+  const { imageVolumes: stored = [] } = service;
+  const reported = listServiceVolumes({ service, volumes: planState.volumes }).flatMap(
+    ({ volume }) => volume.target ?? [],
+  );
+  // The rows also cover data that is missing. Only a service that is starting up can need them.
+  const isNew = service.volumeBindings === undefined || service.adoptedVolumes !== undefined;
+  const rows =
+    draft.settled === 0 && isNew ? planState.volumes.listOwnedRows(service.spec.Name) : [];
+  const recorded = rows.flatMap(({ spec }) => spec.Labels[ENGINE_VOLUME_LABELS.target] ?? []);
+  const found = listUncoveredTargets(draft.view.taskSpec, [...reported, ...recorded]);
+  const imageVolumes = [...new Set([...stored, ...found])].slice(0, MAX_IMAGE_VOLUMES);
+  if (imageVolumes.length > stored.length) draft.changeService({ imageVolumes });
+}
+
+/**
+ * Asks the nodes about the devices of unscheduled tasks, and about their bind mounts if their slots
+ * have no node.
+ */
+export function recordSearchedPaths(draft: ServiceDraft): void {
+  const { service, planState } = draft;
+  const devices = planState.volumes.isTracking ? listSearchedDevices(draft) : [];
+  const isSearching = planState.volumes.isTracking && hasComposeStorage(service);
+  if (!isSearching && devices.length === 0 && service.searchedPaths === undefined) return;
+  const tasks = draft
+    .openSlots()
+    .flatMap(([key, slot]) => (isSearching && !service.volumeBindings?.[key] ? slot : []))
+    .filter((task) => shouldTaskRun(task) && !isTaskScheduled(task));
+  const declared = tasks.flatMap((task) =>
+    listDeclaredDirectories({ service, volumes: planState.volumes }, task),
+  );
+  const paths = tasks
+    .flatMap((task) => listSlotStorage(service, task))
+    .flatMap(({ kind, localName }) => (kind === "bind" ? [localName] : []));
+  const searchedPaths = [...new Set([...paths, ...declared, ...devices])].sort();
+  if (deepEqual(searchedPaths, service.searchedPaths ?? [])) return;
+  draft.changeService({ searchedPaths: searchedPaths.length === 0 ? undefined : searchedPaths });
+}

@@ -1,0 +1,137 @@
+// Binds the slots of a service to the nodes that hold their data.
+import {
+  getServiceView,
+  getTaskView,
+  isSameMachine,
+  listSlotStorageTemplates,
+  type ServiceRow,
+  type StorageService,
+  type TaskRow,
+  type TaskSpec,
+  toVolumeNodeRef,
+  type VolumeBinding,
+  type VolumeNodeRef,
+  type VolumeRow,
+} from "../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { getPresumedRunningDeadline, hasTaskEverStarted } from "../liveness.ts";
+import type { NodeLoadTracker, NodeLookup, SchedulerNodeInfo } from "../placement/node-loads.ts";
+import type { SlotTaskList } from "../service-tasks.ts";
+import { shouldTaskRun } from "../states.ts";
+
+/** Reports whether a task refers to declared volumes; see volume-objects.ts. */
+export function hasPersistentVolumes(spec: TaskSpec): boolean {
+  return getTaskView(spec).storage.some(({ kind }) => kind === "persistent");
+}
+
+/** Reports whether a task uses any volume or directory that has, or will get, a row. */
+export function usesVolumes(
+  service: StorageService,
+  task: Pick<TaskRow, "slot" | "spec">,
+): boolean {
+  return hasPersistentVolumes(task.spec) || listSlotStorageTemplates(service, task).length > 0;
+}
+
+/** Reports whether a task must run on the node that holds its slot's data. */
+export function requiresLocalVolumeNode(
+  service: StorageService,
+  task: Pick<TaskRow, "slot" | "spec">,
+): boolean {
+  // Global tasks are already tied to their node.
+  return task.slot !== 0 && listSlotStorageTemplates(service, task).length > 0;
+}
+
+/** Returns whether the service's current spec has local data that binds its slots to nodes. */
+export function isStateful(service: StorageService): boolean {
+  return requiresLocalVolumeNode(service, { slot: 1, spec: getServiceView(service.spec).taskSpec });
+}
+
+/** Reports whether a service's own volume has its data on a node that all its slots have left. */
+export function isLeftBehindBy(service: ServiceRow, row: VolumeRow): boolean {
+  const { binding, data, removing } = row;
+  if (row.service !== service.spec.Name || !binding?.nodeId) return false;
+  if (data !== "required" || removing === true) return false;
+  return !Object.values(service.volumeBindings ?? {}).some(
+    (bound) => isSameMachine(bound, binding) || bound.hostname === binding.hostname,
+  );
+}
+
+/**
+ * Returns the volume binding that a slot should have. The actual placement of the slot's tasks
+ * overrides the stored binding, because a leader that runs an earlier version places tasks without
+ * reading or updating the binding.
+ */
+function deriveBinding(
+  service: ServiceRow,
+  number: number,
+  slot: SlotTaskList,
+  findNode: NodeLookup,
+): VolumeBinding | undefined {
+  const stored = service.volumeBindings?.[number];
+  const started = slot.filter(
+    (task) => hasTaskEverStarted(task) && requiresLocalVolumeNode(service, task),
+  );
+  const writer =
+    started.find(shouldTaskRun) ??
+    started.find(({ createIndex }) => createIndex > (stored?.index ?? 0));
+  if (writer === undefined || writer.nodeId === stored?.nodeId) return stored;
+  const index = Math.max(stored?.index ?? 0, ...started.map(({ createIndex }) => createIndex));
+  return { ...toVolumeNodeRef(writer.nodeId, findNode(writer.nodeId)), index };
+}
+
+/**
+ * Returns the node to which a slot is bound, or `undefined` if the slot's tasks may run anywhere. A
+ * task may have started even though its node has not reported the start. In that case, an unbound
+ * slot is pinned to the task's node until the task's state is known.
+ */
+export function findSlotVolumeNode(
+  service: ServiceRow,
+  number: number,
+  slot: SlotTaskList,
+  context: { readonly findNode: NodeLookup; readonly now: number },
+): VolumeNodeRef | undefined {
+  const { findNode, now } = context;
+  const binding = deriveBinding(service, number, slot, findNode);
+  if (binding !== undefined && binding.nodeId !== "") return binding;
+  const first = slot.find((task) => {
+    const isReleased = task.createIndex <= (binding?.index ?? 0);
+    return (
+      !isReleased &&
+      requiresLocalVolumeNode(service, task) &&
+      getPresumedRunningDeadline(task, findNode(task.nodeId)) > now
+    );
+  });
+  return first && toVolumeNodeRef(first.nodeId, findNode(first.nodeId));
+}
+
+/**
+ * Finds the cluster node that holds the data. Its node ID may differ from the recorded one, because
+ * an agent gets a new ID when it leaves and rejoins.
+ */
+export function resolveVolumeNode(
+  { nodeId, agentId }: VolumeNodeRef,
+  nodeLoads: NodeLoadTracker,
+): SchedulerNodeInfo | undefined {
+  return (
+    nodeLoads.host(nodeId) ?? [...nodeLoads.hosts()].find(({ node }) => node.agentId === agentId)
+  );
+}
+
+/**
+ * Stores a volume binding for each slot that has started a task with a local volume, so that the
+ * binding remains after the tasks are deleted. Returns whether any binding changed. Yields between
+ * slots.
+ */
+export function* recordVolumeBindings(draft: ServiceDraft): Generator<void, boolean> {
+  const { service } = draft;
+  const changed: Record<string, VolumeBinding> = {};
+  for (const [key, slot] of isStateful(service) ? draft.slots() : draft.openSlots()) {
+    if (typeof key !== "number" || !slot.some(hasTaskEverStarted)) continue;
+    yield;
+    const binding = deriveBinding(service, key, slot, draft.findNode);
+    if (binding !== undefined && binding !== service.volumeBindings?.[key]) changed[key] = binding;
+  }
+  if (Object.keys(changed).length === 0) return false;
+  draft.changeService({ volumeBindings: { ...service.volumeBindings, ...changed } });
+  return true;
+}

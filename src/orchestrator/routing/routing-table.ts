@@ -1,0 +1,527 @@
+import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
+import { CowTree } from "../../lib/util/collections/cow-tree.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import {
+  ENDPOINT_NETWORK,
+  type EndpointRow,
+  getTaskLabels,
+  listTaskBackendPorts,
+  type RoutingTableUpdate,
+  type ServiceRoutingInfo,
+  type ServiceRow,
+  STACK_NAMESPACE_LABEL,
+  type TaskBackendPorts,
+  type TaskRoutingInfo,
+  type TaskRow,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import { hasRunningContainer, isTaskTerminal } from "../plan/index.ts";
+import { type NamespacedLabels, SelectorIndex } from "../selector-index.ts";
+import { IngressResolver } from "./ingress-resolver.ts";
+import {
+  isRoutable,
+  isSelectable,
+  toEndpointBackend,
+  toServiceBackend,
+} from "./routing-backends.ts";
+import { RoutingChangeLog } from "./routing-change-log.ts";
+
+/** Prefix of the service labels that control port publishing. */
+const PUBLISH_LABELS = "kvorum.publish.";
+/**
+ * The ID under which the history records changes to the ingress configuration. It cannot collide
+ * with an object ID.
+ */
+const INGRESS_ID = "/ingress";
+/** The ID under which the history records the tasks whose backend ports have changed. */
+const TASK_PORTS_ID = "/task-ports";
+
+type Head = Omit<ServiceRoutingInfo, "tasks">;
+type Changes = Omit<RoutingTableUpdate, "seen">;
+
+/** A service or an endpoint. */
+interface Entry {
+  head: Head;
+  /** The tasks that are ready. */
+  readonly tasks: Map<string, TaskRoutingInfo>;
+  /** The tasks of a Compose service that run but are not healthy. See `getBackends`. */
+  readonly unhealthy: Map<string, TaskRoutingInfo>;
+  /**
+   * The cached `ServiceRoutingInfo` built from `head` and `tasks`. It is cleared when either field
+   * changes.
+   */
+  service: ServiceRoutingInfo | undefined;
+}
+
+/** The response formats that a node supports. See `RoutingUpdateRequest`. */
+export interface RoutingResponseFormat {
+  readonly partial: boolean;
+  readonly extended: boolean;
+}
+
+/**
+ * The versioned routing table of services, endpoints and routes, from which nodes fetch only what
+ * changed. It is updated incrementally by diffing views of the store.
+ */
+export class VersionedRoutingTable {
+  readonly #entries = new Map<string, Entry>();
+  /** The selectors of endpoints and the labels of tasks. */
+  readonly #selectors = new SelectorIndex();
+  #hasTaskIndex = false;
+  readonly #routes = new IngressResolver();
+  /** The backend ports of the tasks that have any, by task ID. */
+  readonly #taskPorts = new Map<string, TaskBackendPorts>();
+  readonly #history = new RoutingChangeLog();
+  /**
+   * Maps each draining task to the table version that removed it. These tasks get no traffic,
+   * whatever their stored state.
+   */
+  readonly #leaving = new Map<string, number>();
+  /** Responses cached by version, since most nodes request the same one. */
+  readonly #responses = new Map<string, Changes>();
+  #view: WorkloadStateView | undefined;
+  /** ID of the network that endpoints use, or empty if it does not exist. */
+  #networkId = "";
+  #restoreIndex = 0;
+
+  get version(): number {
+    return this.#history.version;
+  }
+
+  /** The last version that may have removed a task. */
+  get lastRemoval(): number {
+    return this.#history.lastRemoval;
+  }
+
+  /** Applies the changes since the previous view in one step. */
+  applyView(view: WorkloadStateView): void {
+    for (const _ of this.applyViewInSteps(view));
+  }
+
+  /**
+   * Applies the changes since the previous view, yielding after each one. The generator must finish
+   * before any other method is called.
+   */
+  *applyViewInSteps(view: WorkloadStateView): Generator<void, void> {
+    const before = this.#view;
+    if (before?.index === view.index) return;
+    this.#view = view;
+    yield* this.#applyRouteChanges(before, view);
+    const oldServices = before?.services ?? new CowTree<ServiceRow>().freeze();
+    for (const { key } of diffTrees(oldServices, view.services))
+      yield* this.#readService(view, key);
+    yield* this.#indexTasks(before, view);
+    yield* this.#applyEndpointChanges(before, view);
+    // The first call has loaded the tasks together with their services and endpoints.
+    if (before !== undefined) yield* this.#applyTaskChanges(before, view);
+    else for (const [id, task] of view.tasks.entries()) yield this.#readTaskPorts(view, id, task);
+    if (before !== undefined) yield* this.#applyRoutePortChanges(before, view);
+    this.#commit();
+  }
+
+  /** Makes the next update tell the ingress proxies that a restore has replaced the tasks. */
+  markRestore(index: number): void {
+    this.#restoreIndex = index;
+    this.#history.add(INGRESS_ID, undefined);
+  }
+
+  /** Reads the tasks of updated services with routes again, because a port may have changed. */
+  *#applyRoutePortChanges(
+    before: WorkloadStateView,
+    view: WorkloadStateView,
+  ): Generator<void, void> {
+    for (const { key, before: old, after } of diffTrees(before.services, view.services)) {
+      if (!this.#routes.backendIds.has(key) || deepEqual(old?.spec, after?.spec)) continue;
+      for (const task of view.tasksOfService(key)) yield this.#readTask(view, task);
+    }
+  }
+
+  *#applyRouteChanges(
+    before: WorkloadStateView | undefined,
+    view: WorkloadStateView,
+  ): Generator<void, void> {
+    const { ingress, backendIds: previous } = this.#routes;
+    yield* this.#routes.applyView(before, view);
+    if (this.#routes.ingress === ingress) return;
+    this.#history.add(INGRESS_ID, undefined);
+    const current = this.#routes.backendIds;
+    for (const id of [...previous, ...current])
+      if (previous.has(id) !== current.has(id) && view.services.get(id) !== undefined)
+        yield* this.#readService(view, id);
+  }
+
+  /** Indexes the labels of the tasks that endpoints can select, once an endpoint exists. */
+  *#indexTasks(
+    before: WorkloadStateView | undefined,
+    view: WorkloadStateView,
+  ): Generator<void, void> {
+    if (!this.#hasTaskIndex && view.endpoints.size === 0) return;
+    const indexed = this.#hasTaskIndex ? before?.tasks : undefined;
+    this.#hasTaskIndex = true;
+    for (const { key, after } of diffTrees(
+      indexed ?? new CowTree<TaskRow>().freeze(),
+      view.tasks,
+    )) {
+      this.#selectors.setObject(key, isSelectable(after) ? getLabelsOf(after) : undefined);
+      yield;
+    }
+  }
+
+  *#applyEndpointChanges(
+    before: WorkloadStateView | undefined,
+    view: WorkloadStateView,
+  ): Generator<void, void> {
+    const changed = new Map<string, EndpointRow>();
+    const oldEndpoints = before?.endpoints ?? new CowTree<EndpointRow>().freeze();
+    for (const { key, before: old, after } of diffTrees(oldEndpoints, view.endpoints)) {
+      if (old !== undefined) this.#removeEndpoint(key);
+      if (after !== undefined) changed.set(key, after);
+      yield;
+    }
+    const networkId = view.idOf("networks", ENDPOINT_NETWORK) ?? "";
+    if (networkId !== this.#networkId)
+      for (const [id, row] of view.endpoints.entries()) changed.set(id, row);
+    this.#networkId = networkId;
+    for (const row of changed.values()) yield* this.#addEndpoint(view, row);
+  }
+
+  *#addEndpoint(view: WorkloadStateView, row: EndpointRow): Generator<void, void> {
+    const { id, spec } = row;
+    const networkId = this.#networkId;
+    const selector = spec.Selector && { namespace: spec.Namespace, labels: spec.Selector };
+    this.#selectors.setSelector(id, selector);
+    const tasks: TaskRoutingInfo[] = [];
+    for (const taskId of selector ? [...this.#selectors.listObjects(selector)].sort() : []) {
+      const task = this.#leaving.has(taskId) ? undefined : view.tasks.get(taskId);
+      const backend = task && toEndpointBackend(view, task, { spec, networkId });
+      if (backend !== undefined) tasks.push(backend);
+      yield;
+    }
+    this.#entries.set(id, createEntry(toEndpointHead(row, networkId), tasks));
+    this.#history.add(id, undefined);
+    yield;
+  }
+
+  #removeEndpoint(id: string): void {
+    this.#selectors.setSelector(id, undefined);
+    this.#entries.delete(id);
+    this.#history.add(id, undefined);
+    this.#history.markRemoval();
+  }
+
+  *#applyTaskChanges(before: WorkloadStateView, view: WorkloadStateView): Generator<void, void> {
+    for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
+      if (after === undefined || isTaskTerminal(after) || hasStartedAgain(old, after))
+        this.#leaving.delete(key);
+      if (after === undefined && old !== undefined) this.#removeTask(old);
+      else if (after !== undefined && (isSelectable(old) || isSelectable(after)))
+        this.#readTask(view, after, old);
+      this.#readTaskPorts(view, key, after);
+      yield;
+    }
+    for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
+      const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
+      if (
+        isEngineUnchanged &&
+        old?.status.state === after?.status.state &&
+        old?.status.address === after?.status.address
+      )
+        continue;
+      for (const task of view.tasksOfNode(key)) {
+        this.#readTask(view, task);
+        this.#readTaskPorts(view, task.id, task);
+        yield;
+      }
+    }
+  }
+
+  #readTaskPorts(view: WorkloadStateView, taskId: string, task: TaskRow | undefined): void {
+    const ports = task === undefined || isTaskTerminal(task) ? [] : listTaskBackendPorts(task);
+    const node = ports.length > 0 ? view.nodes.get(task?.nodeId ?? "") : undefined;
+    const serviceId = task?.serviceId ?? "";
+    const entry = node && { taskId, serviceId, nodeId: node.id, host: node.status.address, ports };
+    if (deepEqual(entry, this.#taskPorts.get(taskId))) return;
+    if (entry === undefined) this.#taskPorts.delete(taskId);
+    else this.#taskPorts.set(taskId, entry);
+    this.#history.add(TASK_PORTS_ID, taskId);
+  }
+
+  #listTaskPorts(taskIds: Iterable<string>): Pick<Changes, "taskPorts"> {
+    const taskPorts = [...taskIds].map(
+      (taskId) => this.#taskPorts.get(taskId) ?? { taskId, nodeId: "", host: "", ports: [] },
+    );
+    return taskPorts.length === 0 ? {} : { taskPorts };
+  }
+
+  /** Removes a task that is about to stop, and returns the first version without it. */
+  retire(taskId: string): number {
+    const task = this.#view?.tasks.get(taskId);
+    // A restore or a forced deletion erases a task that nodes may still be routing to.
+    if (task === undefined) return this.lastRemoval;
+    if (isTaskTerminal(task)) return 0;
+    const known = this.#leaving.get(taskId);
+    if (known !== undefined) return known;
+    this.#removeTask(task);
+    this.#commit();
+    // Use the current version even if the task had already been removed from the table, since that
+    // version also excludes the task.
+    // A task whose labels have just changed may still get traffic from its previous endpoints.
+    const mayBeSelected = this.#hasTaskIndex && task.spec.Namespace !== undefined;
+    const isListed =
+      this.#entries.has(task.serviceId) || mayBeSelected || this.#listEndpoints(task).length > 0;
+    const version = isListed ? this.version : 0;
+    this.#leaving.set(taskId, version);
+    return version;
+  }
+
+  /** Returns the changes since a version, or everything for 0. */
+  since(version: number, { partial, extended }: RoutingResponseFormat): Changes {
+    const key = `${version} ${partial} ${extended}`;
+    let response = this.#responses.get(key);
+    if (response === undefined) {
+      const changes = this.#since(version, partial);
+      response = extended ? changes : this.#omitExtensions(changes);
+      this.#responses.set(key, response);
+    }
+    return response;
+  }
+
+  #since(version: number, partial: boolean): Changes {
+    const changes = version === 0 ? undefined : this.#history.since(version);
+    const restoreIndex = this.#restoreIndex;
+    const ingress =
+      restoreIndex > 0 ? { ...this.#routes.ingress, restoreIndex } : this.#routes.ingress;
+    if (changes === undefined)
+      return {
+        whole: true,
+        services: [...this.#entries.values()].map(toTrafficService),
+        removed: [],
+        ingress,
+        ...this.#listTaskPorts(this.#taskPorts.keys()),
+      };
+    const services: ServiceRoutingInfo[] = [];
+    const removed: string[] = [];
+    const changed: NonNullable<RoutingTableUpdate["changed"]>[number][] = [];
+    for (const [id, tasks] of changes) {
+      if (id === INGRESS_ID || id === TASK_PORTS_ID) continue;
+      const entry = this.#entries.get(id);
+      if (entry === undefined) removed.push(id);
+      else if (tasks === "all" || !partial) services.push(toTrafficService(entry));
+      else {
+        const [present, gone]: [TaskRoutingInfo[], string[]] = [[], []];
+        for (const taskId of tasks) {
+          const task = getBackends(entry).get(taskId);
+          if (task === undefined) gone.push(taskId);
+          else present.push(task);
+        }
+        changed.push({ id, tasks: present, gone });
+      }
+    }
+    return {
+      whole: false,
+      services,
+      removed,
+      ...(partial && { changed }),
+      ...(changes.has(INGRESS_ID) && { ingress }),
+      ...this.#listTaskPorts(changes.get(TASK_PORTS_ID) ?? []),
+    };
+  }
+
+  /**
+   * Removes the entries that an older agent would misinterpret. Such an agent would treat an
+   * endpoint as a service, and would listen on all addresses for a port that is restricted to one
+   * address.
+   */
+  #omitExtensions({ ingress: _ingress, changed, ...changes }: Changes): Changes {
+    const isService = ({ id }: { readonly id: string }): boolean =>
+      this.#entries.get(id)?.head.endpoint === undefined;
+    const services = changes.services.filter(isService).map((service) => ({
+      ...service,
+      ports: service.ports.filter(({ HostIp }) => HostIp === undefined),
+    }));
+    return { ...changes, services, ...(changed && { changed: changed.filter(isService) }) };
+  }
+
+  *#readService(view: WorkloadStateView, id: string): Generator<void, void> {
+    yield;
+    const head = toServiceHead(view.services.get(id), this.#routes.backendIds.has(id));
+    const entry = this.#entries.get(id);
+    if (deepEqual(entry?.head, head)) return;
+    this.#history.add(id, undefined);
+    if (head === undefined) {
+      this.#entries.delete(id);
+      this.#history.markRemoval();
+    } else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
+    else {
+      const created = createEntry(head, []);
+      for (const task of view.tasksOfService(id)) {
+        const isBackend = !this.#leaving.has(task.id) && mayServe(head, task);
+        const backend = isBackend ? toServiceBackend(view, task) : undefined;
+        if (backend !== undefined)
+          (isRoutable(task) ? created.tasks : created.unhealthy).set(task.id, backend);
+        yield;
+      }
+      this.#entries.set(id, created);
+    }
+  }
+
+  /** Updates a task in its service, and in the endpoints that select it now or did before. */
+  #readTask(view: WorkloadStateView, task: TaskRow, previous = task): void {
+    if (this.#leaving.has(task.id)) return;
+    const head = this.#entries.get(task.serviceId)?.head;
+    if (head !== undefined) {
+      const backend = mayServe(head, task) ? toServiceBackend(view, task) : undefined;
+      this.#setTask(task.serviceId, task.id, backend, head.aliases && !isRoutable(task));
+    }
+    const networkId = this.#networkId;
+    for (const id of new Set([...this.#listEndpoints(previous), ...this.#listEndpoints(task)])) {
+      const spec = view.endpoints.get(id)?.spec;
+      this.#setTask(id, task.id, spec && toEndpointBackend(view, task, { spec, networkId }));
+    }
+  }
+
+  #removeTask(task: TaskRow): void {
+    for (const id of [task.serviceId, ...this.#listEndpoints(task)])
+      this.#setTask(id, task.id, undefined);
+  }
+
+  /** Returns the IDs of the endpoints that may select a task. */
+  #listEndpoints(task: TaskRow): readonly string[] {
+    return this.#hasTaskIndex ? this.#selectors.listSelectors(getLabelsOf(task)) : [];
+  }
+
+  /**
+   * Stores a task's routing info under a service or endpoint. If `task` is `undefined`, removes the
+   * task.
+   */
+  #setTask(
+    entryId: string,
+    taskId: string,
+    task: TaskRoutingInfo | undefined,
+    isUnhealthy = false,
+  ): void {
+    const entry = this.#entries.get(entryId);
+    if (entry === undefined) return;
+    const backends = getBackends(entry);
+    const before = backends.get(taskId);
+    const [own, other] = isUnhealthy
+      ? [entry.unhealthy, entry.tasks]
+      : [entry.tasks, entry.unhealthy];
+    other.delete(taskId);
+    if (task === undefined) own.delete(taskId);
+    else own.set(taskId, task);
+    const changed = deepEqual(before, getBackends(entry).get(taskId)) ? [] : [taskId];
+    // The first healthy task displaces the unhealthy ones, which return after the last one is gone.
+    const switched = backends === getBackends(entry) ? [] : entry.unhealthy.keys();
+    for (const id of [...changed, ...switched]) {
+      entry.service = undefined;
+      this.#history.add(entryId, id);
+      if (before !== undefined || id !== taskId) this.#history.markRemoval();
+    }
+  }
+
+  #commit(): void {
+    if (this.#history.commit()) this.#responses.clear();
+  }
+}
+
+function getLabelsOf(task: TaskRow): NamespacedLabels {
+  return { namespace: task.spec.Namespace, labels: getTaskLabels(task) };
+}
+
+function createEntry(head: Head, tasks: readonly TaskRoutingInfo[]): Entry {
+  const byId = new Map(tasks.map((task) => [task.id, task]));
+  return { head, tasks: byId, unhealthy: new Map(), service: undefined };
+}
+
+/** Reports whether a task's state allows it in the entry of its service. */
+function mayServe({ aliases }: Head, task: TaskRow): boolean {
+  return aliases === undefined ? isRoutable(task) : hasRunningContainer(task);
+}
+
+/**
+ * Returns the tasks that receive traffic. Under docker compose, health does not affect traffic, so
+ * the unhealthy tasks of a Compose service receive it unless a healthy one can.
+ */
+function getBackends({ tasks, unhealthy }: Entry): ReadonlyMap<string, TaskRoutingInfo> {
+  return tasks.size > 0 ? tasks : unhealthy;
+}
+
+function toTrafficService(entry: Entry): ServiceRoutingInfo {
+  entry.service ??= { ...entry.head, tasks: [...getBackends(entry).values()] };
+  return entry.service;
+}
+
+/**
+ * Returns a service's routing metadata, or `undefined` if it has no ingress ports, networks or
+ * routes.
+ */
+function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | undefined {
+  if (row === undefined) return undefined;
+  const { id, spec, endpoint } = row;
+  const ports = endpoint.ports.filter(
+    ({ PublishMode, PublishedPort = 0 }) => PublishMode !== "host" && PublishedPort !== 0,
+  );
+  const networks = spec.TaskTemplate.Networks ?? spec.Networks ?? [];
+  const { NetworkOwner: networkOwner } = spec.TaskTemplate;
+  if (ports.length === 0 && networks.length === 0 && !hasRoute && !networkOwner) return undefined;
+  const labels = Object.fromEntries(
+    Object.entries(spec.Labels).filter(([name]) => name.startsWith(PUBLISH_LABELS)),
+  );
+  const project = spec.Labels[STACK_NAMESPACE_LABEL];
+  return {
+    id,
+    name: spec.Name,
+    labels,
+    ports,
+    virtualIps: endpoint.virtualIps,
+    ...(project !== undefined && { project }),
+    ...(networkOwner && { networkOwner }),
+    ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),
+    ...(spec.Owner?.FrontEnd === "compose" && {
+      aliases: networks.map(({ Target = "", Aliases = [] }) => ({
+        networkId: Target,
+        names: Aliases,
+      })),
+    }),
+  };
+}
+
+function toEndpointHead({ id, spec, createIndex }: EndpointRow, networkId: string): Head {
+  const { Name, Ports, Address, ExternalName, LocalOnly = false, Sticky = false } = spec;
+  const restrictedPorts = Ports.flatMap(({ Protocol, Port, Restricted }) =>
+    Restricted === undefined
+      ? []
+      : { Protocol, TargetPort: Port, PublishedPort: Restricted.Port, Allow: Restricted.Allow },
+  );
+  return {
+    id,
+    name: Name,
+    labels: spec.Labels,
+    ports: Ports.flatMap(({ Protocol, Port, Published = [] }) =>
+      Published.map((PublishedPort) => ({ Protocol, TargetPort: Port, PublishedPort })),
+    ),
+    virtualIps: [],
+    endpoint: {
+      createIndex,
+      networkId,
+      address: Address ?? "",
+      externalName: ExternalName ?? "",
+      ports: Ports.map(({ Name: name = "", Protocol: protocol, Port: port }) => ({
+        name,
+        protocol,
+        port,
+      })),
+      isLocalOnly: LocalOnly,
+      isSticky: Sticky,
+      ...(spec.ApiServers && { apiServers: spec.ApiServers }),
+      ...(restrictedPorts.length > 0 && { restrictedPorts }),
+    },
+  };
+}
+
+/** Reports whether a task serves again, as it does if a restore brings it back while it stops. */
+function hasStartedAgain(before: TaskRow | undefined, after: TaskRow): boolean {
+  if (before === undefined || !isRoutable(after)) return false;
+  return !isRoutable(before) || before.status.pid !== after.status.pid;
+}

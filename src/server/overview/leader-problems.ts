@@ -1,0 +1,131 @@
+// The problems that are not in the replicated state, so that a follower must ask the leader.
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  type WriteOptions,
+} from "../../model/index.ts";
+import type { ServerContext } from "../context.ts";
+import { LEADER_PROBLEMS_TIMEOUT_MS, MAX_OVERVIEW_ITEMS } from "../limits.ts";
+import type { OrchestratorService } from "../orchestrator-service.ts";
+import { listQuotaProblems } from "../quota/problems.ts";
+import type { WorkloadStateView } from "../state/index.ts";
+
+/** Returns the problems that this server knows of because it is the leader. */
+export async function listLeaderProblems(
+  context: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+): Promise<readonly ClusterProblem[]> {
+  const refusing = (await orchestrator?.listRefusingUpstreams()) ?? [];
+  return [
+    ...listQuotaProblems(context.quota),
+    ...listBackupProblems(context),
+    ...(await listPortProblems(context, orchestrator)),
+    ...(refusing.length === 0 ? [] : listRefusalProblems(context.state.workloads.view(), refusing)),
+  ];
+}
+
+function listBackupProblems(context: ServerContext): readonly ClusterProblem[] {
+  const [Reason = explainMissingSchedule(context), ...others] = context.backupFailures.values();
+  if (Reason === undefined) return [];
+  const subject = { Code: "backup-failing", Severity: "warning", Service: "", Node: "" } as const;
+  return [{ ...subject, Message: Reason.Text, Reason, Count: others.length + 1 }];
+}
+
+/** Detects a leader that saves no snapshots, although other nodes are configured for backups. */
+function explainMissingSchedule({ settings, raft, state }: ServerContext): Explanation | undefined {
+  if (raft.status().role !== "leader" || settings.schedulesBackups !== false) return undefined;
+  for (const [, { description, status }] of state.workloads.view().nodes.entries(""))
+    if (description?.HasBackupRepository === true && status.state === "ready")
+      return explain("backup-unscheduled", { node: settings.nodeName });
+  return undefined;
+}
+
+/** Returns a problem for each node that has reported closed ports. */
+async function listPortProblems(
+  { state }: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+): Promise<readonly ClusterProblem[]> {
+  const problems: ClusterProblem[] = [];
+  for (const [nodeId, errors] of (await orchestrator?.listClosedPorts()) ?? []) {
+    const row = state.workloads.view().nodes.get(nodeId);
+    const closed = Object.entries(errors);
+    const [first] = closed;
+    if (first === undefined || row?.status.state !== "ready") continue;
+    const node = row.agentName || (row.description?.Hostname ?? "");
+    const Reason = explain("port-closed", { port: first[0], node, text: first[1] });
+    problems.push({
+      Code: "port-closed",
+      Severity: "warning",
+      Service: "",
+      Node: node,
+      Message: Reason.Text,
+      Reason,
+      Count: closed.length,
+    });
+    if (problems.length === MAX_OVERVIEW_ITEMS) break;
+  }
+  return problems;
+}
+
+/** Returns a problem for each service or endpoint whose tasks all refuse a route's connections. */
+export function listRefusalProblems(
+  view: WorkloadStateView,
+  upstreams: Iterable<string>,
+): readonly ClusterProblem[] {
+  const problems = new Map<string, ClusterProblem>();
+  for (const key of upstreams) {
+    const [, id = "", port] = /^(.+):(\d+)$/.exec(key) ?? [];
+    const backend = describeBackend(view, id, Number(port));
+    if (backend === undefined) continue;
+    const Reason = explain("route-backend-refusing", backend.params);
+    problems.set(id, {
+      Code: "route-broken",
+      Severity: "warning",
+      Node: "",
+      ...backend.subject,
+      Message: Reason.Text,
+      Reason,
+      Count: (problems.get(id)?.Count ?? 0) + 1,
+    });
+    if (problems.size === MAX_OVERVIEW_ITEMS) break;
+  }
+  return [...problems.values()];
+}
+
+/** Returns a backend's name and its tasks' port, or `undefined` if it no longer exists. */
+function describeBackend(view: WorkloadStateView, id: string, port: number) {
+  const name = view.services.get(id)?.spec.Name;
+  if (name !== undefined) return { subject: { Service: name }, params: { name, port: `${port}` } };
+  const spec = view.endpoints.get(id)?.spec;
+  const target = spec?.Ports.find(({ Port, Protocol }) => Port === port && Protocol === "tcp");
+  if (spec === undefined || target === undefined) return undefined;
+  return {
+    subject: { Service: "", Resource: `Service ${spec.Namespace}/${spec.Name.split(".")[0]}` },
+    params: { name: spec.Name, port: `${target.TargetPort}` },
+  };
+}
+
+/** Returns the leader's problems, or none if it is unreachable or runs an older release. */
+export async function fetchLeaderProblems(
+  context: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+  options: WriteOptions,
+): Promise<readonly ClusterProblem[]> {
+  const { raft, rpc, platform } = context;
+  const { id, leader } = raft.status();
+  if (leader === undefined || leader.id === id) return listLeaderProblems(context, orchestrator);
+  const done = new AbortController();
+  try {
+    const timeout = sleepUnlessAborted(platform.clock, LEADER_PROBLEMS_TIMEOUT_MS, done.signal);
+    const call = rpc.call(leader, "Internal.LeaderProblems", { options });
+    return await Promise.race([call, timeout.then(() => [])]);
+  } catch (error) {
+    crashOnBug(error);
+    return [];
+  } finally {
+    done.abort();
+  }
+}

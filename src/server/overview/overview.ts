@@ -1,0 +1,509 @@
+import { TimeSlicer } from "../../lib/platform/index.ts";
+import { compareStrings, sortInSteps } from "../../lib/util/sort-steps.ts";
+import { filterInSteps, mapInSteps } from "../../lib/util/steps.ts";
+import type { Authorizer } from "../../model/acl/index.ts";
+import {
+  applyProblems,
+  type Check,
+  type ClusterOverview,
+  type ClusterProblem,
+  explain,
+  getProblemId,
+  isMaintenanceCheck,
+  type MethodRequest,
+  type OverviewNode,
+  type OverviewQuorum,
+  type ReportedProblem,
+  recognizeExplanation,
+} from "../../model/index.ts";
+import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
+import { filterLeaderProblems } from "../access/leader-problems.ts";
+import { canReadSomeNamespace } from "../access/volumes.ts";
+import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
+import type { ServerContext } from "../context.ts";
+import {
+  MAX_OVERVIEW_ITEMS,
+  MAX_OVERVIEW_MESSAGE_LENGTH,
+  MAX_OVERVIEW_NODES,
+  MAX_OVERVIEW_TASK_GROUPS,
+  MAX_PROBLEM_EFFECTS,
+} from "../limits.ts";
+import type { OrchestratorService, WorkloadSummary } from "../orchestrator-service.ts";
+import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
+import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
+import { fetchLeaderProblems, listLeaderProblems } from "./leader-problems.ts";
+import { selectTenantWorkloads } from "./tenant-overview.ts";
+
+const NO_WORKLOADS: WorkloadSummary = {
+  problems: [],
+  rollouts: [],
+  nodes: [],
+  services: 0,
+  conditions: [],
+  unavailable: new Set(),
+  updating: new Set(),
+  runningTasks: 0,
+  backups: [],
+};
+const NO_RESOURCES = { NanoCPUs: 0, MemoryBytes: 0 };
+const NODE_HEALTH_CHECK_ID = "serfHealth";
+
+/** Reports whether the caller's token may read a node or a service of the catalog. */
+type CanRead = (resource: "node" | "service", name: string) => boolean;
+
+/** The part of the cluster that a caller may see. */
+interface Visibility {
+  readonly canRead: CanRead;
+  readonly canReadOperator: boolean;
+}
+
+const FULL_VISIBILITY: Visibility = { canRead: () => true, canReadOperator: true };
+
+/**
+ * Builds the overview from this server's own state, so that it also works without a leader.
+ * Includes only what the token may read.
+ */
+export async function readClusterOverview(
+  context: ServerContext,
+  { service, workloads, conditions, options }: MethodRequest<"Internal.Overview">,
+  orchestrator: OrchestratorService | undefined,
+  onCancel?: CancelCallbackRegistrar,
+): Promise<ClusterOverview> {
+  const cancel = new CallCancellation();
+  onCancel?.(cancel.fire);
+  const { access, platform, state } = context;
+  const authorizer = access.settings.enabled ? access.tokens.authorizer(options.token) : undefined;
+  const canReadOperator = authorizer?.allowsGlobal("operator", "read") ?? true;
+  let isPartial = !canReadOperator || (!workloads && state.workloads.view().services.size > 0);
+  const canRead: CanRead = (resource, name) => {
+    const isAllowed = authorizer?.allows(resource, name, "read") ?? true;
+    isPartial ||= !isAllowed;
+    return isAllowed;
+  };
+  const summary = workloads && canReadOperator ? await orchestrator?.summarize() : undefined;
+  const isTenant = !canReadOperator && authorizer && canReadSomeNamespace({ authorizer, state });
+  const tenant =
+    workloads && isTenant
+      ? await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
+          summarizeForTenant(context, orchestrator, authorizer),
+        )
+      : NO_WORKLOADS;
+  const scheduled = summary ?? tenant;
+  const { rollouts, services, runningTasks } = scheduled;
+  const fetched =
+    canReadOperator || (workloads && isTenant)
+      ? await fetchLeaderProblems(context, orchestrator, options)
+      : [];
+  const leaderProblems = workloads ? fetched : fetched.filter(isQuotaProblem);
+  isPartial ||= leaderProblems.length < fetched.length;
+  const otherProblems = [
+    ...tenant.problems,
+    ...(authorizer ? filterLeaderProblems(authorizer, leaderProblems) : leaderProblems),
+  ];
+  const found = await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
+    inspectCluster(context, summary, otherProblems, { canRead, canReadOperator }),
+  );
+  const problems =
+    service === ""
+      ? found.problems
+      : await new TimeSlicer(platform.clock).drive(narrow(found.problems, service));
+  const selectedRollouts = rollouts.filter((each) => service === "" || isAbout(each, service));
+  return {
+    Now: Math.round(platform.clock.wall()),
+    Quorum: found.quorum,
+    Orchestrated: summary !== undefined,
+    Partial: isPartial,
+    ...(workloads && isTenant && { Tenant: true }),
+    Problems: problems.slice(0, MAX_OVERVIEW_ITEMS).map(shortenProblem).map(addReasons),
+    Rollouts: selectedRollouts.slice(0, MAX_OVERVIEW_ITEMS),
+    Nodes: service === "" ? limitNodes(found.nodes) : [],
+    Totals: {
+      Problems: problems.length,
+      Rollouts: selectedRollouts.length,
+      Nodes: found.nodes.length,
+      Services: services,
+      RunningTasks: runningTasks,
+    },
+    ...(conditions === true && {
+      Conditions: {
+        Services: adjustConditions(scheduled, otherProblems),
+        Nodes: scheduled.nodes.map(({ Name, Condition }) => ({ Name, Condition })),
+      },
+    }),
+  };
+}
+
+/** Returns the services' conditions, including the problems that only the leader knows of. */
+function adjustConditions(
+  { conditions }: WorkloadSummary,
+  problems: readonly ClusterProblem[],
+): WorkloadSummary["conditions"] {
+  const byService = new Map(problems.map((problem) => [problem.Service, problem]));
+  return conditions.map((each) => {
+    const problem = byService.get(each.Name);
+    return problem ? { ...each, Condition: applyProblems(each.Condition, [problem]) } : each;
+  });
+}
+
+async function summarizeForTenant(
+  { state, platform }: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+  authorizer: Authorizer,
+): Promise<WorkloadSummary> {
+  const summary = (await orchestrator?.summarize()) ?? NO_WORKLOADS;
+  const steps = selectTenantWorkloads(state.workloads.view(), summary, (name) =>
+    authorizer.allows("kubernetes_namespace", name, "read"),
+  );
+  return { ...NO_WORKLOADS, ...(await new TimeSlicer(platform.clock).drive(steps)) };
+}
+
+/** Returns all problems with all their effects, the most severe first. Applies no ACLs. */
+export async function listClusterProblems(
+  context: ServerContext,
+  orchestrator: OrchestratorService | undefined,
+): Promise<readonly ReportedProblem[]> {
+  const summary = await orchestrator?.summarize();
+  const leaderProblems = await listLeaderProblems(context, orchestrator);
+  const { problems } = await inspectCluster(context, summary, leaderProblems, FULL_VISIBILITY);
+  return new TimeSlicer(context.platform.clock).drive(mapInSteps(problems, shortenMessage));
+}
+
+/** Adds the state of the servers and the catalog to the orchestrator's summary, if there is one. */
+async function inspectCluster(
+  context: ServerContext,
+  summary: WorkloadSummary | undefined,
+  otherProblems: readonly ClusterProblem[],
+  { canRead, canReadOperator }: Visibility,
+): Promise<{
+  readonly quorum: OverviewQuorum;
+  readonly nodes: readonly OverviewNode[];
+  readonly problems: readonly ReportedProblem[];
+}> {
+  const scheduled = summary ?? NO_WORKLOADS;
+  const quorum = getQuorum(context, canRead);
+  const slices = new TimeSlicer(context.platform.clock);
+  const view = context.state.freeze();
+  const failing = await slices.drive(listFailingChecks(view, canRead));
+  const agents = await slices.drive(
+    listAgentNodes(context, view, { scheduled: scheduled.nodes, failing, canRead }),
+  );
+  const nodes = await slices.drive(
+    sortInSteps([...scheduled.nodes, ...agents], (a, b) => compareStrings(a.Name, b.Name)),
+  );
+  // Omit the failing checks of tasks, because the orchestrator already reports those failures in
+  // more detail.
+  const checkProblems = await slices.drive(
+    groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
+  );
+  const quotaProblems = otherProblems.filter(isQuotaProblem);
+  const found = [
+    ...listQuorumProblems(context, quorum, nodes),
+    ...(canReadOperator
+      ? [
+          ...listDiskProblems(context, canRead),
+          // Fall back on this server's own quota, because the leader may be unreachable or older.
+          ...(quotaProblems.length > 0 ? quotaProblems : listQuotaProblems(context.quota)),
+          ...listReceiverProblems(context),
+        ]
+      : []),
+    ...agents.filter(isDown).map(buildAgentDownProblem),
+    ...scheduled.problems,
+    ...otherProblems.filter((problem) => !isQuotaProblem(problem)),
+    ...checkProblems,
+  ];
+  const grouped = await slices.drive(groupByCause(context, found));
+  return { quorum, nodes, problems: await slices.drive(sortInSteps(grouped, compareProblems)) };
+}
+
+/** Identifies the problems, and moves each one that another has caused into its `Effects`. */
+function* groupByCause(
+  { problemStarts, platform }: ServerContext,
+  problems: readonly ClusterProblem[],
+): Generator<void, ReportedProblem[]> {
+  const now = platform.clock.wall();
+  yield* problemStarts.expire(now);
+  const effects = new Map<string, ClusterProblem[]>();
+  for (const problem of problems) {
+    // An effect has no effects of its own, so a problem that names it as its cause stands alone.
+    // So does one whose cause has recovered, or it would count as recovered too.
+    if (problem.CausedBy === undefined && problem.Recovered !== true)
+      effects.set(getProblemId(problem), []);
+    yield;
+  }
+  const causes = new Map<string, ReportedProblem>();
+  for (const problem of problems) {
+    yield;
+    const group = effects.get(problem.CausedBy ?? "");
+    if (group === undefined) {
+      const reported = problemStarts.identify(problem, now);
+      // The runs of a CronJob share an ID. Report the most severe one, and then the latest.
+      const other = causes.get(reported.ID);
+      if (other === undefined || compareProblems(reported, other) < 0)
+        causes.set(reported.ID, reported);
+    } else group.push(problem);
+  }
+  return yield* mapInSteps(causes.values(), (cause) => {
+    const Effects = effects.get(cause.ID) ?? [];
+    return Effects.length === 0 ? cause : { ...cause, Effects };
+  });
+}
+
+function isAbout({ Service }: { readonly Service: string }, service: string): boolean {
+  return Service.toLowerCase() === service.toLowerCase();
+}
+
+/** Returns the parts of the problems that concern a service. */
+function* narrow(
+  problems: readonly ReportedProblem[],
+  service: string,
+): Generator<void, ReportedProblem[]> {
+  const parts: ReportedProblem[] = [];
+  for (const problem of problems) {
+    const Effects = yield* filterInSteps(problem.Effects ?? [], (each) => isAbout(each, service));
+    if (isAbout(problem, service)) parts.push(problem);
+    else if (Effects.length > 0) parts.push({ ...problem, Effects });
+    yield;
+  }
+  return parts;
+}
+
+function getQuorum({ raft, members }: ServerContext, canRead: CanRead): OverviewQuorum {
+  const { configuration, leader } = raft.status();
+  const alive = new Set(
+    members.servers().flatMap((each) => (each.status === "alive" ? each.id : [])),
+  );
+  const servers = configuration.servers.map(({ id, name, suffrage }) => ({
+    Name: name,
+    Leader: id === leader?.id,
+    Voter: suffrage === "voter",
+    Healthy: alive.has(id),
+  }));
+  const voters = servers.filter(({ Voter }) => Voter);
+  const spare = voters.filter(({ Healthy }) => Healthy).length - Math.floor(voters.length / 2) - 1;
+  const Servers = servers.filter(({ Name }) => canRead("node", Name));
+  return {
+    // The leader's address is public, but its name requires access to the node.
+    Leader: Servers.find(({ Leader }) => Leader)?.Name ?? leader?.address ?? "",
+    Voters: voters.length,
+    FailureTolerance: leader === undefined ? 0 : Math.max(0, spare),
+    Servers,
+  };
+}
+
+function listQuorumProblems(
+  context: ServerContext,
+  quorum: OverviewQuorum,
+  nodes: readonly OverviewNode[],
+): ClusterProblem[] {
+  const isExplained = (name: string): boolean =>
+    nodes.some((node) => node.Name === name && isAbsent(node));
+  const unhealthy = quorum.Servers.filter(({ Name, Healthy }) => !Healthy && !isExplained(Name));
+  return [
+    ...(quorum.Leader === "" ? [buildNoLeaderProblem(context)] : []),
+    ...unhealthy.map(({ Name }) => buildNodeProblem("server-unhealthy", Name)),
+  ];
+}
+
+function buildNoLeaderProblem({ leadership }: ServerContext): ClusterProblem {
+  const Since = leadership.leaderlessSince;
+  return {
+    ...buildNodeProblem("no-leader", ""),
+    Remedies: [explain("fix-no-leader")],
+    ...(Since !== undefined && { Since }),
+  };
+}
+
+function listDiskProblems({ raft }: ServerContext, canRead: CanRead): readonly ClusterProblem[] {
+  const low = raft.listLowDisks();
+  const Message =
+    "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk";
+  return raft
+    .status()
+    .configuration.servers.filter(({ id }) => low.includes(id))
+    .map(({ name }) => ({
+      ...buildNodeProblem("disk-low", canRead("node", name) ? name : ""),
+      Message,
+    }));
+}
+
+function listReceiverProblems({ state }: ServerContext): readonly ClusterProblem[] {
+  return state.notifications.listReceivers().flatMap(({ id, failure }) =>
+    failure === undefined
+      ? []
+      : {
+          ...buildNodeProblem("receiver-failing", ""),
+          Receiver: id,
+          Message: `Receiver ${id}: ${failure.error}`,
+          Since: failure.since,
+        },
+  );
+}
+
+function buildNodeProblem(Code: ClusterProblem["Code"], Node: string): ClusterProblem {
+  return { Code, Severity: "critical", Service: "", Node, Message: "", Count: 1 };
+}
+
+function isDown({ Status }: OverviewNode): boolean {
+  return Status === "down";
+}
+
+/** Reports whether a node's own state explains its failing checks and its absence from the quorum. */
+function isAbsent({ Condition }: OverviewNode): boolean {
+  return Condition === "down" || Condition === "restarting";
+}
+
+function buildAgentDownProblem({ Name: node }: OverviewNode): ClusterProblem {
+  const Remedies = [explain("fix-node-down", { node, command: `kvorum force-leave ${node}` })];
+  return { ...buildNodeProblem("node-down", node), Remedies };
+}
+
+/** Visits each row of a list, and yields after each page. */
+function* visitRows<Row>(
+  read: (scan: PageScan) => IndexedResult<readonly Row[]>,
+  visit: (row: Row) => void,
+): Generator<void> {
+  for (let from: string | undefined = ""; from !== undefined; ) {
+    const scan = PageScan.page(from);
+    scan.measuresRows = false;
+    for (const row of read(scan).value) visit(row);
+    from = scan.next;
+    yield;
+  }
+}
+
+/** Returns the failing checks that the token may read, critical ones first. */
+function* listFailingChecks(view: StateStore, canRead: CanRead): Generator<void, readonly Check[]> {
+  const checks: Check[] = [];
+  const addIfReadable = (check: Check): void => {
+    const { node, serviceName } = check;
+    if (canRead("node", node) && (serviceName === "" || canRead("service", serviceName)))
+      checks.push(check);
+  };
+  for (const status of ["critical", "warning"])
+    yield* visitRows((scan) => view.health.state(status, {}, undefined, scan), addIfReadable);
+  return checks;
+}
+
+interface AgentNodeQuery {
+  readonly scheduled: readonly OverviewNode[];
+  readonly failing: readonly Check[];
+  readonly canRead: CanRead;
+}
+
+/** Returns the readable catalog nodes that are not managed by the orchestrator. */
+function* listAgentNodes(
+  { raft }: ServerContext,
+  view: StateStore,
+  { scheduled, failing, canRead }: AgentNodeQuery,
+): Generator<void, readonly OverviewNode[]> {
+  const known = new Set(scheduled.map(({ Name }) => Name));
+  const servers = new Set(raft.status().configuration.servers.map(({ name }) => name));
+  const down = new Set(
+    failing.filter(({ checkId }) => checkId === NODE_HEALTH_CHECK_ID).map(({ node }) => node),
+  );
+  const nodes: OverviewNode[] = [];
+  yield* visitRows(
+    (scan) => view.catalog.nodes({}, undefined, scan),
+    ({ node }) => {
+      if (known.has(node) || !canRead("node", node)) return;
+      const Status = down.has(node) ? "down" : "ready";
+      nodes.push({
+        Name: node,
+        ID: "",
+        Server: servers.has(node),
+        Status,
+        Condition: Status,
+        Capacity: NO_RESOURCES,
+        Reserved: NO_RESOURCES,
+        TaskCount: 0,
+        Tasks: [],
+      });
+    },
+  );
+  return nodes;
+}
+
+/**
+ * Returns one problem per service or node with failing checks. The service checks of a node that is
+ * down are effects of that, so that they do not count as resolved. Skips other checks of absent
+ * nodes.
+ */
+function* groupFailingChecks(
+  checks: readonly Check[],
+  nodes: readonly OverviewNode[],
+  { omitsTasks }: { readonly omitsTasks: boolean },
+): Generator<void, readonly ClusterProblem[]> {
+  const absent = new Set(nodes.filter(isAbsent).map(({ Name }) => Name));
+  const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
+  const groups = new Map<string, ClusterProblem>();
+  for (const check of checks) {
+    yield;
+    const { node, serviceName, name } = check;
+    const isEffect = down.has(node) && serviceName !== "";
+    if ((absent.has(node) && !isEffect) || (omitsTasks && name === TASK_CHECK_NAME)) continue;
+    const cause = isEffect && { CausedBy: getProblemId(buildNodeProblem("node-down", node)) };
+    const key = JSON.stringify([serviceName, serviceName === "" || isEffect ? node : ""]);
+    const group = groups.get(key);
+    const problem = { ...buildCheckProblem(check), ...cause };
+    const worst = group === undefined || compareProblems(problem, group) < 0 ? problem : group;
+    groups.set(key, { ...worst, Count: (group?.Count ?? 0) + 1 });
+  }
+  return [...groups.values()];
+}
+
+function buildCheckProblem(check: Check): ClusterProblem {
+  // An operator has requested maintenance mode, so it is a warning, as a drain is.
+  const isCritical = check.status === "critical" && !isMaintenanceCheck(check.checkId);
+  return {
+    Code: "check-failing",
+    Severity: isCritical ? "critical" : "warning",
+    Service: check.serviceName,
+    Node: check.node,
+    Message: check.output.trim() || check.notes,
+    Count: 1,
+    Check: check.name,
+  };
+}
+
+/**
+ * Orders problems by severity. Within a severity, those of the cluster and its nodes come first, so
+ * that workloads cannot push them off the list. Newer problems precede older ones, and recovered
+ * problems come last.
+ */
+function compareProblems(a: ClusterProblem, b: ClusterProblem): number {
+  const getRank = ({ Severity, Service, Resource, Volume, Recovered }: ClusterProblem): number =>
+    (Severity === "critical" ? 0 : 2) +
+    (Service || Resource || Volume ? 1 : 0) +
+    (Recovered ? 4 : 0);
+  return getRank(a) - getRank(b) || (b.At ?? 0) - (a.At ?? 0);
+}
+
+function shortenProblem(problem: ReportedProblem): ReportedProblem {
+  const Effects = problem.Effects?.slice(0, MAX_PROBLEM_EFFECTS).map(shortenMessage);
+  return { ...shortenMessage(problem), ...(Effects && { Effects }) };
+}
+
+function addReasons(problem: ReportedProblem): ReportedProblem {
+  const Effects = problem.Effects?.map(addReason);
+  return { ...addReason(problem), ...(Effects && { Effects }) };
+}
+
+function addReason<P extends ClusterProblem>(problem: P): P {
+  const { Code, Message, Reason } = problem;
+  if (Reason !== undefined || Message === "" || Code === "check-failing") return problem;
+  return { ...problem, Reason: recognizeExplanation(Message) };
+}
+
+function shortenMessage<P extends ClusterProblem>(problem: P): P {
+  return { ...problem, Message: problem.Message.slice(0, MAX_OVERVIEW_MESSAGE_LENGTH) };
+}
+
+/**
+ * Truncates the node list, and gives each remaining node an equal share of
+ * `MAX_OVERVIEW_TASK_GROUPS`.
+ */
+function limitNodes(nodes: readonly OverviewNode[]): readonly OverviewNode[] {
+  const listed = nodes.slice(0, MAX_OVERVIEW_NODES);
+  const groupsPerNode = Math.floor(MAX_OVERVIEW_TASK_GROUPS / listed.length);
+  return listed.map((node) => ({ ...node, Tasks: node.Tasks.slice(0, groupsPerNode) }));
+}

@@ -1,0 +1,27 @@
+import { forEachInSteps } from "../../lib/util/steps.ts";
+import { type ClusterProblem, getProblemId, type ReportedProblem } from "../../model/index.ts";
+import { PROBLEM_MEMORY_MS } from "../limits.ts";
+
+/**
+ * Remembers when each problem began. The replicated state has no start time for some problems, and
+ * only a short history for others, such as a crash loop.
+ */
+export class ProblemStartTracker {
+  readonly #starts = new Map<string, { readonly since: number; readonly seenAt: number }>();
+
+  /** Adds the ID and the earliest known start time to a problem. `now` is in Unix milliseconds. */
+  identify(problem: ClusterProblem, now: number): ReportedProblem {
+    const ID = getProblemId(problem);
+    const remembered = this.#starts.get(ID)?.since ?? now;
+    const Since = Math.round(Math.min(remembered, problem.Since ?? problem.At ?? now));
+    this.#starts.set(ID, { since: Since, seenAt: now });
+    return { ...problem, ID, Since };
+  }
+
+  /** Forgets the problems that were not seen recently, because they may have ended meanwhile. */
+  expire(now: number): Generator<void> {
+    return forEachInSteps(this.#starts, ([id, { seenAt }]) => {
+      if (now - seenAt > PROBLEM_MEMORY_MS) this.#starts.delete(id);
+    });
+  }
+}

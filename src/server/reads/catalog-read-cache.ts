@@ -1,0 +1,113 @@
+import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import type { MethodName, ReadOptions } from "../../model/index.ts";
+import { MAX_READ_CACHE_BYTES, MAX_READ_CACHE_ENTRIES } from "../limits.ts";
+import {
+  type IndexedResult,
+  type PagePosition,
+  type StateRead,
+  type StateStore,
+  WatchSet,
+} from "../state/index.ts";
+
+/**
+ * The catalog reads whose results are cached. Many clients repeat or block on identical reads, and
+ * the catalog changes far less often than KV data.
+ */
+const CACHEABLE_METHODS: ReadonlySet<MethodName> = new Set<MethodName>([
+  "Catalog.Nodes",
+  "Catalog.Services",
+  "Catalog.ServiceNodes",
+  "Health.Checks",
+  "Health.State",
+  "Health.ServiceNodes",
+  "Health.Instances",
+  "Internal.Nodes",
+  "Internal.Services",
+]);
+
+interface ReadCall {
+  readonly method: MethodName;
+  readonly request: object;
+  readonly options: ReadOptions;
+}
+
+interface CacheEntry {
+  readonly found: IndexedResult<unknown>;
+  readonly watch: WatchSet;
+  /** The estimated size of the entry, including the encodings that live as long as it does. */
+  readonly bytes: number;
+}
+
+/**
+ * Caches read results and pages so that identical requests share one lookup and one serialized
+ * response. The cache is cleared by any command that may change more than KV data.
+ */
+export class CatalogReadCache {
+  readonly #state: StateStore;
+  readonly #entries = new Map<string, CacheEntry>();
+  #bytes = 0;
+  #generation = -1;
+  #catalogIndex = -1;
+
+  constructor(state: StateStore) {
+    this.#state = state;
+  }
+
+  /**
+   * Wraps a read so that identical requests share its result. Returns `read` unchanged if the
+   * method is not cacheable.
+   */
+  share<T>({ method, request, options }: ReadCall, read: StateRead<T>): StateRead<T> {
+    if (!CACHEABLE_METHODS.has(method)) return read;
+    const key = `${method} ${JSON.stringify({ ...V8_SPREAD_WORKAROUND, ...request, options: { filter: options.filter } })}`;
+    return (watch, page) => {
+      if (page !== undefined && !this.#isCurrent(page.view)) return read(watch, page);
+      const entry = this.#getOrLoad(page === undefined ? key : `${key} ${page.from}`, read, page);
+      watch?.join(entry.watch);
+      // The cast is safe because the cache key includes the method.
+      return entry.found as IndexedResult<T>;
+    };
+  }
+
+  /** Returns true if the catalog has not changed since the view was frozen. */
+  #isCurrent({ generation, catalogIndex }: StateStore): boolean {
+    return generation === this.#state.generation && catalogIndex === this.#state.catalogIndex;
+  }
+
+  #getOrLoad(key: string, read: StateRead<unknown>, page: PagePosition | undefined): CacheEntry {
+    const { generation, catalogIndex } = this.#state;
+    if (generation !== this.#generation || catalogIndex !== this.#catalogIndex) {
+      this.#entries.clear();
+      this.#bytes = 0;
+      this.#generation = generation;
+      this.#catalogIndex = catalogIndex;
+    }
+    const cached = this.#entries.get(key);
+    if (cached !== undefined) return cached;
+    const watch = new WatchSet();
+    // A page is not watched, because a watch would keep its view in memory.
+    const found = read(page === undefined ? watch : undefined, page);
+    // Count the cache key toward the size limit, because it contains the filter expression, which
+    // can be large.
+    const entry = { found, watch, bytes: 2 * key.length + estimateSizeBySampling(found.value) };
+    if (entry.bytes > MAX_READ_CACHE_BYTES) return entry;
+    this.#evict(entry.bytes);
+    this.#entries.set(key, entry);
+    this.#bytes += entry.bytes;
+    return entry;
+  }
+
+  /** Evicts the oldest entries to make space for one of this size. */
+  #evict(bytes: number): void {
+    for (const [key, oldest] of this.#entries) {
+      if (
+        this.#entries.size < MAX_READ_CACHE_ENTRIES &&
+        this.#bytes + bytes <= MAX_READ_CACHE_BYTES
+      )
+        return;
+      this.#entries.delete(key);
+      this.#bytes -= oldest.bytes;
+    }
+  }
+}

@@ -1,0 +1,97 @@
+import type { MethodRequest, ReadMeta } from "../../model/index.ts";
+import type { AclEnforcer } from "../access/access.ts";
+import type { LocalQueryExecution, PreparedQueryExecutor } from "../endpoints/query-execute.ts";
+import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "../endpoints/reads.ts";
+import { MAX_LOCAL_READ_ROWS } from "../limits.ts";
+import { PageScan, type StateStore, WatchSet } from "../state/index.ts";
+import type { ReadRouter } from "./reads.ts";
+
+/** The result of a read from local state. */
+interface LocalReadResult<M extends ReadMethodName> {
+  readonly value: ReadMethodValue<M>;
+  readonly meta: ReadMeta;
+  /**
+   * Calls `changed` once when the data changes or the state is replaced. Must be called in the same
+   * tick as the read.
+   */
+  watch(changed: () => void): Disposable;
+}
+
+/**
+ * Synchronous stale reads for high-throughput callers in this process. Ignores the request's filter
+ * and wait options.
+ */
+export interface LocalStateReader {
+  /** Returns `undefined` if the read would take too long for one step, or the state is behind. */
+  read<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+  ): LocalReadResult<M> | undefined;
+  /** Calls `changed` once when the tables of a list change, without reading the whole list. */
+  watchList<M extends ReadMethodName>(
+    method: M,
+    request: MethodRequest<M>,
+    changed: () => void,
+  ): Disposable;
+  /** Returns true if this server has returned catalog data that its own state still lacks. */
+  isCatalogBehind(): boolean;
+  /** The time since the last leader contact is the maximum value if there has been none. */
+  contact(): Omit<ReadMeta, "index">;
+  /**
+   * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter
+   * or cannot be read locally. Throws an error with code `not-found`.
+   */
+  execute(request: MethodRequest<"Query.Execute">): LocalQueryExecution | undefined;
+  /**
+   * True if ACLs are enabled. A token's permissions can then change the result of a read even if
+   * the data is unchanged.
+   */
+  readonly isGuarded: boolean;
+}
+
+interface LocalReadsOptions {
+  readonly state: StateStore;
+  readonly access: AclEnforcer;
+}
+
+/** Creates the local state reader. */
+export function createLocalStateReader(
+  { state, access }: LocalReadsOptions,
+  router: Pick<ReadRouter, "contact" | "lacksDataFor" | "isBehind">,
+  executions: PreparedQueryExecutor,
+): LocalStateReader {
+  const contact = (): Omit<ReadMeta, "index"> => router.contact();
+  // The caller falls back to an RPC, which waits for new tokens and compiles large policies.
+  const isReady = (method: ReadMethodName, request: object): boolean =>
+    !router.lacksDataFor(method) &&
+    !router.isBehind(method) &&
+    !access.lacksToken(request) &&
+    access.prepare(request) === undefined;
+  return {
+    read(method, request) {
+      if (!isReady(method, request)) return undefined;
+      const watch = new WatchSet();
+      const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
+      const guarded = access.guard(method, request, (watchSet) =>
+        READ_HANDLERS[method](state, request, watchSet, scan),
+      );
+      const { value, index, shown } = guarded(watch);
+      if (scan.next !== undefined) return undefined;
+      return {
+        value,
+        meta: { index: shown ?? index, ...contact() },
+        watch: (changed) => watch.wait(changed),
+      };
+    },
+    watchList(method, request, changed) {
+      const watch = new WatchSet();
+      READ_HANDLERS[method](state, request, watch, PageScan.probeRows(1));
+      return watch.wait(changed);
+    },
+    contact,
+    isCatalogBehind: () => router.isBehind("Catalog.Nodes"),
+    isGuarded: access.settings.enabled,
+    execute: (request) =>
+      isReady("Query.Resolve", request) ? executions.now(request, contact()) : undefined,
+  };
+}

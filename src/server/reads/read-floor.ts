@@ -1,0 +1,86 @@
+import { KvorumError } from "../../lib/util/errors.ts";
+import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
+import {
+  type MethodName,
+  type ReadMeta,
+  type ReadOptions,
+  RPC_METHODS,
+} from "../../model/index.ts";
+
+const UNKNOWN_INDEX_DETAIL = "unknown-index";
+
+/** Maps RPC name prefixes to the group whose read floor they share. */
+const SHARED_GROUPS: Readonly<Record<string, string>> = {
+  Txn: "KV",
+  Session: "KV",
+  Health: "Catalog",
+  Query: "Catalog",
+  Internal: "Catalog",
+};
+
+/** Maps each read method to its read floor group. */
+const GROUPS: ReadonlyMap<string, string> = new Map(
+  Object.entries(RPC_METHODS)
+    .filter(([method, { by }]) => by === "state" || method === "Query.Execute")
+    .map(([method]) => {
+      const family = method.slice(0, method.indexOf("."));
+      return [method, SHARED_GROUPS[family] ?? family];
+    }),
+);
+
+/**
+ * Makes an agent's reads monotonic. It remembers the highest index of the results that the agent
+ * has received, and requires the server of each later read to have applied that index. Each group
+ * of data has its own floor, so that a server that lacks the latest key can still serve DNS.
+ */
+export class ReadFloor {
+  readonly #datacenter: string;
+  /** The floors by group. The keys for other datacenters start with their name. */
+  readonly #indexes = new Map<string, number>();
+
+  constructor(datacenter: string) {
+    this.#datacenter = datacenter;
+  }
+
+  /** Returns the index that a server of this datacenter must have applied to serve the method. */
+  get(method: MethodName): number {
+    return this.#indexes.get(GROUPS.get(method) ?? "") ?? 0;
+  }
+
+  /** Makes a remote call with `send`. A read carries the floor, and its result raises the floor. */
+  call<Request extends object, Response>(
+    method: MethodName,
+    request: Request,
+    send: (request: Request) => Promise<Response>,
+  ): Promise<Response> {
+    const group = GROUPS.get(method);
+    if (group === undefined) return send(request);
+    const { options: requested } = request as { readonly options: ReadOptions };
+    const { datacenter, minAppliedIndex: callerFloor = 0 } = requested;
+    const isLocal = datacenter === "" || datacenter === this.#datacenter;
+    const key = isLocal ? group : `${datacenter} ${group}`;
+    const floor = this.#indexes.get(key) ?? 0;
+    const minAppliedIndex = Math.max(floor, callerFloor);
+    const options = { ...V8_SPREAD_WORKAROUND, ...requested, minAppliedIndex };
+    return send({ ...V8_SPREAD_WORKAROUND, ...request, options }).then(
+      (response) => {
+        const { meta } = response as { readonly meta: ReadMeta };
+        const index = meta.dataIndex ?? meta.index;
+        if (index > (this.#indexes.get(key) ?? 0)) this.#indexes.set(key, index);
+        return response;
+      },
+      (error: unknown) => {
+        const isUnknown = error instanceof KvorumError && error.detail === UNKNOWN_INDEX_DETAIL;
+        if (!isUnknown || floor <= callerFloor) throw error;
+        if (this.#indexes.get(key) === floor) this.#indexes.delete(key);
+        return this.call(method, request, send);
+      },
+    );
+  }
+}
+
+/** Returns the error with which a leader makes an agent drop a floor from a previous cluster. */
+export function createUnknownIndexError(index: number): KvorumError {
+  const message = `Index ${index} is ahead of the leader: the cluster was rebuilt or recovered`;
+  return new KvorumError("conflict", message, { detail: UNKNOWN_INDEX_DETAIL });
+}

@@ -10,6 +10,8 @@ export {
   Timer,
   withSecurityLevelZero,
 } from "./dial/index.ts";
+export { deferListStep, getListBudget } from "./event-loop/list-budget.ts";
+export { runPageStep, runPageSteps, streamPages } from "./event-loop/page-scheduler.ts";
 export { createStallLogger } from "./event-loop/stall-log.ts";
 export {
   getSharedBudget,
@@ -17,12 +19,14 @@ export {
   TimeSlicer,
   waitForTimeSlice,
 } from "./event-loop/time-slicer.ts";
+export { onClientGone, RequestQueue } from "./flow/api-write-queue.ts";
+export { InputQueue, inputQueue } from "./flow/input-queue.ts";
+export { isLargeBody, readBoundedBody } from "./flow/request-bodies.ts";
 export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
 export { measureDiskSpace } from "./fs/files.ts";
 export { tuneGarbageCollector } from "./garbage-collector.ts";
-export { InputQueue, inputQueue } from "./input-queue.ts";
 export type * from "./interfaces.ts";
 export {
   encodeJsonList,
@@ -34,7 +38,6 @@ export {
   writeChunk,
 } from "./json-stream.ts";
 export { MAX_LOG_COMPACTION_BYTES, WRITE_WINDOW_BYTES } from "./limits.ts";
-export { deferListStep, getListBudget } from "./list-budget.ts";
 export { formatLogJson, formatLogLine } from "./logging/log-format.ts";
 export type { MetricFilterRules } from "./metrics/metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics/metrics-dump.ts";
@@ -71,7 +74,6 @@ export {
   listenOnUnixSocket,
   type UnixSocketPermissions,
 } from "./net/unix-socket.ts";
-export { runPageStep, runPageSteps, streamPages } from "./page-scheduler.ts";
 export { type ProbeRequest, probeHttp2, probeTls, probeUdp } from "./probes.ts";
 export { moveToHelperCgroup } from "./process/cgroups.ts";
 export { deriveUid } from "./process/derive-uid.ts";
@@ -84,8 +86,6 @@ export { signalGroup, startProcess } from "./process/processes.ts";
 export { TailBuffer } from "./process/tail-buffer.ts";
 export { SystemRandom } from "./random.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
-export { isLargeBody, readBoundedBody } from "./request-bodies.ts";
-export { onClientGone, RequestQueue } from "./request-queue.ts";
 export { realClock } from "./time/clock.ts";
 export { onClockJump, WallClockMonitor } from "./time/clock-jumps.ts";
 export { getNextCronTime, requiresBothCronDays } from "./time/cron.ts";

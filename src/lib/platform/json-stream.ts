@@ -5,9 +5,9 @@ import { copyToUnpooledBuffer } from "../util/byte-collector.ts";
 import { CancelledError, KvorumError } from "../util/errors.ts";
 import { indentJson } from "../util/json.ts";
 import type { PageStream } from "../util/page-stream.ts";
+import { runPageStep } from "./event-loop/page-scheduler.ts";
 import type { Clock } from "./interfaces.ts";
 import { STREAM_WRITE_TIMEOUT_MS } from "./limits.ts";
-import { runPageStep } from "./page-scheduler.ts";
 
 /** A response body in chunks. Each chunk ends between two JSON tokens. */
 export type JsonStream = PageStream<Buffer>;

@@ -1,14 +1,14 @@
 import type { ServerResponse } from "node:http";
-import type { MaybeAsync } from "../util/async/maybe-async.ts";
-import { CancelledError, KvorumError } from "../util/errors.ts";
-import type { Clock } from "./interfaces.ts";
+import type { MaybeAsync } from "../../util/async/maybe-async.ts";
+import { CancelledError, KvorumError } from "../../util/errors.ts";
+import type { Clock } from "../interfaces.ts";
 import {
   MAX_QUEUED_WRITE_BYTES,
   MIN_WAITING_WRITE_BYTES,
   MIN_WRITE_COST_BYTES,
   SMALL_BODY_BYTES,
   WRITE_WINDOW_BYTES,
-} from "./limits.ts";
+} from "../limits.ts";
 
 interface QueuedRequest {
   /** Only requests of the same kind wait for each other. */

@@ -1,7 +1,7 @@
-import { CancelledError } from "../util/errors.ts";
-import type { PageStream } from "../util/page-stream.ts";
-import { waitForTimeSlice } from "./event-loop/time-slicer.ts";
-import type { Clock } from "./interfaces.ts";
+import { CancelledError } from "../../util/errors.ts";
+import type { PageStream } from "../../util/page-stream.ts";
+import type { Clock } from "../interfaces.ts";
+import { waitForTimeSlice } from "./time-slicer.ts";
 
 type SchedulerClock = Pick<Clock, "now" | "soon" | "after">;
 

@@ -1,11 +1,11 @@
 import type { Readable } from "node:stream";
-import { ByteCollector } from "../util/byte-collector.ts";
-import { formatMebibytes } from "../util/byte-size.ts";
-import { KvorumError } from "../util/errors.ts";
-import { waitForTimeSlice } from "./event-loop/time-slicer.ts";
+import { ByteCollector } from "../../util/byte-collector.ts";
+import { formatMebibytes } from "../../util/byte-size.ts";
+import { KvorumError } from "../../util/errors.ts";
+import { waitForTimeSlice } from "../event-loop/time-slicer.ts";
+import { MAX_BUFFERED_BODY_BYTES, SMALL_BODY_BYTES } from "../limits.ts";
+import { realClock } from "../time/clock.ts";
 import { type InputQueue, inputQueue } from "./input-queue.ts";
-import { MAX_BUFFERED_BODY_BYTES, SMALL_BODY_BYTES } from "./limits.ts";
-import { realClock } from "./time/clock.ts";
 
 /** Bytes of large request bodies that all HTTP listeners of the process are buffering. */
 let bufferedBytes = 0;

@@ -1,13 +1,13 @@
-import { getCurrentActivity, markActivity } from "../util/activity.ts";
-import { getSharedBudget, type TickBudget } from "./event-loop/time-slicer.ts";
-import type { Clock } from "./interfaces.ts";
+import { getCurrentActivity, markActivity } from "../../util/activity.ts";
+import { getSharedBudget, type TickBudget } from "../event-loop/time-slicer.ts";
+import type { Clock } from "../interfaces.ts";
 import {
   INPUT_PAUSE_FACTOR,
   LONG_INPUT_STEP_MS,
   MAX_INPUT_PAUSE_MS,
   TIME_SLICE_MS,
-} from "./limits.ts";
-import { realClock } from "./time/clock.ts";
+} from "../limits.ts";
+import { realClock } from "../time/clock.ts";
 
 /**
  * Runs the parsing and merging of request bodies one job at a time, in FIFO order and in time

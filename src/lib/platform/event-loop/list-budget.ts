@@ -1,7 +1,7 @@
-import { getCurrentActivity, markActivity } from "../util/activity.ts";
-import { TickBudget } from "./event-loop/time-slicer.ts";
-import type { Clock } from "./interfaces.ts";
-import { LIST_BUDGET_MS } from "./limits.ts";
+import { getCurrentActivity, markActivity } from "../../util/activity.ts";
+import type { Clock } from "../interfaces.ts";
+import { LIST_BUDGET_MS } from "../limits.ts";
+import { TickBudget } from "./time-slicer.ts";
 
 const budgets = new WeakMap<Clock, TickBudget>();
 

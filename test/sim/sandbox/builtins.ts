@@ -5,7 +5,6 @@ import fs from "node:fs";
 import http from "node:http";
 import http2 from "node:http2";
 import net from "node:net";
-import os from "node:os";
 import tls from "node:tls";
 import { createSystemError, type VirtualSocket } from "./socket.ts";
 import type { SocketNetwork } from "./socket-network.ts";
@@ -14,6 +13,17 @@ import { SYNCHRONOUS_ZLIB } from "./zlib.ts";
 
 /** The first byte of a TLS handshake, which is all that a simulated client sends of it. */
 const CLIENT_HELLO = Buffer.of(0x16);
+
+const CORES = 4;
+const MACHINE = {
+  hostname: () => "machine",
+  networkInterfaces: () => ({}),
+  tmpdir: () => "/tmp",
+  release: () => "6.1.0",
+  availableParallelism: () => CORES,
+  cpus: () => Array.from({ length: CORES }, () => ({})),
+  totalmem: () => 8 * 1024 ** 3,
+};
 
 type Sockets = Pick<SocketNetwork, "connect" | "adopt">;
 
@@ -59,7 +69,11 @@ export function createBuiltins(parts: {
     crypto,
     zlib: SYNCHRONOUS_ZLIB,
     perf_hooks: { performance: time.performance },
-    os: { ...os, hostname: () => "machine", networkInterfaces: () => ({}), tmpdir: () => "/tmp" },
+    "timers/promises": {
+      setTimeout: (ms: number) => new Promise<void>((resolve) => time.setTimeout(resolve, ms)),
+      setImmediate: () => new Promise<void>((resolve) => time.setImmediate(resolve)),
+    },
+    os: MACHINE,
     fs: { ...replaceFunctions(fs, refuse), existsSync: () => false },
     "fs/promises": replaceFunctions(fs.promises, async () => refuse()),
     "dns/promises": replaceFunctions(dns, refuse),

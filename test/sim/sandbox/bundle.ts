@@ -37,7 +37,12 @@ export async function bundleWorld(): Promise<string> {
     platform: "node",
     target: "node20",
     supported: { "dynamic-import": false },
-    define: { "process.env": "{}", "import.meta.url": '"file:///kvorum/agent.mjs"' },
+    define: {
+      "AbortSignal.timeout": "createTimeoutSignal",
+      "Math.random": "drawRandomFraction",
+      "process.env": "{}",
+      "import.meta.url": '"file:///kvorum/agent.mjs"',
+    },
     plugins: [substitutions],
     logLevel: "error",
   });

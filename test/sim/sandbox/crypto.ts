@@ -25,8 +25,8 @@ class CryptoKey {
 }
 
 /**
- * Creates a `node:crypto` whose keys and signatures follow from the seed, and whose WebCrypto uses
- * no threads. The signatures are valid, so certificates are verified as in production.
+ * Creates a `node:crypto` whose keys and signatures follow from the seed, and which uses no
+ * threads. The signatures are valid, so certificates are verified as in production.
  */
 export function createCrypto(random: ByteSource) {
   const randomBytes = (count: number): Buffer => Buffer.from(random.bytes(count));
@@ -62,8 +62,14 @@ export function createCrypto(random: ByteSource) {
       ),
   };
   return {
-    ...crypto,
     randomBytes,
+    randomFillSync: (target: Uint8Array) => target.set(random.bytes(target.length)),
+    scrypt: (
+      secret: string,
+      salt: string,
+      size: number,
+      done: (error: null, key: Buffer) => void,
+    ) => queueMicrotask(() => done(null, crypto.scryptSync(secret, salt, size, { cost: 2 }))),
     sign: (_: string, data: Bytes, { key }: { key: KeyObject }) => sign(key, data, random),
     webcrypto: { subtle },
   };

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { SimRandom } from "../engine/random.ts";
@@ -9,6 +9,7 @@ import type { Sandbox } from "../world/world.ts";
 import { createBuiltins } from "./builtins.ts";
 import { bundleWorld, listSections, ROOT } from "./bundle.ts";
 import { createCrypto } from "./crypto.ts";
+import { restrictBuiltin, StrongRef } from "./restrictions.ts";
 import { SocketNetwork } from "./socket-network.ts";
 import { createTimeGlobals } from "./time.ts";
 
@@ -92,12 +93,30 @@ function loadCopy(code: string, current: Surroundings): ModuleCopy {
     },
   });
   const module = { exports: {} };
+  const onLeak = (name: string): never => {
+    const error = new Error(`${name} is not simulated. Use lib/platform, or extend the sandbox`);
+    // The caller may catch the error.
+    current.scheduler.failWith("determinism", error);
+    throw error;
+  };
   const require = (name: string): unknown => {
     if (name === "koffi") throw new Error("The simulation makes no system calls");
-    return builtins[name.replace(/^node:/, "")] ?? requirePackage(name);
+    if (!isBuiltin(name)) return requirePackage(name);
+    const moduleName = name.replace(/^node:/, "");
+    return restrictBuiltin(moduleName, builtins[moduleName], onLeak);
   };
   const webGlobals = { crypto: crypto.webcrypto };
-  const globals = { ...time, ...webGlobals, self: webGlobals, module, require };
+  const globals = {
+    ...time,
+    ...webGlobals,
+    self: webGlobals,
+    module,
+    require,
+    WeakRef: StrongRef,
+    drawRandomFraction: () => current.random.between(0, 1),
+    setInterval: () => onLeak("setInterval"),
+    fetch: () => onLeak("fetch"),
+  };
   evaluate ??= compileFunction(code, Object.keys(globals), { filename: BUNDLE_NAME });
   evaluate(...Object.values(globals));
   return { modules: module.exports as WorldModules, current };

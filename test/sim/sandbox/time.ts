@@ -32,6 +32,12 @@ export function createTimeGlobals(current: { readonly scheduler: Scheduler }) {
     setTimeout: (run: () => void, ms = 1) =>
       new VirtualTimer(current.scheduler.scheduleGlobal(Math.max(1, ms), run)),
     setImmediate: (run: () => void) => new VirtualTimer(current.scheduler.scheduleGlobal(0, run)),
+    createTimeoutSignal(ms: number): AbortSignal {
+      const controller = new AbortController();
+      const reason = new DOMException("The operation timed out", "TimeoutError");
+      current.scheduler.scheduleGlobal(ms, () => controller.abort(reason));
+      return controller.signal;
+    },
     clearTimeout: cancel,
     clearImmediate: cancel,
     performance: { now: () => current.scheduler.now },

@@ -5,7 +5,6 @@ type Done = (error: null, result: Buffer) => void;
 
 /** A `node:zlib` that does not use the thread pool, whose timing would differ between runs. */
 export const SYNCHRONOUS_ZLIB = {
-  ...zlib,
   constants: zlib.constants,
   createGzip: (options?: ZlibOptions) =>
     createBufferedTransform((bytes) => zlib.gzipSync(bytes, options)),

@@ -88,6 +88,32 @@ describe("the restore of a snapshot that predates a volume's row", () => {
   });
 });
 
+describe("the restore of a snapshot that predates a move", () => {
+  for (const replicas of [0, 1])
+    it(`finds the data if the stale copy is removed before a start, at scale ${replicas}`, async () => {
+      await using swarm = await VolumeSwarm.create();
+      await swarm.deploy("db", SWARM_SERVICE);
+      await swarm.run(500);
+      const from = swarm.hosts("db");
+      const to = from === "h1" ? "h2" : "h1";
+      await swarm.deploy("db", { ...SWARM_SERVICE, replicas });
+      await swarm.run(300);
+      const snapshot = swarm.save();
+      assert(await swarm.move(listRows(swarm.view.volumes)[0]?.id ?? "", to));
+      await swarm.run(300);
+      swarm.setPower(to, false);
+      swarm.restore(snapshot);
+      swarm.restartControllers();
+      await swarm.run(300);
+      await swarm.control("Volume.Remove", { target: `data@${from}` });
+      await swarm.run(300);
+      await swarm.deploy("db", SWARM_SERVICE);
+      swarm.setPower(to, true);
+      await swarm.run(500);
+      assert.equal(swarm.hosts("db"), to);
+    });
+});
+
 describe("the restore of a snapshot that has a pod on a node that is now down", () => {
   for (const isDeleted of [true, false])
     it(`${isDeleted ? "replaces" : "waits for"} the pod if it was ${isDeleted ? "" : "not "}deleted by force`, async () => {

@@ -43,6 +43,7 @@ import {
 import { findForeignWriter, findUnreportedNode } from "./volume-takeover.ts";
 import {
   findSlotVolumeNode,
+  followSlotData,
   isLeftBehindBy,
   requiresLocalVolumeNode,
   resolveVolumeNode,
@@ -137,18 +138,12 @@ function findSlotNode(context: VolumeContext, task: TaskRow): VolumeNodeRef | un
   const bound = findSlotVolumeNode(service, task.slot, slot, { findNode, now });
   if (bound === undefined || !volumes.isTracking) return bound;
   const node = resolveVolumeNode(bound, nodeLoads)?.node;
-  const follow = (ref: VolumeNodeRef, at: NodeRow | undefined): VolumeNodeRef | undefined => {
-    const places = listSlotStorage(service, task, at).flatMap(
-      ({ localName }) => volumes.findPlace(localName, ref) ?? [],
-    );
-    return places.some(({ isStale }) => !isStale) ? ref : places[0]?.row.binding;
-  };
-  const followed = follow(bound, node);
+  const followed = followSlotData(context, task, bound);
   if (followed !== undefined || node !== undefined) return followed ?? bound;
   const heir = findHeir(context, task, bound.hostname);
   if (heir === undefined) return bound;
   const inherited = toVolumeNodeRef(heir.id, heir);
-  return follow(inherited, heir) ?? inherited;
+  return followSlotData(context, task, inherited) ?? inherited;
 }
 
 /** Returns the node that has the name of a slot's removed node, if it also has the slot's volumes. */

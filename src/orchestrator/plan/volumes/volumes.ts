@@ -3,6 +3,7 @@ import {
   getServiceView,
   getTaskView,
   isSameMachine,
+  listSlotStorage,
   listSlotStorageTemplates,
   type ServiceRow,
   type StorageService,
@@ -18,6 +19,7 @@ import { getPresumedRunningDeadline, hasTaskEverStarted } from "../liveness.ts";
 import type { NodeLoadTracker, NodeLookup, SchedulerNodeInfo } from "../placement/node-loads.ts";
 import type { SlotTaskList } from "../service-tasks.ts";
 import { shouldTaskRun } from "../states.ts";
+import type { VolumeContext } from "./volume-objects.ts";
 
 /** Reports whether a task refers to declared volumes; see volume-objects.ts. */
 export function hasPersistentVolumes(spec: TaskSpec): boolean {
@@ -118,20 +120,49 @@ export function resolveVolumeNode(
 }
 
 /**
- * Stores a volume binding for each slot that has started a task with a local volume, so that the
- * binding remains after the tasks are deleted. Returns whether any binding changed. Yields between
- * slots.
+ * Returns the node that now has the data which a slot had on the node `from`. Returns `undefined` if
+ * no volume row tells.
+ */
+export function followSlotData(
+  { service, volumes, nodeLoads }: Pick<VolumeContext, "service" | "volumes" | "nodeLoads">,
+  task: Pick<TaskRow, "slot" | "spec" | "serviceId">,
+  from: VolumeNodeRef,
+): VolumeNodeRef | undefined {
+  const node = resolveVolumeNode(from, nodeLoads)?.node;
+  const places = listSlotStorage(service, task, node).flatMap(
+    ({ localName }) => volumes.findPlace(localName, from) ?? [],
+  );
+  return places.some(({ isStale }) => !isStale) ? from : places[0]?.row.binding;
+}
+
+/**
+ * Stores the node of each slot's data, so that it stays known after the tasks and stale copies that
+ * lead to it are deleted. Returns whether any binding changed. Yields between slots.
  */
 export function* recordVolumeBindings(draft: ServiceDraft): Generator<void, boolean> {
   const { service } = draft;
+  const { volumeBindings: stored = {} } = service;
+  const slots = isStateful(service) ? draft.slots() : draft.openSlots();
+  const started = slots.flatMap(([key, slot]) => (slot.some(hasTaskEverStarted) ? key : []));
   const changed: Record<string, VolumeBinding> = {};
-  for (const [key, slot] of isStateful(service) ? draft.slots() : draft.openSlots()) {
-    if (typeof key !== "number" || !slot.some(hasTaskEverStarted)) continue;
+  for (const key of new Set([...started, ...Object.keys(stored).map(Number)])) {
+    if (typeof key !== "number") continue;
     yield;
-    const binding = deriveBinding(service, key, slot, draft.findNode);
-    if (binding !== undefined && binding !== service.volumeBindings?.[key]) changed[key] = binding;
+    const binding = findCurrentBinding(draft, key);
+    if (binding !== undefined && binding.nodeId !== stored[key]?.nodeId) changed[key] = binding;
   }
   if (Object.keys(changed).length === 0) return false;
-  draft.changeService({ volumeBindings: { ...service.volumeBindings, ...changed } });
+  draft.changeService({ volumeBindings: { ...stored, ...changed } });
   return true;
+}
+
+/** Returns a slot's binding, corrected for a move that a restored or recreated service has missed. */
+function findCurrentBinding(draft: ServiceDraft, slot: number): VolumeBinding | undefined {
+  const { service, planState, context } = draft;
+  const { volumes, nodeLoads } = planState;
+  const binding = deriveBinding(service, slot, draft.slot(slot), draft.findNode);
+  if (!binding?.nodeId || resolveVolumeNode(binding, nodeLoads) === undefined) return binding;
+  const task = { slot, spec: draft.view.taskSpec, serviceId: service.id };
+  const node = followSlotData({ service, volumes, nodeLoads }, task, binding);
+  return node?.nodeId && node !== binding ? { ...node, index: context.index } : binding;
 }

@@ -73,6 +73,8 @@ function* listReplicaGroups(
         .map(([slot]) => Number(slot)),
       ...liveTasks.filter(({ serviceId }) => serviceId === service.id).map(({ slot }) => slot),
     ]);
+    // A global service has no bindings, and no task on a drained node.
+    if (isGlobal && rows.some((row) => row.service === service.spec.Name)) localSlots.add(0);
     const seen = new Set<string>();
     for (const slot of new Set([...localSlots, ...claimSlots])) {
       const task = { slot, spec, serviceId: service.id };

@@ -64,7 +64,7 @@ export class VolumeOperator {
 
   async #move(): Promise<void> {
     const volume = await this.#pickVolume("in-use", "unused");
-    // The volume of a global service can move while it has no task, but is then another node's data.
+    // The volume of a removed global service can move, but is then another node's data.
     if (volume === undefined || volume.name === GLOBAL_SERVICE) return;
     const { id, name } = volume;
     const node = this.#random.chance(0.5) ? this.#random.pick(this.#world.agents).name : undefined;

@@ -173,6 +173,18 @@ describe("a move", () => {
     await assert.rejects(world.transfers.start(MOVE), /n2 runs an older version/);
   });
 
+  it("is refused for the volume of a global service that has no task on the node", async () => {
+    await using world = new TransferWorld(1);
+    await world.addNode("n1");
+    world.addService("db", ["data"]);
+    world.swarm.setService("db", { Mode: { Global: {} } });
+    await world.run(700);
+    world.swarm.setService("db", { Suspended: true });
+    await world.addNode("n2");
+    await world.run(700);
+    await assert.rejects(world.transfers.start(MOVE), /the global service db mounts it/);
+  });
+
   it("stops no task if the target's engine has an unreported volume of that name", async () => {
     await using world = await startDatabase();
     await world.transfers.start(MOVE);

@@ -1,7 +1,7 @@
 import { type ClusterProblem, explain, getProblemId } from "../../model/index.ts";
 import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { formatNodeRemoval, getNodeStatusCode } from "../plan/index.ts";
+import { formatNodeRemoval, getNodeStatusCode, hasLeftCluster } from "../plan/index.ts";
 
 /** Returns the node's name in the catalog. */
 export function getNodeName(node: NodeRow | undefined): string {
@@ -31,7 +31,7 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
   const Node = getNodeName(node);
   const subject = { Service: "", Node, Message: "", Count: 1, Severity: "critical" } as const;
   const condition = getNodeCondition(node);
-  if (condition === "restarting") return [];
+  if (condition === "restarting" || hasLeftCluster(node)) return [];
   if (condition === "down") {
     const command = formatNodeRemoval(node);
     const Remedies = [explain("fix-node-down", { node: Node, command })];

@@ -11,6 +11,7 @@ import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.t
 import { RECENT_FAILURE_WINDOW_MS } from "../../../src/orchestrator/overview/limits.ts";
 import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
 import {
+  buildNodeStatus,
   omitStoreMetadata,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "../../../src/orchestrator/plan/index.ts";
@@ -254,6 +255,16 @@ describe("the workload summary", () => {
       swarm.setService("web", replicas(0));
       assert.deepEqual(listCodes(swarm), []);
     });
+
+  it("does not name a node that has left as the cause of a problem", async () => {
+    await using swarm = createSwarm(1, CRASHING);
+    swarm.addService("web", { TaskTemplate: template() });
+    await swarm.run(500);
+    const node = omitStoreMetadata(swarm.view.nodes.get("n1") ?? assert.fail());
+    const put = { ...node, status: buildNodeStatus("left", "") };
+    swarm.write([{ table: "nodes", seen: undefined, put }]);
+    assert.equal(findProblem(swarm, "replicas-missing").CausedBy, undefined);
+  });
 
   it("keeps a completed rollback a warning when the node dies later", async () => {
     await using swarm = createSwarm(1, CRASHING);

@@ -187,7 +187,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
     const address = `${member.ip.includes(":") ? `[${member.ip}]` : member.ip}:${member.port}`;
     metrics.member(change);
     log.info(
-      `Member ${{ join: "joined", leave: "left", failed: "failed", update: "changed its tags", reap: "is forgotten" }[change]}`,
+      `Member ${{ join: "joined", leave: "left", failed: "failed", update: "changed its tags or status", reap: "is forgotten" }[change]}`,
       {
         name: member.name,
         address,

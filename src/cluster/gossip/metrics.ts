@@ -132,7 +132,7 @@ export class GossipMetrics {
       join: change("join", "joined"),
       leave: change("leave", "left"),
       failed: change("failed", "failed"),
-      update: change("update", "changed their tags"),
+      update: change("update", "changed their tags or refuted a leave"),
       reap: change("reap", "were reaped"),
     };
   }

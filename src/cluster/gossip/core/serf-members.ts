@@ -127,6 +127,8 @@ export class SerfMemberTracker {
       if (row.status === "leaving") {
         row.status = "alive";
         row.eraseAtMs = Number.POSITIVE_INFINITY;
+        // A listener that has seen the member as leaving would otherwise never learn that it stays.
+        this.#context.emit({ kind: "member", change: "update", member: toSerfMember(row) });
       }
       return true;
     }

@@ -77,6 +77,16 @@ describe("SerfCore: members", () => {
     assert.equal(harness.status("late"), "leaving");
   });
 
+  it("reports a member that is alive again after it has refuted a leave intent", () => {
+    const harness = new Harness();
+    harness.receive({ kind: "leave", ltime: 7n, node: "a", prune: false });
+    harness.member("join", member("a"));
+    const statuses = harness
+      .receive({ kind: "join", ltime: 8n, node: "a" })
+      .flatMap((effect) => (effect.kind === "member" ? effect.member.status : []));
+    assert.deepEqual(statuses, ["alive"]);
+  });
+
   it("drops stale intents and rebroadcasts new ones once", () => {
     const harness = new Harness();
     harness.member("join", member("a"));

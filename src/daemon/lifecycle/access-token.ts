@@ -37,6 +37,8 @@ export async function runTokenRenewal(
           nodeId,
           options: { datacenter: "", token },
         });
+        // A role change restarts the agent with the current token, which must then stay valid.
+        if (signal.aborted) return;
         // Replace the agent token only if an operator has not set a different one.
         if (agent.tokens.all.agent === token) agent.tokens.set({ agent: next.secretId });
         await store(next);

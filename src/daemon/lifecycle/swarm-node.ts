@@ -514,7 +514,8 @@ export class SwarmNode implements AsyncDisposable {
     // Get a new certificate, because peers read a node's role from its certificate.
     const identity = member.identity && (await renewNodeCertificate(this.agent, role, this.clock));
     await this.change({
-      state: { ...member, role, identity },
+      // The token may have been renewed in the meantime.
+      state: { ...this.#currentMembership(), role, identity },
       leaves: this.manager,
       between: () => this.#deps.file.deleteRaftData(),
     });

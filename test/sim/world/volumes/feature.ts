@@ -1,9 +1,11 @@
 import { listRows } from "../../../../src/orchestrator/control/index.ts";
 import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
-import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
+import type { StateStore, WorkloadStateView } from "../../../../src/server/state/index.ts";
 import { getEngine } from "../../docker/feature.ts";
 import type { SimRandom } from "../../engine/random.ts";
-import type { Feature, FeatureRun, Settings, World } from "../interfaces.ts";
+import type { Feature, FeatureRun, Settings, World, WorldAgent } from "../interfaces.ts";
+import { describeTask, isPlaced } from "../workloads/rows.ts";
+import { listWrites, StoreHistory, type StoreStep } from "../workloads/store-history.ts";
 import { DataLedger, readVariable } from "./ledger.ts";
 import { MissingDataPolicy } from "./missing-data.ts";
 import { type Activity, VolumeOperator } from "./operator.ts";
@@ -27,6 +29,7 @@ export const volumesFeature: Feature = {
 class VolumesRun implements FeatureRun {
   readonly #world: World;
   readonly #random: SimRandom;
+  readonly #history = new StoreHistory((step) => this.#checkPlacements(step));
   readonly #ledger: DataLedger;
   readonly #owners: readonly WorkloadOwner[];
   readonly #operator: VolumeOperator;
@@ -57,6 +60,10 @@ class VolumesRun implements FeatureRun {
 
   settings(): Settings {
     return { protect_idle_volumes: this.#protectsIdleVolumes };
+  }
+
+  onApplied(_agent: WorldAgent, state: StateStore): void {
+    this.#history.observe(state);
   }
 
   async setUp(): Promise<void> {
@@ -100,6 +107,19 @@ class VolumesRun implements FeatureRun {
     if (isLost && tasks.some(({ status }) => /is missing on/.test(status.error))) return undefined;
     const states = tasks.map(({ id, status }) => `${id} ${status.state} ${status.error}`);
     return `${name} does not run: ${states.join(", ")}`;
+  }
+
+  /** The entry that assigns a task leaves each of its declared volumes bound to the task's node. */
+  #checkPlacements({ before, after }: StoreStep): void {
+    for (const { old, row: task } of listWrites(before.tasks, after.tasks)) {
+      if (!isPlaced(task) || (old !== undefined && isPlaced(old))) continue;
+      for (const { Name, Persistent } of task.spec.Volumes ?? []) {
+        const { volumeId = "" } = task.volumes?.find(({ name }) => name === Name) ?? {};
+        const isBound = after.volumes.get(volumeId)?.binding?.nodeId === task.nodeId;
+        if (Persistent !== undefined && !isBound)
+          this.#world.scheduler.fail("placement", `${describeTask(task)} lacks the volume ${Name}`);
+      }
+    }
   }
 
   #isRunning({ workload, deployment }: WorkloadOwner): boolean {

@@ -117,7 +117,11 @@ function* checkProblems(
 ): Violations {
   const { problems, nodes, conditions, objectProblems } = summary;
   const ids = problems.map(getProblemId);
-  if (hasDuplicates(ids)) yield `a problem is listed twice: ${ids}`;
+  // The runs of a CronJob share an ID, and the server then reports the most severe one.
+  const keys = problems.map(({ Resource, Service }, at) =>
+    Resource?.startsWith("CronJob ") ? `${ids[at]} ${Service}` : ids[at],
+  );
+  if (hasDuplicates(keys)) yield `a problem is listed twice: ${ids}`;
   for (const { CausedBy } of problems)
     if (CausedBy !== undefined && !ids.includes(CausedBy)) yield `${CausedBy} is not a problem`;
   for (const { Name, Condition } of nodes)
@@ -126,13 +130,11 @@ function* checkProblems(
   const stacks = finish(listApplications({ view, now, objectProblems }))
     .filter(({ ID }) => ID.startsWith("stack/"))
     .map(({ ID, Condition }) => ({ Name: ID, Condition }));
-  // A recovered failure and an automatic rollback are listed only as history.
-  const faults = problems.filter(
-    ({ Code, Recovered }) => !Recovered && Code !== "update-rolled-back",
-  );
+  const faults = problems.filter(({ Recovered }) => !Recovered);
   for (const { Name, Condition } of [...conditions, ...stacks]) {
-    const own = faults.filter(
-      ({ Service, Volume }) => Name === Service || Name === `stack/${Volume ?? Service}`,
+    // An automatic rollback counts against the application, but not against the restored service.
+    const own = faults.filter(({ Code, Service, Volume }) =>
+      Name === Service ? Code !== "update-rolled-back" : Name === `stack/${Volume ?? Service}`,
     );
     const isCritical = own.some(({ Severity }) => Severity === "critical");
     const isDegraded = own.length > 0 && !isCritical;

@@ -16,7 +16,7 @@ import {
   hasVersionedFields,
 } from "./downgrade.ts";
 import { LOG_VERSION } from "./log-version.ts";
-import { restoreStepSchema } from "./restore-step.ts";
+import { restoreStepSchema } from "./restore/step.ts";
 
 interface CommandEncoding {
   readonly number: number;

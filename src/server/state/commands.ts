@@ -1,7 +1,7 @@
 import type { RaiseVersionCommand } from "./cluster-version.ts";
 import { OBJECT_COMMANDS } from "./objects/commands.ts";
 import type { CommandOutcome } from "./outcome.ts";
-import type { RestoreStep } from "./restore-step.ts";
+import type { RestoreStep } from "./restore/step.ts";
 import { AUTOPILOT_COMMANDS } from "./tables/autopilot.ts";
 import { COORDINATE_COMMANDS } from "./tables/coordinates.ts";
 import { KV_COMMANDS } from "./tables/kv.ts";

@@ -28,9 +28,9 @@ import {
   toRejectedOutcome,
 } from "./outcome.ts";
 import type { TableReadContext } from "./read-context.ts";
-import { preserveMembershipOnRestore, wouldInvalidateCredentials } from "./restore-membership.ts";
+import { preserveMembershipOnRestore, wouldInvalidateCredentials } from "./restore/membership.ts";
+import type { RestoreStep } from "./restore/step.ts";
 import { keepNotificationsOnRestore } from "./restore-notifications.ts";
-import type { RestoreStep } from "./restore-step.ts";
 import {
   getClusterVersionFromFormat,
   SnapshotLoader,

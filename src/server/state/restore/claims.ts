@@ -8,10 +8,10 @@ import {
   type NodeRow,
   toVolumeNodeRef,
   type VolumeRow,
-} from "../../model/workload/index.ts";
-import { listRowsByIndexGroup } from "./objects/trees.ts";
-import type { Steps } from "./steps.ts";
-import type { StateTables } from "./tables/tables.ts";
+} from "../../../model/workload/index.ts";
+import { listRowsByIndexGroup } from "../objects/trees.ts";
+import type { Steps } from "../steps.ts";
+import type { StateTables } from "../tables/tables.ts";
 
 interface ReportedCopy {
   readonly node: NodeRow;

@@ -15,9 +15,9 @@ import {
   type VolumeBinding,
   type VolumeNodeRef,
   type VolumeRow,
-} from "../../model/workload/index.ts";
-import type { Steps } from "./steps.ts";
-import type { StateTables } from "./tables/tables.ts";
+} from "../../../model/workload/index.ts";
+import type { Steps } from "../steps.ts";
+import type { StateTables } from "../tables/tables.ts";
 
 interface VolumeRestore {
   readonly current: StateTables;

@@ -1,5 +1,5 @@
-import type { CowTree } from "../../lib/util/collections/cow-tree.ts";
-import { type AclTokenRow, MANAGEMENT_POLICY_ID, type ObjectRow } from "../../model/index.ts";
+import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
+import { type AclTokenRow, MANAGEMENT_POLICY_ID, type ObjectRow } from "../../../model/index.ts";
 import {
   type ClusterRow,
   getVolumeLocalName,
@@ -10,13 +10,13 @@ import {
   type NodeRow,
   toVolumeNodeRef,
   type VolumeRow,
-} from "../../model/workload/index.ts";
-import type { ObjectRows, ObjectTableName } from "./objects/table.ts";
-import { replaceEmptyClaimVolumes } from "./restore-claims.ts";
-import { hasEnded, keepSlotVolumes } from "./restore-volumes.ts";
-import type { Steps } from "./steps.ts";
-import type { StateTables } from "./tables/tables.ts";
-import { WATCH_TOPICS } from "./topics.ts";
+} from "../../../model/workload/index.ts";
+import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
+import type { Steps } from "../steps.ts";
+import type { StateTables } from "../tables/tables.ts";
+import { WATCH_TOPICS } from "../topics.ts";
+import { replaceEmptyClaimVolumes } from "./claims.ts";
+import { hasEnded, keepSlotVolumes } from "./slots.ts";
 
 export interface PreserveMembershipOptions {
   /** The state that the restore replaces. */

@@ -7,7 +7,7 @@ import {
   record,
   type Schema,
   stringSchema,
-} from "../../lib/util/schema.ts";
+} from "../../../lib/util/schema.ts";
 
 /** The log version that introduced the `keep` field of the commit step. */
 export const PRESERVE_MEMBERSHIP_LOG_VERSION = 2;

@@ -134,7 +134,7 @@ export class SnapshotEndpoint {
    * Verifies the whole archive, then replicates it through the log in chunks. Each server assembles
    * the new state separately and swaps it in at the same index, so the restore is atomic even if a
    * server fails. Concurrent writes are overwritten. The cluster keeps its membership (see
-   * `preserveMembershipOnRestore`). Resolves when a quorum has the new state and the leader loops
+   * `state/restore/rules.ts`). Resolves when a quorum has the new state and the leader loops
    * have restarted. A cancellation takes effect until the replication starts.
    */
   async restore(

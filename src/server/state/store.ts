@@ -28,9 +28,9 @@ import {
   toRejectedOutcome,
 } from "./outcome.ts";
 import type { TableReadContext } from "./read-context.ts";
-import { preserveMembershipOnRestore, wouldInvalidateCredentials } from "./restore/membership.ts";
+import { wouldInvalidateCredentials } from "./restore/membership.ts";
+import { applyRestoreRules } from "./restore/rules.ts";
 import type { RestoreStep } from "./restore/step.ts";
-import { keepNotificationsOnRestore } from "./restore-notifications.ts";
 import {
   getClusterVersionFromFormat,
   SnapshotLoader,
@@ -43,7 +43,7 @@ import { runSomeSteps, type Steps } from "./steps.ts";
 import { AclReader } from "./tables/acl-reader.ts";
 import { readAutopilot } from "./tables/autopilot.ts";
 import { CatalogReader } from "./tables/catalog-reader.ts";
-import { getOldestTombstoneTime, markTombstonesRestored } from "./tables/catalog-tombstones.ts";
+import { getOldestTombstoneTime } from "./tables/catalog-tombstones.ts";
 import { ConfigEntryReader } from "./tables/config-entry-reader.ts";
 import { CoordinateReader } from "./tables/coordinates.ts";
 import { CatalogDumpReader } from "./tables/dump-reader.ts";
@@ -420,16 +420,13 @@ export class StateStore implements TableReadContext {
   ): Steps {
     const { tables, index: snapshotIndex } = staging.finish(chunks);
     const index = Math.max(commandIndex, snapshotIndex + 1);
-    yield* markTombstonesRestored(tables);
-    if (keep !== undefined)
-      yield* preserveMembershipOnRestore({
-        current: this.#tables,
-        restored: tables,
-        index,
-        callerTokenId: keep.tokenId,
-        logVersion: this.clusterVersion,
-      });
-    yield* keepNotificationsOnRestore(this.#tables, tables);
+    yield* applyRestoreRules({
+      current: this.#tables,
+      restored: tables,
+      index,
+      callerTokenId: keep?.tokenId,
+      logVersion: this.clusterVersion,
+    });
     const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
     this.#indexOffset += index - commandIndex;
     this.#advanceTo(index, "restore");

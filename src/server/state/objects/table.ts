@@ -12,8 +12,8 @@ export type ObjectRows = WorkloadRows & AclRows & ConfigEntryRows & Notification
 export type ObjectTableName = keyof ObjectRows;
 
 /**
- * The definition of an object table, from which writes, watches, snapshots and restores are
- * derived. To add a table, define one and list it in `tables.ts`.
+ * The definition of an object table, from which writes, watches and snapshots are derived. To add a
+ * table, define one and list it in `tables.ts` and `restore/rules.ts`.
  */
 export interface ObjectTable<Row> {
   /** The log version that introduced the table. Defaults to 1. */

@@ -11,7 +11,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { listRowsByIndexGroup } from "../objects/trees.ts";
 import type { Steps } from "../steps.ts";
-import type { StateTables } from "../tables/tables.ts";
+import { putRow, type Restore } from "./context.ts";
 
 interface ReportedCopy {
   readonly node: NodeRow;
@@ -23,14 +23,7 @@ interface ReportedCopy {
  * new claim does not adopt an empty volume, so it has one of its own. Only nodes of log version 4
  * have an inventory.
  */
-export function* replaceEmptyClaimVolumes(
-  restore: {
-    readonly current: StateTables;
-    readonly restored: StateTables;
-    readonly index: number;
-  },
-  putVolume: (row: VolumeRow) => void,
-): Steps {
+export function* replaceEmptyClaimVolumes(restore: Restore): Steps {
   const { rows, groups } = restore.restored.objects;
   const empty = new Set<string>();
   /** The volumes with data that no restored row describes, by the name of their claim. */
@@ -72,7 +65,14 @@ export function* replaceEmptyClaimVolumes(
       .filter((one) => !isSameMachine(one, binding))
       .map((one) => ({ ...one, since: row.updatedAt }));
     const spec = { ...row.spec, LocalName };
-    putVolume({ ...row, spec, binding, generation, staleCopies, data: "required" });
+    putRow(restore, "volumes", {
+      ...row,
+      spec,
+      binding,
+      generation,
+      staleCopies,
+      data: "required",
+    });
   }
 }
 

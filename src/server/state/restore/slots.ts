@@ -1,4 +1,4 @@
-// Finds what a restore must keep of the volumes that are newer than its snapshot.
+// Returns the slots of restored services to their data, even if it is newer than the backup.
 import {
   ENGINE_VOLUME_LABELS,
   getVolumeLocalName,
@@ -9,7 +9,6 @@ import {
   listUncoveredTargets,
   type NodeRow,
   type ServiceRow,
-  TASK_STATES,
   type TaskRow,
   toVolumeNodeRef,
   type VolumeBinding,
@@ -18,32 +17,26 @@ import {
 } from "../../../model/workload/index.ts";
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
-
-interface VolumeRestore {
-  readonly current: StateTables;
-  readonly restored: StateTables;
-  readonly index: number;
-  putVolume(row: VolumeRow): void;
-  putService(row: ServiceRow): void;
-}
-
-/** Volume rows by their name in the engine. */
-type RowsByName = Map<string, VolumeRow[]>;
+import {
+  hasEnded,
+  KEEP_HISTORY_LOG_VERSION,
+  listRows,
+  putRow,
+  type Restore,
+  type VolumesByName,
+} from "./context.ts";
 
 /**
  * Keeps the rows of the slot volumes that the snapshot does not know, because they describe disks
- * that a restore does not change, and binds the restored slots to them. Declared volumes are part
- * of their workload's definition, so they go with it. Only rows of log version 4 have `service`.
+ * that a restore does not change. Declared volumes are part of their workload's definition, so they
+ * go with it. Only rows of log version 4 have `service`.
  */
-export function* keepSlotVolumes(restore: VolumeRestore): Steps {
-  const { current, restored } = restore;
-  const known: RowsByName = new Map();
+export function* keepSlotVolumes(restore: Restore): Steps {
+  const { current, restored, knownVolumes: known, newerVolumes } = restore;
   for (const row of restored.objects.rows.volumes.valuesUnder("")) {
     yield 1;
     addRow(known, row);
   }
-  const kept: RowsByName = new Map();
-  const keptByService = new Map<string, VolumeRow[]>();
   for (const row of current.objects.rows.volumes.valuesUnder("")) {
     yield 1;
     const { service, data, removing, spec } = row;
@@ -54,11 +47,41 @@ export function* keepSlotVolumes(restore: VolumeRestore): Steps {
     const isReleased =
       findService(restored, service) === undefined &&
       hasCopy(current.objects.rows.nodes.get(row.binding?.nodeId ?? ""), getVolumeLocalName(row));
-    restore.putVolume(isReleased ? { ...row, data: "removable" } : row);
-    addRow(kept, row);
-    append(keptByService, service, row);
+    putRow(restore, "volumes", isReleased ? { ...row, data: "removable" } : row);
+    newerVolumes.push(row);
   }
-  if (kept.size === 0) return;
+}
+
+/** Binds the slots to their newer volumes, and deletes the tasks that would block a slot. */
+export function* mergeServices(restore: Restore): Steps {
+  if (restore.newerVolumes.length > 0) yield* bindNewerVolumes(restore);
+  if (restore.logVersion >= KEEP_HISTORY_LOG_VERSION) yield* dropEndedTasksOfDownNodes(restore);
+}
+
+/**
+ * Deletes the restored tasks that have ended or been deleted since the backup, if their node is
+ * down. That node cannot report their end again, so a StatefulSet would wait for it instead of
+ * running the pod elsewhere. A job's task stays, because its node knows whether it has completed.
+ */
+function* dropEndedTasksOfDownNodes({ current, restored }: Restore): Steps {
+  for (const { id, nodeId, status, jobIteration } of listRows(restored, "tasks")) {
+    yield 1;
+    if (hasEnded(status.state) || jobIteration !== undefined) continue;
+    if (current.objects.rows.nodes.get(nodeId)?.status.state !== "down") continue;
+    const latest = current.objects.rows.tasks.get(id);
+    if (latest === undefined || hasEnded(latest.status.state)) restored.objects.remove("tasks", id);
+  }
+}
+
+function* bindNewerVolumes(restore: Restore): Steps {
+  const { restored, knownVolumes: known, newerVolumes } = restore;
+  const kept: VolumesByName = new Map();
+  const keptByService = new Map<string | undefined, VolumeRow[]>();
+  for (const row of newerVolumes) {
+    yield 1;
+    addRow(kept, row);
+    append(keptByService, row.service, row);
+  }
   const tasks = new Map<string, TaskRow[]>();
   for (const task of restored.objects.rows.tasks.valuesUnder("")) {
     yield 1;
@@ -72,7 +95,7 @@ export function* keepSlotVolumes(restore: VolumeRestore): Steps {
       known,
       kept,
     });
-    if (rebound !== service) restore.putService(rebound);
+    if (rebound !== service) putRow(restore, "services", rebound);
   }
 }
 
@@ -98,7 +121,7 @@ function addAnonymousVolumes(service: ServiceRow, rows: readonly VolumeRow[]): S
  * that would start without the data, because their nodes would not wait for the planner.
  */
 function* rebindSlots(
-  restore: VolumeRestore,
+  restore: Restore,
   service: ServiceRow,
   { tasks, ...rows }: { readonly tasks: readonly TaskRow[] } & KnownRows,
 ): Generator<number, ServiceRow> {
@@ -135,13 +158,13 @@ function* rebindSlots(
 
 interface KnownRows {
   /** The rows in the snapshot. */
-  readonly known: RowsByName;
-  readonly kept: RowsByName;
+  readonly known: VolumesByName;
+  readonly kept: VolumesByName;
 }
 
 /** Returns the node of the kept row that holds the data of a slot, which was on the node `from`. */
 function findSlotData(
-  { current, restored }: VolumeRestore,
+  { current, restored }: Restore,
   { service, slot, from }: { service: ServiceRow; slot: number; from: VolumeNodeRef },
   { known, kept }: KnownRows,
 ): { readonly node: VolumeNodeRef; readonly isAnonymous: boolean } | undefined {
@@ -173,10 +196,6 @@ function findService({ objects }: StateTables, name: string): ServiceRow | undef
   return objects.rows.services.get(objects.findId("services", name.toLowerCase()) ?? "");
 }
 
-export function hasEnded(state: TaskRow["status"]["state"]): boolean {
-  return TASK_STATES.indexOf(state) > TASK_STATES.indexOf("running");
-}
-
 function hasCopy(node: NodeRow | undefined, localName: string): boolean {
   return node?.inventory?.volumes.some((volume) => volume.localName === localName) ?? false;
 }
@@ -194,7 +213,7 @@ function sharesNode(a: VolumeRow, b: VolumeRow): boolean {
   return listPlaces(a).some((place) => isOnNode(b, place));
 }
 
-function addRow(rows: RowsByName, row: VolumeRow): void {
+function addRow(rows: VolumesByName, row: VolumeRow): void {
   append(rows, getVolumeLocalName(row), row);
 }
 

@@ -33,7 +33,7 @@ export type RestoreStep =
     }
   /**
    * Replaces the state with the staged one. With `keep`, the cluster keeps its membership and the
-   * caller's token (see `preserveMembershipOnRestore`); without it, everything is replaced.
+   * caller's token (see `rules.ts`); without it, everything is replaced.
    */
   | {
       readonly step: "commit";

@@ -1,0 +1,109 @@
+// Declares what a restore does with each table. Every server applies these rules at the same log
+// entry, so a change to their result must depend on the log version.
+import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
+import type { Steps } from "../steps.ts";
+import { markTombstonesRestored } from "../tables/catalog-tombstones.ts";
+import type { SnapshotTable } from "../tables/table.ts";
+import type { StateTables } from "../tables/tables.ts";
+import { listRows, type Restore, type RestoreOptions } from "./context.ts";
+import {
+  CLUSTER_FIELDS,
+  type FieldSources,
+  NETWORK_FIELDS,
+  NODE_FIELDS,
+  SERVICE_FIELDS,
+  VOLUME_FIELDS,
+} from "./fields.ts";
+import { mergeCluster, mergeNetworks, mergeNodes, mergeTasks, mergeTokens } from "./membership.ts";
+import { mergeServices } from "./slots.ts";
+import { mergeVolumes } from "./volumes.ts";
+
+type Merge = (restore: Restore) => Steps;
+
+type ObjectRule<Row> =
+  /** The table has the backup's rows. */
+  | "backup"
+  /** The table keeps the current rows. */
+  | "current"
+  /** The table has the rows of both. A current row replaces the backup's row with the same ID. */
+  | "both"
+  /** A function merges the tables. With `unchanged`, it selects rows but changes no field. */
+  | { readonly merge: Merge; readonly fields: FieldSources<Row> | "unchanged" };
+
+type StoreTableName = {
+  [Name in keyof StateTables]: StateTables[Name] extends SnapshotTable ? Name : never;
+}[keyof StateTables];
+
+const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
+  kv: "backup",
+  tombstones: "backup",
+  prefixIndexes: "backup",
+  sessions: "backup",
+  nodes: "backup",
+  services: "backup",
+  checks: "backup",
+  queries: "backup",
+  coordinates: "backup",
+  autopilot: "backup",
+  indexes: "backup",
+  removals: ({ restored }) => markTombstonesRestored(restored),
+  objects: mergeObjectTables,
+};
+
+/** The rules run in this order, so a merge function can read the restored tables above its own. */
+export const OBJECT_RULES: { readonly [T in ObjectTableName]: ObjectRule<ObjectRows[T]> } = {
+  aclPolicies: "backup",
+  aclRoles: "backup",
+  aclAuthMethods: "backup",
+  aclBindingRules: "backup",
+  configEntries: "backup",
+  secrets: "backup",
+  configs: "backup",
+  endpoints: "backup",
+  routes: "backup",
+  resources: "backup",
+  certificates: "backup",
+  // A restore neither turns notifications off nor repeats them.
+  receivers: "both",
+  silences: "both",
+  notices: "current",
+  clusters: { merge: mergeCluster, fields: CLUSTER_FIELDS },
+  nodes: { merge: mergeNodes, fields: NODE_FIELDS },
+  aclTokens: { merge: mergeTokens, fields: "unchanged" },
+  networks: { merge: mergeNetworks, fields: NETWORK_FIELDS },
+  tasks: { merge: mergeTasks, fields: "unchanged" },
+  volumes: { merge: mergeVolumes, fields: VOLUME_FIELDS },
+  services: { merge: mergeServices, fields: SERVICE_FIELDS },
+};
+
+/** Turns the state of a backup into the state that replaces the current one. */
+export function* applyRestoreRules(options: RestoreOptions): Steps {
+  const restore: Restore = { ...options, knownVolumes: new Map(), newerVolumes: [] };
+  for (const rule of Object.values(STORE_RULES)) if (rule !== "backup") yield* rule(restore);
+}
+
+function* mergeObjectTables(restore: Restore): Steps {
+  // Without a cluster row, the current state has no nodes or disks to merge.
+  const canMerge =
+    restore.callerTokenId !== undefined && listRows(restore.current, "clusters").length > 0;
+  for (const table of Object.keys(OBJECT_RULES) as ObjectTableName[]) {
+    const rule = OBJECT_RULES[table];
+    if (rule === "current") yield* removeBackupRows(restore, table);
+    if (rule === "current" || rule === "both") yield* copyCurrentRows(restore, table);
+    if (typeof rule === "object" && canMerge) yield* rule.merge(restore);
+  }
+}
+
+function* removeBackupRows({ restored }: Restore, table: ObjectTableName): Steps {
+  for (const { id } of listRows(restored, table)) {
+    restored.objects.remove(table, id);
+    yield 1;
+  }
+}
+
+function* copyCurrentRows({ current, restored }: Restore, table: ObjectTableName): Steps {
+  for (const row of listRows(current, table)) {
+    restored.objects.put(table, row);
+    yield 1;
+  }
+}

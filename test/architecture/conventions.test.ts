@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
 import { ALLOWED_IMPORTS } from "./modules.ts";
@@ -15,6 +15,16 @@ describe("the codebase", () => {
     );
     assert.deepEqual(
       built.filter((name) => !existsSync(join(ROOT, "src", name, "README.md"))),
+      [],
+    );
+  });
+
+  it("has at most 45 files in each source directory", () => {
+    const counts = new Map<string, number>();
+    for (const path of code.filter((one) => one.startsWith("src/")))
+      counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1);
+    assert.deepEqual(
+      [...counts].filter(([, count]) => count > 45),
       [],
     );
   });

@@ -33,13 +33,7 @@ export * from "./journal.ts";
 export type * from "./kubelet-methods.ts";
 export type * from "./kv.ts";
 export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
-export {
-  type MethodName,
-  type MethodRequest,
-  type MethodResponse,
-  type MethodsByHandlerRole,
-  RPC_METHODS,
-} from "./methods.ts";
+export * from "./methods.ts";
 export * from "./notifications.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";

@@ -1,5 +1,6 @@
 import { oneOf, stringSchema } from "../lib/util/schema.ts";
-import { declareResponseType, defineLeaderQueryMethod, defineReadMethod } from "./method.ts";
+import { defineMethod, returns } from "./method.ts";
+import { KUBELET_READ, LEADER_QUERY } from "./method-classes.ts";
 
 /** The Pod object of a task. */
 export interface NodePod {
@@ -24,20 +25,23 @@ export interface KubeletEndpoint {
 /** The RPC methods behind a node's kubelet port. Older servers reject them with `not-found`. */
 export const KUBELET_METHODS = {
   /** Reports whether the Kubernetes API is turned on. The index is 1 until then. */
-  "Kubelet.Enabled": defineReadMethod({}, declareResponseType<boolean>()),
+  "Kubelet.Enabled": defineMethod(KUBELET_READ, {}, returns<boolean>()),
   /** Lists the pods of a node's tasks. */
-  "Kubelet.Pods": defineReadMethod(
+  "Kubelet.Pods": defineMethod(
+    KUBELET_READ,
     { nodeId: stringSchema },
-    declareResponseType<readonly NodePod[]>(),
+    returns<readonly NodePod[]>(),
   ),
   /** Decides whether the bearer token of a request to a node's kubelet port may read there. */
-  "Kubelet.Authorize": defineLeaderQueryMethod(
+  "Kubelet.Authorize": defineMethod(
+    LEADER_QUERY,
     { nodeId: stringSchema, bearer: stringSchema, subresource: oneOf("metrics", "stats", "proxy") },
-    declareResponseType<KubeletDecision>(),
+    returns<KubeletDecision>(),
   ),
   /** Returns the kubelet port of a node, or `undefined` if the node has none. */
-  "Kubelet.Locate": defineLeaderQueryMethod(
+  "Kubelet.Locate": defineMethod(
+    LEADER_QUERY,
     { name: stringSchema },
-    declareResponseType<KubeletEndpoint | undefined>(),
+    returns<KubeletEndpoint | undefined>(),
   ),
 } as const;

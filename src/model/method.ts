@@ -1,6 +1,5 @@
 import {
   booleanSchema,
-  type FieldSchemas,
   finiteNumberSchema,
   nonNegativeIntSchema,
   oneOf,
@@ -9,39 +8,82 @@ import {
   type Schema,
   stringSchema,
 } from "../lib/util/schema.ts";
+import { V8_SPREAD_WORKAROUND } from "../lib/util/stable-shape.ts";
 import type { ReadOptions, ReadResponse, WriteOptions } from "./options.ts";
 
 /**
- * Specifies which server handles a method. With `state`, any server may handle it from replicated
- * state, subject to the request's consistency mode. With `leader`, only the leader handles it. With
- * `asked`, the server that receives the request handles it from local state.
+ * Determines when a request runs on a busy server. Long work pauses for an `urgent` write. A `list`
+ * shares each tick's list budget, and a `computed` read waits for a slot. `exempt` never waits.
  */
-export type MethodHandlerRole = "state" | "leader" | "asked";
+export type MethodFlow = "urgent" | "list" | "computed" | "exempt";
 
-/** The definition of an RPC method in `RPC_METHODS`. */
-export interface RpcMethodDefinition<
-  Request extends object,
-  Response,
-  By extends MethodHandlerRole,
-> {
-  /** Schema for decoding requests from other agents. */
-  readonly request: Schema<Request>;
-  /** Used only for type inference. */
-  readonly response: ResponseTypeMarker<Response>;
-  readonly by: By;
-  /** True if the method is read-only, so it can be retried when its outcome is unknown. */
-  readonly isReadOnly: boolean;
-  /** Marks a write that is retried like a read, because a late or repeated call is harmless. */
-  readonly isIdempotent?: boolean;
+/** Describes the pages of a large result. Each page has the type of the whole result. */
+export interface PageFormat<Page> {
+  /** The member of the response that holds the first page. The default is `value`. */
+  readonly field?: "found" | "results" | "body";
+  countRows(page: Page): number;
+  /** Combines one or more pages into the whole result. */
+  join(pages: readonly Page[]): Page;
+  /** Cuts a page out of a result that the orchestrator has computed whole. */
+  slice?(whole: Page, start: number, end: number): Page;
+}
+
+/** Determines how every layer treats a method. `method-classes.ts` has the usual combinations. */
+export interface MethodProperties {
+  /**
+   * Which server handles the method: any whose `state` satisfies the request's consistency mode,
+   * the `leader`, or the server that was `asked`.
+   */
+  readonly by: "state" | "leader" | "asked";
+  /** The request fields that the method has in addition to its own. */
+  readonly commonFields: SchemaMap;
   /** Response timeout, excluding the wait time of a blocking query. */
   readonly timeoutMs: number;
+  readonly isReadOnly: boolean;
+  /** Whether a call may be retried when its outcome is unknown. */
+  readonly isIdempotent: boolean;
+  /** Whether a stopping server finishes the calls of other agents, and refuses new ones. */
+  readonly isDrained: boolean;
+  readonly flow: MethodFlow | ((request: never) => MethodFlow);
+  /** `agent` applies `limits.rpc_rate`, and `all` also the servers' `limits.request_limits`. */
+  readonly rateLimits: "all" | "agent" | "none";
+  /** Set if the result grows with the store, and is therefore sent in pages when large. */
+  readonly pages: PageFormat<unknown> | undefined;
+  /** Whether identical reads share a result on the server until the catalog changes. */
+  readonly isCachedOnServer: boolean;
+  /** An agent keeps a cached response `refreshed` with blocking queries, or lets it expire. */
+  readonly agentCache: "refreshed" | "expiring" | "none";
+  /** The name under which an agent counts the requests of its HTTP API, as Consul does. */
+  readonly apiMetric: string | undefined;
+  /** Names the group of methods across which an agent's reads are monotonic. */
+  readonly readFloor: string | undefined;
+  /** Whether the request's `minIndex` makes it a blocking query. */
+  readonly canBlock: boolean;
+  /** Whether a follower may answer a request that allows stale results. */
+  readonly allowsStale: boolean;
+  /** Whether a server with an empty log declines, because clients would infer a deletion. */
+  readonly needsData: boolean;
+  /** When an `asked` server first applies the leader's log, for current state or ACL tokens. */
+  readonly catchUp: "always" | "with-acls" | "never";
+  /** Whether a server without a leader denies an unknown token, instead of asking for a retry. */
+  readonly deniesUnknownToken: boolean;
+  /**
+   * `none` if the server handles the method. Otherwise the orchestrator does, once it is `loaded`,
+   * or `started` in this term. With `ready`, it also rejects calls outside such a term.
+   */
+  readonly orchestrator: "none" | "loaded" | "started" | "ready";
+  /**
+   * How a call activates the workloads of a store-only cluster: `before` it runs, if its `preview`
+   * would write, or by storing an `object` or a `node`. The `store_only` setting refuses all four.
+   */
+  readonly activation: "never" | "before" | "preview" | "object" | "node";
 }
 
 /** A phantom type that carries a method's response type. */
 export interface ResponseTypeMarker<T> {
   readonly type?: { readonly of: T };
 }
-export function declareResponseType<T>(): ResponseTypeMarker<T> {
+export function returns<T>(): ResponseTypeMarker<T> {
   return {};
 }
 
@@ -77,92 +119,17 @@ export const writeOptionsSchema = record<WriteOptions>({
   acceptsPages: optional(booleanSchema),
 });
 
-/**
- * Defines a method that reads replicated state. The response includes the metadata for the HTTP
- * headers.
- */
-export function defineReadMethod<M extends SchemaMap, V>(
-  members: M,
-  _value: ResponseTypeMarker<V>,
-): RpcMethodDefinition<
-  InferFields<M> & { readonly options: ReadOptions },
-  ReadResponse<V>,
-  "state"
-> {
-  return {
-    request: createRecordSchema({ ...members, options: readOptionsSchema }),
-    response: {},
-    by: "state",
-    isReadOnly: true,
-    timeoutMs: RPC_TIMEOUT_MS,
-  };
-}
-
-/** Defines a write method, which the leader handles. */
-export function defineWriteMethod<M extends SchemaMap, R>(
-  members: M,
-  _response: ResponseTypeMarker<R>,
-): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
-  return {
-    request: createRecordSchema({ ...members, options: writeOptionsSchema }),
-    response: {},
-    by: "leader",
-    isReadOnly: false,
-    timeoutMs: RPC_TIMEOUT_MS,
-  };
-}
-
-/**
- * Defines a read method that the leader handles. If the request allows `stale` reads, a follower
- * may respond from its own state.
- */
-export function defineLeaderReadMethod<R>(
-  _response: ResponseTypeMarker<R>,
-): RpcMethodDefinition<{ readonly options: ReadOptions }, R, "leader"> {
-  return {
-    request: createRecordSchema({ options: readOptionsSchema }),
-    response: {},
-    by: "leader",
-    isReadOnly: true,
-    timeoutMs: RPC_TIMEOUT_MS,
-  };
-}
-
-/** Defines a write method that may be retried when its outcome is unknown. */
-export function defineIdempotentWriteMethod<M extends SchemaMap, R>(
-  members: M,
-  response: ResponseTypeMarker<R>,
-): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
-  return { ...defineWriteMethod(members, response), isIdempotent: true };
-}
-
-/**
- * Defines a read method that only the leader can handle, because the data exists only in the
- * leader's memory.
- */
-export function defineLeaderQueryMethod<M extends SchemaMap, R>(
-  members: M,
-  response: ResponseTypeMarker<R>,
-): RpcMethodDefinition<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
-  return { ...defineWriteMethod(members, response), isReadOnly: true };
-}
-
-/** Defines a method that is handled by the server that receives it. */
-export function defineLocalMethod<M extends SchemaMap, R>(
-  members: M,
-  _response: ResponseTypeMarker<R>,
-  options: { readonly isReadOnly: boolean; readonly timeoutMs?: number },
-): RpcMethodDefinition<InferFields<M>, R, "asked"> {
-  return {
-    request: createRecordSchema(members),
-    response: {},
-    by: "asked",
-    timeoutMs: RPC_TIMEOUT_MS,
-    ...options,
-  };
-}
-
-/** Creates a `record` schema whose object type is inferred from the field schemas. */
-function createRecordSchema<T extends object>(members: SchemaMap): Schema<T> {
-  return record<T>(members as unknown as FieldSchemas<T>);
+/** Defines an entry of `RPC_METHODS`. A `state` read responds with its value and `ReadMeta`. */
+export function defineMethod<const P extends MethodProperties, Fields extends SchemaMap, Value>(
+  properties: P,
+  fields: Fields,
+  _value: ResponseTypeMarker<Value>,
+): P & {
+  /** Decodes the requests of other agents. */
+  readonly request: Schema<InferFields<Fields> & InferFields<P["commonFields"]>>;
+  readonly response: ResponseTypeMarker<P["by"] extends "state" ? ReadResponse<Value> : Value>;
+} {
+  // The compiler cannot relate the merged schemas to the inferred request type.
+  const request = record<never>({ ...fields, ...properties.commonFields } as never);
+  return { ...V8_SPREAD_WORKAROUND, ...properties, request, response: {} };
 }

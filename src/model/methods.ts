@@ -44,19 +44,31 @@ import type { KeyringPoolResponse } from "./gossip.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./journal.ts";
 import { KUBELET_METHODS } from "./kubelet-methods.ts";
 import type { KeyRange, KvEntry } from "./kv.ts";
+import { defineMethod, type MethodFlow, returns, writeOptionsSchema } from "./method.ts";
 import {
-  declareResponseType,
-  defineIdempotentWriteMethod,
-  defineLeaderQueryMethod,
-  defineLeaderReadMethod,
-  defineLocalMethod,
-  defineReadMethod,
-  defineWriteMethod,
-  type MethodHandlerRole,
-  type RpcMethodDefinition,
-  readOptionsSchema,
-  writeOptionsSchema,
-} from "./method.ts";
+  ACL_READ,
+  CACHED_LIST,
+  CATALOG_LIST,
+  CATALOG_READ,
+  CONTROL,
+  KV_LIST,
+  KV_READ,
+  LEADER_QUERY,
+  LEADER_READ,
+  LOCAL_READ,
+  LOCAL_WRITE,
+  NODE_CALL,
+  READ,
+  RELAY,
+  REPORT,
+  STORE_LIST,
+  STORE_READ,
+  STORE_WRITE,
+  SWARM_LIST,
+  SWARM_READ,
+  URGENT_WRITE,
+  WRITE,
+} from "./method-classes.ts";
 import { NOTIFICATION_METHODS } from "./notifications.ts";
 import type {
   AutopilotConfig,
@@ -68,6 +80,16 @@ import type {
   ServerStats,
 } from "./operator.ts";
 import type { ClusterOverview, ClusterProblem } from "./overview.ts";
+import {
+  ACL_PAGES,
+  BODY_PAGES,
+  LIST_PAGES,
+  listIn,
+  NAMESPACE_PAGES,
+  NODE_LIST_PAGES,
+  NODE_PAGES,
+  SERVICE_TAG_PAGES,
+} from "./page-formats.ts";
 import type { RemovedCatalogIds } from "./removals.ts";
 import { RESOURCE_METHODS } from "./resource-methods.ts";
 import {
@@ -188,10 +210,15 @@ const logChunk = record<TaskLogChunk>({
   fault: stringSchema,
 });
 
+const ENGINE_LIST_PATH = /^\/(configs|networks|nodes|secrets|services|swarm\/rebalance|tasks)$/;
+
+function getEngineRequestFlow({ request }: { readonly request: EngineRequest }): MethodFlow {
+  return request.method === "GET" && ENGINE_LIST_PATH.test(request.path) ? "computed" : "exempt";
+}
+
 /**
  * All RPC methods that a server handles, for its own HTTP API and for other agents. Each entry
- * defines the request, the response, the handling server and the timeout. Types, request validation
- * and leader forwarding are derived from this table.
+ * defines the method's properties, its request and its response. No other list classifies methods.
  */
 export const RPC_METHODS = {
   ...RESOURCE_METHODS,
@@ -200,50 +227,60 @@ export const RPC_METHODS = {
   ...TRANSFER_METHODS,
   ...DELIVERY_METHODS,
   ...USAGE_METHODS,
-  "KV.Apply": defineWriteMethod({ write: kvWriteSchema }, declareResponseType<boolean>()),
-  "KV.Get": defineReadMethod({ key: byteStringSchema }, declareResponseType<KvEntry | undefined>()),
-  "KV.List": defineReadMethod(
+  "KV.Apply": defineMethod(URGENT_WRITE, { write: kvWriteSchema }, returns<boolean>()),
+  "KV.Get": defineMethod(KV_READ, { key: byteStringSchema }, returns<KvEntry | undefined>()),
+  "KV.List": defineMethod(
+    KV_LIST,
     { prefix: byteStringSchema, range: keyRange },
-    declareResponseType<readonly KvEntry[]>(),
+    returns<readonly KvEntry[]>(),
   ),
   /** An empty `separator` returns full key names. */
-  "KV.Keys": defineReadMethod(
+  "KV.Keys": defineMethod(
+    KV_LIST,
     { prefix: byteStringSchema, separator: byteStringSchema, range: keyRange },
-    declareResponseType<readonly ByteString[]>(),
+    returns<readonly ByteString[]>(),
   ),
 
-  "Session.Create": defineWriteMethod(
+  "Session.Create": defineMethod(
+    URGENT_WRITE,
     { session: sessionRequestSchema },
-    declareResponseType<string>(),
+    returns<string>(),
   ),
-  "Session.Destroy": defineWriteMethod({ id: stringSchema }, declareResponseType<void>()),
+  "Session.Destroy": defineMethod(URGENT_WRITE, { id: stringSchema }, returns<void>()),
   /** Resets the session's TTL. Returns `undefined` if the session does not exist. */
-  "Session.Renew": defineIdempotentWriteMethod(
+  "Session.Renew": defineMethod(
+    { ...STORE_WRITE, isIdempotent: true },
     { id: stringSchema },
-    declareResponseType<Session | undefined>(),
+    returns<Session | undefined>(),
   ),
-  "Session.Get": defineReadMethod({ id: stringSchema }, declareResponseType<Session | undefined>()),
-  "Session.List": defineReadMethod({}, declareResponseType<readonly Session[]>()),
-  "Session.Node": defineReadMethod(
-    { node: stringSchema },
-    declareResponseType<readonly Session[]>(),
-  ),
+  "Session.Get": defineMethod(KV_READ, { id: stringSchema }, returns<Session | undefined>()),
+  "Session.List": defineMethod(KV_LIST, {}, returns<readonly Session[]>()),
+  "Session.Node": defineMethod(KV_LIST, { node: stringSchema }, returns<readonly Session[]>()),
 
-  "Txn.Apply": defineWriteMethod({ ops: list(txnOpSchema) }, declareResponseType<TxnResponse>()),
-  "Txn.Read": defineReadMethod({ ops: list(txnOpSchema) }, declareResponseType<TxnResponse>()),
+  "Txn.Apply": defineMethod(
+    { ...URGENT_WRITE, pages: { ...LIST_PAGES, field: "results" } },
+    { ops: list(txnOpSchema) },
+    returns<TxnResponse>(),
+  ),
+  "Txn.Read": defineMethod(
+    { ...KV_LIST, canBlock: false, pages: listIn("results") },
+    { ops: list(txnOpSchema) },
+    returns<TxnResponse>(),
+  ),
 
   /**
    * Registers a node, service or checks. During anti-entropy, the agent sets `heeds` to a cutoff
    * time for each entry. The server skips any entry that was deregistered after its cutoff time,
    * and returns the IDs of the skipped entries. If `heeds` is absent, the response is empty.
    */
-  "Catalog.Register": defineWriteMethod(
+  "Catalog.Register": defineMethod(
+    { ...URGENT_WRITE, apiMetric: "catalog_register" },
     {
       registration: registrationSchema,
       heeds: optional(deregistrationCutoffsSchema),
       sentAt: optional(finiteNumberSchema),
     },
-    declareResponseType<RemovedCatalogIds | undefined>(),
+    returns<RemovedCatalogIds | undefined>(),
   ),
   /**
    * Deregisters a service or check if `serviceId` or `checkId` is set. Otherwise deregisters the
@@ -251,56 +288,72 @@ export const RPC_METHODS = {
    * removed the entry locally. Without `byOwner`, the removal is permanent: anti-entropy does not
    * restore the entry unless a client registers it with the agent again.
    */
-  "Catalog.Deregister": defineWriteMethod(
+  "Catalog.Deregister": defineMethod(
+    { ...URGENT_WRITE, apiMetric: "catalog_deregister" },
     {
       node: stringSchema,
       serviceId: stringSchema,
       checkId: stringSchema,
       byOwner: optional(booleanSchema),
     },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
-  "Catalog.Datacenters": defineLocalMethod({}, declareResponseType<readonly string[]>(), {
-    isReadOnly: true,
-  }),
-  "Catalog.Nodes": defineReadMethod(
+  "Catalog.Datacenters": defineMethod(
+    { ...LOCAL_READ, rateLimits: "all", agentCache: "expiring", apiMetric: "catalog_datacenters" },
+    {},
+    returns<readonly string[]>(),
+  ),
+  "Catalog.Nodes": defineMethod(
+    { ...CACHED_LIST, apiMetric: "catalog_nodes" },
     { nodeMeta: pairs, near: stringSchema },
-    declareResponseType<readonly CatalogNode[]>(),
+    returns<readonly CatalogNode[]>(),
   ),
   /** Maps each service name to the union of its instances' tags. */
-  "Catalog.Services": defineReadMethod(
+  "Catalog.Services": defineMethod(
+    {
+      ...CACHED_LIST,
+      pages: SERVICE_TAG_PAGES,
+      agentCache: "refreshed",
+      apiMetric: "catalog_services",
+    },
     { nodeMeta: pairs },
-    declareResponseType<Readonly<Record<string, readonly string[]>>>(),
+    returns<Readonly<Record<string, readonly string[]>>>(),
   ),
-  "Catalog.ServiceNodes": defineReadMethod(
+  "Catalog.ServiceNodes": defineMethod(
+    { ...CACHED_LIST, agentCache: "refreshed", apiMetric: "catalog_service_nodes" },
     serviceQueryFields,
-    declareResponseType<readonly ServiceWithNode[]>(),
+    returns<readonly ServiceWithNode[]>(),
   ),
   /** `node` is a node name or ID. */
-  "Catalog.NodeServices": defineReadMethod(
+  "Catalog.NodeServices": defineMethod(
+    { ...CATALOG_LIST, pages: listIn("services"), apiMetric: "catalog_node_services" },
     { node: stringSchema },
-    declareResponseType<
+    returns<
       { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined
     >(),
   ),
-  "Health.Node": defineReadMethod({ node: stringSchema }, declareResponseType<readonly Check[]>()),
-  "Health.Checks": defineReadMethod(
+  "Health.Node": defineMethod(CATALOG_LIST, { node: stringSchema }, returns<readonly Check[]>()),
+  "Health.Checks": defineMethod(
+    CACHED_LIST,
     { service: stringSchema, nodeMeta: pairs, near: stringSchema },
-    declareResponseType<readonly Check[]>(),
+    returns<readonly Check[]>(),
   ),
   /** `state` is the value from the URL path; `any` matches all states. */
-  "Health.State": defineReadMethod(
+  "Health.State": defineMethod(
+    CACHED_LIST,
     { state: stringSchema, nodeMeta: pairs, near: stringSchema },
-    declareResponseType<readonly Check[]>(),
+    returns<readonly Check[]>(),
   ),
-  "Health.ServiceNodes": defineReadMethod(
+  "Health.ServiceNodes": defineMethod(
+    { ...CACHED_LIST, agentCache: "refreshed" },
     serviceQueryFields,
-    declareResponseType<readonly InstanceWithChecks[]>(),
+    returns<readonly InstanceWithChecks[]>(),
   ),
   /**
    * Lists the instances of all services with their checks. Specific to Kvorum; see `InstanceQuery`.
    */
-  "Health.Instances": defineReadMethod(
+  "Health.Instances": defineMethod(
+    { ...CACHED_LIST, pages: listIn("instances") },
     {
       tags: list(stringSchema),
       nodeMeta: pairs,
@@ -310,52 +363,69 @@ export const RPC_METHODS = {
       limit: nonNegativeIntSchema,
       after: stringSchema,
     },
-    declareResponseType<InstancePage>(),
+    returns<InstancePage>(),
   ),
 
-  "Internal.Nodes": defineReadMethod({}, declareResponseType<readonly CatalogNodeDetails[]>()),
-  "Internal.Node": defineReadMethod(
+  "Internal.Nodes": defineMethod(
+    { ...CACHED_LIST, needsData: false, pages: NODE_LIST_PAGES },
+    {},
+    returns<readonly CatalogNodeDetails[]>(),
+  ),
+  "Internal.Node": defineMethod(
+    { ...CATALOG_LIST, needsData: false, pages: NODE_PAGES },
     { node: stringSchema },
-    declareResponseType<CatalogNodeDetails | undefined>(),
+    returns<CatalogNodeDetails | undefined>(),
   ),
   /** Lists all instances, ordered by service name. */
-  "Internal.Services": defineReadMethod({}, declareResponseType<readonly InstanceWithChecks[]>()),
-  "Operator.Usage": defineReadMethod({}, declareResponseType<CatalogUsage>()),
+  "Internal.Services": defineMethod(
+    { ...CACHED_LIST, needsData: false },
+    {},
+    returns<readonly InstanceWithChecks[]>(),
+  ),
+  "Operator.Usage": defineMethod({ ...READ, readFloor: "usage" }, {}, returns<CatalogUsage>()),
 
   /**
    * The leader queues the update and writes it later in a batch, dropping updates for unknown
    * nodes.
    */
-  "Coordinate.Update": defineWriteMethod({ update: coordinateSchema }, declareResponseType<void>()),
-  "Coordinate.ListNodes": defineReadMethod({}, declareResponseType<readonly NodeCoordinate[]>()),
-  "Coordinate.Node": defineReadMethod(
+  "Coordinate.Update": defineMethod(
+    { ...REPORT, rateLimits: "all" },
+    { update: coordinateSchema },
+    returns<void>(),
+  ),
+  "Coordinate.ListNodes": defineMethod(
+    { ...STORE_LIST, readFloor: "coordinates" },
+    {},
+    returns<readonly NodeCoordinate[]>(),
+  ),
+  "Coordinate.Node": defineMethod(
+    { ...STORE_READ, readFloor: "coordinates" },
     { node: stringSchema },
-    declareResponseType<readonly NodeCoordinate[]>(),
+    returns<readonly NodeCoordinate[]>(),
   ),
   /**
    * Returns the coordinates of the servers in the WAN pool, as known to the server that receives
    * the request.
    */
-  "Coordinate.Datacenters": defineLocalMethod(
+  "Coordinate.Datacenters": defineMethod(
+    { ...LOCAL_READ, rateLimits: "all" },
     {},
-    declareResponseType<readonly DatacenterCoordinates[]>(),
-    {
-      isReadOnly: true,
-    },
+    returns<readonly DatacenterCoordinates[]>(),
   ),
 
   /** Broadcasts a user event in the target datacenter's LAN pool. */
-  "Event.Fire": defineLocalMethod(
+  "Event.Fire": defineMethod(
+    { ...LOCAL_WRITE, catchUp: "with-acls" },
     { name: stringSchema, payload: bytesSchema, options: writeOptionsSchema },
-    declareResponseType<void>(),
-    { isReadOnly: false },
+    returns<void>(),
   ),
   /**
    * Runs a keyring operation on every member of the WAN pool and of all LAN pools. If `localOnly`
    * is set, the operation runs only in the local LAN pool. Failures are reported in each pool's
    * response. `key` is empty for the `list` operation.
    */
-  "Operator.Keyring": defineLocalMethod(
+  "Operator.Keyring": defineMethod(
+    { ...LOCAL_WRITE, catchUp: "with-acls" },
     {
       operation: oneOf("list", "install", "use", "remove"),
       key: bytesSchema,
@@ -363,40 +433,48 @@ export const RPC_METHODS = {
       localOnly: booleanSchema,
       options: writeOptionsSchema,
     },
-    declareResponseType<readonly KeyringPoolResponse[]>(),
-    { isReadOnly: false },
+    returns<readonly KeyringPoolResponse[]>(),
   ),
 
   /** Returns the ID of the new query. */
-  "Query.Create": defineWriteMethod({ query: queryInputSchema }, declareResponseType<string>()),
-  "Query.Update": defineWriteMethod({ query: queryInputSchema }, declareResponseType<void>()),
-  "Query.Delete": defineWriteMethod({ id: stringSchema }, declareResponseType<void>()),
+  "Query.Create": defineMethod(STORE_WRITE, { query: queryInputSchema }, returns<string>()),
+  "Query.Update": defineMethod(STORE_WRITE, { query: queryInputSchema }, returns<void>()),
+  "Query.Delete": defineMethod(STORE_WRITE, { id: stringSchema }, returns<void>()),
   /** Rejects with code `not-found` if the query does not exist. */
-  "Query.Get": defineReadMethod({ id: stringSchema }, declareResponseType<PreparedQuery>()),
-  "Query.List": defineReadMethod({}, declareResponseType<readonly PreparedQuery[]>()),
+  "Query.Get": defineMethod(CATALOG_READ, { id: stringSchema }, returns<PreparedQuery>()),
+  "Query.List": defineMethod(CATALOG_LIST, {}, returns<readonly PreparedQuery[]>()),
   /**
    * Resolves a prepared query by ID or name. If `connect` is set, Connect-capable instances are
    * selected even if the query does not request them. The caller sets `explain` if it will return
    * the query definition to the client. Rejects with code `not-found` if the query does not exist.
    */
-  "Query.Resolve": defineReadMethod(
+  "Query.Resolve": defineMethod(
+    { ...CATALOG_LIST, pages: listIn("instances") },
     { idOrName: stringSchema, connect: booleanSchema, explain: optional(booleanSchema) },
-    declareResponseType<ResolvedPreparedQuery>(),
+    returns<ResolvedPreparedQuery>(),
   ),
   /**
    * Finds the instances that match a prepared query sent by another datacenter. The sender has
    * already rendered the query's template.
    */
-  "Query.Instances": defineReadMethod(
+  "Query.Instances": defineMethod(
+    { ...CATALOG_LIST, pages: listIn("instances") },
     { query: querySchema, connect: booleanSchema },
-    declareResponseType<PreparedQueryResult>(),
+    returns<PreparedQueryResult>(),
   ),
   /**
    * Executes a query locally and fails over to other datacenters if there are no instances. A
    * `limit` of 0 means no limit. Performs only reads. Rejects with code `not-found` if there is no
    * such query.
    */
-  "Query.Execute": defineLocalMethod(
+  "Query.Execute": defineMethod(
+    {
+      ...CATALOG_READ,
+      by: "asked",
+      flow: "computed",
+      pages: { ...listIn("instances"), field: "found" },
+      agentCache: "expiring",
+    },
     {
       idOrName: stringSchema,
       connect: booleanSchema,
@@ -407,19 +485,19 @@ export const RPC_METHODS = {
         agent: stringSchema,
         datacenter: stringSchema,
       }),
-      options: readOptionsSchema,
     },
-    declareResponseType<QueryExecution>(),
-    { isReadOnly: true },
+    returns<QueryExecution>(),
   ),
 
   /** Returns the entry with this name, or all entries of the kind if `name` is absent. */
-  "ConfigEntry.Read": defineReadMethod(
+  "ConfigEntry.Read": defineMethod(
+    { ...STORE_LIST, readFloor: "config" },
     { kind: stringSchema, name: optional(stringSchema) },
-    declareResponseType<readonly ConfigEntryRow[]>(),
+    returns<readonly ConfigEntryRow[]>(),
   ),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
-  "ConfigEntry.Apply": defineWriteMethod(
+  "ConfigEntry.Apply": defineMethod(
+    STORE_WRITE,
     {
       entry: record<ConfigEntryInput>({
         kind: stringSchema,
@@ -428,71 +506,80 @@ export const RPC_METHODS = {
       }),
       cas: optional(nonNegativeIntSchema),
     },
-    declareResponseType<boolean>(),
+    returns<boolean>(),
   ),
   /** Returns false if `cas` is set and does not match the entry's index. */
-  "ConfigEntry.Delete": defineWriteMethod(
+  "ConfigEntry.Delete": defineMethod(
+    STORE_WRITE,
     { kind: stringSchema, name: stringSchema, cas: optional(nonNegativeIntSchema) },
-    declareResponseType<boolean>(),
+    returns<boolean>(),
   ),
 
-  "Acl.Read": defineReadMethod(
+  "Acl.Read": defineMethod(
+    { ...ACL_READ, flow: "list", pages: ACL_PAGES },
     {
       table: aclTableSchema,
       by: oneOf("all", "id", "name", "policy", "role", "method"),
       of: stringSchema,
     },
-    declareResponseType<AclQueryResult>(),
+    returns<AclQueryResult>(),
   ),
   /** Returns the caller's token. */
-  "Acl.Self": defineReadMethod({}, declareResponseType<AclQueryResult>()),
+  "Acl.Self": defineMethod(ACL_READ, {}, returns<AclQueryResult>()),
   /** Returns the written row. */
-  "Acl.Write": defineWriteMethod({ input: aclWriteSchema }, declareResponseType<AclQueryResult>()),
+  "Acl.Write": defineMethod(STORE_WRITE, { input: aclWriteSchema }, returns<AclQueryResult>()),
   /** Deletes a row by ID. Succeeds even if the row does not exist. */
-  "Acl.Delete": defineWriteMethod(
+  "Acl.Delete": defineMethod(
+    STORE_WRITE,
     { table: aclTableSchema, id: stringSchema },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
   /** Returns the status of ACL replication from the primary datacenter. */
-  "Acl.Replication": defineWriteMethod({}, declareResponseType<AclReplicationStatus>()),
+  "Acl.Replication": defineMethod(STORE_WRITE, {}, returns<AclReplicationStatus>()),
   /** Creates the initial management token. Succeeds only once. */
-  "Acl.Bootstrap": defineWriteMethod(
+  "Acl.Bootstrap": defineMethod(
+    STORE_WRITE,
     { secretId: optional(stringSchema) },
-    declareResponseType<AclQueryResult>(),
+    returns<AclQueryResult>(),
   ),
   /** Issues a new token to a caller that an auth method has authenticated. */
-  "Acl.Introduce": defineWriteMethod(
+  "Acl.Introduce": defineMethod(
+    STORE_WRITE,
     { node: stringSchema, bearerToken: stringSchema },
-    declareResponseType<{ readonly secretId: string }>(),
+    returns<{ readonly secretId: string }>(),
   ),
-  "Acl.Login": defineWriteMethod(
+  "Acl.Login": defineMethod(
+    STORE_WRITE,
     { authMethod: stringSchema, bearerToken: stringSchema, meta: pairs },
-    declareResponseType<AclQueryResult>(),
+    returns<AclQueryResult>(),
   ),
   /** Deletes the caller's token, if it was created by a login or issued to a joining node. */
-  "Acl.Logout": defineWriteMethod({}, declareResponseType<void>()),
+  "Acl.Logout": defineMethod(STORE_WRITE, {}, returns<void>()),
   /**
    * Returns the permissions of the caller's token in the given datacenter. Rejects with code
    * `permission-denied` if the token does not exist.
    */
-  "Acl.Resolve": defineReadMethod(
+  "Acl.Resolve": defineMethod(
+    { ...ACL_READ, rateLimits: "agent", deniesUnknownToken: true },
     { datacenter: stringSchema },
-    declareResponseType<ResolvedTokenPermissions>(),
+    returns<ResolvedTokenPermissions>(),
   ),
 
   ...CONTROL_METHODS,
   ...QUERY_METHODS,
   ...NOTIFICATION_METHODS,
   /** Succeeds if the caller may read the whole backup repository, which the agent then opens. */
-  "Backup.Authorize": defineLeaderQueryMethod({}, declareResponseType<void>()),
+  "Backup.Authorize": defineMethod(LEADER_QUERY, {}, returns<void>()),
   /** Older servers reject this method with `not-found`. */
-  "Network.List": defineReadMethod(
+  "Network.List": defineMethod(
+    { ...SWARM_LIST, readFloor: "networks" },
     {},
-    declareResponseType<readonly Omit<NetworkRow, "containers">[]>(),
+    returns<readonly Omit<NetworkRow, "containers">[]>(),
   ),
-  "Workload.List": defineReadMethod(
+  "Workload.List": defineMethod(
+    { ...SWARM_LIST, readFloor: "namespaces", pages: NAMESPACE_PAGES },
     { namespace: stringSchema },
-    declareResponseType<NamespaceContents>(),
+    returns<NamespaceContents>(),
   ),
 
   /**
@@ -500,63 +587,64 @@ export const RPC_METHODS = {
    * of Docker clients, and in place of a typed method that the agent or the server is too old to
    * support. If the API request fails, the error is returned in the response.
    */
-  "Swarm.Request": defineWriteMethod(
+  "Swarm.Request": defineMethod(
+    { ...CONTROL, isDrained: false, flow: getEngineRequestFlow, pages: BODY_PAGES },
     { request: engineRequest },
-    declareResponseType<EngineResponse>(),
+    returns<EngineResponse>(),
   ),
   /**
    * Reports the status of a node and its tasks. `known` is false if the node is not, or is no
    * longer, part of this cluster.
    */
-  "Swarm.Report": defineWriteMethod(
-    { report: nodeReport },
-    declareResponseType<NodeReportResult>(),
-  ),
+  "Swarm.Report": defineMethod(NODE_CALL, { report: nodeReport }, returns<NodeReportResult>()),
   /**
    * Admits a node that presents a join token secret. Rejects with code `permission-denied` if the
    * secret is invalid.
    */
-  "Swarm.Admit": defineWriteMethod({ admission }, declareResponseType<NodeAdmissionResult>()),
+  "Swarm.Admit": defineMethod(
+    { ...NODE_CALL, activation: "node" },
+    { admission },
+    returns<NodeAdmissionResult>(),
+  ),
   /**
    * Returns the version of the join token for the node's role. The node must renew its ACL token
    * when this version changes.
    */
-  "Swarm.JoinVersion": defineReadMethod({ nodeId: stringSchema }, declareResponseType<string>()),
+  "Swarm.JoinVersion": defineMethod(SWARM_READ, { nodeId: stringSchema }, returns<string>()),
   /** Returns the CA certificates that agents trust, with the signing CA first. */
-  "Swarm.Authorities": defineReadMethod({}, declareResponseType<readonly string[]>()),
+  "Swarm.Authorities": defineMethod(SWARM_READ, {}, returns<readonly string[]>()),
   /**
    * Returns whether the cluster uses the orchestrator, so that agents must register as nodes. Older
    * servers reject this method with `not-found`.
    */
-  "Swarm.Active": defineReadMethod({}, declareResponseType<boolean>()),
+  "Swarm.Active": defineMethod(SWARM_READ, {}, returns<boolean>()),
   /**
    * Returns whether cluster administration is restricted. Older servers reject this method with
    * `not-found`.
    */
-  "Swarm.Restricted": defineReadMethod({}, declareResponseType<boolean>()),
+  "Swarm.Restricted": defineMethod(SWARM_READ, {}, returns<boolean>()),
   /**
    * Issues a new ACL token for a node's agent. The caller's token remains valid until it is revoked
    * with `Acl.Logout`.
    */
-  "Swarm.RenewToken": defineWriteMethod(
-    { nodeId: stringSchema },
-    declareResponseType<NodeAclCredentials>(),
-  ),
+  "Swarm.RenewToken": defineMethod(REPORT, { nodeId: stringSchema }, returns<NodeAclCredentials>()),
   /**
    * Sends task logs to a log streaming session. The call blocks when necessary to apply
    * backpressure. `isWanted` is false once the client has disconnected.
    */
-  "Swarm.TellLogs": defineWriteMethod(
+  "Swarm.TellLogs": defineMethod(
+    RELAY,
     { nodeId: stringSchema, session: stringSchema, pieces: list(logChunk) },
-    declareResponseType<{ readonly isWanted: boolean }>(),
+    returns<{ readonly isWanted: boolean }>(),
   ),
   /**
    * Returns the task logs that nodes have sent to a log streaming session. If there are no logs
    * yet, waits up to `waitMs`. The caller sets `begin` to create the session.
    */
-  "Swarm.TakeLogs": defineWriteMethod(
+  "Swarm.TakeLogs": defineMethod(
+    RELAY,
     { session: stringSchema, begin: booleanSchema, waitMs: finiteNumberSchema },
-    declareResponseType<readonly TaskLogChunk[]>(),
+    returns<readonly TaskLogChunk[]>(),
   ),
   /**
    * Long-polls for routing table updates. Returns when the table's version differs from `seen`
@@ -565,7 +653,8 @@ export const RPC_METHODS = {
    * are not open on this node, each with a reason. If `partial` is set, the response may contain
    * only the changed tasks of a service.
    */
-  "Swarm.Traffic": defineWriteMethod(
+  "Swarm.Traffic": defineMethod(
+    RELAY,
     {
       nodeId: stringSchema,
       seen: stringSchema,
@@ -578,131 +667,136 @@ export const RPC_METHODS = {
       nodesDigest: optional(stringSchema),
       waitMs: finiteNumberSchema,
     },
-    declareResponseType<RoutingTableUpdate>(),
+    returns<RoutingTableUpdate>(),
   ),
   /** Long-polls for changes to the network policies and to the pods that they can select. */
-  "Swarm.Policies": defineWriteMethod(
+  "Swarm.Policies": defineMethod(
+    NODE_CALL,
     {
       nodeId: stringSchema,
       since: stringSchema,
       waitMs: finiteNumberSchema,
       isolated: optional(list(stringSchema)),
     },
-    declareResponseType<PolicyUpdate>(),
+    returns<PolicyUpdate>(),
   ),
   /** Lists the nodes whose routes or policies may still name a task that is gone. */
-  "Swarm.StaleNodes": defineWriteMethod(
+  "Swarm.StaleNodes": defineMethod(
+    NODE_CALL,
     { nodeId: stringSchema, awaited: list(stringSchema) },
-    declareResponseType<StaleNodesResponse>(),
+    returns<StaleNodesResponse>(),
   ),
   /**
    * Drains all traffic from a task on this node. Returns false if some node may still send traffic
    * to it after `waitMs`.
    */
-  "Swarm.Retire": defineWriteMethod(
+  "Swarm.Retire": defineMethod(
+    RELAY,
     { nodeId: stringSchema, taskId: stringSchema, waitMs: finiteNumberSchema },
-    declareResponseType<boolean>(),
+    returns<boolean>(),
   ),
   /**
    * Returns the tasks assigned to a node. A node that already has the assignments as of `minIndex`
    * sets `changesOnly`. To request a delta, the node also lists the IDs of its cached secrets,
    * configs and networks in `held`.
    */
-  "Swarm.Assignments": defineReadMethod(
+  "Swarm.Assignments": defineMethod(
+    SWARM_READ,
     {
       nodeId: stringSchema,
       changesOnly: optional(booleanSchema),
       held: optional(list(stringSchema)),
     },
-    declareResponseType<NodeAssignments>(),
+    returns<NodeAssignments>(),
   ),
   /** Returns the networks of a node's tasks, with all endpoints that are reachable on them. */
-  "Swarm.Networks": defineReadMethod({ nodeId: stringSchema }, declareResponseType<NodeNetworks>()),
+  "Swarm.Networks": defineMethod(SWARM_READ, { nodeId: stringSchema }, returns<NodeNetworks>()),
   /**
    * Allocates an address on a network for a standalone container. `address` optionally requests a
    * specific one. Rejects with code `bad-request` and the reason on failure.
    */
-  "Swarm.Attach": defineWriteMethod(
+  "Swarm.Attach": defineMethod(
+    NODE_CALL,
     {
       nodeId: stringSchema,
       networkId: stringSchema,
       address: stringSchema,
       isNode: optional(booleanSchema),
     },
-    declareResponseType<{ readonly address: string }>(),
+    returns<{ readonly address: string }>(),
   ),
   /** Sets the names under which an attached container can be discovered. */
-  "Swarm.NameAttached": defineWriteMethod(
+  "Swarm.NameAttached": defineMethod(
+    NODE_CALL,
     {
       nodeId: stringSchema,
       networkId: stringSchema,
       address: stringSchema,
       names: list(stringSchema),
     },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
   /** Releases the address of an attached container. */
-  "Swarm.Detach": defineWriteMethod(
+  "Swarm.Detach": defineMethod(
+    NODE_CALL,
     { nodeId: stringSchema, networkId: stringSchema, address: stringSchema },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
-  "Swarm.Services": defineReadMethod(
+  "Swarm.Services": defineMethod(
+    SWARM_LIST,
     { indexOnly: optional(booleanSchema) },
-    declareResponseType<readonly ServiceRow[]>(),
+    returns<readonly ServiceRow[]>(),
   ),
-  "Swarm.Tasks": defineReadMethod(
+  "Swarm.Tasks": defineMethod(
+    SWARM_LIST,
     { indexOnly: optional(booleanSchema) },
-    declareResponseType<readonly TaskRow[]>(),
+    returns<readonly TaskRow[]>(),
   ),
-  "Swarm.Nodes": defineReadMethod(
+  "Swarm.Nodes": defineMethod(
+    SWARM_LIST,
     { indexOnly: optional(booleanSchema) },
-    declareResponseType<readonly NodeRow[]>(),
+    returns<readonly NodeRow[]>(),
   ),
 
   /**
    * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
    */
-  "Status.Leader": defineLocalMethod({ datacenter: stringSchema }, declareResponseType<string>(), {
-    isReadOnly: true,
-  }),
+  "Status.Leader": defineMethod(LOCAL_READ, { datacenter: stringSchema }, returns<string>()),
   /**
    * Returns the log version that all servers support. Older servers reject with code `not-found`.
    */
-  "Status.LogVersion": defineWriteMethod({}, declareResponseType<number>()),
-  "Status.Peers": defineLocalMethod(
+  "Status.LogVersion": defineMethod(WRITE, {}, returns<number>()),
+  "Status.Peers": defineMethod(
+    LOCAL_READ,
     { datacenter: stringSchema },
-    declareResponseType<readonly string[]>(),
-    {
-      isReadOnly: true,
-    },
+    returns<readonly string[]>(),
   ),
   /**
    * Returns the server's identity and status. Called by autopilot, and before a server is added to
    * a cluster.
    */
-  "Status.Server": defineLocalMethod({}, declareResponseType<ServerStats>(), {
-    isReadOnly: true,
-    timeoutMs: STATUS_TIMEOUT_MS,
-  }),
+  "Status.Server": defineMethod(
+    { ...LOCAL_READ, timeoutMs: STATUS_TIMEOUT_MS },
+    {},
+    returns<ServerStats>(),
+  ),
   /**
    * Asks a server with an empty log to promise that, for a limited time, it will bootstrap only
    * with the specified `servers`. Returns an empty string if the server accepts, or the reason if
    * it declines.
    */
-  "Status.Pledge": defineLocalMethod(
+  "Status.Pledge": defineMethod(
+    { ...LOCAL_WRITE, timeoutMs: STATUS_TIMEOUT_MS },
     { founder: stringSchema, servers: list(stringSchema) },
-    declareResponseType<string>(),
-    {
-      isReadOnly: false,
-      timeoutMs: STATUS_TIMEOUT_MS,
-    },
+    returns<string>(),
   ),
 
   /**
    * Reads this server's journal; see `JournalRequest`. If there are no new events, blocks until the
    * next one or until `waitMs` has passed.
    */
-  "Journal.Read": defineLocalMethod(
+  "Journal.Read": defineMethod(
+    { ...LOCAL_READ, catchUp: "with-acls" },
     {
       journal: stringSchema,
       after: nonNegativeIntSchema,
@@ -715,8 +809,7 @@ export const RPC_METHODS = {
       waitMs: finiteNumberSchema,
       options: writeOptionsSchema,
     },
-    declareResponseType<JournalPage>(),
-    { isReadOnly: true },
+    returns<JournalPage>(),
   ),
 
   /**
@@ -724,86 +817,92 @@ export const RPC_METHODS = {
    * includes the orchestrator's objects. If `service` is set, only that service's problems are
    * returned.
    */
-  "Internal.Overview": defineLocalMethod(
+  "Internal.Overview": defineMethod(
+    { ...LOCAL_READ, rateLimits: "all", flow: "computed", catchUp: "always" },
     {
       service: stringSchema,
       workloads: booleanSchema,
       conditions: optional(booleanSchema),
       options: writeOptionsSchema,
     },
-    declareResponseType<ClusterOverview>(),
-    { isReadOnly: true },
+    returns<ClusterOverview>(),
   ),
   /** Lists closed ports and failing backups, which only the leader knows of. */
-  "Internal.LeaderProblems": defineLocalMethod(
+  "Internal.LeaderProblems": defineMethod(
+    { ...LOCAL_READ, rateLimits: "all" },
     { options: writeOptionsSchema },
-    declareResponseType<readonly ClusterProblem[]>(),
-    { isReadOnly: true },
+    returns<readonly ClusterProblem[]>(),
   ),
 
   /** Queries each server for its Raft progress. */
-  "Operator.RaftServers": defineLocalMethod(
+  "Operator.RaftServers": defineMethod(
+    { ...LOCAL_READ, catchUp: "with-acls" },
     { options: writeOptionsSchema },
-    declareResponseType<readonly RaftServerState[]>(),
-    { isReadOnly: true },
+    returns<readonly RaftServerState[]>(),
   ),
   /**
    * Traces the next log entry through replication. Returns `undefined` if nothing is written within
    * `waitMs`.
    */
-  "Operator.RaftTrace": defineLocalMethod(
+  "Operator.RaftTrace": defineMethod(
+    { ...LOCAL_READ, catchUp: "with-acls" },
     { waitMs: finiteNumberSchema, options: writeOptionsSchema },
-    declareResponseType<EntryTrace | undefined>(),
-    { isReadOnly: true },
+    returns<EntryTrace | undefined>(),
   ),
-  "Operator.RaftConfiguration": defineLeaderReadMethod(
-    declareResponseType<RaftConfigurationInfo>(),
-  ),
+  "Operator.RaftConfiguration": defineMethod(LEADER_READ, {}, returns<RaftConfigurationInfo>()),
   /**
    * Removes a server from the Raft configuration. The server is looked up by `address` if
    * `byAddress` is true, and by `id` otherwise. `byAddress` defaults to true if `address` is not
    * empty. Rejects with code `unknown-server` if no server matches.
    */
-  "Operator.RaftRemovePeer": defineWriteMethod(
+  "Operator.RaftRemovePeer": defineMethod(
+    WRITE,
     { id: stringSchema, address: stringSchema, byAddress: optional(booleanSchema) },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
   /**
    * Fetches the identity of the server at `address` and adds it. It becomes a voter once it has
    * caught up and is stable.
    */
-  "Operator.RaftAddPeer": defineWriteMethod(
+  "Operator.RaftAddPeer": defineMethod(
+    WRITE,
     { address: stringSchema },
-    declareResponseType<{ readonly id: string }>(),
+    returns<{ readonly id: string }>(),
   ),
   /** If `id` is empty, transfers leadership to the most up-to-date server. */
-  "Operator.RaftTransferLeader": defineWriteMethod(
-    { id: stringSchema },
-    declareResponseType<void>(),
-  ),
-  "Operator.AutopilotGetConfig": defineLeaderReadMethod(declareResponseType<AutopilotConfig>()),
+  "Operator.RaftTransferLeader": defineMethod(WRITE, { id: stringSchema }, returns<void>()),
+  "Operator.AutopilotGetConfig": defineMethod(LEADER_READ, {}, returns<AutopilotConfig>()),
   /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
-  "Operator.AutopilotSetConfig": defineWriteMethod(
+  "Operator.AutopilotSetConfig": defineMethod(
+    WRITE,
     { config: autopilotInputSchema, cas: optional(nonNegativeIntSchema) },
-    declareResponseType<boolean>(),
+    returns<boolean>(),
   ),
-  "Operator.AutopilotHealth": defineLeaderReadMethod(declareResponseType<OperatorHealth>()),
+  "Operator.AutopilotHealth": defineMethod(
+    { ...LEADER_READ, allowsStale: false },
+    {},
+    returns<OperatorHealth>(),
+  ),
 } as const;
 
 type Table = typeof RPC_METHODS;
 type Methods = {
-  readonly [M in keyof Table]: Table[M] extends RpcMethodDefinition<
-    infer Request,
-    infer Response,
-    MethodHandlerRole
-  >
-    ? { readonly request: Request; readonly response: Response; readonly by: Table[M]["by"] }
-    : never;
+  readonly [M in keyof Table]: {
+    readonly request: ReturnType<Table[M]["request"]>;
+    readonly response: NonNullable<Table[M]["response"]["type"]>["of"];
+  };
 };
 export type MethodName = keyof Methods;
 export type MethodRequest<M extends MethodName> = Methods[M]["request"];
 export type MethodResponse<M extends MethodName> = Methods[M]["response"];
-/** The names of the methods that have the given handler role. */
-export type MethodsByHandlerRole<By extends MethodHandlerRole> = {
-  [M in MethodName]: Methods[M]["by"] extends By ? M : never;
+/** The names of the methods that have the given properties. */
+export type MethodsWith<Properties> = {
+  [M in MethodName]: Table[M] extends Properties ? M : never;
 }[MethodName];
+export type CachedMethod = MethodsWith<{ agentCache: "refreshed" | "expiring" }>;
+
+/** Returns the flow level of a call. `request` must be a request of `method`. */
+export function getMethodFlow(method: MethodName, request: object): MethodFlow {
+  const { flow } = RPC_METHODS[method];
+  return typeof flow === "string" ? flow : flow(request as never);
+}

@@ -7,7 +7,8 @@ import {
   stringSchema,
 } from "../lib/util/schema.ts";
 import type { ObjectRow } from "./changes.ts";
-import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "./method.ts";
+import { defineMethod, returns } from "./method.ts";
+import { LEADER_QUERY, WRITE } from "./method-classes.ts";
 
 export const RECEIVER_TYPES = ["webhook", "slack", "ntfy", "email", "heartbeat"] as const;
 type ReceiverType = (typeof RECEIVER_TYPES)[number];
@@ -138,19 +139,21 @@ const receiverSpecSchema = record<ReceiverSpec>({
 });
 
 export const NOTIFICATION_METHODS = {
-  "Notify.List": defineLeaderQueryMethod({}, declareResponseType<NotificationStatus>()),
+  "Notify.List": defineMethod(LEADER_QUERY, {}, returns<NotificationStatus>()),
   /** Creates or replaces a receiver. */
-  "Notify.SetReceiver": defineWriteMethod(
+  "Notify.SetReceiver": defineMethod(
+    WRITE,
     { name: stringSchema, spec: receiverSpecSchema },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
-  "Notify.DeleteReceiver": defineWriteMethod({ name: stringSchema }, declareResponseType<void>()),
+  "Notify.DeleteReceiver": defineMethod(WRITE, { name: stringSchema }, returns<void>()),
   /** Sends a test message from the leader, without retries. */
-  "Notify.Test": defineWriteMethod({ name: stringSchema }, declareResponseType<DeliveryResult>()),
+  "Notify.Test": defineMethod(WRITE, { name: stringSchema }, returns<DeliveryResult>()),
   /** Creates or replaces a silence. */
-  "Notify.SetSilence": defineWriteMethod(
+  "Notify.SetSilence": defineMethod(
+    WRITE,
     { match: stringSchema, durationMs: finiteNumberSchema, comment: stringSchema },
-    declareResponseType<SilenceStatus>(),
+    returns<SilenceStatus>(),
   ),
-  "Notify.DeleteSilence": defineWriteMethod({ match: stringSchema }, declareResponseType<void>()),
+  "Notify.DeleteSilence": defineMethod(WRITE, { match: stringSchema }, returns<void>()),
 } as const;

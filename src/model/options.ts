@@ -36,7 +36,7 @@ export interface ReadOptions {
 }
 
 export interface WriteOptions {
-  /** As in `ReadOptions`. It applies to the leader's methods in `PAGED_METHODS`. */
+  /** As in `ReadOptions`. It applies to the leader's paged methods. */
   readonly acceptsPages?: boolean;
   readonly datacenter: string;
   readonly token: string;

@@ -16,12 +16,9 @@ import {
   isResourceKind,
   type Kind,
 } from "./kubernetes/index.ts";
-import {
-  declareResponseType,
-  defineLeaderQueryMethod,
-  defineReadMethod,
-  defineWriteMethod,
-} from "./method.ts";
+import { defineMethod, returns } from "./method.ts";
+import { KUBERNETES_READ, LEADER_QUERY, WRITE } from "./method-classes.ts";
+import { listIn } from "./page-formats.ts";
 import type { ResourceChange, ResourceRow } from "./resources.ts";
 
 /** Selects objects of one kind. An empty namespace or name selects all. */
@@ -94,50 +91,56 @@ export const RESOURCE_METHODS = {
    * default, clients authenticate with their ACL tokens, so the returned bearer token is empty. Set
    * `rotate` to generate a new bearer token.
    */
-  "Kubernetes.Enable": defineWriteMethod(
+  "Kubernetes.Enable": defineMethod(
+    { ...WRITE, activation: "before" },
     { rotate: booleanSchema },
-    declareResponseType<{ readonly token: string }>(),
+    returns<{ readonly token: string }>(),
   ),
   /**
    * Records where a server serves the API, or with port 0 that it does not. `secret` is the
    * administrator's bearer token, which the server reads from its store. Fails with code
    * `unavailable` until all servers are upgraded.
    */
-  "Kubernetes.Announce": defineWriteMethod(
+  "Kubernetes.Announce": defineMethod(
+    WRITE,
     { secret: stringSchema, agentId: stringSchema, host: stringSchema, port: nonNegativeIntSchema },
-    declareResponseType<undefined>(),
+    returns<undefined>(),
   ),
   /**
    * Issues the service account tokens for a task of the calling node, in the order of
    * `listTokenFiles`. A token is empty if its account is missing or opts out. Nothing is stored.
    */
-  "Kubernetes.TaskTokens": defineLeaderQueryMethod(
+  "Kubernetes.TaskTokens": defineMethod(
+    LEADER_QUERY,
     { nodeId: stringSchema, taskId: stringSchema },
-    declareResponseType<{ readonly tokens: readonly string[] }>(),
+    returns<{ readonly tokens: readonly string[] }>(),
   ),
   /**
    * Reports whether the caller's token has the requested access to the target. To have `host`
    * access, the token must also have `write` access. Fails if the token does not exist.
    */
-  "Kubernetes.Allowed": defineReadMethod(
+  "Kubernetes.Allowed": defineMethod(
+    KUBERNETES_READ,
     { target, access: oneOf("read", "write", "host") },
-    declareResponseType<boolean>(),
+    returns<boolean>(),
   ),
   /**
    * Returns the selected objects in the order of their row IDs, and the index from which to watch
    * for changes to them. The list may omit the rows up to the ID `after`.
    */
-  "Kubernetes.List": defineReadMethod(
+  "Kubernetes.List": defineMethod(
+    { ...KUBERNETES_READ, flow: "list", pages: listIn("rows") },
     { target, after: optional(stringSchema) },
-    declareResponseType<{ readonly rows: readonly ResourceRow[]; readonly index: number }>(),
+    returns<{ readonly rows: readonly ResourceRow[]; readonly index: number }>(),
   ),
   /**
    * Returns the changes after `options.minIndex`, and the index for the next call. `changes` is
    * `undefined` if the server's history no longer goes back that far.
    */
-  "Kubernetes.Changes": defineReadMethod(
+  "Kubernetes.Changes": defineMethod(
+    KUBERNETES_READ,
     { target },
-    declareResponseType<{
+    returns<{
       readonly changes: readonly ResourceChange[] | undefined;
       readonly index: number;
     }>(),
@@ -148,35 +151,30 @@ export const RESOURCE_METHODS = {
    * except the status are written. `scale` tells webhooks that the client changed the `scale`
    * subresource.
    */
-  "Kubernetes.Write": {
-    ...defineWriteMethod(
-      {
-        target,
-        object: unknownSchema,
-        seen: nonNegativeIntSchema,
-        status: booleanSchema,
-        scale: optional(booleanSchema),
-        dryRun: booleanSchema,
-      },
-      declareResponseType<ResourceWriteResult>(),
-    ),
-    timeoutMs: ADMISSION_TIMEOUT_MS,
-  },
+  "Kubernetes.Write": defineMethod(
+    { ...WRITE, orchestrator: "loaded", activation: "object", timeoutMs: ADMISSION_TIMEOUT_MS },
+    {
+      target,
+      object: unknownSchema,
+      seen: nonNegativeIntSchema,
+      status: booleanSchema,
+      scale: optional(booleanSchema),
+      dryRun: booleanSchema,
+    },
+    returns<ResourceWriteResult>(),
+  ),
   /** Converts custom objects to another version with their definition's webhook. */
-  "Kubernetes.Convert": defineLeaderQueryMethod(
+  "Kubernetes.Convert": defineMethod(
+    { ...LEADER_QUERY, orchestrator: "loaded" },
     { target, apiVersion: stringSchema, objects: list(unknownSchema) },
-    declareResponseType<
-      { readonly objects: readonly AnyKubeObject[] } | { readonly failure: ApiFailure }
-    >(),
+    returns<{ readonly objects: readonly AnyKubeObject[] } | { readonly failure: ApiFailure }>(),
   ),
   /** Deletes an object, or marks it as terminating. `evict` honors a pod's disruption budget. */
-  "Kubernetes.Delete": {
-    ...defineWriteMethod(
-      { target, deletion: deleteOptions, evict: booleanSchema, dryRun: booleanSchema },
-      declareResponseType<ResourceWriteResult>(),
-    ),
-    timeoutMs: ADMISSION_TIMEOUT_MS,
-  },
+  "Kubernetes.Delete": defineMethod(
+    { ...WRITE, orchestrator: "loaded", timeoutMs: ADMISSION_TIMEOUT_MS },
+    { target, deletion: deleteOptions, evict: booleanSchema, dryRun: booleanSchema },
+    returns<ResourceWriteResult>(),
+  ),
 } as const;
 
 /**

@@ -9,6 +9,7 @@ import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
+  getMethodFlow,
   type MethodName,
   type MethodRequest,
   type MethodResponse,
@@ -59,7 +60,7 @@ import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { BlockingQueryManager } from "./reads/blocking.ts";
-import { ComputedReadLimiter, getComputedReadKind } from "./reads/computed-reads.ts";
+import { ComputedReadLimiter } from "./reads/computed-reads.ts";
 import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
@@ -253,25 +254,6 @@ interface DispatcherDeps {
   readonly executions: PreparedQueryExecutor;
 }
 
-/** The short writes of the store, for which large reads and controllers pause. */
-const URGENT_METHODS: ReadonlySet<MethodName> = new Set([
-  "KV.Apply",
-  "Txn.Apply",
-  "Session.Create",
-  "Session.Destroy",
-  "Catalog.Register",
-  "Catalog.Deregister",
-]);
-
-/** The methods that a server authorizes against its own copy of the tokens. */
-const TOKEN_CHECKING_METHODS: ReadonlySet<LocalMethodName> = new Set([
-  "Event.Fire",
-  "Journal.Read",
-  "Operator.Keyring",
-  "Operator.RaftServers",
-  "Operator.RaftTrace",
-]);
-
 /** Routes each call to a local handler, the leader or another datacenter. */
 class Dispatcher {
   readonly #datacenters: DatacenterRouter | undefined;
@@ -332,11 +314,12 @@ class Dispatcher {
     if (!access.lacksToken(request) || raft.holdsLease()) return this.#compileToken(request);
     const { options } = request as { readonly options: Partial<ReadOptions> };
     const isOwnDatacenter = ["", settings.datacenter].includes(getRequestDatacenter(request));
-    const isCheckedHere = Object.hasOwn(LOCAL_HANDLERS, method) || this.#allowsStaleRead(request);
+    const isSnapshot = method === "Snapshot.Save";
+    const isCheckedHere = (!isSnapshot && isLocalMethod(method)) || this.#allowsStaleRead(request);
     if (!isOwnDatacenter || !isCheckedHere) return undefined;
     // Clients treat "ACL not found" as final, and an agent that sends a floor can ask the next
     // server. This agent's own routes keep the denial, or `down_policy` could admit any token.
-    const readsStore = !Object.hasOwn(LOCAL_HANDLERS, method) && method !== "Acl.Resolve";
+    const readsStore = isSnapshot || !RPC_METHODS[method].deniesUnknownToken;
     const isRetryable = readsStore || options.minAppliedIndex !== undefined;
     return this.#tokenSync.catchUp().then((isCurrent) => {
       if (!isCurrent && isRetryable && access.lacksToken(request))
@@ -379,7 +362,7 @@ class Dispatcher {
         request as MethodRequest<typeof method>,
         onCancel,
       )) as MethodResponse<M>;
-    const isUrgent = URGENT_METHODS.has(method);
+    const isUrgent = RPC_METHODS[method].flow === "urgent";
     if (isUrgent) this.#longWork.beginUrgentRequest();
     try {
       return (await this.#callLeader(
@@ -428,8 +411,9 @@ class Dispatcher {
     onCancel: CancelCallbackRegistrar,
   ): Promise<MethodResponse<M>> {
     const { context, orchestrator } = this.#leaderDeps;
-    const readsTokens = context.access.settings.enabled && TOKEN_CHECKING_METHODS.has(method);
-    if (method === "Internal.Overview" || readsTokens) await this.#waitForCatchUp();
+    const { catchUp } = RPC_METHODS[method];
+    const readsTokens = catchUp === "with-acls" && context.access.settings.enabled;
+    if (catchUp === "always" || readsTokens) await this.#waitForCatchUp();
     return context.access.call(method, request, () =>
       LOCAL_HANDLERS[method](context, request, orchestrator, onCancel),
     );
@@ -459,9 +443,9 @@ class Dispatcher {
     forwarded: boolean,
   ): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
-    const { isReadOnly, isIdempotent = isReadOnly } = RPC_METHODS[method];
+    const { allowsStale, isIdempotent } = RPC_METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request, onCancel);
-    if (isReadOnly && method !== "Operator.AutopilotHealth" && this.#allowsStaleRead(request))
+    if (allowsStale && this.#allowsStaleRead(request))
       return context.access.call(method, request, () =>
         this.#runEndpoint(method, request, onCancel),
       );
@@ -511,9 +495,8 @@ class Dispatcher {
   ): MethodResponse<M> | Promise<MethodResponse<M>> {
     const deps = this.#leaderDeps;
     const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
-    const kind = getComputedReadKind(method, request);
-    if (kind === undefined) return endpoint(deps, request);
-    return deps.context.computedReads.run(kind, onCancel, () => endpoint(deps, request));
+    if (getMethodFlow(method, request) !== "computed") return endpoint(deps, request);
+    return deps.context.computedReads.run(method, onCancel, () => endpoint(deps, request));
   }
 
   async #saveSnapshot(

@@ -1,15 +1,7 @@
 import { type Clock, sleepUnlessAborted } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { type MethodName, RPC_METHODS, type RpcBackend } from "../model/index.ts";
+import { RPC_METHODS, type RpcBackend } from "../model/index.ts";
 import { DRAIN_QUIET_MS, DRAIN_TIMEOUT_MS } from "./limits.ts";
-
-/** Long polls and reports, which their senders repeat after any failure. */
-const REPEATED_METHODS = /^(Swarm|Stream|Usage|Coordinate)\./;
-const DRAINED_METHODS: ReadonlySet<MethodName> = new Set(
-  (Object.keys(RPC_METHODS) as MethodName[]).filter(
-    (method) => !RPC_METHODS[method].isReadOnly && !REPEATED_METHODS.test(method),
-  ),
-);
 
 /**
  * Lets the writes of other agents finish before a server stops. An agent cannot retry a write whose
@@ -30,7 +22,7 @@ export class WriteDrainer {
     return {
       ...backend,
       call: (method, request, onCancel) => {
-        if (!DRAINED_METHODS.has(method)) return backend.call(method, request, onCancel);
+        if (!RPC_METHODS[method].isDrained) return backend.call(method, request, onCancel);
         const result = this.#isDraining
           ? Promise.reject(new KvorumError("unavailable", "Server is closing"))
           : Promise.resolve(backend.call(method, request, onCancel));

@@ -3,7 +3,14 @@ import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
-import type { MethodRequest, MethodResponse, ReadOptions, RpcBackend } from "../../model/index.ts";
+import {
+  type CachedMethod,
+  type MethodRequest,
+  type MethodResponse,
+  type ReadOptions,
+  RPC_METHODS,
+  type RpcBackend,
+} from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,
   CACHE_MIN_BLOCKING_TIME_MS,
@@ -13,24 +20,6 @@ import {
   CACHE_RETRY_MAX_MS,
   CACHE_RETRY_MS,
 } from "./limits.ts";
-
-/**
- * The RPC methods whose responses can be cached. Responses of the methods in `REFRESHED_METHODS`
- * are refreshed with blocking queries. Any other response is fetched again when it is older than
- * the caller allows.
- */
-export type CachedMethod =
-  | "Catalog.Services"
-  | "Catalog.ServiceNodes"
-  | "Health.ServiceNodes"
-  | "Catalog.Datacenters"
-  | "Query.Execute";
-
-const REFRESHED_METHODS: ReadonlySet<CachedMethod> = new Set<CachedMethod>([
-  "Catalog.Services",
-  "Catalog.ServiceNodes",
-  "Health.ServiceNodes",
-]);
 
 export interface CacheEntryOptions {
   /** The RPC backend. It must not add a default token, because the cache does that itself. */
@@ -105,7 +94,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.#method = method;
     this.#request = request;
     this.#options = options;
-    this.refreshed = REFRESHED_METHODS.has(method);
+    this.refreshed = RPC_METHODS[method].agentCache === "refreshed";
     this.usedAt = options.clock.now();
   }
 

@@ -1,5 +1,10 @@
-import type { MethodRequest, MethodResponse, ReadOptions } from "../../model/index.ts";
-import { type CachedMethod, CacheEntry, type CacheEntryOptions } from "./cache-entry.ts";
+import type {
+  CachedMethod,
+  MethodRequest,
+  MethodResponse,
+  ReadOptions,
+} from "../../model/index.ts";
+import { CacheEntry, type CacheEntryOptions } from "./cache-entry.ts";
 import {
   CACHE_DEFAULT_WAIT_MS,
   CACHE_ENTRIES_MAX,

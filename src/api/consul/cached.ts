@@ -1,11 +1,11 @@
 import type {
+  CachedMethod,
   MethodRequest,
   MethodResponse,
   PagedMethodName,
   ReadOptions,
 } from "../../model/index.ts";
 import { parseCacheControl } from "./cache-control.ts";
-import type { CachedMethod } from "./interfaces.ts";
 import { readListFromBackend } from "./reads.ts";
 import type { HttpApiRequest } from "./request.ts";
 import { queryParam, type RouteContext, type RouteParameter } from "./route.ts";

@@ -8,6 +8,7 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type {
   AgentMember,
+  CachedMethod,
   CheckDefinition,
   CheckTransition,
   KubernetesEndpoint,
@@ -80,14 +81,6 @@ interface JoinOutcome {
     readonly resolved: boolean;
   }[];
 }
-
-/** The RPC methods that support agent caching. */
-export type CachedMethod =
-  | "Catalog.Datacenters"
-  | "Catalog.Services"
-  | "Catalog.ServiceNodes"
-  | "Health.ServiceNodes"
-  | "Query.Execute";
 
 /**
  * The client's `Cache-Control` directives. They do not apply to cache entries that are refreshed in

@@ -1,20 +1,12 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
 import { type MaybeAsync, observeOutcome } from "../../lib/util/async/maybe-async.ts";
-import type { MethodName, MethodRequest, MethodResponse, RpcBackend } from "../../model/index.ts";
-
-/**
- * Maps RPC methods to metric names, for the methods that Consul counts on the agent that receives
- * the HTTP request.
- */
-const COUNTED_METHODS: readonly (readonly [method: MethodName, name: string])[] = [
-  ["Catalog.Register", "catalog_register"],
-  ["Catalog.Deregister", "catalog_deregister"],
-  ["Catalog.Datacenters", "catalog_datacenters"],
-  ["Catalog.Nodes", "catalog_nodes"],
-  ["Catalog.Services", "catalog_services"],
-  ["Catalog.ServiceNodes", "catalog_service_nodes"],
-  ["Catalog.NodeServices", "catalog_node_services"],
-];
+import {
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  RPC_METHODS,
+  type RpcBackend,
+} from "../../model/index.ts";
 
 interface ApiCallMetrics {
   readonly requests: Counter;
@@ -28,23 +20,18 @@ interface ApiCallMetrics {
  */
 export class ApiMetricsBackend implements RpcBackend {
   readonly #inner: RpcBackend;
-  readonly #metricsByMethod: ReadonlyMap<MethodName, ApiCallMetrics>;
+  readonly #metricsByMethod = new Map<string, ApiCallMetrics>();
 
   constructor(inner: RpcBackend, metrics: Metrics) {
     this.#inner = inner;
-    this.#metricsByMethod = new Map(
-      COUNTED_METHODS.map(([method, name]) => [
-        method,
-        {
-          requests: metrics.counter(`client.api.${name}`, `Requests for ${name} at this agent`),
-          successes: metrics.counter(
-            `client.api.success.${name}`,
-            `Successful requests for ${name}`,
-          ),
-          failed: metrics.counter(`client.rpc.error.${name}`, `Failed requests for ${name}`),
-        },
-      ]),
-    );
+    for (const [method, { apiMetric: name }] of Object.entries(RPC_METHODS)) {
+      if (name === undefined) continue;
+      this.#metricsByMethod.set(method, {
+        requests: metrics.counter(`client.api.${name}`, `Requests for ${name} at this agent`),
+        successes: metrics.counter(`client.api.success.${name}`, `Successful requests for ${name}`),
+        failed: metrics.counter(`client.rpc.error.${name}`, `Failed requests for ${name}`),
+      });
+    }
   }
 
   call<M extends MethodName>(

@@ -2,19 +2,14 @@ import type { Counter, Metrics } from "../../lib/platform/index.ts";
 import type { MaybeAsync } from "../../lib/util/async/maybe-async.ts";
 import type { TokenBucket } from "../../lib/util/async/token-bucket.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type {
-  MethodName,
-  MethodRequest,
-  MethodResponse,
-  RpcBackend,
-  StreamingRpcMethods,
+import {
+  type MethodName,
+  type MethodRequest,
+  type MethodResponse,
+  RPC_METHODS,
+  type RpcBackend,
+  type StreamingRpcMethods,
 } from "../../model/index.ts";
-
-/**
- * Periodic usage reports are exempt from the rate limit, so that they do not cause client requests
- * to be rejected.
- */
-const EXEMPT_METHODS: ReadonlySet<MethodName> = new Set(["Usage.Report", "Usage.Backfill"]);
 
 interface ApiCallMetrics {
   readonly calls: Counter;
@@ -48,7 +43,7 @@ export class RateLimitedBackend implements RpcBackend {
     request: MethodRequest<M>,
     onCancel?: (cancel: () => void) => void,
   ): MaybeAsync<MethodResponse<M>> {
-    return EXEMPT_METHODS.has(method) || this.#tryAcquire()
+    return RPC_METHODS[method].rateLimits === "none" || this.#tryAcquire()
       ? this.#backend.call(method, request, onCancel)
       : rejectRateLimited();
   }

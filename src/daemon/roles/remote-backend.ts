@@ -72,7 +72,7 @@ export class RemoteBackend implements RpcBackend {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
     const { gone, registerCancel, cancelAttempt } = trackCancellation(onCancel);
-    const { isReadOnly, isIdempotent = isReadOnly, timeoutMs } = RPC_METHODS[method];
+    const { isIdempotent, timeoutMs } = RPC_METHODS[method];
     return this.#callWithRetries({ isIdempotent, gone }, (server, isFirst) => {
       const { address } = server;
       const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);

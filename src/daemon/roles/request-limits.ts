@@ -7,13 +7,6 @@ import { REQUEST_LIMIT_BURST_SECONDS, REQUEST_LIMIT_LOG_INTERVAL_MS } from "./li
 
 type RequestLimits = RuntimeConfig["requestLimits"];
 
-/**
- * Matches the rate-limited RPC methods, which are those that implement Consul's API. All other
- * methods are exempt, because they keep the cluster running or let an operator repair it.
- */
-const LIMITED_METHOD =
-  /^(?!Acl\.Resolve$)(Acl|Catalog|ConfigEntry|Coordinate|Health|Internal|KV|Query|Session|Txn)\./;
-
 /** Applies `limits.request_limits` to the requests that a server receives from all agents. */
 export class RequestLimiter {
   readonly #platform: Pick<Platform, "clock">;
@@ -47,7 +40,7 @@ export class RequestLimiter {
 
   /** Counts a request, and returns the error with which to reject it, if any. */
   admit(method: MethodName): KvorumError | undefined {
-    if (this.#buckets === undefined || !LIMITED_METHOD.test(method)) return undefined;
+    if (this.#buckets === undefined || RPC_METHODS[method].rateLimits !== "all") return undefined;
     const kind = RPC_METHODS[method].isReadOnly ? "read" : "write";
     if (this.#buckets[kind].take()) return undefined;
     this.#exceeded.add(1);

@@ -10,7 +10,8 @@ import {
   throwSchemaError,
   validateListedFields,
 } from "../../lib/util/schema.ts";
-import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
+import { defineMethod, returns } from "../method.ts";
+import { COMPUTED_QUERY, LEADER_QUERY, REPORT, USAGE_REPORT } from "../method-classes.ts";
 import { getInstanceName } from "../workload/instances.ts";
 import type { NodeDescription, TaskRow } from "../workload/rows.ts";
 import { MAX_USAGE_NAME_LENGTH, USAGE_BACKFILL_BATCH_SIZE } from "./limits.ts";
@@ -116,44 +117,50 @@ export const USAGE_METHODS = {
    * Records a usage sample. The response sets `needsHistory` if this is the first sample that the
    * leader has received from the agent.
    */
-  "Usage.Report": defineWriteMethod(
+  "Usage.Report": defineMethod(
+    USAGE_REPORT,
     { ...reporter, sample },
-    declareResponseType<{ readonly needsHistory: boolean }>(),
+    returns<{ readonly needsHistory: boolean }>(),
   ),
   /** Fills the gaps in the leader's copy of an agent's history. */
-  "Usage.Backfill": defineWriteMethod({ ...reporter, backfill }, declareResponseType<void>()),
+  "Usage.Backfill": defineMethod(USAGE_REPORT, { ...reporter, backfill }, returns<void>()),
   /** Describes an agent that is not a node. The leader keeps the description in memory. */
-  "Usage.Describe": defineWriteMethod(
+  "Usage.Describe": defineMethod(
+    REPORT,
     {
       ...reporter,
       description: validateListedFields<NodeDescription>({
         Engine: validateListedFields({ EngineVersion: stringSchema }),
       }),
     },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
-  "Usage.Nodes": defineLeaderQueryMethod({}, declareResponseType<readonly NodeUsage[]>()),
+  "Usage.Nodes": defineMethod(LEADER_QUERY, {}, returns<readonly NodeUsage[]>()),
   /** An empty namespace selects all services. */
-  "Usage.Services": defineLeaderQueryMethod(
+  "Usage.Services": defineMethod(
+    COMPUTED_QUERY,
     { namespace: stringSchema },
-    declareResponseType<readonly ServiceUsage[]>(),
+    returns<readonly ServiceUsage[]>(),
   ),
   /**
    * Returns the usage of running tasks. `service` and `node` filter by name or ID, and an empty
    * filter matches all tasks.
    */
-  "Usage.Tasks": defineLeaderQueryMethod(
+  "Usage.Tasks": defineMethod(
+    COMPUTED_QUERY,
     { namespace: stringSchema, service: stringSchema, node: stringSchema },
-    declareResponseType<readonly TaskUsage[]>(),
+    returns<readonly TaskUsage[]>(),
   ),
   /** Returns `undefined` if the node does not exist. */
-  "Usage.NodeHistory": defineLeaderQueryMethod(
+  "Usage.NodeHistory": defineMethod(
+    LEADER_QUERY,
     { node: stringSchema, windowMs: amount },
-    declareResponseType<NodeUsageHistory | undefined>(),
+    returns<NodeUsageHistory | undefined>(),
   ),
   /** Returns `undefined` if the service does not exist. */
-  "Usage.ServiceHistory": defineLeaderQueryMethod(
+  "Usage.ServiceHistory": defineMethod(
+    COMPUTED_QUERY,
     { service: stringSchema, windowMs: amount },
-    declareResponseType<ServiceUsageHistory | undefined>(),
+    returns<ServiceUsageHistory | undefined>(),
   ),
 } as const;

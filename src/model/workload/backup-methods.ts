@@ -6,7 +6,9 @@ import {
   record,
   stringSchema,
 } from "../../lib/util/schema.ts";
-import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
+import { defineMethod, returns } from "../method.ts";
+import { CONTROL, QUERY } from "../method-classes.ts";
+import { LIST_PAGES } from "../page-formats.ts";
 import type { ControlResult, PagedControlResult } from "./control.ts";
 import type { BackupJob, BackupOutcome, VolumeRow } from "./rows.ts";
 
@@ -102,7 +104,7 @@ export interface BackupResult extends Pick<BackupOutcome, "backupId" | "error" |
   readonly mayHaveCommitted?: boolean;
 }
 
-const yields = <T>() => declareResponseType<ControlResult<T>>();
+const yields = <T>() => returns<ControlResult<T>>();
 const nodeJob = { nodeId: stringSchema, volumeId: stringSchema, jobId: stringSchema };
 
 /** The control methods for backups. A job's whole state is in its volume's row. */
@@ -111,7 +113,8 @@ export const BACKUP_CONTROL_METHODS = {
    * Asks a volume's node for a backup or a restore, and returns the job's ID. The other fields are
    * for a restore: see `BackupJob`. `node` gives a new node to a volume that has no usable one.
    */
-  "Backup.Request": defineWriteMethod(
+  "Backup.Request": defineMethod(
+    CONTROL,
     {
       volumeId: stringSchema,
       kind: oneOf("backup", "restore"),
@@ -124,12 +127,13 @@ export const BACKUP_CONTROL_METHODS = {
     yields<string>(),
   ),
   /** Begins a requested job, or a scheduled backup if `jobId` is new and one is due. */
-  "Backup.Begin": defineWriteMethod(nodeJob, yields<BackupGrant>()),
+  "Backup.Begin": defineMethod(CONTROL, nodeJob, yields<BackupGrant>()),
   /**
    * Extends a job's lease. With `holds`, also holds the volume. Fails if the job has been replaced
    * or its hold has lapsed. `waitsFor` replaces the field of `BackupJob`.
    */
-  "Backup.Renew": defineWriteMethod(
+  "Backup.Renew": defineMethod(
+    CONTROL,
     {
       ...nodeJob,
       holds: booleanSchema,
@@ -139,7 +143,8 @@ export const BACKUP_CONTROL_METHODS = {
     yields<BackupRenewal>(),
   ),
   /** Records a job's result and releases its hold. Does nothing if the job has been replaced. */
-  "Backup.Finish": defineWriteMethod(
+  "Backup.Finish": defineMethod(
+    CONTROL,
     {
       ...nodeJob,
       result: record<BackupResult>({
@@ -155,9 +160,10 @@ export const BACKUP_CONTROL_METHODS = {
 
 export const BACKUP_QUERY_METHODS = {
   /** Describes one volume, or with an empty `target`, all that have backup labels or a backup. */
-  "Backup.Status": defineLeaderQueryMethod(
+  "Backup.Status": defineMethod(
+    { ...QUERY, pages: LIST_PAGES },
     { target: stringSchema },
-    declareResponseType<PagedControlResult<readonly VolumeBackupStatus[]>>(),
+    returns<PagedControlResult<readonly VolumeBackupStatus[]>>(),
   ),
 } as const;
 

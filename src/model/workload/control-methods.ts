@@ -9,7 +9,8 @@ import {
   type Schema,
   stringSchema,
 } from "../../lib/util/schema.ts";
-import { declareResponseType, defineWriteMethod } from "../method.ts";
+import { defineMethod, returns } from "../method.ts";
+import { CONTROL } from "../method-classes.ts";
 import type { ApplyResult } from "./apply.ts";
 import { BACKUP_CONTROL_METHODS } from "./backup-methods.ts";
 import type { ControlResult } from "./control.ts";
@@ -37,7 +38,7 @@ export interface CreatedObject {
   readonly warnings: readonly string[];
 }
 
-const yields = <T>() => declareResponseType<ControlResult<T>>();
+const yields = <T>() => returns<ControlResult<T>>();
 const serviceSpec = rejectUnknownFields(serviceSpecSchema);
 const rollbackTarget: Schema<"previous" | number> = (value, path) =>
   value === "previous" ? value : nonNegativeIntSchema(value, path);
@@ -60,19 +61,20 @@ const dataUpdate = {
  */
 export const CONTROL_METHODS = {
   /** Creates, updates and removes objects in one transaction. */
-  "Workload.Apply": defineWriteMethod({ apply: applyRequestSchema }, yields<ApplyResult>()),
+  "Workload.Apply": defineMethod(CONTROL, { apply: applyRequestSchema }, yields<ApplyResult>()),
   /**
    * Returns the leader's copy of a service spec, so that the caller can base an update on it.
    * Registry credentials are omitted.
    */
-  "Service.GetSpec": defineWriteMethod({ target: stringSchema }, yields<ServiceSpec>()),
+  "Service.GetSpec": defineMethod(CONTROL, { target: stringSchema }, yields<ServiceSpec>()),
   /** Creates a service. Generates a name if the spec has none. */
-  "Service.Create": defineWriteMethod({ spec: serviceSpec }, yields<CreatedObject>()),
+  "Service.Create": defineMethod(CONTROL, { spec: serviceSpec }, yields<CreatedObject>()),
   /**
    * Updates a service. If a container in the new spec has no registry credentials, they are copied
    * from a stored spec. `credentialsFrom` selects the current or the previous spec as the source.
    */
-  "Service.Update": defineWriteMethod(
+  "Service.Update": defineMethod(
+    CONTROL,
     {
       target: stringSchema,
       version: uint64NumberSchema,
@@ -82,28 +84,34 @@ export const CONTROL_METHODS = {
     },
     yields<{ readonly warnings: readonly string[] }>(),
   ),
-  "Service.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
-  "Service.SetRunState": defineWriteMethod({ change: runStateChangeSchema }, yields<void>()),
+  "Service.Remove": defineMethod(CONTROL, { target: stringSchema }, yields<void>()),
+  "Service.SetRunState": defineMethod(CONTROL, { change: runStateChangeSchema }, yields<void>()),
   /** Resumes an update that paused after deploying its canary tasks. */
-  "Service.Promote": defineWriteMethod({ target: stringSchema }, yields<void>()),
+  "Service.Promote": defineMethod(CONTROL, { target: stringSchema }, yields<void>()),
   /**
    * Unbinds a replica slot from the node that holds the slot's volumes. If `slot` is absent,
    * unbinds all slots that are waiting for the nodes to which they are bound. If `node` is set, the
    * slots are rebound to that node.
    */
-  "Service.Release": defineWriteMethod(
+  "Service.Release": defineMethod(
+    CONTROL,
     { target: stringSchema, slot: optional(nonNegativeIntSchema), node: optionalStringSchema },
     yields<VolumeReleaseResponse>(),
   ),
   /**
    * Starts rebalancing the tasks of the services in `targets`. An empty list selects all services.
    */
-  "Service.Rebalance": defineWriteMethod({ targets: list(stringSchema) }, yields<RebalancePlan>()),
+  "Service.Rebalance": defineMethod(
+    CONTROL,
+    { targets: list(stringSchema) },
+    yields<RebalancePlan>(),
+  ),
   /**
    * Makes a node's copy of each volume the live one. With `empty`, the node must have no data. A
    * claim can adopt the engine volume named `from`.
    */
-  "Volume.Adopt": defineWriteMethod(
+  "Volume.Adopt": defineMethod(
+    CONTROL,
     {
       targets: list(stringSchema),
       node: optionalStringSchema,
@@ -112,28 +120,35 @@ export const CONTROL_METHODS = {
     },
     yields<readonly VolumeChange[]>(),
   ),
-  "Volume.Remove": defineWriteMethod(
+  "Volume.Remove": defineMethod(
+    CONTROL,
     { target: stringSchema, force: optional(booleanSchema) },
     yields<VolumeChange>(),
   ),
-  "Node.Update": defineWriteMethod(
+  "Node.Update": defineMethod(
+    CONTROL,
     { target: stringSchema, version: uint64NumberSchema, spec: nodeSpecSchema },
     yields<void>(),
   ),
-  "Node.Remove": defineWriteMethod({ target: stringSchema, force: booleanSchema }, yields<void>()),
-  "Secret.Create": defineWriteMethod({ spec: secretSpecSchema }, yields<CreatedObject>()),
-  "Secret.Update": defineWriteMethod(dataUpdate, yields<void>()),
-  "Secret.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
-  "Config.Create": defineWriteMethod({ spec: configSpecSchema }, yields<CreatedObject>()),
-  "Config.Update": defineWriteMethod(dataUpdate, yields<void>()),
-  "Config.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
-  "Network.Create": defineWriteMethod({ spec: networkSpecSchema }, yields<CreatedObject>()),
-  "Network.Remove": defineWriteMethod({ target: stringSchema }, yields<void>()),
+  "Node.Remove": defineMethod(
+    CONTROL,
+    { target: stringSchema, force: booleanSchema },
+    yields<void>(),
+  ),
+  "Secret.Create": defineMethod(CONTROL, { spec: secretSpecSchema }, yields<CreatedObject>()),
+  "Secret.Update": defineMethod(CONTROL, dataUpdate, yields<void>()),
+  "Secret.Remove": defineMethod(CONTROL, { target: stringSchema }, yields<void>()),
+  "Config.Create": defineMethod(CONTROL, { spec: configSpecSchema }, yields<CreatedObject>()),
+  "Config.Update": defineMethod(CONTROL, dataUpdate, yields<void>()),
+  "Config.Remove": defineMethod(CONTROL, { target: stringSchema }, yields<void>()),
+  "Network.Create": defineMethod(CONTROL, { spec: networkSpecSchema }, yields<CreatedObject>()),
+  "Network.Remove": defineMethod(CONTROL, { target: stringSchema }, yields<void>()),
   /**
    * Removes the unused networks that match the filters, and returns their names. `until` is a Unix
    * time in milliseconds.
    */
-  "Network.Prune": defineWriteMethod(
+  "Network.Prune": defineMethod(
+    CONTROL,
     { selector: labelSelectorSchema, until: optionalIntSchema },
     yields<readonly string[]>(),
   ),
@@ -141,7 +156,8 @@ export const CONTROL_METHODS = {
    * Updates the cluster. If `unlockKey` (base64) is set, autolock uses it instead of a randomly
    * generated key.
    */
-  "Cluster.Update": defineWriteMethod(
+  "Cluster.Update": defineMethod(
+    CONTROL,
     {
       version: uint64NumberSchema,
       spec: swarmSpecSchema,
@@ -158,7 +174,7 @@ export const CONTROL_METHODS = {
    * Sets whether cluster administration requires an ACL token or privileged local access to a
    * manager.
    */
-  "Cluster.Restrict": defineWriteMethod({ enabled: booleanSchema }, yields<void>()),
+  "Cluster.Restrict": defineMethod(CONTROL, { enabled: booleanSchema }, yields<void>()),
   ...BACKUP_CONTROL_METHODS,
 } as const;
 

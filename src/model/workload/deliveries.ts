@@ -1,8 +1,10 @@
 // A delivery is content that nodes copy from each other by name, without a registry and outside the
 // Raft log. The name contains a hash, so the receiver can verify the content.
+
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { list, nonNegativeIntSchema, record, stringSchema } from "../../lib/util/schema.ts";
-import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
+import { defineMethod, returns } from "../method.ts";
+import { LEADER_QUERY, ORCHESTRATOR_QUERY } from "../method-classes.ts";
 import { listContainers } from "./instances.ts";
 import type { ContainerSpec, Mount, TaskSpec } from "./spec.ts";
 import type { TransferEndpoint } from "./volume-transfers.ts";
@@ -125,7 +127,8 @@ export const DELIVERY_METHODS = {
    * Searches for a node that sends a delivery to the caller's port. The caller repeats the call
    * while it is `searching`. `avoided` lists the senders that have failed.
    */
-  "Delivery.Request": defineLeaderQueryMethod(
+  "Delivery.Request": defineMethod(
+    ORCHESTRATOR_QUERY,
     {
       nodeId: stringSchema,
       name: stringSchema,
@@ -135,23 +138,29 @@ export const DELIVERY_METHODS = {
       }),
       avoided: list(stringSchema),
     },
-    declareResponseType<DeliverySearch>(),
+    returns<DeliverySearch>(),
   ),
   /** Rejects unless the caller may store files on an agent for delivery. */
-  "Delivery.Authorize": defineLeaderQueryMethod({}, declareResponseType<void>()),
+  "Delivery.Authorize": defineMethod(
+    { ...LEADER_QUERY, activation: "before" },
+    {},
+    returns<void>(),
+  ),
   /** Reports the deliveries that a node has, and returns those that it should get as spare copies. */
-  "Delivery.Keep": defineLeaderQueryMethod(
+  "Delivery.Keep": defineMethod(
+    ORCHESTRATOR_QUERY,
     {
       nodeId: stringSchema,
       names: list(stringSchema),
       failures: list(record<SpareCopyFailure>({ name: stringSchema, error: stringSchema })),
     },
-    declareResponseType<readonly string[]>(),
+    returns<readonly string[]>(),
   ),
   /** Reports the deliveries that a node has, and returns at most `capacity` jobs. */
-  "Delivery.Offer": defineLeaderQueryMethod(
+  "Delivery.Offer": defineMethod(
+    ORCHESTRATOR_QUERY,
     { nodeId: stringSchema, names: list(stringSchema), capacity: nonNegativeIntSchema },
-    declareResponseType<readonly DeliveryJob[]>(),
+    returns<readonly DeliveryJob[]>(),
   ),
 };
 

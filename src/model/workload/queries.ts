@@ -5,7 +5,9 @@ import {
   optional,
   stringSchema,
 } from "../../lib/util/schema.ts";
-import { declareResponseType, defineLeaderQueryMethod } from "../method.ts";
+import { defineMethod, returns } from "../method.ts";
+import { QUERY } from "../method-classes.ts";
+import { APPLICATION_PAGES, LIST_PAGES, listIn } from "../page-formats.ts";
 import type { ApplicationDetails, ApplicationSummary } from "./applications.ts";
 import type { VersionedSpec } from "./apply.ts";
 import { BACKUP_QUERY_METHODS } from "./backup-methods.ts";
@@ -143,31 +145,35 @@ export interface AgentClusterInventory extends ClusterInventory {
   readonly localNodeId: string;
 }
 
-const yields = <T>() => declareResponseType<ControlResult<T>>();
+const yields = <T>() => returns<ControlResult<T>>();
 
 /**
  * The reads that the leader derives from the workloads. `target` is an ID, a name or an ID prefix.
  * Older servers reject these methods with `not-found`.
  */
 export const QUERY_METHODS = {
-  "Application.List": defineLeaderQueryMethod(
+  "Application.List": defineMethod(
+    { ...QUERY, pages: LIST_PAGES, problems: "all" },
     {},
-    declareResponseType<PagedControlResult<readonly ApplicationSummary[]>>(),
+    returns<PagedControlResult<readonly ApplicationSummary[]>>(),
   ),
-  "Application.Describe": defineLeaderQueryMethod(
+  "Application.Describe": defineMethod(
+    { ...QUERY, pages: APPLICATION_PAGES, problems: "all" },
     { target: stringSchema, includesObjects: optional(booleanSchema) },
-    declareResponseType<PagedControlResult<ApplicationDetails>>(),
+    returns<PagedControlResult<ApplicationDetails>>(),
   ),
-  "Service.Describe": defineLeaderQueryMethod(
+  "Service.Describe": defineMethod(
+    { ...QUERY, problems: "target" },
     { target: stringSchema, includesSpec: optional(booleanSchema) },
     yields<ServiceDetails>(),
   ),
-  "Service.CountReplicas": defineLeaderQueryMethod({}, yields<readonly ServiceReplicaCount[]>()),
+  "Service.CountReplicas": defineMethod(QUERY, {}, yields<readonly ServiceReplicaCount[]>()),
   /**
    * Explains the placement of a task, or of all tasks of a service or node. `kind` restricts the
    * type of object that `target` may match.
    */
-  "Workload.Explain": defineLeaderQueryMethod(
+  "Workload.Explain": defineMethod(
+    { ...QUERY, problems: "target" },
     { target: stringSchema, kind: optional(oneOf("service", "task", "node")) },
     yields<WorkloadExplainResponse>(),
   ),
@@ -175,21 +181,28 @@ export const QUERY_METHODS = {
    * Explains how a node routes connections to a published port. If `target` is empty, the service
    * is the one that publishes the port.
    */
-  "Workload.ExplainPort": defineLeaderQueryMethod(
+  "Workload.ExplainPort": defineMethod(
+    QUERY,
     { target: stringSchema, port: nonNegativeIntSchema, nodeId: stringSchema },
     yields<WorkloadExplainResponse>(),
   ),
-  "Cluster.Inventory": defineLeaderQueryMethod({}, yields<ClusterInventory>()),
-  "Volume.List": defineLeaderQueryMethod({}, declareResponseType<PagedControlResult<VolumeList>>()),
-  "Project.List": defineLeaderQueryMethod({}, yields<readonly ProjectSummary[]>()),
-  "Network.Describe": defineLeaderQueryMethod(
+  "Cluster.Inventory": defineMethod(QUERY, {}, yields<ClusterInventory>()),
+  "Volume.List": defineMethod(
+    { ...QUERY, pages: listIn("volumes") },
+    {},
+    returns<PagedControlResult<VolumeList>>(),
+  ),
+  "Project.List": defineMethod(QUERY, {}, yields<readonly ProjectSummary[]>()),
+  "Network.Describe": defineMethod(
+    QUERY,
     { target: stringSchema, withSubnets: booleanSchema, withServices: booleanSchema },
     yields<NetworkDetails>(),
   ),
   /** Lists the objects of one type for the web UI. An empty `name` selects all. */
-  "Workload.Summarize": defineLeaderQueryMethod(
+  "Workload.Summarize": defineMethod(
+    { ...QUERY, pages: LIST_PAGES },
     { type: oneOf("routes", "secrets", "configs", "networks", "kinds"), name: stringSchema },
-    declareResponseType<PagedControlResult<readonly ObjectSummary[]>>(),
+    returns<PagedControlResult<readonly ObjectSummary[]>>(),
   ),
   ...BACKUP_QUERY_METHODS,
 } as const;

@@ -14,7 +14,8 @@ import {
   stringSchema,
   throwSchemaError,
 } from "../../lib/util/schema.ts";
-import { declareResponseType, defineWriteMethod } from "../method.ts";
+import { defineMethod, returns } from "../method.ts";
+import { NODE_CALL, RELAY } from "../method-classes.ts";
 import type { TaskLogOptions } from "./logs.ts";
 
 /** Maximum size of the frames in one `Stream.Send` call, as measured by `getFrameSize`. */
@@ -241,30 +242,32 @@ export const streamRequestSchema = record<StreamRequest>({
  */
 export const STREAM_METHODS = {
   /** Returns the client's key once the task's node has accepted the stream. */
-  "Stream.Open": defineWriteMethod({ request: streamRequestSchema }, declareResponseType<string>()),
+  "Stream.Open": defineMethod(NODE_CALL, { request: streamRequestSchema }, returns<string>()),
   /**
    * Waits for pending streams to the tasks on a node. The leader returns a stream in every response
    * until the node makes a call with that stream's key.
    */
-  "Stream.Accept": defineWriteMethod(
+  "Stream.Accept": defineMethod(
+    NODE_CALL,
     { nodeId: stringSchema },
-    declareResponseType<readonly PendingTaskStream[]>(),
+    returns<readonly PendingTaskStream[]>(),
   ),
   /** Waits for buffer space and queues frames for the other end. */
-  "Stream.Send": defineWriteMethod(
+  "Stream.Send": defineMethod(
+    RELAY,
     { key: stringSchema, frames: list(streamFrameSchema) },
-    declareResponseType<StreamSendResult>(),
+    returns<StreamSendResult>(),
   ),
   /** Waits for frames from the other end. */
-  "Stream.Receive": defineWriteMethod({ key: stringSchema }, declareResponseType<ReceivedFrames>()),
+  "Stream.Receive": defineMethod(RELAY, { key: stringSchema }, returns<ReceivedFrames>()),
   /**
    * Keeps the caller's end of the stream open while waiting for the other end to close. Returns
    * false once the other end has closed.
    */
-  "Stream.KeepAlive": defineWriteMethod({ key: stringSchema }, declareResponseType<boolean>()),
+  "Stream.KeepAlive": defineMethod(RELAY, { key: stringSchema }, returns<boolean>()),
   /**
    * Closes the caller's end of the stream. If the node closes its end, the client still receives
    * the frames that the node has already sent.
    */
-  "Stream.Close": defineWriteMethod({ key: stringSchema }, declareResponseType<void>()),
+  "Stream.Close": defineMethod(RELAY, { key: stringSchema }, returns<void>()),
 };

@@ -8,7 +8,8 @@ import {
   record,
   stringSchema,
 } from "../../lib/util/schema.ts";
-import { declareResponseType, defineLeaderQueryMethod, defineWriteMethod } from "../method.ts";
+import { defineMethod, returns } from "../method.ts";
+import { ORCHESTRATOR_QUERY, ORCHESTRATOR_WRITE } from "../method-classes.ts";
 import type { VolumeRow, VolumeTransfer } from "./rows.ts";
 
 /** `volume` is a user's reference. Without `node`, the leader chooses one if it needs one. */
@@ -149,19 +150,22 @@ const pendingCopySchema = record<PendingCopy>({
 
 /** RPC methods that control moves, exports and imports. The data takes another path. */
 export const TRANSFER_METHODS = {
-  "Transfer.Start": defineWriteMethod(
+  "Transfer.Start": defineMethod(
+    { ...ORCHESTRATOR_WRITE, activation: "before" },
     { request: requestSchema },
-    declareResponseType<StartedTransfers>(),
+    returns<StartedTransfers>(),
   ),
-  "Transfer.Get": defineLeaderQueryMethod({ volume }, declareResponseType<TransferStatus>()),
+  "Transfer.Get": defineMethod(ORCHESTRATOR_QUERY, { volume }, returns<TransferStatus>()),
   /** Fails a volume's transfer. With `id`, does nothing unless that transfer is in progress. */
-  "Transfer.Cancel": defineWriteMethod(
+  "Transfer.Cancel": defineMethod(
+    ORCHESTRATOR_WRITE,
     { volume, id: optional(stringSchema), reason: stringSchema },
-    declareResponseType<void>(),
+    returns<void>(),
   ),
   /** Reports a node's progress, and returns the jobs that the node must run. */
-  "Transfer.Sync": defineLeaderQueryMethod(
+  "Transfer.Sync": defineMethod(
+    ORCHESTRATOR_QUERY,
     { nodeId: stringSchema, reports: list(reportSchema), copies: list(pendingCopySchema) },
-    declareResponseType<TransferSync>(),
+    returns<TransferSync>(),
   ),
 };

@@ -4,6 +4,7 @@ import {
   ControlError,
   type ControlResult,
   isPredefinedNetwork,
+  QUERY_METHODS,
   type WorkloadQuery,
   type WorkloadQueryMethod,
   type WorkloadQueryValue,
@@ -68,8 +69,8 @@ function needsObjectProblems(
   method: WorkloadQueryMethod,
   request: object,
 ): boolean {
-  if (method === "Application.List" || method === "Application.Describe") return true;
-  if (method !== "Service.Describe" && method !== "Workload.Explain") return false;
+  const { problems } = QUERY_METHODS[method];
+  if (problems !== "target") return problems === "all";
   const view = context.view();
   const target = "target" in request ? String(request.target) : "";
   const service = view.services.get(view.idOf("services", target) ?? target);

@@ -8,7 +8,7 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
-  type MethodsByHandlerRole,
+  type MethodsWith,
   type ReadResponse,
   type ResolvedTokenPermissions,
 } from "../../model/index.ts";
@@ -43,13 +43,13 @@ const MESH_KINDS = [
 ];
 
 /** The methods that read replicated state and return an index. */
-export type ReadMethodName = MethodsByHandlerRole<"state">;
+export type ReadMethodName = MethodsWith<{ by: "state" }>;
 export type ReadMethodValue<M extends ReadMethodName> =
   MethodResponse<M> extends ReadResponse<infer V> ? V : never;
 /**
  * Evaluates one read method against local state. `requester` is set if ACLs are enabled, so that a
  * paginated read can skip the rows that the caller may not see. Every response is still filtered by
- * ACL afterward. `scan` limits the methods in `PAGED_METHODS` to one page.
+ * ACL afterward. `scan` limits a paged method to one page.
  */
 type Reader<M extends ReadMethodName> = (
   state: StateStore,

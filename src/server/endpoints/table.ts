@@ -4,7 +4,7 @@ import {
   type MethodName,
   type MethodRequest,
   type MethodResponse,
-  type MethodsByHandlerRole,
+  type MethodsWith,
   TASK_STREAM_REQUEST_EVENT,
 } from "../../model/index.ts";
 import { buildControlMethodTable, type ControlMethod } from "../../model/workload/index.ts";
@@ -64,8 +64,8 @@ import {
  * Methods that the receiving server handles without forwarding. `Query.Execute` is composed of
  * reads and is handled separately.
  */
-export type LocalMethodName = Exclude<MethodsByHandlerRole<"asked">, "Query.Execute">;
-export type LeaderMethodName = MethodsByHandlerRole<"leader">;
+export type LocalMethodName = Exclude<MethodsWith<{ by: "asked" }>, "Query.Execute">;
+export type LeaderMethodName = MethodsWith<{ by: "leader" }>;
 
 export interface LeaderDeps {
   readonly context: ServerContext;

@@ -1,6 +1,6 @@
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import type { MethodName, ReadOptions } from "../../model/index.ts";
+import { type MethodName, type ReadOptions, RPC_METHODS } from "../../model/index.ts";
 import { MAX_READ_CACHE_BYTES, MAX_READ_CACHE_ENTRIES } from "../limits.ts";
 import {
   type IndexedResult,
@@ -9,22 +9,6 @@ import {
   type StateStore,
   WatchSet,
 } from "../state/index.ts";
-
-/**
- * The catalog reads whose results are cached. Many clients repeat or block on identical reads, and
- * the catalog changes far less often than KV data.
- */
-const CACHEABLE_METHODS: ReadonlySet<MethodName> = new Set<MethodName>([
-  "Catalog.Nodes",
-  "Catalog.Services",
-  "Catalog.ServiceNodes",
-  "Health.Checks",
-  "Health.State",
-  "Health.ServiceNodes",
-  "Health.Instances",
-  "Internal.Nodes",
-  "Internal.Services",
-]);
 
 interface ReadCall {
   readonly method: MethodName;
@@ -59,7 +43,7 @@ export class CatalogReadCache {
    * method is not cacheable.
    */
   share<T>({ method, request, options }: ReadCall, read: StateRead<T>): StateRead<T> {
-    if (!CACHEABLE_METHODS.has(method)) return read;
+    if (!RPC_METHODS[method].isCachedOnServer) return read;
     const key = `${method} ${JSON.stringify({ ...V8_SPREAD_WORKAROUND, ...request, options: { filter: options.filter } })}`;
     return (watch, page) => {
       if (page !== undefined && !this.#isCurrent(page.view)) return read(watch, page);

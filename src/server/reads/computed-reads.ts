@@ -1,48 +1,11 @@
 // Limits the reads that compute their whole result in time slices before they respond.
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { MethodName, MethodRequest } from "../../model/index.ts";
-import type { WorkloadQueryMethod } from "../../model/workload/index.ts";
 import { type CancelCallbackRegistrar, createCancelledError } from "../cancel.ts";
 import {
   MAX_COMPUTED_READS_PER_KIND,
   MAX_WAITING_COMPUTED_READS,
   READ_STREAM_QUEUE_MS,
 } from "../limits.ts";
-
-const COMPUTED_METHODS: Record<WorkloadQueryMethod, true> & Partial<Record<MethodName, true>> = {
-  "Application.Describe": true,
-  "Application.List": true,
-  "Backup.Status": true,
-  "Cluster.Inventory": true,
-  "Network.Describe": true,
-  "Project.List": true,
-  "Service.CountReplicas": true,
-  "Service.Describe": true,
-  "Usage.ServiceHistory": true,
-  "Usage.Services": true,
-  "Usage.Tasks": true,
-  "Volume.List": true,
-  "Workload.Explain": true,
-  "Workload.ExplainPort": true,
-  "Workload.Summarize": true,
-};
-
-const ENGINE_LIST_PATHS = new Set([
-  "/configs",
-  "/networks",
-  "/nodes",
-  "/secrets",
-  "/services",
-  "/swarm/rebalance",
-  "/tasks",
-]);
-
-/** Returns the queue for a call to the leader, or `undefined` if the call needs none. */
-export function getComputedReadKind(method: MethodName, request: object): string | undefined {
-  if (method !== "Swarm.Request") return COMPUTED_METHODS[method] && method;
-  const { method: verb, path } = (request as MethodRequest<"Swarm.Request">).request;
-  return verb === "GET" && ENGINE_LIST_PATHS.has(path) ? path : undefined;
-}
 
 interface WaitingRead {
   readonly since: number;

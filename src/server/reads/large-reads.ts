@@ -2,8 +2,8 @@ import { prependPages } from "../../lib/util/page-stream.ts";
 import {
   acceptsPages,
   gatherPages,
+  getPageFormat,
   type MethodRequest,
-  PAGED_METHODS,
   type ReadResponse,
 } from "../../model/index.ts";
 import type { CancelCallbackRegistrar } from "../cancel.ts";
@@ -94,7 +94,7 @@ function* producePages<T>(
       yield undefined;
     }
   if (acceptsPages(request)) head.penultimateKey = yield* findPenultimateKey(request, readValues());
-  const { countRows } = PAGED_METHODS[method] as { countRows(page: unknown): number };
+  const { countRows } = getPageFormat(method);
   for (const page of assemblePages(method, readValues(), { request, view })) {
     const hasRows = page !== undefined && countRows(page) > 0;
     if (!hasRows && page !== undefined) head.empty ??= page;

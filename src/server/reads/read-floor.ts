@@ -9,25 +9,6 @@ import {
 
 const UNKNOWN_INDEX_DETAIL = "unknown-index";
 
-/** Maps RPC name prefixes to the group whose read floor they share. */
-const SHARED_GROUPS: Readonly<Record<string, string>> = {
-  Txn: "KV",
-  Session: "KV",
-  Health: "Catalog",
-  Query: "Catalog",
-  Internal: "Catalog",
-};
-
-/** Maps each read method to its read floor group. */
-const GROUPS: ReadonlyMap<string, string> = new Map(
-  Object.entries(RPC_METHODS)
-    .filter(([method, { by }]) => by === "state" || method === "Query.Execute")
-    .map(([method]) => {
-      const family = method.slice(0, method.indexOf("."));
-      return [method, SHARED_GROUPS[family] ?? family];
-    }),
-);
-
 /**
  * Makes an agent's reads monotonic. It remembers the highest index of the results that the agent
  * has received, and requires the server of each later read to have applied that index. Each group
@@ -44,7 +25,7 @@ export class ReadFloor {
 
   /** Returns the index that a server of this datacenter must have applied to serve the method. */
   get(method: MethodName): number {
-    return this.#indexes.get(GROUPS.get(method) ?? "") ?? 0;
+    return this.#indexes.get(RPC_METHODS[method].readFloor ?? "") ?? 0;
   }
 
   /** Makes a remote call with `send`. A read carries the floor, and its result raises the floor. */
@@ -53,7 +34,7 @@ export class ReadFloor {
     request: Request,
     send: (request: Request) => Promise<Response>,
   ): Promise<Response> {
-    const group = GROUPS.get(method);
+    const group = RPC_METHODS[method].readFloor;
     if (group === undefined) return send(request);
     const { options: requested } = request as { readonly options: ReadOptions };
     const { datacenter, minAppliedIndex: callerFloor = 0 } = requested;

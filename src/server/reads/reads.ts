@@ -14,6 +14,7 @@ import {
   type ReadMeta,
   type ReadOptions,
   type ReadResponse,
+  RPC_METHODS,
 } from "../../model/index.ts";
 import type { AclEnforcer } from "../access/access.ts";
 import type { AuthorizationContext } from "../access/authorization.ts";
@@ -40,8 +41,6 @@ import { createUnknownIndexError, ReadFloor } from "./read-floor.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
 
 const LEADER_CONTACT = { lastContactMs: 0, knownLeader: true } as const;
-/** Reads for which clients take an empty result to mean that the data was deleted. */
-const DATA_METHODS = /^(KV|Txn|Catalog|Health|Session|Query|Snapshot)\./;
 
 export interface ReadRouterOptions {
   readonly state: StateStore;
@@ -103,7 +102,8 @@ export class ReadRouter {
   lacksDataFor(method: ReadMethodName | "Snapshot.Save"): boolean {
     if (this.isReplaying) return true;
     if (this.#hasCaughtUp) return false;
-    return this.#deps.raft.status().appliedIndex === 0 && DATA_METHODS.test(method);
+    const needsData = method === "Snapshot.Save" || RPC_METHODS[method].needsData;
+    return needsData && this.#deps.raft.status().appliedIndex === 0;
   }
 
   /**
@@ -204,8 +204,7 @@ export class ReadRouter {
     forwarded: boolean,
   ): RoutedRead<M> {
     const requested: ReadOptions = (request as { readonly options: ReadOptions }).options;
-    // Read-only transactions never block.
-    const options = method === "Txn.Read" ? { ...requested, minIndex: 0 } : requested;
+    const options = RPC_METHODS[method].canBlock ? requested : { ...requested, minIndex: 0 };
     return {
       method,
       request,
@@ -300,7 +299,7 @@ export class ReadRouter {
 
   /** Returns true for a list read if this event-loop tick's list budget is spent. */
   #mustDefer(method: ReadMethodName): boolean {
-    return isPagedMethod(method) && !getListBudget(this.#deps.clock).hasTime();
+    return RPC_METHODS[method].flow === "list" && !getListBudget(this.#deps.clock).hasTime();
   }
 
   /** Routes a read in a later tick. A blocking query that is canceled meanwhile does not wait. */

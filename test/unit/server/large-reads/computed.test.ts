@@ -7,10 +7,7 @@ import {
   MAX_WAITING_COMPUTED_READS,
   READ_STREAM_QUEUE_MS,
 } from "../../../../src/server/limits.ts";
-import {
-  ComputedReadLimiter,
-  getComputedReadKind,
-} from "../../../../src/server/reads/computed-reads.ts";
+import { ComputedReadLimiter } from "../../../../src/server/reads/computed-reads.ts";
 import { until } from "../../../support/until.ts";
 import { LargeCluster } from "./large-cluster.ts";
 
@@ -54,15 +51,6 @@ describe("ComputedReadLimiter", () => {
     release();
     await assert.rejects(late, BUSY);
     assert.equal(await limiter.run("a", undefined, () => "done"), "done");
-  });
-
-  it("queues Engine API lists, but not inspections or writes", () => {
-    const getKind = (method: string, path: string) =>
-      getComputedReadKind("Swarm.Request", { request: { method, path } });
-    assert.equal(getKind("GET", "/tasks"), "/tasks");
-    assert.equal(getKind("GET", "/swarm/rebalance"), "/swarm/rebalance");
-    assert.equal(getKind("GET", "/tasks/a"), undefined);
-    assert.equal(getKind("POST", "/services/create"), undefined);
   });
 });
 

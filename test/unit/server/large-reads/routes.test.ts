@@ -11,8 +11,10 @@ import { indentJson } from "../../../../src/lib/util/json.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
 import {
   getMorePages,
+  getPageFormat,
+  isPagedMethod,
+  type MethodName,
   type MethodRequest,
-  PAGED_METHODS,
   RPC_METHODS,
 } from "../../../../src/model/index.ts";
 import { isReadMethod, READ_HANDLERS } from "../../../../src/server/endpoints/reads.ts";
@@ -53,7 +55,7 @@ describe("the classification of reads", () => {
     const reads = Object.entries(RPC_METHODS).filter(
       ([name, { isReadOnly }]) => isReadOnly || name === "Swarm.Request",
     );
-    const paged = Object.keys(PAGED_METHODS).sort();
+    const paged = (Object.keys(RPC_METHODS) as MethodName[]).filter(isPagedMethod).sort();
     assert.deepEqual(
       [...reads.map(([name]) => name), "Txn.Apply"].sort(),
       [...paged, ...Object.values(OTHER_METHODS).flat()].sort(),
@@ -108,7 +110,7 @@ describe("a large read", () => {
     if (!isReadMethod(method) || method === "Health.Instances") return;
     const whole = READ_HANDLERS[method](servers.leader.state, request as never);
     assert.equal(Reflect.get(first, "meta").index, whole.shown ?? whole.index);
-    const joined = PAGED_METHODS[method].join(pages as never);
+    const joined = getPageFormat(method).join(pages);
     if (method === "Catalog.Services") assert.deepEqual(joined, whole.value);
     else assert.ok(stringify(joined) === stringify(whole.value), "the pages differ from the list");
   }

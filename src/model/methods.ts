@@ -721,6 +721,7 @@ export const RPC_METHODS = {
       nodeId: stringSchema,
       networkId: stringSchema,
       address: stringSchema,
+      /** Requests an address for the node itself, even on a network that is not attachable. */
       isNode: optional(booleanSchema),
     },
     returns<{ readonly address: string }>(),

@@ -3,8 +3,13 @@ import { assert } from "../lib/util/assert.ts";
 import { SerialQueue } from "../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
+import { DELIVERY_REQUEST_EVENT, RPC_METHODS, TASK_STREAM_REQUEST_EVENT } from "../model/index.ts";
 import type { AcmeSettings, StreamRequest } from "../model/workload/index.ts";
-import type { OrchestratorContext, OrchestratorService } from "../server/index.ts";
+import type {
+  OrchestratorContext,
+  OrchestratorMethod,
+  OrchestratorService,
+} from "../server/index.ts";
 import { NodeAdmissionQueue } from "./admissions.ts";
 import { NetworkAttachmentManager } from "./attachments.ts";
 import { Autoscaler } from "./autoscale/autoscaler.ts";
@@ -13,14 +18,13 @@ import { watchCaRotation } from "./ca-rotation.ts";
 import { handleControlRequest } from "./control/index.ts";
 import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
+import { type ControlRunner, createDispatcher, type EngineAdapterFactory } from "./dispatch.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
 import { removeEndedOneOffs } from "./one-offs.ts";
 import { OverviewReader } from "./overview/reader.ts";
-import type { LeaderQuerySources } from "./queries/context.ts";
-import { handleQuery } from "./queries/handlers.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
@@ -36,14 +40,6 @@ import { VolumeTransferManager } from "./transfers/manager.ts";
 import { findUnusedImages } from "./unused-images.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
-/**
- * Creates the handler for `Swarm.Request`. The factory is injected because the Docker API layer,
- * which implements it, depends on the orchestrator.
- */
-export type EngineAdapterFactory = (
-  leader: LeaderQuerySources & Pick<OrchestratorService, "control">,
-) => OrchestratorService["request"];
-
 export interface OrchestratorOptions extends ClusterOptions {
   readonly acme?: AcmeSettings;
 }
@@ -53,6 +49,8 @@ function requireStarted<Component>(component: Component | undefined): Component 
   assert(component !== undefined, "a ready leader has started its components");
   return component;
 }
+
+const loadRegistry = () => import("./kubernetes/registry/index.ts");
 
 function rejectEngineRequest(): never {
   throw new KvorumError("internal", "This server does not serve the Docker API");
@@ -107,56 +105,84 @@ export function createOrchestrator(
    * Rejects calls until the leader is ready, since it could otherwise serve stale state. The
    * `not-leader` error makes callers wait and retry.
    */
-  const onceReady =
-    <Args extends unknown[], Result>(handler: (...args: Args) => Promise<Result>) =>
-    async (...args: Args): Promise<Result> => {
-      if (readyTerm === undefined || readyTerm.closed)
-        throw new KvorumError("not-leader", "The new leader is not ready yet");
-      return handler(...args);
-    };
-  const control: OrchestratorService["control"] = onceReady((method, request, checkHost) =>
-    requests.run(() => handleControlRequest(context, method, request, checkHost)),
-  );
-  return {
-    publishLogs: (session, chunks) => logs.push(session, chunks),
-    takeLogs: (request) => logs.take(request),
-    streams: {
-      open: onceReady((request, { checkAccess, checkHost, wakeNode }) => {
-        const { nodeId, needsHostAccess } = resolveStreamTarget(context.view(), request, checkHost);
-        return relay.open(nodeId, request, {
-          wakeNode: () => wakeNode(nodeId),
-          checkAccess() {
-            checkAccess();
-            if (needsHostAccess) checkHost();
-          },
-        });
-      }),
-      accept: onceReady((nodeId) => relay.accept(nodeId)),
-      send: (key, frames) => relay.send(key, frames),
-      receive: (key) => relay.receive(key),
-      keepAlive: (key) => relay.keepAlive(key),
-      close: (key) => relay.close(key),
+  const requireReady = (): void => {
+    if (readyTerm === undefined || readyTerm.closed)
+      throw new KvorumError("not-leader", "The new leader is not ready yet");
+  };
+  const control: ControlRunner = async (method, request, checkHost) => {
+    requireReady();
+    return requests.run(() => handleControlRequest(context, method, request, checkHost));
+  };
+  const leader = { ...sources, control };
+  const handleEngineRequest = createEngineAdapter(leader);
+  const dispatch = createDispatcher<OrchestratorMethod>(leader, {
+    "Swarm.Request": ({ request, options }, { access, openChunks }) =>
+      handleEngineRequest(request, () => access.checkHost(options.token), openChunks),
+    "Swarm.Admit": ({ admission }) => admissions.submit(admission),
+    "Swarm.Report": async ({ report }) => {
+      await deleteRemovedVolumes(context, report);
+      volumeSizes.record(context.view(), report);
+      const { known } = await reports.submit(report);
+      const result = { known, ...(known && report.inventory && { hasInventory: true }) };
+      if (report.images === undefined || !result.known) return result;
+      const search = findUnusedImages(context.view(), report.images);
+      return {
+        ...result,
+        unusedImages: await new TimeSlicer(context.platform.clock).drive(search),
+      };
     },
-    transfers: {
-      "Transfer.Start": onceReady(({ request }) => requests.run(() => transfers.start(request))),
-      "Transfer.Get": onceReady(async ({ volume }) => transfers.get(volume)),
-      "Transfer.Cancel": onceReady((request) => transfers.cancel(request)),
-      "Transfer.Sync": onceReady(async (request) => transfers.sync(request)),
+    "Swarm.TellLogs": async ({ session, pieces }) => ({
+      isWanted: await logs.push(session, pieces),
+    }),
+    "Swarm.TakeLogs": (request) => logs.take(request),
+    "Swarm.Attach": async (request) => ({ address: await attachments.attach(request) }),
+    "Swarm.NameAttached": (request) => attachments.name(request),
+    "Swarm.Detach": (request) => attachments.detach(request),
+    "Swarm.Traffic": (request) => traffic.changes(request),
+    "Swarm.Policies": (request) => requireStarted(policies).changes(request),
+    "Swarm.StaleNodes": (request) => requireStarted(staleNodes).list(request),
+    "Swarm.Retire": (request) => traffic.retire(request),
+    "Stream.Open": ({ request, options }, { access }) => {
+      const checkStream = access.createStreamCheck(options.token, request);
+      const checkHost = (): void => access.checkHostTask(options.token);
+      const { nodeId, needsHostAccess } = resolveStreamTarget(context.view(), request, checkHost);
+      return relay.open(nodeId, request, {
+        wakeNode: () => context.fireEvent(TASK_STREAM_REQUEST_EVENT, Buffer.from(nodeId)),
+        checkAccess() {
+          checkStream();
+          if (needsHostAccess) checkHost();
+        },
+      });
     },
-    deliveries: {
-      request: onceReady(async (request, ask) => deliveries.request(context.view(), request, ask)),
-      offer: onceReady(async (request) => deliveries.offer(context.view(), request)),
-      keep: onceReady(async ({ nodeId, names, failures }) =>
-        spareCopies.record(nodeId, names, failures),
+    "Stream.Accept": ({ nodeId }) => relay.accept(nodeId),
+    "Stream.Send": ({ key, frames }) => relay.send(key, frames),
+    "Stream.Receive": ({ key }) => relay.receive(key),
+    "Stream.KeepAlive": ({ key }) => relay.keepAlive(key),
+    "Stream.Close": ({ key }) => relay.close(key),
+    "Transfer.Start": ({ request }) => requests.run(() => transfers.start(request)),
+    "Transfer.Get": ({ volume }) => transfers.get(volume),
+    "Transfer.Cancel": (request) => transfers.cancel(request),
+    "Transfer.Sync": (request) => transfers.sync(request),
+    "Delivery.Request": (request) =>
+      deliveries.request(context.view(), request, (nodeIds) =>
+        context.fireEvent(DELIVERY_REQUEST_EVENT, Buffer.from(nodeIds.join())),
       ),
+    "Delivery.Offer": (request) => deliveries.offer(context.view(), request),
+    "Delivery.Keep": ({ nodeId, names, failures }) => spareCopies.record(nodeId, names, failures),
+    "Kubernetes.Write": async (request, { access }) =>
+      (await loadRegistry()).writeObject(kubernetes, request, access.getWritePrivileges(request)),
+    "Kubernetes.Delete": async (request, { access }) => {
+      const privileges = access.getDeletePrivileges(request.options.token);
+      return (await loadRegistry()).deleteObject(kubernetes, request, privileges);
     },
-    attach: onceReady((request) => attachments.attach(request)),
-    nameAttached: onceReady((request) => attachments.name(request)),
-    detach: onceReady((request) => attachments.detach(request)),
-    traffic: (request) => traffic.changes(request),
-    policies: onceReady((request) => requireStarted(policies).changes(request)),
-    listStaleNodes: onceReady((request) => requireStarted(staleNodes).list(request)),
-    retire: (request) => traffic.retire(request),
+    "Kubernetes.Convert": async (request) =>
+      (await loadRegistry()).convertCustomObjects(kubernetes, request),
+  });
+  return {
+    async handle(method, request, call) {
+      if (RPC_METHODS[method].orchestrator === "ready") requireReady();
+      return dispatch(method, request, call);
+    },
     async start(term: Scope) {
       traffic.open();
       term.defer(() => traffic.close());
@@ -178,39 +204,9 @@ export function createOrchestrator(
       autoscaler.start(term);
       if (options.acme) startAcme(context, term, { settings: options.acme, nodes: traffic });
     },
-    control,
-    async writeObject(request, privileges) {
-      const { writeObject } = await import("./kubernetes/registry/index.ts");
-      return writeObject(kubernetes, request, privileges);
-    },
-    async deleteObject(request, privileges) {
-      const { deleteObject } = await import("./kubernetes/registry/index.ts");
-      return deleteObject(kubernetes, request, privileges);
-    },
-    async convertObjects(request) {
-      const { convertCustomObjects } = await import("./kubernetes/registry/index.ts");
-      return convertCustomObjects(kubernetes, request);
-    },
-    query: onceReady((method, request) => handleQuery(sources, method, request)),
-    request: onceReady(createEngineAdapter({ ...sources, control })),
-    // Wait until the leader has applied all earlier writes. Otherwise it would drop reports for
-    // tasks that are not in its store yet.
-    report: onceReady(async (report) => {
-      await deleteRemovedVolumes(context, report);
-      volumeSizes.record(context.view(), report);
-      const { known } = await reports.submit(report);
-      const result = { known, ...(known && report.inventory && { hasInventory: true }) };
-      if (report.images === undefined || !result.known) return result;
-      const search = findUnusedImages(context.view(), report.images);
-      return {
-        ...result,
-        unusedImages: await new TimeSlicer(context.platform.clock).drive(search),
-      };
-    }),
     summarize: async () =>
       context.view().cluster === undefined ? undefined : overview.summarize(),
     listRefusingUpstreams: async () => traffic.listRefusingUpstreams(),
     listClosedPorts: async () => traffic.listClosedPorts(),
-    admit: onceReady((admission) => admissions.submit(admission)),
   };
 }

@@ -1,21 +1,22 @@
 import { parseAddress } from "../lib/platform/index.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../lib/util/errors.ts";
+import type { MethodsWith } from "../model/index.ts";
 import type { EngineRequest, NodeDescription, NodeRow } from "../model/workload/index.ts";
 import {
   deriveNodeId,
   type OrchestratorContext,
+  type OrchestratorHandler,
   type OrchestratorService,
   PREVIEW_NODE_VERSION,
 } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { handleControlRequest } from "./control/index.ts";
-import type { EngineAdapterFactory } from "./orchestrator.ts";
+import { type ControlRunner, createDispatcher, type EngineAdapterFactory } from "./dispatch.ts";
 import { ObjectProblems } from "./overview/object-problems.ts";
-import { handleQuery } from "./queries/handlers.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
 
-export type OrchestratorPreview = Pick<OrchestratorService, "query" | "request" | "control">;
+export type PreviewMethod = MethodsWith<{ activation: "preview" }>;
 
 class WriteAttemptError extends KvorumError {}
 
@@ -28,40 +29,56 @@ export function createPreview(
   context: OrchestratorContext,
   activate: () => Promise<OrchestratorService>,
   createEngineAdapter: EngineAdapterFactory,
-): OrchestratorPreview {
-  const control: OrchestratorService["control"] = async (method, request, checkHost) => {
-    let needsReports = false;
-    const trial: OrchestratorContext = {
+): OrchestratorHandler<PreviewMethod> {
+  return (method, request, call) => {
+    const { options } = request;
+    const control: ControlRunner = async (name, fields, checkHost) => {
+      const result = await tryWithoutWriting(context, (trial) =>
+        handleControlRequest(trial, name, fields, checkHost),
+      );
+      // The casts are safe because a control request is the method's request without its options.
+      return (
+        result ?? ((await activate()).handle(name, { ...fields, options } as never, call) as never)
+      );
+    };
+    const leader = {
+      context: { ...context, view: () => buildView(context) },
+      ports: { getPortError: () => "" },
+      taskCounts: new ServiceTaskCounter(),
+      readObjectProblems: async () => new ObjectProblems([]),
+      control,
+    };
+    const dispatch = createDispatcher<PreviewMethod>(leader, {
+      "Swarm.Request": async ({ request }, { access, openChunks }) => {
+        const descriptions = returnsDescriptions(request)
+          ? await context.describeMembers?.()
+          : undefined;
+        const described = { ...context, view: () => buildView(context, descriptions) };
+        const handle = createEngineAdapter({ ...leader, context: described });
+        return handle(request, () => access.checkHost(options.token), openChunks);
+      },
+    });
+    return dispatch(method, request, call);
+  };
+}
+
+/** Returns the result of a control request, or `undefined` if it needs active workloads. */
+async function tryWithoutWriting<Result extends object>(
+  context: OrchestratorContext,
+  run: (trial: OrchestratorContext) => Promise<Result>,
+): Promise<Result | undefined> {
+  let needsReports = false;
+  try {
+    const result = await run({
       ...context,
       view: () => buildView(context, undefined, () => (needsReports = true)),
       write: () => Promise.reject(new WriteAttemptError("unavailable", "Workloads are inactive")),
-    };
-    try {
-      const result = await handleControlRequest(trial, method, request, checkHost);
-      if ("value" in result || !needsReports) return result;
-    } catch (error) {
-      if (!(error instanceof WriteAttemptError)) throw error;
-    }
-    return (await activate()).control(method, request, checkHost);
-  };
-  const sources = {
-    context: { ...context, view: () => buildView(context) },
-    ports: { getPortError: () => "" },
-    taskCounts: new ServiceTaskCounter(),
-    readObjectProblems: async () => new ObjectProblems([]),
-  };
-  return {
-    control,
-    query: (method, request) => handleQuery(sources, method, request),
-    async request(request, checkHost, openChunks) {
-      const descriptions = returnsDescriptions(request)
-        ? await context.describeMembers?.()
-        : undefined;
-      const described = { ...context, view: () => buildView(context, descriptions) };
-      const handle = createEngineAdapter({ ...sources, context: described, control });
-      return handle(request, checkHost, openChunks);
-    },
-  };
+    });
+    return "value" in result || !needsReports ? result : undefined;
+  } catch (error) {
+    if (error instanceof WriteAttemptError) return undefined;
+    throw error;
+  }
 }
 
 function returnsDescriptions({ method, path, query }: EngineRequest): boolean {

@@ -17,8 +17,11 @@ export type {
 export { DEAD_SERVER_TIMEOUT_MS, MAX_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export type {
   ChunkStreamOpener,
+  OrchestratorCall,
   OrchestratorContext,
   OrchestratorFactory,
+  OrchestratorHandler,
+  OrchestratorMethod,
   OrchestratorService,
   VolumeBackupSummary,
   WorkloadSummary,

@@ -3,50 +3,26 @@ import type { PageStream } from "../lib/util/page-stream.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
   ClusterProblem,
+  MethodName,
   MethodRequest,
   MethodResponse,
+  MethodsWith,
   NamedCondition,
-  ObjectDeletePrivileges,
-  ObjectWritePrivileges,
   OverviewNode,
-  ResourceWriteResult,
   Rollout,
   TaskUsageSource,
 } from "../model/index.ts";
 import type {
-  ControlMethod,
-  ControlRequest,
-  ControlResponseValue,
-  ControlResult,
-  EngineRequest,
-  EngineResponse,
-  NodeAdmissionRequest,
-  NodeAdmissionResult,
   NodeDescription,
-  NodeReport,
-  NodeReportResult,
-  PendingTaskStream,
-  PolicyUpdate,
-  PolicyUpdateRequest,
-  ReceivedFrames,
-  RoutingTableUpdate,
-  RoutingUpdateRequest,
   ServiceCondition,
-  StaleNodesRequest,
-  StaleNodesResponse,
-  StreamFrame,
-  StreamRequest,
-  StreamSendResult,
-  TaskLogChunk,
   TaskReport,
   TaskRow,
   TaskSpec,
-  TRANSFER_METHODS,
   WorkloadChange,
-  WorkloadQueryClient,
   WorkloadTable,
   WorkloadWriteResult,
 } from "../model/workload/index.ts";
+import type { AclEnforcer } from "./access/access.ts";
 import type { Member } from "./member.ts";
 import type { WorkloadStateView, WriteOrigin } from "./state/index.ts";
 
@@ -54,6 +30,32 @@ import type { WorkloadStateView, WriteOrigin } from "./state/index.ts";
 export type ChunkStreamOpener = (
   produce: () => Iterable<Uint8Array | undefined>,
 ) => PageStream<Uint8Array>;
+
+export type OrchestratorMethod = Exclude<MethodName, MethodsWith<{ orchestrator: "none" }>>;
+
+/** The server facilities for one call, which has already passed its method's ACL check. */
+export interface OrchestratorCall {
+  /** The ACL checks that depend on the objects that the call reads or writes. */
+  readonly access: Pick<
+    AclEnforcer,
+    | "checkHost"
+    | "checkHostTask"
+    | "createStreamCheck"
+    | "getWritePrivileges"
+    | "getDeletePrivileges"
+  >;
+  /** Set if the caller accepts a response in pages. */
+  readonly openChunks?: ChunkStreamOpener | undefined;
+}
+
+/** Handles any of the given methods. */
+export type OrchestratorHandler<Methods extends OrchestratorMethod = OrchestratorMethod> = <
+  M extends Methods,
+>(
+  method: M,
+  request: MethodRequest<M>,
+  call: OrchestratorCall,
+) => Promise<MethodResponse<M>>;
 
 /**
  * The orchestrator's interface to the server, which calls it only on the leader. `daemon`
@@ -70,34 +72,7 @@ export interface OrchestratorService {
    * workloads are always active. Rejects if `store_only` forbids it.
    */
   activate?(): Promise<void>;
-  /**
-   * `checkHost` is called before a write that grants host privileges, and throws to deny it. With
-   * `openChunks`, the response to a request that accepts bytes may have `more`.
-   */
-  request(
-    request: EngineRequest,
-    checkHost?: () => void,
-    openChunks?: ChunkStreamOpener,
-  ): Promise<EngineResponse>;
-  control<M extends ControlMethod>(
-    method: M,
-    request: ControlRequest<M>,
-    checkHost?: () => void,
-  ): Promise<ControlResult<ControlResponseValue<M>>>;
-  /** Validates and stores a Kubernetes object. */
-  writeObject(
-    request: MethodRequest<"Kubernetes.Write">,
-    privileges: ObjectWritePrivileges,
-  ): Promise<ResourceWriteResult>;
-  deleteObject(
-    request: MethodRequest<"Kubernetes.Delete">,
-    privileges: ObjectDeletePrivileges,
-  ): Promise<ResourceWriteResult>;
-  convertObjects(
-    request: MethodRequest<"Kubernetes.Convert">,
-  ): Promise<MethodResponse<"Kubernetes.Convert">>;
-  readonly query: WorkloadQueryClient;
-  report(report: NodeReport): Promise<NodeReportResult>;
+  readonly handle: OrchestratorHandler;
   /**
    * Summarizes the services and nodes, or resolves with `undefined` if there is no swarm. Unlike
    * the other methods, it is also called on followers.
@@ -107,68 +82,6 @@ export interface OrchestratorService {
   listClosedPorts(): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
   /** Returns the route backends, as `ID:PORT`, that refuse connections. Empty on a follower. */
   listRefusingUpstreams(): Promise<readonly string[]>;
-  admit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult>;
-  /**
-   * Adds task output to a log session. Resolves with `false` if the session no longer has a reader.
-   */
-  publishLogs(session: string, chunks: readonly TaskLogChunk[]): Promise<boolean>;
-  /**
-   * Returns a log session's buffered output, waiting up to `waitMs` for some. `begin` creates the
-   * session.
-   */
-  takeLogs(request: {
-    readonly session: string;
-    readonly begin: boolean;
-    readonly waitMs: number;
-  }): Promise<readonly TaskLogChunk[]>;
-  readonly streams: StreamService;
-  readonly transfers: TransferService;
-  readonly deliveries: {
-    /** `ask` makes the given nodes call `Delivery.Offer`. */
-    request(
-      request: MethodRequest<"Delivery.Request">,
-      ask: (nodeIds: readonly string[]) => void,
-    ): Promise<MethodResponse<"Delivery.Request">>;
-    offer(request: MethodRequest<"Delivery.Offer">): Promise<MethodResponse<"Delivery.Offer">>;
-    keep(request: MethodRequest<"Delivery.Keep">): Promise<MethodResponse<"Delivery.Keep">>;
-  };
-  /** Allocates a network address for a standalone container. */
-  attach(request: {
-    readonly nodeId: string;
-    readonly networkId: string;
-    readonly address: string;
-    /**
-     * If true, allocates an address for the node itself instead of a container. This is allowed on
-     * any overlay network, even one that is not attachable.
-     */
-    readonly isNode?: boolean | undefined;
-  }): Promise<string>;
-  /** Publishes the DNS names of an attached container on the network. */
-  nameAttached(request: {
-    readonly nodeId: string;
-    readonly networkId: string;
-    readonly address: string;
-    readonly names: readonly string[];
-  }): Promise<void>;
-  detach(request: {
-    readonly nodeId: string;
-    readonly networkId: string;
-    readonly address: string;
-  }): Promise<void>;
-  /**
-   * Long-polls for routing table updates. Returns when the table differs from the version that the
-   * node has, or when the wait times out.
-   */
-  traffic(request: RoutingUpdateRequest): Promise<RoutingTableUpdate>;
-  /** Long-polls for changes to the network policies and to the pods that they can select. */
-  policies(request: PolicyUpdateRequest): Promise<PolicyUpdate>;
-  /** Lists the nodes whose routes or policies may still name a task that is gone. */
-  listStaleNodes(request: StaleNodesRequest): Promise<StaleNodesResponse>;
-  /**
-   * Drains traffic from a task. Resolves with `true` when no node routes to it, or `false` after
-   * `waitMs`.
-   */
-  retire(request: { readonly taskId: string; readonly waitMs: number }): Promise<boolean>;
 }
 
 /** The orchestrator's part of the cluster overview, before any limit or filter is applied. */
@@ -192,34 +105,6 @@ export interface VolumeBackupSummary {
   /** Unix time of the last backup, or of the volume's creation if there is none. */
   readonly savedAt: number;
   readonly isMissed: boolean;
-}
-
-/** Moves, exports and imports volumes. */
-type TransferService = {
-  readonly [M in keyof typeof TRANSFER_METHODS]: (
-    request: MethodRequest<M>,
-  ) => Promise<MethodResponse<M>>;
-};
-
-/** Relays streams between clients and tasks. See `STREAM_METHODS`. */
-interface StreamService {
-  /**
-   * `checkAccess` is called for as long as the stream is open, and so is `checkHost` if the task
-   * has host privileges. Both throw to deny access.
-   */
-  open(
-    request: StreamRequest,
-    hooks: {
-      readonly checkAccess: () => void;
-      readonly checkHost: () => void;
-      readonly wakeNode: (nodeId: string) => void;
-    },
-  ): Promise<string>;
-  accept(nodeId: string): Promise<readonly PendingTaskStream[]>;
-  send(key: string, frames: readonly StreamFrame[]): Promise<StreamSendResult>;
-  receive(key: string): Promise<ReceivedFrames>;
-  keepAlive(key: string): Promise<boolean>;
-  close(key: string): void;
 }
 
 /** The server facilities that the orchestrator depends on: the store, the member list and Raft. */

@@ -33,10 +33,9 @@ import { PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { isReadMethod } from "./endpoints/reads.ts";
 import { SnapshotEndpoint } from "./endpoints/snapshot.ts";
 import {
+  handleLeaderCall,
   isLocalMethod,
-  LEADER_HANDLERS,
   type LeaderDeps,
-  type LeaderEndpoint,
   type LeaderMethodName,
   LOCAL_HANDLERS,
   type LocalMethodName,
@@ -494,9 +493,11 @@ class Dispatcher {
     onCancel: CancelCallbackRegistrar,
   ): MethodResponse<M> | Promise<MethodResponse<M>> {
     const deps = this.#leaderDeps;
-    const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
-    if (getMethodFlow(method, request) !== "computed") return endpoint(deps, request);
-    return deps.context.computedReads.run(method, onCancel, () => endpoint(deps, request));
+    if (getMethodFlow(method, request) !== "computed")
+      return handleLeaderCall(deps, method, request);
+    return deps.context.computedReads.run(method, onCancel, () =>
+      handleLeaderCall(deps, method, request),
+    );
   }
 
   async #saveSnapshot(

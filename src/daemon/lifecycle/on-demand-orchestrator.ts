@@ -1,17 +1,16 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { RPC_METHODS } from "../../model/index.ts";
 import type { WorkloadChange } from "../../model/workload/index.ts";
-import {
-  bootstrapSwarm,
-  type ClusterOptions,
-  type OrchestratorPreview,
-} from "../../orchestrator/index.ts";
+import { bootstrapSwarm, type ClusterOptions } from "../../orchestrator/index.ts";
 import {
   ACTIVATION_TABLES,
   areWorkloadsActive,
   createStoreOnlyError,
   type OrchestratorContext,
+  type OrchestratorHandler,
+  type OrchestratorMethod,
   type OrchestratorService,
 } from "../../server/index.ts";
 import { ACTIVATION_POLL_INTERVAL_MS, ACTIVATION_TIMEOUT_MS } from "./limits.ts";
@@ -35,15 +34,13 @@ export function createOnDemandOrchestrator(
   options: OnDemandOrchestratorOptions,
 ): OrchestratorService {
   let loading: Promise<OrchestratorService> | undefined;
-  let loaded: OrchestratorService | undefined;
   /** The latest leadership term, and the orchestrator's start in it. */
   let leading: { readonly term: Scope; started?: Promise<OrchestratorService> } | undefined;
   let activation: Promise<void> | undefined;
 
-  const load = async (): Promise<OrchestratorService> => {
+  const load = (): Promise<OrchestratorService> => {
     loading ??= options.load();
-    loaded = await loading;
-    return loaded;
+    return loading;
   };
   /** Returns the orchestrator, started if this server leads. Otherwise it rejects most calls. */
   const get = (): Promise<OrchestratorService> => {
@@ -70,11 +67,19 @@ export function createOnDemandOrchestrator(
     }
     await activation;
   };
-  const getActivated = (): Promise<OrchestratorService> => activate().then(get);
-  const getOrPreview = async (): Promise<OrchestratorPreview> => {
-    await activation;
-    if (!isInactiveLeader()) return get();
-    return (await import("./orchestrator.ts")).createDockerPreview(context, getActivated);
+  const selectHandler = async (method: OrchestratorMethod): Promise<OrchestratorHandler> => {
+    const properties = RPC_METHODS[method];
+    if (properties.activation === "object" && isDisabled()) throw createStoreOnlyError();
+    if (properties.activation === "node" && isDisabled())
+      throw createStoreOnlyError("permission-denied");
+    if (properties.activation === "preview") {
+      await activation;
+      if (isInactiveLeader()) {
+        const { createDockerPreview } = await import("./orchestrator.ts");
+        return createDockerPreview(context, () => activate().then(get)) as OrchestratorHandler;
+      }
+    }
+    return (await (properties.orchestrator === "loaded" ? load() : get())).handle;
   };
   const startWhenActive = (term: Scope): void => {
     let subscription: Disposable | undefined;
@@ -100,57 +105,13 @@ export function createOnDemandOrchestrator(
       startWhenActive(term);
     },
     activate,
-    request: async (request, checkHost, openChunks) =>
-      (await getOrPreview()).request(request, checkHost, openChunks),
-    query: async (method, request) => (await getOrPreview()).query(method, request),
-    control: async (method, request, checkHost) =>
-      (await getOrPreview()).control(method, request, checkHost),
-    async writeObject(request, privileges) {
-      if (isDisabled()) throw createStoreOnlyError();
-      return (await load()).writeObject(request, privileges);
-    },
-    deleteObject: async (request, privileges) => (await load()).deleteObject(request, privileges),
-    convertObjects: async (request) => (await load()).convertObjects(request),
+    handle: async (method, request, call) => (await selectHandler(method))(method, request, call),
     summarize: async () =>
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,
     listRefusingUpstreams: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listRefusingUpstreams() : [],
     listClosedPorts: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listClosedPorts() : new Map(),
-    report: async (report) => (await get()).report(report),
-    async admit(admission) {
-      if (isDisabled()) throw createStoreOnlyError("permission-denied");
-      return (await get()).admit(admission);
-    },
-    publishLogs: async (session, chunks) => (await get()).publishLogs(session, chunks),
-    takeLogs: async (request) => (await get()).takeLogs(request),
-    attach: async (request) => (await get()).attach(request),
-    nameAttached: async (request) => (await get()).nameAttached(request),
-    detach: async (request) => (await get()).detach(request),
-    traffic: async (request) => (await get()).traffic(request),
-    policies: async (request) => (await get()).policies(request),
-    listStaleNodes: async (request) => (await get()).listStaleNodes(request),
-    retire: async (request) => (await get()).retire(request),
-    transfers: {
-      "Transfer.Start": async (request) =>
-        (await getActivated()).transfers["Transfer.Start"](request),
-      "Transfer.Get": async (request) => (await get()).transfers["Transfer.Get"](request),
-      "Transfer.Cancel": async (request) => (await get()).transfers["Transfer.Cancel"](request),
-      "Transfer.Sync": async (request) => (await get()).transfers["Transfer.Sync"](request),
-    },
-    deliveries: {
-      request: async (request, ask) => (await get()).deliveries.request(request, ask),
-      offer: async (request) => (await get()).deliveries.offer(request),
-      keep: async (request) => (await get()).deliveries.keep(request),
-    },
-    streams: {
-      open: async (request, hooks) => (await get()).streams.open(request, hooks),
-      accept: async (nodeId) => (await get()).streams.accept(nodeId),
-      send: async (key, frames) => (await get()).streams.send(key, frames),
-      receive: async (key) => (await get()).streams.receive(key),
-      keepAlive: async (key) => (await get()).streams.keepAlive(key),
-      close: (key) => loaded?.streams.close(key),
-    },
   };
 }
 

@@ -3,9 +3,13 @@ import {
   createOrchestrator,
   createPreview,
   type OrchestratorOptions,
-  type OrchestratorPreview,
+  type PreviewMethod,
 } from "../../orchestrator/index.ts";
-import type { OrchestratorContext, OrchestratorService } from "../../server/index.ts";
+import type {
+  OrchestratorContext,
+  OrchestratorHandler,
+  OrchestratorService,
+} from "../../server/index.ts";
 
 /** Creates the orchestrator with its Docker API. Imported dynamically, when first needed. */
 export function createDockerOrchestrator(
@@ -18,6 +22,6 @@ export function createDockerOrchestrator(
 export function createDockerPreview(
   context: OrchestratorContext,
   activate: () => Promise<OrchestratorService>,
-): OrchestratorPreview {
+): OrchestratorHandler<PreviewMethod> {
   return createPreview(context, activate, createEngineAdapter);
 }

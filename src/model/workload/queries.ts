@@ -217,9 +217,3 @@ export type WorkloadQueryValue<M extends WorkloadQueryMethod> = Extract<
   NonNullable<Methods[M]["response"]["type"]>["of"],
   { readonly value: unknown }
 >["value"];
-
-/** Calls a query method on the leader. */
-export type WorkloadQueryClient = <M extends WorkloadQueryMethod>(
-  method: M,
-  request: WorkloadQuery<M>,
-) => Promise<ControlResult<WorkloadQueryValue<M>>>;

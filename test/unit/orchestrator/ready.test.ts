@@ -3,6 +3,7 @@ import { it } from "node:test";
 import { createEngineAdapter } from "../../../src/api/docker/swarm/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../src/orchestrator/orchestrator.ts";
+import { callMethod } from "./support/call.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 it("accepts node reports only after catching up and while still the leader", async () => {
@@ -11,12 +12,16 @@ it("accepts node reports only after catching up and while still the leader", asy
   swarm.addNode("n1");
   const orchestrator = createOrchestrator(swarm.context, {}, createEngineAdapter);
   const report = { nodeId: "n1", description: undefined, statuses: [] };
-  await assert.rejects(orchestrator.report(report), { code: "not-leader" });
+  await assert.rejects(callMethod(orchestrator, "Swarm.Report", { report }), {
+    code: "not-leader",
+  });
   const term = new Scope();
   await orchestrator.start(term);
-  assert.deepEqual(await orchestrator.report(report), { known: true });
+  assert.deepEqual(await callMethod(orchestrator, "Swarm.Report", { report }), { known: true });
   await term[Symbol.asyncDispose]();
-  await assert.rejects(orchestrator.report(report), { code: "not-leader" });
+  await assert.rejects(callMethod(orchestrator, "Swarm.Report", { report }), {
+    code: "not-leader",
+  });
 });
 
 it("returns a retryable error for requests that arrive before the cluster is bootstrapped", async () => {
@@ -39,11 +44,15 @@ it("returns a retryable error for requests that arrive before the cluster is boo
     node: "",
     registryAuth: "",
   };
-  await assert.rejects(orchestrator.request(create), { code: "not-leader" });
+  await assert.rejects(callMethod(orchestrator, "Swarm.Request", { request: create }), {
+    code: "not-leader",
+  });
   await assert.rejects(
-    orchestrator.request({ ...create, method: "GET", path: "/services", body: undefined }),
+    callMethod(orchestrator, "Swarm.Request", {
+      request: { ...create, method: "GET", path: "/services", body: undefined },
+    }),
     { code: "not-leader" },
   );
   await started;
-  assert.equal((await orchestrator.request(create)).status, 201);
+  assert.equal((await callMethod(orchestrator, "Swarm.Request", { request: create })).status, 201);
 });

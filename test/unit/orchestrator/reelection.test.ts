@@ -4,6 +4,7 @@ import { setImmediate } from "node:timers/promises";
 import type { MonotonicMs, Platform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../src/orchestrator/orchestrator.ts";
+import { callMethod } from "./support/call.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const REPORT = { nodeId: "n1", description: undefined, statuses: [] };
@@ -51,7 +52,9 @@ describe("A leader that steps down while its planner is loading the tasks", () =
     await using swarm = new FakeSwarm();
     const { orchestrator, term, runSlice } = await startBusyLeader(swarm);
     const ended = term[Symbol.asyncDispose]();
-    await assert.rejects(orchestrator.report(REPORT), { code: "not-leader" });
+    await assert.rejects(callMethod(orchestrator, "Swarm.Report", { report: REPORT }), {
+      code: "not-leader",
+    });
     while (await runSlice());
     await ended;
   });
@@ -77,7 +80,9 @@ describe("A leader that steps down while its planner is loading the tasks", () =
     await orchestrator.start(next);
     while (await runSlice());
     await ended;
-    assert.deepEqual(await orchestrator.report(REPORT), { known: true });
+    assert.deepEqual(await callMethod(orchestrator, "Swarm.Report", { report: REPORT }), {
+      known: true,
+    });
     assert.equal(swarm.tasks("web").length, 101);
   });
 });

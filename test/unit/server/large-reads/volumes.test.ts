@@ -5,7 +5,11 @@ import { startHttpServer } from "../../../../src/api/consul/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { getMorePages, type MethodName, RPC_METHODS } from "../../../../src/model/index.ts";
 import { toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
-import { ControlError, type VolumeRow } from "../../../../src/model/workload/index.ts";
+import {
+  ControlError,
+  type VolumeRow,
+  type WorkloadQueryMethod,
+} from "../../../../src/model/workload/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { summarizeBackups } from "../../../../src/orchestrator/overview/backups.ts";
 import { ObjectProblems } from "../../../../src/orchestrator/overview/object-problems.ts";
@@ -47,7 +51,8 @@ describe("a long list of volumes, read through a follower", () => {
         };
         return {
           ...createOrchestrator(context),
-          query: (method, request) => handleQuery(sources, method, request),
+          handle: (method, request) =>
+            handleQuery(sources, method as WorkloadQueryMethod, request) as never,
           start: async () => undefined,
         };
       },

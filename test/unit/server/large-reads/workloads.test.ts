@@ -10,7 +10,7 @@ import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { buildResourceId, getMorePages } from "../../../../src/model/index.ts";
+import { buildResourceId, getMorePages, type MethodRequest } from "../../../../src/model/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { ObjectProblems } from "../../../../src/orchestrator/overview/object-problems.ts";
@@ -75,14 +75,19 @@ describe("a large list of workloads, read through a follower", () => {
         const leader = createOrchestrator(context);
         const ports = { getPortError: () => "" };
         const taskCounts = new ServiceTaskCounter();
-        const request = createEngineAdapter({
+        const serve = createEngineAdapter({
           readObjectProblems: async () => new ObjectProblems([]),
           context,
           ports,
           taskCounts,
-          control: leader.control,
+          control: () => assert.fail("the test only reads"),
         });
-        return { ...leader, request, start: async () => undefined };
+        const handle: typeof leader.handle = (method, fields, call) => {
+          if (method !== "Swarm.Request") return leader.handle(method, fields, call);
+          const { request } = fields as MethodRequest<"Swarm.Request">;
+          return serve(request, undefined, call.openChunks) as never;
+        };
+        return { ...leader, handle, start: async () => undefined };
       },
     });
     scope.use(cluster);

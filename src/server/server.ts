@@ -92,7 +92,6 @@ export function createServer(options: ServerOptions): Server {
     context.logger.error("Task failed", { task: name, error: String(error) }),
   );
   scope.defer(() => context.leadership[Symbol.dispose]());
-  scope.use(context.logVersions);
   scope.use(context.quota);
   scope.use(registerUsageMetrics(context));
   const { settings, platform, rpc, raft } = options;
@@ -132,6 +131,8 @@ export function createServer(options: ServerOptions): Server {
   scope.use(watchLeaderContactLoss(raft, platform.clock, () => blocking.failWaiters("contact")));
   scope.use(recordJournalEvents(context, options));
   const leaderDeps = { ...startLeaderTasks(context, options, scope), streams };
+  // This closes before the leader's tasks, which may be waiting for its version negotiation.
+  scope.use(context.logVersions);
   scope.use(registerHealthMetrics(context, leaderDeps.orchestrator));
   const reads = new ReadRouter({
     state: context.state,

@@ -112,3 +112,15 @@ describe("a new leader that briefly loses its only follower", () => {
         await api.expect("engine/tasks", "*.Status.State", ["running"], 60_000);
       }));
 });
+
+it("a leader stops while it waits for the log version of a server that is down [slow]", () =>
+  runScenario({ seed: 1, clients: 0, featureNames: ["old-version"] }, async (world) => {
+    world.leader()?.crash(false);
+    await expectWithin(world, 20_000, () => world.leader() !== undefined);
+    await world.scheduler.sleep(100);
+    const leader = world.leader() ?? assert.fail("no leader");
+    const transferLeadership = () => Promise.reject(new Error("The transfer failed"));
+    Object.assign(leader.server?.raft ?? {}, { transferLeadership });
+    leader.stop(false);
+    await expectWithin(world, 30_000, () => leader.run === undefined);
+  }));

@@ -6,6 +6,9 @@ import type { FeatureRun, World } from "../world/interfaces.ts";
 import type { PlanOptions } from "../world/plan.ts";
 import type { AgentWorld } from "../world/world.ts";
 
+type ScenarioOptions = Pick<PlanOptions, "seed" | "featureNames" | "servers" | "clients"> &
+  FeatureRun;
+
 const CHOICES = ["faults", "workloads", "swarm", "acls", "quota", "restores", "old-version"];
 
 /** Plans three servers and two clients without faults, with only the given choices and features. */
@@ -16,11 +19,12 @@ export function planPlainCluster(seed: number, featureNames: readonly string[] =
 
 /** Forms a plain cluster, and runs a script on virtual time. */
 export function runScenario(
-  { seed, featureNames, ...hooks }: Pick<PlanOptions, "seed" | "featureNames"> & FeatureRun,
+  { seed, featureNames, servers = 3, clients = 2, ...hooks }: ScenarioOptions,
   script: (world: AgentWorld, api: Api) => Promise<void>,
 ): Promise<void> {
+  const plan = { ...planPlainCluster(seed, featureNames), servers, clients };
   return runInSandbox({ seed, reusesModules: true }, async (modules, sandbox) => {
-    const world = new modules.AgentWorld(sandbox, planPlainCluster(seed, featureNames));
+    const world = new modules.AgentWorld(sandbox, plan);
     world.features.set("scenario", hooks);
     await world.form();
     await world.drive("scenario", () => script(world, new Api(world, new SimRandom(seed))));

@@ -153,8 +153,17 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
     accepts: { "a restart": (h) => h.read({}, { index: 2 }).read({ k: 1 }, { run: 2 }) },
   },
   "locks/commands": {
-    rejects: { "overlapping commands": (h) => h.command(0, 20).command(19, 30) },
-    accepts: { "consecutive commands": (h) => h.command(0, 20).command(20, 30) },
+    rejects: {
+      "overlapping commands": (h) => h.command(0, 20).command(19, 30),
+      "an overlap after a loss": (h) => h.command(0, 20, 15).command(19, 30),
+      "an overlap without a loss before an upgrade": (h) =>
+        h.command(0, 20).command(19, 30).upgrade(),
+    },
+    accepts: {
+      "consecutive commands": (h) => h.command(0, 20).command(20, 30),
+      "an overlap after a loss before an upgrade": (h) =>
+        h.command(0, 20, 15).command(19, 30).upgrade(),
+    },
   },
   "locks/kept": {
     rejects: { "a loss in a calm cluster": (h) => h.command(0, 20, 15) },

@@ -18,7 +18,12 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 /** Checks that the commands of one lock never overlap. */
 export function* checkCommandsAreExclusive(evidence: Evidence): Findings {
-  for (const commands of groupBy(evidence.history.commands, ({ lock }) => lock))
+  // A command that loses its lock relies on the lock delay, which earlier versions' snapshots omit.
+  const covered = evidence.history.commands.filter(
+    ({ fromMs, lostMs }) =>
+      lostMs === undefined || fromMs >= evidence.conditions.mixedVersionsUntilMs,
+  );
+  for (const commands of groupBy(covered, ({ lock }) => lock))
     for (const [at, command] of commands.entries()) {
       if (at === 0) continue;
       const other = commands.slice(0, at).find((each) => overlaps(each, command));

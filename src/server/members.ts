@@ -121,3 +121,11 @@ export class ClusterMemberList {
     await this.#pool?.forceLeave(name);
   }
 }
+
+/** Returns whether `member` is a server's entry in Raft, whose agent now runs as a client. */
+export function isFormerServer(member: Member, members: readonly Member[]): boolean {
+  return (
+    member.server &&
+    members.some(({ id, server, status }) => id === member.id && !server && status === "alive")
+  );
+}

@@ -11,7 +11,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
-import { getErrorMessage } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import {
@@ -26,7 +26,12 @@ import {
 } from "../../model/workload/index.ts";
 import { watchClusterEvents } from "../../orchestrator/index.ts";
 import type { NetInterface } from "../config/index.ts";
-import { type RunningClient, type RunningServer, recoverCluster } from "../roles/index.ts";
+import {
+  hasOtherVoter,
+  type RunningClient,
+  type RunningServer,
+  recoverCluster,
+} from "../roles/index.ts";
 import { getInsecureAccessWarning, logInsecureAccessWarning } from "./access-warning.ts";
 import {
   type ManagerAddresses,
@@ -97,6 +102,7 @@ export class SwarmNode implements AsyncDisposable {
   #autolockEnded: Promise<void> = Promise.resolve();
   #joinListenerAgent: RunningServer | undefined;
   #kubernetes: KubernetesListener | undefined;
+  #isStopping = false;
 
   constructor(deps: SwarmNodeDeps) {
     this.#deps = deps;
@@ -303,6 +309,7 @@ export class SwarmNode implements AsyncDisposable {
     // Skip the announcement if the agent is restarting for a role change or `swarm leave`. Those
     // operations handle the tasks themselves.
     if (this.#deps.inner.changing) return;
+    this.#isStopping = true;
     if (cause === "leave") this.#traffic.prepareToLeave();
     const context = {
       agent: this.agent,
@@ -329,6 +336,7 @@ export class SwarmNode implements AsyncDisposable {
    */
   async change(change: MembershipChange): Promise<void> {
     const { inner, file } = this.#deps;
+    if (this.#isStopping) throw new KvorumError("unavailable", "The agent is stopping");
     let restoreFiles: (() => Promise<void>) | undefined;
     await inner.change({
       ...change,
@@ -510,14 +518,22 @@ export class SwarmNode implements AsyncDisposable {
   async #changeRole(role: NodeRole): Promise<void> {
     if (this.#role === role) return;
     this.#logger.info("Changing the role as the cluster requested", { role });
-    const member = this.#currentMembership();
+    const { agent } = this;
+    if ("raft" in agent && !hasOtherVoter(agent.raft.status()))
+      throw new KvorumError("unavailable", "This manager is the last voter");
     // Get a new certificate, because peers read a node's role from its certificate.
-    const identity = member.identity && (await renewNodeCertificate(this.agent, role, this.clock));
+    const identity =
+      this.membership?.identity && (await renewNodeCertificate(agent, role, this.clock));
     await this.change({
       // The token may have been renewed in the meantime.
       state: { ...this.#currentMembership(), role, identity },
       leaves: this.manager,
-      between: () => this.#deps.file.deleteRaftData(),
+      between: async () => {
+        // The quorum may depend on this server. It restarts as a manager, and tries again.
+        if ("raft" in agent && !agent.hasLeftRaft())
+          throw new KvorumError("unavailable", "This manager is still in the Raft configuration");
+        await this.#deps.file.deleteRaftData();
+      },
     });
   }
 

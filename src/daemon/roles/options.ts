@@ -218,6 +218,8 @@ export interface RunningServer extends RunningAgent {
   /** The `ip:port` advertised to other servers. */
   readonly rpcAddress: string;
   members(): readonly Member[];
+  /** Returns whether `leave` has confirmed this server's removal from the Raft configuration. */
+  hasLeftRaft(): boolean;
   loadKubernetesAuthority(): Promise<KubernetesAuthority>;
 }
 

@@ -440,8 +440,9 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
   const live = new ReloadableSettings(config, platform, rpc);
   const backend = live.withRateLimit(server.backend);
   const own = createAgentTokenBackend(config, backend);
-  const depart = (): Promise<void> =>
-    leaveAsServer({
+  let hasLeftRaft = false;
+  const depart = async (): Promise<void> => {
+    hasLeftRaft = await leaveAsServer({
       raft,
       backend: withDefaultToken(server.backend, () => own.tokens.forAgent),
       pools,
@@ -450,6 +451,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
       handOver: () => server.handOver(),
       drainMs: config.leaveDrainTimeMs,
     });
+  };
   const handle = createAgentHandle(options, {
     id: storage.id,
     live,
@@ -460,6 +462,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
     depart,
   });
   return Object.assign(handle, {
+    hasLeftRaft: () => hasLeftRaft,
     backend,
     ...own,
     callers: buildCallerPolicy(options, backend, hub.state),

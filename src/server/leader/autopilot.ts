@@ -13,6 +13,7 @@ import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { getServerStats } from "../endpoints/status.ts";
 import type { Member } from "../interfaces.ts";
 import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
+import { isFormerServer } from "../members.ts";
 import { formatTime } from "../time.ts";
 import { admitServer, findJoiningServers } from "./admission.ts";
 
@@ -232,14 +233,16 @@ export class Autopilot {
   }
 
   /**
-   * Removes a server from the Raft configuration if its swarm node was deleted, or was demoted
-   * while down. Such a server cannot remove itself.
+   * Removes a server from the Raft configuration if its swarm node was deleted or was demoted
+   * while down, or if it now runs as a client. Such a server cannot remove itself.
    */
   async #removeDemoted(): Promise<void> {
-    const { raft, state, settings, logger } = this.#context;
+    const { raft, members, state, settings, logger } = this.#context;
     const { cluster, nodes } = state.workloads.view();
     const inTouch = this.#reachableServers();
+    const failed = members.servers().filter(({ status }) => status === "failed");
     const isDemoted = (agentId: string): boolean =>
+      failed.some((server) => server.id === agentId && isFormerServer(server, members.members())) ||
       [...nodes.entries()].some(
         ([, node]) =>
           node.agentId === agentId &&

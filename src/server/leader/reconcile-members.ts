@@ -25,6 +25,7 @@ import {
   RECONCILE_BATCH_SIZE,
   RECONCILE_THROTTLE_MULTIPLIER,
 } from "../limits.ts";
+import { isFormerServer } from "../members.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { findCheck, getSessionCheckIds } from "../state/index.ts";
 import { MemberFailureLimiter } from "./failure-limiter.ts";
@@ -151,8 +152,13 @@ export class MemberReconciler {
     });
   }
 
-  #hasWork(): boolean {
+  #listMembers(): readonly Member[] {
     const members = this.#context.members.members();
+    return members.filter((member) => !isFormerServer(member, members));
+  }
+
+  #hasWork(): boolean {
+    const members = this.#listMembers();
     return (
       this.#returning.hasWaitingMembers ||
       !areMemberListsEqual(members, this.#seen) ||
@@ -180,7 +186,7 @@ export class MemberReconciler {
   async #reconcileAll(term: Scope): Promise<void> {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
-    const members = this.#context.members.members();
+    const members = this.#listMembers();
     this.#seen = members;
     this.#unlisted.observe(members);
     const waiting = this.#deferFailures(members);
@@ -232,6 +238,8 @@ export class MemberReconciler {
     const wanted = this.#buildRegistration(member, before);
     // The agent may have synced before the deregistration, and then considers itself in sync.
     if (this.#deregistered.delete(member.name)) this.#returned.push(member.name);
+    if (!member.server && this.#hasServerService(member.name))
+      await this.#removeFromCatalog(member.name, "consul");
     if (this.#isRegistered(wanted)) return void this.#registered.add(member);
     const conflict = findNodeIdConflict(this.#context, wanted.node);
     if (conflict !== undefined)
@@ -268,13 +276,7 @@ export class MemberReconciler {
       before: before.id,
     });
     this.#returned.push(member.name);
-    unwrapWriteOutcome(
-      await propose(this.#context, "catalog.deregister", {
-        node: before.node,
-        serviceId: "",
-        checkId: "",
-      }),
-    );
+    await this.#removeFromCatalog(before.node);
   }
 
   /**
@@ -357,13 +359,19 @@ export class MemberReconciler {
       if (this.#deregistered.size <= MAX_DEREGISTERED_NAMES) break;
       this.#deregistered.delete(oldest);
     }
-    unwrapWriteOutcome(
-      await propose(this.#context, "catalog.deregister", {
-        node: name,
-        serviceId: "",
-        checkId: "",
-      }),
-    );
+    await this.#removeFromCatalog(name);
+  }
+
+  /** Removes a node, or only one of its services. */
+  async #removeFromCatalog(node: string, serviceId = ""): Promise<void> {
+    const target = { node, serviceId, checkId: "" };
+    unwrapWriteOutcome(await propose(this.#context, "catalog.deregister", target));
+  }
+
+  /** Returns whether a node has the `consul` service of a server, rather than a user's. */
+  #hasServerService(name: string): boolean {
+    const services = this.#context.state.catalog.nodeServices(name).value?.services ?? [];
+    return services.some(({ id, meta = {} }) => id === "consul" && "raft_version" in meta);
   }
 
   /** Returns the catalog nodes that are no longer cluster members. */

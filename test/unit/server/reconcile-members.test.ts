@@ -100,6 +100,17 @@ describe("MemberReconciler", () => {
       assert.equal(bench.store.sessions.node("s2").value.length, isKept ? 1 : 0);
     });
 
+  for (const [title, meta, remaining] of [
+    ["removes a server's consul service once its agent is a client", { raft_version: "3" }, 0],
+    ["keeps a client's own service named consul", {}, 1],
+  ] as const)
+    it(title, async () => {
+      const bench = new StoreHarness();
+      bench.service("consul", { node: "n1", meta });
+      await reconcile(bench, NEW, false);
+      assert.equal(bench.store.catalog.nodeServices("n1").value?.services.length, remaining);
+    });
+
   it("preserves the metadata of an agent that registers concurrently with the leader", async () => {
     const bench = new StoreHarness();
     await reconcile(bench, NEW);

@@ -23,7 +23,7 @@ interface LeaveServerOptions {
 /**
  * Gracefully removes a server from its cluster: transfers leadership, leaves the gossip pools,
  * leaves the Raft configuration (unless it is the last voter) and drains requests. A failed step
- * does not block the next.
+ * does not block the next. Returns whether the server is known to be out of the configuration.
  */
 export async function leaveAsServer({
   raft,
@@ -33,7 +33,7 @@ export async function leaveAsServer({
   logger,
   handOver,
   drainMs,
-}: LeaveServerOptions): Promise<void> {
+}: LeaveServerOptions): Promise<boolean> {
   const step = async (what: string, run: () => Promise<void>): Promise<void> => {
     try {
       await withTimeout(clock, LEAVE_STEP_TIMEOUT_MS, run());
@@ -45,8 +45,22 @@ export async function leaveAsServer({
   // Leave the pools first. Otherwise the leader would see a live server outside Raft and add it
   // back.
   await leaveGossipPools(pools);
-  await step("Failed to leave the Raft configuration", () => leaveRaft(raft, backend));
+  let isRemoved = false;
+  await step("Failed to leave the Raft configuration", async () => {
+    if (!hasOtherVoter(raft.status())) return;
+    await leaveRaft(raft, backend);
+    isRemoved = true;
+  });
   if (pools !== undefined) await new Promise<void>((resolve) => clock.after(drainMs, resolve));
+  const { id, configuration } = raft.status();
+  return isRemoved || !hasServer(configuration, id);
+}
+
+export function hasOtherVoter({
+  id,
+  configuration,
+}: Pick<RaftStatus, "id" | "configuration">): boolean {
+  return configuration.servers.some((server) => server.id !== id && server.suffrage === "voter");
 }
 
 /** Gracefully leaves the gossip pools. Never rejects. */
@@ -60,10 +74,7 @@ export async function leaveGossipPools(pools: GossipPools | undefined): Promise<
  */
 async function leaveRaft(raft: LeaveServerOptions["raft"], backend: RpcBackend): Promise<void> {
   const { id, configuration } = raft.status();
-  const others = configuration.servers.filter(
-    (server) => server.id !== id && server.suffrage === "voter",
-  );
-  if (others.length === 0 || !hasServer(configuration, id)) return;
+  if (!hasServer(configuration, id)) return;
   try {
     await backend.call("Operator.RaftRemovePeer", {
       id,

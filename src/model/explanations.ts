@@ -1,8 +1,38 @@
 import { COMPOSED_SENTENCES, RECOGNIZED_SENTENCES } from "./sentences.ts";
 
-const SENTENCES = { ...COMPOSED_SENTENCES, ...RECOGNIZED_SENTENCES };
-export type SentenceCode = keyof typeof SENTENCES;
-type Params = Readonly<Record<string, string | number | Explanation>>;
+/** What a reason means for the task that has it. Decisions use these, and never the text. */
+interface ReasonTraits {
+  /** How long a pending task normally waits for this. If absent, the task is unschedulable. */
+  readonly wait?: "open-ended" | "brief" | undefined;
+  /** What ended the container, other than its own program. A stop by the node is no failure. */
+  readonly stoppedBy?: "node" | "engine" | "network-owner" | "deadline";
+  /** The container runs, but is frozen. */
+  readonly isPause?: boolean;
+  /** The task is receiving an image or files. */
+  readonly isProgress?: boolean;
+  /** The sentence says why the planner stopped the task, so `why` adds no cause. */
+  readonly statesCause?: boolean;
+}
+
+type Sentence = string | readonly [string, string] | (ReasonTraits & { readonly text: string });
+type Sentences = typeof COMPOSED_SENTENCES & typeof RECOGNIZED_SENTENCES;
+export type SentenceCode = keyof Sentences;
+type Param = string | number | Explanation;
+type Params = Readonly<Record<string, Param>>;
+
+type ParamNames<S> = S extends `${string}{${infer Name}}${infer Rest}`
+  ? Name | ParamNames<Rest>
+  : S extends readonly [string, infer Plural]
+    ? "n" | ParamNames<Plural>
+    : S extends { readonly text: infer Text }
+      ? ParamNames<Text>
+      : never;
+type ParamList<Names extends string> = [Names] extends [never] ? [] : [Record<Names, Param>];
+
+const SENTENCES: Readonly<Record<SentenceCode, Sentence>> = {
+  ...COMPOSED_SENTENCES,
+  ...RECOGNIZED_SENTENCES,
+};
 
 /** One of Kvorum's own sentences, as a code with parameters, so that a client can translate it. */
 export interface Explanation {
@@ -14,21 +44,33 @@ export interface Explanation {
   readonly Text: string;
 }
 
-const PLACEHOLDER = /\{(\w+)\}/g;
-const LIST_SEPARATOR = "; ";
-/** In recognized sentences, these parameters hold another sentence. */
-const NESTED_PARAMS: ReadonlySet<string> = new Set(["reason", "cause", "what", "names"]);
-/** In recognized sentences, these parameters hold any text. All others hold one word. */
-const TEXT_PARAMS: ReadonlySet<string> = new Set(["text", "command"]);
-/** These two limits bound the work for text that comes from a workload. */
-const MAX_RECOGNIZED_LENGTH = 500;
-const MAX_NESTING = 6;
+export const SENTENCE_PLACEHOLDER: RegExp = /\{(\w+)\}/g;
+export const LIST_SEPARATOR = "; ";
 
 /** Builds an explanation. The parameter `n` selects the plural form. */
-export function explain(Code: SentenceCode, Params?: Params): Explanation {
-  const sentence: string | readonly [string, string] = SENTENCES[Code];
-  const form = typeof sentence === "string" ? sentence : sentence[Params?.["n"] === 1 ? 0 : 1];
-  const Text = form.replace(PLACEHOLDER, (_all, name: string) => {
+export function explain<Code extends SentenceCode>(
+  code: Code,
+  ...[params]: ParamList<ParamNames<Sentences[Code]>>
+): Explanation {
+  return renderSentence(code, params);
+}
+
+export function isSentenceCode(code: string): code is SentenceCode {
+  return Object.hasOwn(SENTENCES, code);
+}
+
+/** Returns the English of a sentence: one form, or the singular and the plural. */
+export function listSentenceForms(code: SentenceCode): readonly [string, ...string[]] {
+  const sentence = SENTENCES[code];
+  if (typeof sentence === "string") return [sentence];
+  return "text" in sentence ? [sentence.text] : sentence;
+}
+
+/** Like `explain`, for a code that is known only at run time. */
+export function renderSentence(Code: SentenceCode, Params: Params | undefined): Explanation {
+  const [singular, plural = singular] = listSentenceForms(Code);
+  const form = Params?.["n"] === 1 ? singular : plural;
+  const Text = form.replace(SENTENCE_PLACEHOLDER, (_all, name: string) => {
     const value = Params?.[name] ?? "";
     return typeof value === "object" ? value.Text : String(value);
   });
@@ -43,85 +85,31 @@ export function joinExplanations(all: readonly (Explanation | false | undefined)
   return { Code: "list", Parts, Text: Parts.map(({ Text }) => Text).join(LIST_SEPARATOR) };
 }
 
-/**
- * Finds the codes and parameters of an English message, which any release may have stored. The
- * parts that are not Kvorum's own get the code `text`. `Text` is always the message itself.
- */
-export function recognizeExplanation(message: string): Explanation {
-  return recognize(message, message.length > MAX_RECOGNIZED_LENGTH ? 0 : MAX_NESTING);
-}
-
-/** The outcome of a background job, whose messages are stored in English. */
-export interface ExplainedOutcome {
-  readonly error?: string | undefined;
-  readonly warnings?: readonly string[] | undefined;
-  /** The error and the warnings as codes with parameters. Absent if there are none. */
-  readonly explanations?: readonly Explanation[];
-}
-
-export function withExplanations<T extends ExplainedOutcome>(outcome: T): T & ExplainedOutcome {
-  const { error, warnings = [] } = outcome;
-  const explanations = (error ? [error, ...warnings] : warnings).map(recognizeExplanation);
-  return explanations.length === 0 ? outcome : { ...outcome, explanations };
-}
-
-function recognize(message: string, depth: number): Explanation {
-  if (depth === 0) return { Code: "text", Text: message };
-  return joinExplanations(splitClauses(message).map((clause) => recognizeClause(clause, depth)));
-}
-
-/** Splits a message at the semicolons that are not in parentheses. */
-function splitClauses(message: string): readonly string[] {
-  const clauses: string[] = [];
-  let open = 0;
-  for (const piece of message.split(LIST_SEPARATOR)) {
-    clauses.push(open > 0 ? `${clauses.pop()}${LIST_SEPARATOR}${piece}` : piece);
-    open += piece.split("(").length - piece.split(")").length;
-  }
-  return clauses;
-}
-
-function recognizeClause(Text: string, depth: number): Explanation {
-  for (const { Code, pattern, leading } of getPatterns()) {
-    const match = pattern.exec(Text);
-    if (match === null) continue;
-    if (match.groups === undefined) return { Code, Text };
-    const Params: Record<string, Params[string]> = {};
-    for (const [name, value] of Object.entries(match.groups))
-      if (NESTED_PARAMS.has(name)) Params[name] = recognize(value, depth - 1);
-      else Params[name] = name === "n" ? Number(value) : value;
-    // Words such as ", but" also occur in foreign text, which must not be partly translated.
-    const start = Params[leading];
-    if (typeof start !== "object" || start.Code !== "text") return { Code, Params, Text };
-  }
+/** Wraps text that is shown as it is, such as the error of another program. It has no traits. */
+export function quote(Text: string): Explanation {
   return { Code: "text", Text };
 }
 
-interface SentencePattern {
-  readonly Code: SentenceCode;
-  readonly pattern: RegExp;
-  /** The parameter with which the sentence begins, or empty if it begins with a word. */
-  readonly leading: string;
+/** Returns the first sentence in an explanation, at any depth, that has one of the codes. */
+export function findPart(
+  explanation: Explanation | undefined,
+  ...codes: readonly SentenceCode[]
+): Explanation | undefined {
+  return listParts(explanation).find(({ Code }) => codes.some((code) => code === Code));
 }
 
-let patterns: readonly SentencePattern[] | undefined;
-
-function getPatterns(): readonly SentencePattern[] {
-  patterns ??= Object.entries(RECOGNIZED_SENTENCES).flatMap(([code, forms]) =>
-    [forms].flat().map((form) => ({
-      Code: code as SentenceCode,
-      pattern: toPattern(form),
-      leading: /^\{(\w+)\}/.exec(form)?.[1] ?? "",
-    })),
-  );
-  return patterns;
+/** Returns the traits of the first sentence in an explanation that declares any. */
+export function getTraits(explanation: Explanation | undefined): ReasonTraits {
+  for (const { Code } of listParts(explanation)) {
+    const sentence = isSentenceCode(Code) && SENTENCES[Code];
+    if (typeof sentence === "object" && "text" in sentence) return sentence;
+  }
+  return {};
 }
 
-function toPattern(form: string): RegExp {
-  const source = form.replace(/[.()]/g, "\\$&").replace(PLACEHOLDER, (_all, name: string) => {
-    if (NESTED_PARAMS.has(name)) return `(?<${name}>.+?)`;
-    if (TEXT_PARAMS.has(name)) return `(?<${name}>.+)`;
-    return `(?<${name}>${name === "n" ? "\\d+" : "\\S+"})`;
-  });
-  return new RegExp(`^${source}$`);
+/** Lists an explanation, followed by all that it contains. */
+function listParts(value: Param | undefined): readonly Explanation[] {
+  if (typeof value !== "object") return [];
+  const children: readonly Param[] = value.Parts ?? Object.values(value.Params ?? {});
+  return [value, ...children.flatMap(listParts)];
 }

@@ -62,6 +62,7 @@ export {
   isWildcardAddress,
 } from "./service-rules.ts";
 export type * from "./session.ts";
+export * from "./stored-explanations.ts";
 export type * from "./txn.ts";
 export * from "./usage/buffers.ts";
 export * from "./usage/limits.ts";

@@ -210,3 +210,10 @@ export interface OverviewTaskGroup extends OverviewResources {
   readonly Count: number;
   readonly Ready: number;
 }
+
+/** Returns the fields that state a problem's reason, in English and as codes. */
+export function toProblemText(
+  Reason: Explanation | undefined,
+): Pick<ClusterProblem, "Message" | "Reason"> {
+  return Reason === undefined ? { Message: "" } : { Message: Reason.Text, Reason };
+}

@@ -1,7 +1,7 @@
-// The English form of every explanation, by its code. `{name}` is a parameter, and a pair holds the
-// singular and the plural. `src/ui/messages/explanations.ts` has the translations.
+// Every reason, by its code. `{name}` is a parameter, a pair holds the singular and the plural, and
+// an object adds `ReasonTraits`. `src/ui/messages/explanations.ts` has the translations.
 
-/** The sentences that are built from their code when a caller asks. */
+/** The sentences that are never stored. */
 export const COMPOSED_SENTENCES = {
   // Tasks.
   "task-cancelled": "Was cancelled before it was scheduled",
@@ -102,17 +102,93 @@ export const COMPOSED_SENTENCES = {
     "The Job was deleted with its logs. To keep them, raise ttlSecondsAfterFinished or failedJobsHistoryLimit. To dismiss this problem, run: {command}",
   "fix-node-drained": "Remove {node} from the cluster or, to use it again, run: {command}",
   "fix-node-down": "Bring {node} back or, if it is gone for good, run: {command}",
+
+  // Remedies.
+  "fix-add-node": "Add a node: the cluster has none that could run it",
+  "fix-activate": [
+    "Set {names} to active again: it takes no new tasks",
+    "Set {names} to active again: they take no new tasks",
+  ],
+  "fix-bring-back": [
+    "Bring {names} back: it is not ready",
+    "Bring {names} back: they are not ready",
+  ],
+  "fix-disk": "Free disk space on {node}: {text}",
+  "fix-plugins": "Install the plugins it needs ({text}) on {names}",
+  "fix-devices": "Attach {text} to {names}, or add a node that has it",
+  "fix-selector": "Label {names} to match {text}, or change the node selector",
+  "fix-platform": "Use an image for the platform of {names}: this one is for {text}",
+  "fix-port": "Free port {text} of {names}, or add a node",
+  "fix-exclusive-volume":
+    "Stop the other task that uses volume {volume}. For a Deployment, use the Recreate strategy",
+  "fix-max-replicas": "Allow more than {n} of its tasks on a node, or add a node",
+  "fix-capability": "Enable {what} on {names}: {text}",
+  "fix-attract":
+    "Start a task that matches {text} on a node with the label {label}, or change the affinity rule",
+  "fix-repel":
+    "Add a node with another {label}, or change the rule that repels tasks matching {text}",
+  "fix-constraint": "Change the constraint {text}, or add a node that meets it",
+  "fix-add-label": "Give {names} the label {label}, or change the constraint {text}",
+  "fix-remove-label": "Remove the label {label} from {names}, or change the constraint {text}",
+  "fix-larger-node": "Reserve less than {what}, or add a larger node: the largest has {cause}",
+  "fix-free-resources": "Free {what} on {node}, reserve less than {cause}, or add a node",
+  "fix-generic": "Free {n} of {name} on a node, or add a node that has {wanted}",
+  "amount-memory": "{amount} MiB of memory",
+  "amount-cpus": "{amount} CPUs",
+  "fix-lost-task":
+    "The task may still be running, so it is not replaced. Bring {node} back or, if it is switched off, run: {command}",
+  "fix-release": "To start it on another node, without the data on {node}, run: {command}",
+  "fix-left-move": "If {node} is up, run: {command}",
+  "fix-left-restore": "If it is lost, run: {command}",
+  "fix-left-adopt": "If {node} has a copy, run: {command}",
+  "fix-move": "To move its data, run: {command}",
+  "fix-restore":
+    "To start it from its newest backup, without the writes since then, run: {command}",
+  "fix-adopt": "If another node has its data, run: {command}",
+  "fix-adopt-data": "If another node has the data, run: {command}",
+  "fix-adopt-copy": "If another node has its data ({reason}), run: {command}",
+  "copy-stale": "the copy on {node} is stale, and lacks the writes since the volume left that node",
+  "copy-namesake": "a volume of that name is on {node}",
+  "fix-empty-volumes": "To start it with empty volumes, without the data on {node}, run: {command}",
+  "fix-empty-volume": "To start with an empty volume, without the data, run: {command}",
+  "fix-create-volume": "Create the volume, or use another one: {reason}",
+  "one-of-others": "{text} or one of {n} others",
+  "fix-start-engine": "Start the node's Docker Engine, or remove the node",
+  "fix-start-agent":
+    "Start the node's agent and Docker Engine, remove the node, or exclude it with a constraint",
+  "fix-choose-copy": "Choose a copy with: {command}",
+  "fix-constrain-copy": "Choose a copy with a placement constraint, or with: {command}",
+  "fix-bring-data": "Bring the data back with: {command}",
+  "fix-restore-if-backed-up": "If the volume has a backup, run: {command}",
+  "fix-use-data": "To use the data, run: {command}",
+  "fix-gather": "Bring the volumes to one node with: {command}",
+  "fix-gather-listed": "Bring the volumes to one node ({text}) with: {command}",
+  "fix-without-volume": "To start it without the data of {volume}, run: {command}",
+  "fix-shared-mount":
+    "If it is the same data on a shared file system, list it in the service label {label}",
+  "fix-both-write": "To let both write to it, run: {command}",
+  "fix-stop-foreign": "On {node}, run docker compose down, or remove the Swarm service or stack",
+  "fix-delete-stale": "To delete the stale copy and its data, run: {command}",
+  "fix-other-claim": "To use the data of another claim that had this name, run: {command}",
+  "fix-import": "If you have an archive of the data, run: {command}",
+  "fix-one-node-lost": "If one of the nodes is lost, run: {command}",
+  "fix-wait": "The task starts when that has ended",
+  "fix-skip-wait":
+    "To start without waiting, and without any data that the node has, run: {command}",
+  either: "{first} or {second}",
 } as const;
 
 /**
- * The sentences that exist as English text first, mostly because tasks and nodes store them for
- * Docker's API. `recognizeExplanation` tries them in this order, so change the text here together
- * with the code that writes it.
+ * The sentences that rows may store. Their codes and parameters are part of the data format.
+ * `recognizeExplanation` tries them in this order on text that has no code.
  */
 export const RECOGNIZED_SENTENCES = {
   // Why a task has no node.
   "sidecar-beside": "{reason}: it must run beside {name} on {node}",
   "sidecar-move-both": "recreate that service to move both",
+  "sidecar-blocked": { text: "its sidecar {name} cannot be placed: {reason}", wait: undefined },
+  "sidecar-data-elsewhere": "its data is on another node",
+  "owner-started": "replica {n} of {service} has started",
   "no-node": "no suitable node",
   "no-node-filters": "no suitable node ({reason})",
   "no-node-cause": "no suitable node ({reason}): {cause}",
@@ -151,31 +227,42 @@ export const RECOGNIZED_SENTENCES = {
   "capability-encrypted-overlay": "encrypted overlay networks",
   "capability-network-policy": "network policies",
   "capability-task-options": "newer task options",
-  "awaits-start": "waiting for service {service} to start",
-  "awaits-ready": "waiting for service {service} to be ready",
-  "awaits-completion": "waiting for service {service} to complete",
-  "awaits-missing": "waiting for service {service}, which is missing",
+  "awaits-start": { text: "waiting for service {service} to start", wait: "open-ended" },
+  "awaits-ready": { text: "waiting for service {service} to be ready", wait: "open-ended" },
+  "awaits-completion": { text: "waiting for service {service} to complete", wait: "open-ended" },
+  "awaits-missing": { text: "waiting for service {service}, which is missing", wait: "brief" },
   "awaits-network": "{reason}, to share its network",
   "dependency-missing": "it does not exist",
   "dependency-failed": "it has failed",
-  "awaits-device": "looking for a node that has {text}",
-  "awaits-inventory": "waiting for {text} to report whether it has data for {volume}",
-  "awaits-volume-report": "waiting for {text} to report the volumes of the previous task",
+  "awaits-device": { text: "looking for a node that has {text}", wait: "brief" },
+  "awaits-inventory": {
+    text: "waiting for {text} to report whether it has data for {volume}",
+    wait: "brief",
+  },
+  "awaits-volume-report": {
+    text: "waiting for {text} to report the volumes of the previous task",
+    wait: "brief",
+  },
   "which-down": "{reason}, which is down",
-  "which-unready": "{reason}, which is not ready",
+  "which-unready": { text: "{reason}, which is not ready", wait: "brief" },
   "which-drained": "{reason}, which is drained",
   "which-paused": "{reason}, which is paused",
   "which-removed": "{reason}, which was removed",
   "volume-on-node": "volume {volume} is on node {node}",
   "volumes-on-node": "volumes {text} are on node {node}",
-  "volume-absent": "volume {volume} does not exist",
+  "sidecar-on-node": "the data of its sidecar is on node {node}",
+  "volume-last-moved": "the other copies are probably stale, because it last moved to {node}",
+  "volume-two-writers": "warning: it started while container {name} could also write to {volume}",
+  "volume-absent": { text: "volume {volume} does not exist", wait: "brief" },
   "volume-removing": "volume {volume} is being removed",
   "task-had-not-started": "the task had not started: {reason}",
-  "replica-was-unready": "the replica had been unready for {text}",
+  "replica-was-unready": "the replica had been unready for {n}s",
   "volume-started-empty": "warning: volume {volume} was not found in Docker, so it started empty",
-  "volume-held": "volume {volume} is held for {text}",
+  "volume-held": { text: "volume {volume} is held for {text}", wait: "open-ended" },
   "volume-data-missing": "the data of volume {volume} is missing on node {node}",
   "volume-ambiguous": "several nodes have data for {volume}: {text}",
+  "network-gone": "network {name} is gone",
+  "network-no-subnet": "network {name} has no subnet",
   "network-full": "network {name} has no free address",
 
   // Why a task was created or stopped.
@@ -187,6 +274,7 @@ export const RECOGNIZED_SENTENCES = {
   "job-every-node": "the job runs once on every node",
   "job-new-run": "run {run} of the job has begun",
   "job-failed-often": "the job has failed too often",
+  "slot-released": "the slot was released from its node",
   "slot-empty": "the slot was empty",
   "follows-update": "follows task {task} with version {version} of the service",
   "follows-ended": "follows task {task}, {reason}",
@@ -208,14 +296,23 @@ export const RECOGNIZED_SENTENCES = {
   "service-was-restarted": "the service was restarted",
   "service-suspended": "the service is suspended",
   "service-removed": "the service was removed",
-  "assigned-node-down": "node is down",
+  "assigned-node-down": { text: "node is down", statesCause: true },
   "node-unreachable": "the node is unreachable",
-  "assigned-node-left": "node has left the cluster",
-  "assigned-node-leaving": "node is leaving the cluster",
-  "assigned-node-drained": "node is drained",
-  "assigned-node-constraints": "assigned node no longer meets constraints",
-  "assigned-node-resources": "assigned node no longer has the resources that it reserved",
-  "assigned-node-engine": "the Docker Engine of the node is unavailable",
+  "assigned-node-left": { text: "node has left the cluster", statesCause: true },
+  "assigned-node-leaving": { text: "node is leaving the cluster", statesCause: true },
+  "assigned-node-drained": { text: "node is drained", statesCause: true },
+  "assigned-node-constraints": {
+    text: "assigned node no longer meets constraints",
+    statesCause: true,
+  },
+  "assigned-node-resources": {
+    text: "assigned node no longer has the resources that it reserved",
+    statesCause: true,
+  },
+  "assigned-node-engine": {
+    text: "the Docker Engine of the node is unavailable",
+    statesCause: true,
+  },
 
   // How a task or container has ended, or how far it has started.
   "ended-complete": "complete",
@@ -226,9 +323,11 @@ export const RECOGNIZED_SENTENCES = {
   "non-zero-exit": "non-zero exit ({code})",
   "non-zero-exit-with": "non-zero exit ({code}): {reason}",
   "out-of-memory": "out of memory",
-  "node-shut-down": "the node shut down",
+  "node-shut-down": { text: "the node shut down", stoppedBy: "node" },
   "step-accepted": "accepted",
   "step-preparing": "preparing",
+  receiving: { text: "receiving {text} from {node}", isProgress: true },
+  "receiving-percent": { text: "receiving {text} from {node}: {n}%", isProgress: true },
   "step-ready": "ready",
   "step-starting": "starting",
 
@@ -245,6 +344,7 @@ export const RECOGNIZED_SENTENCES = {
 
   // Nodes and servers.
   "heartbeat-failure": "heartbeat failure",
+  "agent-leaving": "the node is leaving the cluster",
   "node-left": "the node has left the cluster",
   "node-leaving": "the node leaves the cluster as soon as its tasks run elsewhere",
   "agent-stopped": "the agent was stopped",
@@ -386,58 +486,8 @@ export const RECOGNIZED_SENTENCES = {
   "move-copy-differs": "the copy differs from the original",
   "import-empty": "the archive has no files, so the volume is now empty",
 
-  // Remedies.
-  "fix-add-node": "Add a node: the cluster has none that could run it",
-  "fix-activate": [
-    "Set {names} to active again: it takes no new tasks",
-    "Set {names} to active again: they take no new tasks",
-  ],
-  "fix-bring-back": [
-    "Bring {names} back: it is not ready",
-    "Bring {names} back: they are not ready",
-  ],
-  "fix-disk": "Free disk space on {node}: {text}",
-  "fix-plugins": "Install the plugins it needs ({text}) on {names}",
-  "fix-devices": "Attach {text} to {names}, or add a node that has it",
-  "fix-selector": "Label {names} to match {text}, or change the node selector",
-  "fix-platform": "Use an image for the platform of {names}: this one is for {text}",
-  "fix-port": "Free port {text} of {names}, or add a node",
-  "fix-exclusive-volume":
-    "Stop the other task that uses volume {volume}. For a Deployment, use the Recreate strategy",
-  "fix-max-replicas": "Allow more than {n} of its tasks on a node, or add a node",
-  "fix-capability": "Enable {what} on {names}: {text}",
-  "fix-attract":
-    "Start a task that matches {text} on a node with the label {label}, or change the affinity rule",
-  "fix-repel":
-    "Add a node with another {label}, or change the rule that repels tasks matching {text}",
-  "fix-constraint": "Change the constraint {text}, or add a node that meets it",
-  "fix-add-label": "Give {names} the label {label}, or change the constraint {text}",
-  "fix-remove-label": "Remove the label {label} from {names}, or change the constraint {text}",
-  "fix-larger-node": "Reserve less than {what}, or add a larger node: the largest has {cause}",
-  "fix-free-resources": "Free {what} on {node}, reserve less than {cause}, or add a node",
-  "fix-generic": "Free {n} of {name} on a node, or add a node that has {wanted}",
-  "amount-memory": "{amount} MiB of memory",
-  "amount-cpus": "{amount} CPUs",
-  "fix-lost-task":
-    "The task may still be running, so it is not replaced. Bring {node} back or, if it is switched off, run: {command}",
-  "fix-release": "To start it on another node, without the data on {node}, run: {command}",
-  "fix-left-move": "If {node} is up, run: {command}",
-  "fix-left-restore": "If it is lost, run: {command}",
-  "fix-left-adopt": "If {node} has a copy, run: {command}",
-  "fix-move": "To move its data, run: {command}",
-  "fix-restore":
-    "To start it from its newest backup, without the writes since then, run: {command}",
-  "fix-adopt": [
-    "If another node has its data, run: {command}",
-    "If another node has the data, run: {command}",
-  ],
-  "fix-empty-volumes": "To start it with empty volumes, without the data on {node}, run: {command}",
-  "fix-empty-volume": "To start with an empty volume, without the data, run: {command}",
-  "fix-create-volume": "Create the volume, or use another one: {reason}",
-  "one-of-others": "{text} or one of {n} others",
-
   // Containers and engines.
-  "container-paused": "the container is paused",
+  "container-paused": { text: "the container is paused", isPause: true },
   "fix-unpause": "run docker unpause on its node",
   "secret-not-found": "secret {name} not found",
   "config-not-found": "config {name} not found",
@@ -450,9 +500,12 @@ export const RECOGNIZED_SENTENCES = {
   "startup-failed": "startup probe failed: {text}",
   "health-check-fails": "the health check fails ({text})",
   "fix-start-period": "if the service only starts slowly, raise start_period",
-  "task-deadline": "the task ran longer than its deadline",
-  "network-owner-ended": "the task whose network it shared has ended",
-  "engine-stopped": "the Docker Engine stopped",
+  "task-deadline": { text: "the task ran longer than its deadline", stoppedBy: "deadline" },
+  "network-owner-ended": {
+    text: "the task whose network it shared has ended",
+    stoppedBy: "network-owner",
+  },
+  "engine-stopped": { text: "the Docker Engine stopped", stoppedBy: "engine" },
   "engine-silent": "The Docker Engine at {path} is not responding",
   "engine-absent": "There is no Docker Engine at {path} ({code})",
   "engine-refused": "Cannot connect to the Docker Engine at {path} ({code})",
@@ -466,10 +519,13 @@ export const RECOGNIZED_SENTENCES = {
   "class-unknown":
     "This Ingress is not served, because no IngressClass is named {name}. To serve the class on every node, an operator can create one with the controller {controller}",
 
-  // Data that keeps a task from starting, and the remedies.
+  // Data that keeps a task from starting.
   "copies-unusable": "every suitable node has a stale, held or missing copy of its volumes",
   "see-volumes": "see kvorum volume ls",
-  "awaits-removed-service": "waiting for the removed service {service} to stop using {volume}",
+  "awaits-removed-service": {
+    text: "waiting for the removed service {service} to stop using {volume}",
+    wait: "brief",
+  },
   "volumes-split": "its volumes are on different nodes: {first} and {second}",
   "own-volumes-on-node": "its volumes are on node {node}",
   "volume-moved": "volume {volume} is now on node {node}",
@@ -491,28 +547,6 @@ export const RECOGNIZED_SENTENCES = {
   "fix-directory": "bring it back, or create it to start without its data",
   "fix-missing-data":
     "restore it, adopt another copy if kvorum volume ls lists one, or give it up with: {command}",
-  "fix-start-engine": "Start the node's Docker Engine, or remove the node",
-  "fix-start-agent":
-    "Start the node's agent and Docker Engine, remove the node, or exclude it with a constraint",
-  "fix-choose-copy": "Choose a copy with: {command}",
-  "fix-constrain-copy": "Choose a copy with a placement constraint, or with: {command}",
-  "fix-bring-data": "Bring the data back with: {command}",
-  "fix-restore-if-backed-up": "If the volume has a backup, run: {command}",
-  "fix-use-data": "To use the data, run: {command}",
-  "fix-gather": "Bring the volumes to one node with: {command}",
-  "fix-gather-listed": "Bring the volumes to one node ({text}) with: {command}",
-  "fix-without-volume": "To start it without the data of {volume}, run: {command}",
-  "fix-shared-mount":
-    "If it is the same data on a shared file system, list it in the service label {label}",
-  "fix-both-write": "To let both write to it, run: {command}",
-  "fix-stop-foreign": "On {node}, run docker compose down, or remove the Swarm service or stack",
-  "fix-delete-stale": "To delete the stale copy and its data, run: {command}",
-  "fix-other-claim": "To use the data of another claim that had this name, run: {command}",
-  "fix-import": "If you have an archive of the data, run: {command}",
-  "fix-one-node-lost": "If one of the nodes is lost, run: {command}",
-  "fix-wait": "The task starts when that has ended",
-  "fix-skip-wait":
-    "To start without waiting, and without any data that the node has, run: {command}",
 
   // The autoscaler.
   "scale-keep": ["keeping {n} replica: {reason}", "keeping {n} replicas: {reason}"],
@@ -549,8 +583,6 @@ export const RECOGNIZED_SENTENCES = {
   "scale-lowest": "the lowest need in the stabilization window was {n}",
   "scale-highest": "the highest need in the stabilization window was {n}",
 
-  // These come last, because they also match parts of the sentences above.
+  // This comes last, because it also matches parts of the sentences above.
   but: "{reason}, but {cause}",
-  either: "{first} or {second}",
-  "one-of-three": "{first}, {second} or {third}",
 } as const;

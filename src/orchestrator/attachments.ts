@@ -39,7 +39,7 @@ export class NetworkAttachmentManager {
       address === ""
         ? networks.allocate(networkId)
         : { addresses: [networks.claim(networkId, address) ?? ""] };
-    if ("error" in allocation) throw new BadRequestError(allocation.error);
+    if ("error" in allocation) throw new BadRequestError(allocation.error.Text);
     const [allocated = "", more] = allocation.addresses;
     if (allocated === "")
       throw new BadRequestError(
@@ -68,7 +68,7 @@ export class NetworkAttachmentManager {
     if (existing !== undefined) return existing.address;
     const { networks } = this.#controllers;
     const allocation = networks.allocate(id);
-    if ("error" in allocation) throw new BadRequestError(allocation.error);
+    if ("error" in allocation) throw new BadRequestError(allocation.error.Text);
     const address = allocation.addresses.find((one) => !one.includes(":")) ?? "";
     const unused = allocation.addresses.filter((one) => one !== address);
     networks.mark(id, unused, false);

@@ -79,7 +79,7 @@ function prepareEvent({ state, settings }: ServerContext, what: JournalPayload):
       const view = state.workloads.view();
       const service = view.services.get(view.idOf("services", what.service) ?? "");
       const failure = service && findRolloutFailure(service, view.tasksOfService(service.id));
-      return failure === undefined ? what : { ...what, cause: failure.message };
+      return failure === undefined ? what : { ...what, cause: failure.reason?.Text ?? "" };
     }
     default:
       return what;

@@ -29,6 +29,8 @@ export function listStoredFields(): readonly string[] {
     );
   assert(declaration !== undefined);
   const paths = new Set<string>();
+  /** The object types that are being visited. A recursive type is listed once. */
+  const ancestors = new Set<TypeScript.Type>();
 
   const visit = (type: TypeScript.Type, path: string, withValues: boolean): void => {
     const child = (name: string, childType: TypeScript.Type): void => {
@@ -42,11 +44,13 @@ export function listStoredFields(): readonly string[] {
     else if (checker.isArrayType(type) || checker.isTupleType(type)) {
       for (const item of checker.getTypeArguments(type as TypeScript.TypeReference))
         visit(item, path, withValues);
-    } else if (hasFields(type)) {
+    } else if (hasFields(type) && !ancestors.has(type)) {
+      ancestors.add(type);
       for (const property of checker.getPropertiesOfType(type))
         child(property.name, checker.getTypeOfSymbol(property));
       const values = type.getStringIndexType();
       if (values !== undefined) child("*", values);
+      ancestors.delete(type);
     }
   };
 

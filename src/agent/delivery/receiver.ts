@@ -4,7 +4,8 @@ import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { createChildAbortController, raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { DELIVERY_PROGRESS_PREFIX, type DeliverySearch } from "../../model/workload/index.ts";
+import { type Explanation, explain } from "../../model/index.ts";
+import type { DeliverySearch } from "../../model/workload/index.ts";
 import {
   DELIVERY_IDLE_TIMEOUT_MS,
   FAILURE_MEMORY_MS,
@@ -34,7 +35,7 @@ interface Download {
   readonly name: string;
   readonly store: DeliveryStore;
   /** Each waiting task's callback for progress messages. */
-  readonly waiters: Set<(message: string) => void>;
+  readonly waiters: Set<(progress: Explanation) => void>;
   readonly abort: AbortController;
 }
 
@@ -59,7 +60,7 @@ export class DeliveryReceiver {
   async fetch(
     name: string,
     signal: AbortSignal,
-    onProgress: (message: string) => void,
+    onProgress: (progress: Explanation) => void,
   ): Promise<string | undefined> {
     const { stores, clock } = this.#options;
     const store = stores.find((each) => each.describe(name) !== undefined);
@@ -177,12 +178,13 @@ export class DeliveryReceiver {
     signal: AbortSignal,
   ): Promise<void> {
     const { clock } = this.#options;
-    const subject = `${DELIVERY_PROGRESS_PREFIX}${store.describe(name)} from ${senderName}`;
+    const subject = { text: store.describe(name) ?? name, node: senderName };
     let [bytes, totalBytes, lastDataAt] = [0, 0, clock.now()];
     const report = (): void => {
       // The total is approximate, because an archive may be compressed or have headers.
       const percent = Math.min(99, Math.floor((100 * bytes) / Math.max(totalBytes, 1)));
-      for (const waiter of waiters) waiter(bytes === 0 ? subject : `${subject}: ${percent}%`);
+      const code = bytes === 0 ? "receiving" : "receiving-percent";
+      for (const waiter of waiters) waiter(explain(code, { ...subject, n: percent }));
       if (clock.now() - lastDataAt > DELIVERY_IDLE_TIMEOUT_MS) link[Symbol.dispose]();
       timer = clock.after(PROGRESS_INTERVAL_MS, report);
     };

@@ -5,15 +5,24 @@ import { Backoff } from "../../lib/util/async/backoff.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
-  CONTAINER_PAUSED_REASON,
+  type Explanation,
+  encodeError,
+  encodeMessage,
+  getTraits,
+  quote,
+  readError,
+} from "../../model/index.ts";
+import {
+  explainPause,
   listDeliveries,
   mayReceiveTraffic,
   type TaskState,
   type TaskStatus,
 } from "../../model/workload/index.ts";
 import {
-  formatExitError,
-  formatSlowStartError,
+  explainError,
+  explainExit,
+  explainSlowStart,
   isImageError,
   isTransient,
   NodeFullError,
@@ -128,7 +137,7 @@ export class TaskController {
     if (lostReason === this.#lostReason || this.#status.state !== "running") return;
     this.#lostReason = lostReason;
     if (lostReason === undefined) return this.#interrupt();
-    this.#transition("running", { error: `state unknown: ${lostReason}` });
+    this.#transition("running", { error: quote(`state unknown: ${lostReason}`) });
     await this.#deregister();
   }
 
@@ -173,7 +182,7 @@ export class TaskController {
   #applyProgress(progress: TaskProgress): void {
     const before = this.#progress;
     this.#progress = progress;
-    const { state, error, cause } = this.#status;
+    const { state, cause } = this.#status;
     if (isTerminalTaskState(state) || deepEqual(before, progress)) return;
     const { info } = progress;
     const getEntry = (of: TaskProgress | undefined): unknown => [
@@ -183,13 +192,13 @@ export class TaskController {
     ];
     if (this.#registered && info && !deepEqual(getEntry(before), getEntry(progress)))
       this.#register(info);
-    this.#transition(state, { error, cause, ...(info && { info }) });
+    this.#transition(state, { error: readError(this.#status), cause, ...(info && { info }) });
   }
 
   /** Reports a pause, and keeps the task out of the catalog while it lasts. */
   #reportPause(isPaused: boolean): void {
-    if (isPaused === (this.#status.error === CONTAINER_PAUSED_REASON)) return;
-    this.#transition("running", { error: isPaused ? CONTAINER_PAUSED_REASON : "" });
+    if (isPaused === (getTraits(readError(this.#status)).isPause ?? false)) return;
+    this.#transition("running", { error: isPaused ? explainPause() : undefined });
     if (isPaused) void this.#deregister();
     else this.#interrupt(); // The repeated step registers the task again.
   }
@@ -214,7 +223,7 @@ export class TaskController {
         (work === "prepare" ? error.isWaitingForData : error instanceof NodeFullError)
       ) {
         if (this.#status.error !== error.message)
-          this.#transition(this.#status.state, { error: error.message });
+          this.#transition(this.#status.state, { error: error.explanation });
         await this.#backOff(error, signal);
       } else await this.#fail(error);
     }
@@ -244,7 +253,7 @@ export class TaskController {
           this.#transition("starting", {
             info: started,
             ...(failure !== undefined && {
-              error: formatSlowStartError(failure),
+              error: explainSlowStart(failure),
               cause: "unhealthy",
             }),
           }),
@@ -281,8 +290,8 @@ export class TaskController {
 
   /** Gets a delivery from another node, and reports the progress in the task's status. */
   async #fetch(name: string, signal: AbortSignal): Promise<void> {
-    const reason = await this.#options.deliveries?.fetch(name, signal, (message) => {
-      if (message !== this.#status.message) this.#transition("preparing", { message });
+    const reason = await this.#options.deliveries?.fetch(name, signal, (progress) => {
+      if (progress.Text !== this.#status.message) this.#transition("preparing", { progress });
     });
     if (reason !== undefined) throw new TaskError(reason, { isWaitingForData: true });
   }
@@ -293,10 +302,11 @@ export class TaskController {
     const { info, error, isUnhealthy } =
       (await this.#options.host?.explain(exit, this.#isInherited)) ?? exit;
     const exitCode = info.exitCode ?? 0;
-    if (exitCode === 0 && error === "") this.#transition("complete", { message: "finished", info });
+    if (exitCode === 0 && error === undefined)
+      this.#transition("complete", { message: "finished", info });
     else
       this.#transition("failed", {
-        error: formatExitError(exitCode, error),
+        error: explainExit(exitCode, error),
         info,
         ...(isUnhealthy === true && { cause: "unhealthy" }),
       });
@@ -354,7 +364,7 @@ export class TaskController {
     });
     await this.#deregister();
     this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", {
-      error: getErrorMessage(error),
+      error: explainError(error),
       ...(isImageError(error) && { cause: "image-pull-failed" }),
     });
   }
@@ -372,18 +382,21 @@ export class TaskController {
     state: TaskState,
     details: {
       readonly message?: string;
-      readonly error?: string;
+      readonly progress?: Explanation;
+      readonly error?: Explanation | undefined;
       readonly info?: TaskRuntimeInfo;
       readonly cause?: TaskStatus["cause"];
     },
   ): void {
-    const { info, cause } = details;
-    const { message, containerId, pid, exitCode, ports } = this.#status;
+    const { info, cause, progress } = details;
+    const { message, messageCode, containerId, pid, exitCode, ports } = this.#status;
     this.#status = {
       state,
       at: this.#options.clock.wall(),
       message: details.message ?? message,
-      error: details.error ?? "",
+      ...(details.message === undefined && messageCode && { messageCode }),
+      ...(progress && encodeMessage(progress)),
+      ...encodeError(details.error),
       containerId: info?.containerId || containerId,
       pid: info?.pid ?? pid,
       exitCode: info === undefined ? exitCode : info.exitCode,

@@ -1,4 +1,5 @@
-import { KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { type Explanation, explain, joinExplanations, quote } from "../../model/index.ts";
 import type { ContainerWaitReason } from "../../model/workload/index.ts";
 
 export interface TaskErrorOptions {
@@ -13,12 +14,15 @@ export interface TaskErrorOptions {
  */
 export class TaskError extends KvorumError {
   override readonly name = "TaskError";
+  readonly explanation: Explanation;
   readonly reason: ContainerWaitReason;
   /** Whether the task is missing a secret, config, volume or directory, and waits for it. */
   readonly isWaitingForData: boolean;
 
-  constructor(message: string, options: TaskErrorOptions = {}) {
-    super("internal", message, options);
+  constructor(message: Explanation | string, options: TaskErrorOptions = {}) {
+    const explanation = typeof message === "string" ? quote(message) : message;
+    super("internal", explanation.Text, options);
+    this.explanation = explanation;
     this.reason = options.reason ?? "invalid-config";
     this.isWaitingForData = options.isWaitingForData ?? false;
   }
@@ -47,13 +51,19 @@ export function isImageError(error: unknown): boolean {
   );
 }
 
-/** Formats the error message of a task that exited unsuccessfully. */
-export function formatExitError(exitCode: number, reason: string): string {
-  if (exitCode === 0) return `task: ${reason}`;
-  return `task: non-zero exit (${exitCode})${reason === "" ? "" : `: ${reason}`}`;
+export function explainError(error: unknown): Explanation {
+  return error instanceof TaskError ? error.explanation : quote(getErrorMessage(error));
 }
 
-/** Formats the error message of a task that runs, but has never passed its health check. */
-export function formatSlowStartError(output: string): string {
-  return `the health check fails (${output}); if the service only starts slowly, raise start_period`;
+/** Returns the error of a task that exited unsuccessfully. */
+export function explainExit(code: number, reason: Explanation | undefined): Explanation {
+  if (reason === undefined)
+    return explain("task-error", { reason: explain("non-zero-exit", { code }) });
+  const exit = code === 0 ? reason : explain("non-zero-exit-with", { code, reason });
+  return explain("task-error", { reason: exit });
+}
+
+/** Returns the error of a task that runs, but has never passed its health check. */
+export function explainSlowStart(text: string): Explanation {
+  return joinExplanations([explain("health-check-fails", { text }), explain("fix-start-period")]);
 }

@@ -6,7 +6,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { NODE_SHUTDOWN_REASON } from "../../model/workload/index.ts";
+import { explain } from "../../model/index.ts";
 import type { TaskExit } from "./interfaces.ts";
 import { HOST_STATE_CACHE_MS, HOST_STATE_TIMEOUT_MS } from "./limits.ts";
 
@@ -67,10 +67,10 @@ export class HostShutdownTracker {
    */
   async explain(exit: TaskExit, isInherited: boolean): Promise<TaskExit> {
     // Many servers exit with status 0 when the engine stops them. The driver then sets an error.
-    const hasCompleted = (exit.info.exitCode ?? 0) === 0 && exit.error === "";
+    const hasCompleted = (exit.info.exitCode ?? 0) === 0 && exit.error === undefined;
     if (hasCompleted || exit.info.outOfMemory || exit.isUnhealthy) return exit;
     const isCause = (isInherited && this.#hasRebooted) || (await this.#checkShutdown());
-    return isCause ? { ...exit, error: NODE_SHUTDOWN_REASON } : exit;
+    return isCause ? { ...exit, error: explain("node-shut-down") } : exit;
   }
 
   async #checkShutdown(): Promise<boolean> {

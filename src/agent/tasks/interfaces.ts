@@ -1,5 +1,5 @@
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { ReadResponse } from "../../model/index.ts";
+import type { Explanation, ReadResponse } from "../../model/index.ts";
 import type {
   ContainerSpec,
   ContainerStatus,
@@ -208,7 +208,7 @@ export interface TaskRuntimeInfo {
  */
 export interface TaskExit {
   readonly info: TaskRuntimeInfo;
-  readonly error: string;
+  readonly error: Explanation | undefined;
   /** Set if the driver stopped the task because its health check failed. */
   readonly isUnhealthy?: boolean;
 }
@@ -311,7 +311,7 @@ export interface TaskDeliveries {
   fetch(
     name: string,
     signal: AbortSignal,
-    onProgress: (message: string) => void,
+    onProgress: (progress: Explanation) => void,
   ): Promise<string | undefined>;
   /** Points the mounts of delivered files to the copies on this node. */
   redirectMounts(spec: ContainerSpec): Promise<ContainerSpec>;

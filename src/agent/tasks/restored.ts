@@ -1,13 +1,14 @@
 // Decides what to do with a task that a snapshot restore has assigned again. The stored status is
 // the one from the backup, and the node knows what has happened to the task since.
 
+import { encodeError, quote } from "../../model/index.ts";
 import {
   listContainers,
   listPersistentVolumes,
   type TaskRow,
   type TaskStatus,
 } from "../../model/workload/index.ts";
-import { formatExitError } from "./errors.ts";
+import { explainExit } from "./errors.ts";
 import type { TaskOutcome } from "./outcomes.ts";
 import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./steps.ts";
 
@@ -49,8 +50,16 @@ export function buildEndedStatus(
   at: number,
 ): TaskStatus {
   const { containers: _containers, ready: _ready, address: _address, ...rest } = status;
-  const error = state === "failed" ? formatExitError(exitCode, ENDED_AFTER_BACKUP) : "";
-  return { ...rest, state, at, message: ENDED_AFTER_BACKUP, error, pid: 0, exitCode };
+  const error = state === "failed" ? explainExit(exitCode, quote(ENDED_AFTER_BACKUP)) : undefined;
+  return {
+    ...rest,
+    state,
+    at,
+    message: ENDED_AFTER_BACKUP,
+    ...encodeError(error),
+    pid: 0,
+    exitCode,
+  };
 }
 
 /** Returns the local status with which a restored task starts from the beginning. */

@@ -1,5 +1,6 @@
 import { deriveUid } from "../../lib/platform/index.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
+import { explain } from "../../model/index.ts";
 import {
   buildTaskName,
   type FileSource,
@@ -65,10 +66,12 @@ export function resolveValueSource(
   const value = entries && Key !== undefined && Object.hasOwn(entries, Key) && entries[Key];
   if (typeof value === "string") return [["", value]];
   if (Data.Optional === true) return [];
-  const problem = entries === undefined ? "not found" : `has no key ${JSON.stringify(Key)}`;
-  throw new TaskError(`${Data.Kind} ${JSON.stringify(Data.Name)} ${problem}`, {
-    isWaitingForData: true,
-  });
+  const name = JSON.stringify(Data.Name);
+  const problem =
+    entries === undefined
+      ? explain(`${Data.Kind}-not-found`, { name })
+      : explain(`${Data.Kind}-no-key`, { name, key: JSON.stringify(Key) });
+  throw new TaskError(problem, { isWaitingForData: true });
 }
 
 /** Returns the task field that a source selects, or `undefined` if it selects none. */

@@ -1,8 +1,8 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { getTraits, readError } from "../../model/index.ts";
 import {
   isTaskAwaitingHealth,
   isTaskReady,
-  NETWORK_OWNER_ENDED,
   type ServiceRow,
   type ServiceSpec,
   TASK_STATES,
@@ -77,7 +77,10 @@ export function getServiceProgress(service: ServiceRow, all: readonly TaskRow[])
   const [lastExit] = tasks
     .filter(({ status }) => ["complete", "failed", "rejected"].includes(status.state))
     // A sidecar can notice the end of its network before it receives the order to stop.
-    .filter((task) => isTaskAbandoned(task) || !task.status.error.endsWith(NETWORK_OWNER_ENDED))
+    .filter(
+      (task) =>
+        isTaskAbandoned(task) || getTraits(readError(task.status)).stoppedBy !== "network-owner",
+    )
     .sort((a, b) => b.createIndex - a.createIndex);
   const newest = listNewestTasks(tasks);
   const blocked = newest.map(getWaitReason).find((reason) => reason !== "");

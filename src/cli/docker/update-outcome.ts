@@ -1,3 +1,4 @@
+import { recognizeExplanation } from "../../model/index.ts";
 import { type EngineService, getServiceOptions } from "../../model/workload/index.ts";
 import type { EngineApiClient } from "./engine-api.ts";
 
@@ -40,7 +41,7 @@ export async function checkUpdateStopped(
  */
 async function awaitsPromotion(api: EngineApiClient, service: EngineService): Promise<boolean> {
   // Earlier versions recorded the cause of the pause only in the status message.
-  if (service.UpdateStatus?.Message?.includes(" as canaries: ")) return true;
+  if (recognizeExplanation(service.UpdateStatus?.Message ?? "").Code === "canaries") return true;
   if (getServiceOptions(service.Spec.Labels ?? {}).canaries === undefined) return false;
   const explanation = await api.get("/swarm/why", {
     query: { name: service.ID, kind: "service" },

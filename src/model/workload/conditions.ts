@@ -1,9 +1,10 @@
 // The state that every view shows for a service, a task or a node. It is called a condition here
 // and in the API, where `State` and `Status` already have other meanings.
 
+import { type Explanation, explain, getTraits, joinExplanations } from "../explanations.ts";
+import { readError, readMessage } from "../stored-explanations.ts";
 import { isTaskReady } from "./instances.ts";
 import { TASK_STATES, type TaskRow } from "./rows.ts";
-import { NODE_SHUTDOWN_REASON } from "./task-failures.ts";
 
 export type ServiceCondition =
   | "running"
@@ -56,32 +57,24 @@ export const CONDITION_STATUSES: Readonly<Record<Condition, ConditionStatus>> = 
 };
 
 /**
- * The scheduler's messages for a wait that normally ends by itself. The message is all that a task
- * stores about its wait.
- */
-const OPEN_ENDED_WAIT = /^waiting for service \S+ to |^volume \S+ is held for /;
-const BRIEF_WAIT = /^(?:waiting|looking) for |^volume \S+ does not exist$|, which is not ready$/;
-
-/**
  * Returns how long a pending task's wait is normal. A dependency or a backup may take any time. A
  * volume that is being created or a node's report takes a moment. Returns `undefined` if the task
  * fits on no node.
  */
 export function getExpectedWait({ status }: TaskRow): "open-ended" | "brief" | undefined {
-  if (status.error === "" || OPEN_ENDED_WAIT.test(status.error)) return "open-ended";
-  return BRIEF_WAIT.test(status.error) ? "brief" : undefined;
+  return status.error === "" ? "open-ended" : getTraits(readError(status)).wait;
 }
 
-/** The error of a running task, or the message of one of its containers, during `docker pause`. */
-export const CONTAINER_PAUSED_REASON = "the container is paused; run docker unpause on its node";
+/** Returns the error of a running task, or the message of its container, during `docker pause`. */
+export function explainPause(): Explanation {
+  return joinExplanations([explain("container-paused"), explain("fix-unpause")]);
+}
 
 export function isTaskPaused({ status }: Pick<TaskRow, "status">): boolean {
-  const { state, error, containers = [] } = status;
+  const { state, containers = [] } = status;
   if (state !== "running") return false;
-  return (
-    error === CONTAINER_PAUSED_REASON ||
-    containers.some(({ message }) => message === CONTAINER_PAUSED_REASON)
-  );
+  const reasons = [readError(status), ...containers.map(readMessage)];
+  return reasons.some((reason) => getTraits(reason).isPause);
 }
 
 /** Reports whether a task is ready and not paused, so that it can answer requests. */
@@ -110,10 +103,7 @@ export function getTaskCondition(task: TaskRow, isUnreachable: boolean): TaskCon
   return status.readyChangedAt === undefined ? "starting" : "unready";
 }
 
-function hasEndedWithNode(task: TaskRow): boolean {
-  const { error, containers = [] } = task.status;
-  return (
-    error.endsWith(NODE_SHUTDOWN_REASON) ||
-    containers.some(({ lastExit }) => lastExit?.message === NODE_SHUTDOWN_REASON)
-  );
+function hasEndedWithNode({ status }: TaskRow): boolean {
+  const exits = status.containers?.map(({ lastExit }) => readMessage(lastExit)) ?? [];
+  return [readError(status), ...exits].some((reason) => getTraits(reason).stoppedBy === "node");
 }

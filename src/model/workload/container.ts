@@ -1,3 +1,4 @@
+import type { CodedMessage } from "../stored-explanations.ts";
 import type { Labels, Resources } from "./common.ts";
 
 /**
@@ -200,7 +201,7 @@ export interface TokenFile {
   readonly UnlessDisabled?: boolean;
 }
 
-export interface ContainerStatus {
+export interface ContainerStatus extends Partial<CodedMessage> {
   readonly name: string;
   readonly state: "waiting" | "running" | "exited";
   /**
@@ -208,7 +209,6 @@ export interface ContainerStatus {
    * for an earlier container in the start order.
    */
   readonly reason?: ContainerWaitReason;
-  readonly message?: string;
   readonly containerId: string;
   /** The engine's ID of the image of the latest run. */
   readonly imageId?: string;
@@ -232,7 +232,7 @@ export type ContainerWaitReason =
   | "start-failed"
   | "backoff";
 
-export interface ContainerExit {
+export interface ContainerExit extends Partial<CodedMessage> {
   readonly code: number;
   readonly startedAt: number;
   readonly finishedAt: number;

@@ -13,8 +13,6 @@ import type { TransferEndpoint } from "./volume-transfers.ts";
 export const DELIVERED_IMAGE_HOST = "kvorum.invalid";
 /** The name of delivered files is this prefix and their digest. */
 export const DELIVERED_FILES_PREFIX = "files-";
-/** The start of a task's status message while its node receives a delivery. */
-export const DELIVERY_PROGRESS_PREFIX = "receiving ";
 
 const DELIVERED_IMAGE = /^kvorum\.invalid\/([\w.-]+):([\w-]+)\.([0-9a-f]{64})$/;
 /** With a mount's target appended, the container label that holds the digest of its files. */

@@ -51,14 +51,8 @@ export function isTaskReady({ status }: Pick<TaskRow, "status">): boolean {
   return status.state === "running" && status.ready !== false;
 }
 
-/** The reason why a sidecar's task stops together with the owner of its network. */
-export const NETWORK_OWNER_ENDED = "the task whose network it shared has ended";
-
 /** Exit code of a run whose program could not be started. Matches the container runtimes. */
 export const START_FAILED_EXIT_CODE = 128;
-
-/** The reason why a task fails at its `ActiveDeadline`. */
-export const TASK_DEADLINE_EXCEEDED = "the task ran longer than its deadline";
 
 /** Reports whether a task has started, but has not passed its health check yet. */
 export function isTaskAwaitingHealth({ status }: Pick<TaskRow, "status">): boolean {

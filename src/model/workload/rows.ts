@@ -1,5 +1,6 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
+import type { CodedError, CodedMessage } from "../stored-explanations.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { CertificateRow } from "./certificates.ts";
 import type { ContainerStatus } from "./container.ts";
@@ -128,9 +129,8 @@ export interface NodeRow extends Row {
   readonly description: NodeDescription | undefined;
   /** The data that the node holds. Absent until the agent has reported it. */
   readonly inventory?: VolumeInventory;
-  readonly status: {
+  readonly status: CodedMessage & {
     readonly state: NodeState;
-    readonly message: string;
     readonly address: string;
     readonly code?: NodeStatusCode;
   };
@@ -316,7 +316,7 @@ export interface ServiceEndpoint {
   readonly virtualIps: readonly { readonly networkId: string; readonly address: string }[];
 }
 
-export interface UpdateStatus {
+export interface UpdateStatus extends CodedMessage {
   readonly state:
     | "updating"
     | "paused"
@@ -326,7 +326,6 @@ export interface UpdateStatus {
     | "rollback_completed";
   readonly startedAt: number;
   readonly completedAt: number | undefined;
-  readonly message: string;
   /**
    * True if the update is paused to wait for canary promotion, rather than because of a failure.
    */
@@ -432,11 +431,9 @@ export interface TaskRestartHistory {
   readonly inRow?: number;
 }
 
-export interface TaskStatus {
+export interface TaskStatus extends CodedMessage, CodedError {
   readonly state: TaskState;
   readonly at: number;
-  readonly message: string;
-  readonly error: string;
   readonly containerId: string;
   readonly pid: number;
   readonly exitCode: number | undefined;
@@ -497,11 +494,10 @@ export type TaskDecisionSource =
   | "scheduler";
 
 /** A structured record of a decision about a task, from which explanations are generated. */
-interface TaskDecisionRecord {
+interface TaskDecisionRecord extends CodedMessage {
   readonly kind: "placed" | "pending" | "stopped";
   readonly at: number;
   readonly by: TaskDecisionSource;
-  readonly message: string;
   /** The store index that the decision was based on. */
   readonly index?: number;
   /** Number of eligible nodes. */

@@ -1,3 +1,5 @@
+import { type Explanation, explain, getTraits } from "../explanations.ts";
+import { readError, readMessage } from "../stored-explanations.ts";
 import type { ContainerStatus, ContainerWaitReason } from "./container.ts";
 import type { ServiceRow, TaskRow } from "./rows.ts";
 
@@ -11,7 +13,7 @@ export interface TaskFailure {
   /** Unix milliseconds, by the node's clock. */
   readonly at: number;
   readonly exitCode: number | undefined;
-  readonly message: string;
+  readonly reason: Explanation | undefined;
   /**
    * True if the container still cannot start, for example because its image is missing. In that
    * case, `at` is the task's creation time.
@@ -30,24 +32,19 @@ const BLOCKING_REASONS: Readonly<Partial<Record<ContainerWaitReason, TaskFailure
   "invalid-config": "rejected",
 };
 
-/** Ends the error of a task, or is the exit message of a container, that stopped with its host. */
-export const NODE_SHUTDOWN_REASON = "the node shut down";
-
-/** The exit reason of a task or container that stopped because its engine shut down. */
-export const ENGINE_STOPPED_REASON = "the Docker Engine stopped";
-
 /**
  * Returns the failures that a task's status shows. A requested stop is not a failure, and neither
  * is a shutdown of the node.
  */
 export function listTaskFailures(task: TaskRow): readonly TaskFailure[] {
-  const { state, at, error, exitCode, containers = [], outOfMemory, cause } = task.status;
+  const { state, at, exitCode, containers = [], outOfMemory, cause } = task.status;
   const failures = containers.flatMap((container) => [
     ...listFailedExit(task, container),
     ...listBlockedStart(task, container),
   ]);
   if (failures.length > 0 || (state !== "failed" && state !== "rejected")) return failures;
-  if (error.endsWith(NODE_SHUTDOWN_REASON)) return [];
+  const reason = readError(task.status);
+  if (getTraits(reason).stoppedBy === "node") return [];
   return [
     {
       task,
@@ -55,7 +52,7 @@ export function listTaskFailures(task: TaskRow): readonly TaskFailure[] {
       container: "",
       at,
       exitCode,
-      message: error,
+      reason,
       isOngoing: false,
     },
   ];
@@ -67,8 +64,9 @@ function isStopRequested({ desiredState }: TaskRow): boolean {
 
 function listFailedExit(task: TaskRow, { name, state, lastExit }: ContainerStatus): TaskFailure[] {
   if (lastExit === undefined || (lastExit.code === 0 && lastExit.message === undefined)) return [];
-  const { code, finishedAt, outOfMemory = false, message } = lastExit;
-  if (message === NODE_SHUTDOWN_REASON) return [];
+  const { code, finishedAt, outOfMemory = false } = lastExit;
+  const reason = readMessage(lastExit) ?? explain("non-zero-exit", { code });
+  if (getTraits(reason).stoppedBy === "node") return [];
   // Ignore containers that were stopped because their task ended. They often exit with a non-zero
   // code.
   const isUnexpected =
@@ -83,7 +81,7 @@ function listFailedExit(task: TaskRow, { name, state, lastExit }: ContainerStatu
       container: name,
       at: finishedAt,
       exitCode: code,
-      message: message ?? `non-zero exit (${code})`,
+      reason,
       isOngoing: false,
       isPreviousRun: state !== "exited",
     },
@@ -91,11 +89,12 @@ function listFailedExit(task: TaskRow, { name, state, lastExit }: ContainerStatu
 }
 
 function listBlockedStart(task: TaskRow, container: ContainerStatus): TaskFailure[] {
-  const { name, state, reason, message = "" } = container;
-  const cause = state === "waiting" && reason !== undefined ? BLOCKING_REASONS[reason] : undefined;
+  const { name, state } = container;
+  const cause = state === "waiting" ? BLOCKING_REASONS[container.reason ?? "creating"] : undefined;
   if (cause === undefined || isStopRequested(task)) return [];
   const at = task.createdAt;
-  return [{ task, cause, container: name, at, exitCode: undefined, message, isOngoing: true }];
+  const reason = readMessage(container);
+  return [{ task, cause, container: name, at, exitCode: undefined, reason, isOngoing: true }];
 }
 
 export function findLatestFailure(failures: readonly TaskFailure[]): TaskFailure | undefined {
@@ -112,7 +111,7 @@ export function findLatestFailure(failures: readonly TaskFailure[]): TaskFailure
 export function findRolloutFailure(
   { updateStatus, specIndex }: ServiceRow,
   tasks: readonly TaskRow[],
-): { readonly taskId: string; readonly message: string } | undefined {
+): { readonly taskId: string; readonly reason: Explanation | undefined } | undefined {
   const { state = "completed", awaitsPromotion = false } = updateStatus ?? {};
   if (state === "completed" || state === "updating" || awaitsPromotion) return undefined;
   const isRolledBack = state === "rollback_started" || state === "rollback_completed";
@@ -121,9 +120,9 @@ export function findRolloutFailure(
   const suspects = candidates.filter((task) => task.specIndex === newestIndex);
   const failure = findLatestFailure(suspects.flatMap(listTaskFailures));
   if (failure !== undefined) {
-    const message = failure.cause === "out-of-memory" ? "out of memory" : failure.message;
-    return { taskId: failure.task.id, message };
+    const reason = failure.cause === "out-of-memory" ? explain("out-of-memory") : failure.reason;
+    return { taskId: failure.task.id, reason };
   }
   const pending = suspects.find(({ status }) => status.state === "pending" && status.error !== "");
-  return pending && { taskId: pending.id, message: pending.status.error };
+  return pending && { taskId: pending.id, reason: readError(pending.status) };
 }

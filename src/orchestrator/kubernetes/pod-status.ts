@@ -1,4 +1,5 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
+import { getTraits, readError } from "../../model/index.ts";
 import {
   type Condition,
   type Container,
@@ -16,7 +17,6 @@ import {
   isTaskNodeUnreachable,
   isTaskReady,
   START_FAILED_EXIT_CODE,
-  TASK_DEADLINE_EXCEEDED,
   type ContainerStatus as TaskContainerStatus,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -107,7 +107,7 @@ export function buildPodStatus(
     observedGeneration: pod.metadata.generation ?? 1,
     phase,
     ...(task.status.state === "rejected" && { reason: "Rejected", message: task.status.error }),
-    ...(task.status.error.endsWith(TASK_DEADLINE_EXCEEDED) && {
+    ...(getTraits(readError(task.status)).stoppedBy === "deadline" && {
       reason: "DeadlineExceeded",
       message: "The pod ran longer than activeDeadlineSeconds",
     }),

@@ -1,15 +1,19 @@
 import { isWithinWindow } from "../../lib/util/wall-time.ts";
-import type { ClusterProblem, ProblemCode } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  getTraits,
+  type ProblemCode,
+  readMessage,
+  toProblemText,
+} from "../../model/index.ts";
 import {
   type ContainerStatus,
-  ENGINE_STOPPED_REASON,
   findLatestFailure,
   getContainerName,
   isTaskReady,
   isTaskServing,
   listContainers,
   listTaskFailures,
-  NODE_SHUTDOWN_REASON,
   type TaskFailure,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -200,8 +204,8 @@ function isBlockedOnNode(task: TaskRow, now: number): boolean {
 }
 
 /** Reports whether a failure counts toward a crash loop, which an engine restart does not. */
-function isOwnFailure({ message }: TaskFailure): boolean {
-  return !message.endsWith(ENGINE_STOPPED_REASON);
+function isOwnFailure({ reason }: TaskFailure): boolean {
+  return getTraits(reason).stoppedBy !== "engine";
 }
 
 function isCreationFailure(cause: TaskFailure["cause"]): boolean {
@@ -229,8 +233,8 @@ function isCrashLoop(
 function isContainerLooping(container: ContainerStatus, now: number): boolean {
   const { state, reason, restarts, lastExit, startedAt = now } = container;
   if (state === "exited" || lastExit === undefined) return false;
-  if (lastExit.message === NODE_SHUTDOWN_REASON || lastExit.message === ENGINE_STOPPED_REASON)
-    return false;
+  const { stoppedBy } = getTraits(readMessage(lastExit));
+  if (stoppedBy === "node" || stoppedBy === "engine") return false;
   if (reason === "backoff") return true;
   const exits = state === "waiting" ? restarts + 1 : restarts;
   const wasShort = lastExit.finishedAt - lastExit.startedAt < CRASH_LOOP_RESET_AFTER_MS;
@@ -250,14 +254,14 @@ function countRestarts(slot: readonly TaskRow[]): number {
 export function getFailureDetails(
   failure: TaskFailure,
 ): Partial<ClusterProblem> & { readonly task: TaskRow } {
-  const { task, cause, container, at, exitCode, message } = failure;
+  const { task, cause, container, at, exitCode, reason } = failure;
   const spec =
     listContainers(task.spec).find((each) => getContainerName(each) === container) ??
     task.spec.ContainerSpec;
   const limit = spec?.Limits?.MemoryBytes ?? task.spec.Resources?.Limits?.MemoryBytes ?? 0;
   return {
     task,
-    Message: message,
+    ...toProblemText(reason),
     At: Math.round(at),
     ...(container !== "" && { Container: container }),
     ...(failure.isPreviousRun === true && { PreviousRun: true }),

@@ -1,4 +1,4 @@
-import { type ClusterProblem, explain } from "../../model/index.ts";
+import { type ClusterProblem, explain, readMessage, toProblemText } from "../../model/index.ts";
 import { getServiceView, type NodeRow } from "../../model/workload/index.ts";
 import {
   BRIEF_WAIT_MS,
@@ -35,7 +35,7 @@ function findExitedServers(state: ServiceState): ClusterProblem | undefined {
   if (task === undefined) return undefined;
   return buildServiceProblem(state, "replicas-missing", {
     task,
-    Message: task.reason?.message ?? "",
+    ...toProblemText(readMessage(task.reason)),
     Count: exited.length,
     Desired: state.desired + exited.length,
     ExitCode: 0,
@@ -51,7 +51,7 @@ function findLackOfNodes(state: ServiceState): ClusterProblem | undefined {
       : explain("filter-ready", { n: matching.length });
   const CausedBy = matching.map(findOutageId).find((id) => id !== undefined);
   return buildServiceProblem(state, "unschedulable", {
-    Message: explain("no-node-filters", { reason }).Text,
+    ...toProblemText(explain("no-node-filters", { reason })),
     // The service may be meant for nodes that have yet to join.
     ...(matching.length === 0 && { Severity: "warning" }),
     ...(CausedBy !== undefined && { CausedBy }),

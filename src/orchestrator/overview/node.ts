@@ -1,4 +1,10 @@
-import { type ClusterProblem, explain, getProblemId } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  explain,
+  getProblemId,
+  readMessage,
+  toProblemText,
+} from "../../model/index.ts";
 import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { formatNodeRemoval, getNodeStatusCode, hasLeftCluster } from "../plan/index.ts";
@@ -35,7 +41,8 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
   if (condition === "down") {
     const command = formatNodeRemoval(node);
     const Remedies = [explain("fix-node-down", { node: Node, command })];
-    return [{ ...subject, Code: "node-down", Message: status.message, Since: updatedAt, Remedies }];
+    const text = toProblemText(readMessage(status));
+    return [{ ...subject, Code: "node-down", ...text, Since: updatedAt, Remedies }];
   }
   const problems: ClusterProblem[] = [];
   if (isDraining(node)) {
@@ -45,8 +52,8 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
     problems.push({ ...subject, Code: "node-draining", Severity: "warning", Remedies });
   }
   if (description?.DiskPressure !== undefined) {
-    const Message = `The node gets no new tasks: ${description.DiskPressure}`;
-    problems.push({ ...subject, Code: "disk-pressure", Message });
+    const reason = explain("disk-pressure", { text: description.DiskPressure });
+    problems.push({ ...subject, Code: "disk-pressure", ...toProblemText(reason) });
   }
   if (hasLostEngine(node)) {
     const Message = description?.MissingCapabilities?.containers?.reason ?? "";

@@ -4,11 +4,15 @@ import {
   type ClusterProblem,
   explain,
   getProblemId,
+  getTraits,
   joinExplanations,
   type Rollout,
+  readError,
+  readMessage,
+  toProblemText,
 } from "../../model/index.ts";
 import {
-  CONTAINER_PAUSED_REASON,
+  explainPause,
   findRolloutFailure,
   getExpectedWait,
   getTaskCondition,
@@ -18,7 +22,6 @@ import {
   isTaskReady,
   listContainers,
   listPersistentVolumes,
-  NODE_SHUTDOWN_REASON,
   type NodeRow,
   type ServiceCondition,
   type ServiceRow,
@@ -28,6 +31,7 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import {
   BRIEF_WAIT_MS,
   describeContainers,
+  describeDelay,
   describeTask,
   findBlockingDependency,
   getSlowStartNote,
@@ -157,7 +161,7 @@ function findDependencyProblem(state: ServiceState): ClusterProblem | undefined 
   const changedAt = Math.max(service.updatedAt, awaited?.updatedAt ?? 0);
   if (blocking.progress !== "failed" && now - changedAt < BRIEF_WAIT_MS) return undefined;
   const problem = buildServiceProblem(state, "dependency-unmet", {
-    Message: blocking.message,
+    ...toProblemText(blocking.message),
     Severity: "warning",
   });
   if (blocking.progress !== "failed") return problem;
@@ -180,7 +184,7 @@ function findUnschedulable(state: ServiceState): ClusterProblem | undefined {
   const CausedBy = node && findOutageId(node);
   return buildServiceProblem(state, "unschedulable", {
     // The scheduler's message would repeat the engine's error for each service.
-    Message: isEngineOutageId(CausedBy) ? explain("no-node").Text : task.status.error,
+    ...toProblemText(isEngineOutageId(CausedBy) ? explain("no-node") : readError(task.status)),
     Count: pending.length,
     At: task.createdAt,
     TaskID: task.id,
@@ -237,8 +241,7 @@ function findLostReplicas(state: ServiceState): ClusterProblem | undefined {
   return buildServiceProblem(state, "replicas-missing", {
     task,
     Count: lost.length,
-    Message: Reason.Text,
-    Reason,
+    ...toProblemText(Reason),
     ...(CausedBy !== undefined && { CausedBy }),
   });
 }
@@ -261,8 +264,7 @@ function findStuckStop(state: ServiceState): ClusterProblem | undefined {
   return buildServiceProblem(state, "stop-stuck", {
     task,
     Count: stuck.length,
-    Message: Reason.Text,
-    Reason,
+    ...toProblemText(Reason),
     ...(state.desired === 0 && { Severity: "warning" }),
   });
 }
@@ -273,7 +275,7 @@ function findPaused(state: ServiceState): ClusterProblem | undefined {
   if (task === undefined) return undefined;
   return buildServiceProblem(state, "task-unready", {
     task,
-    Message: CONTAINER_PAUSED_REASON,
+    ...toProblemText(explainPause()),
     Count: paused.length,
     At: Math.round(task.status.at),
   });
@@ -291,7 +293,9 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
       containers.every((each) => each.ready || each.state === "exited");
     if (isFinishing && state.service.job !== undefined) return false;
     // After a reboot, a pod starts its containers again within the same task.
-    const reboot = containers.find(({ lastExit }) => lastExit?.message === NODE_SHUTDOWN_REASON);
+    const reboot = containers.find(
+      ({ lastExit }) => getTraits(readMessage(lastExit)).stoppedBy === "node",
+    );
     if (reboot === undefined && readyChangedAt !== undefined) return true;
     const since = reboot?.startedAt ?? readyChangedAt ?? startedAt;
     return state.now - since >= TASK_STARTUP_GRACE_PERIOD_MS;
@@ -306,7 +310,7 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
   const container = containers?.find(({ ready }) => !ready);
   return buildServiceProblem(state, "task-unready", {
     task,
-    Message: container?.message ?? task.status.error,
+    ...toProblemText(readMessage(container) ?? readError(task.status)),
     Count: unready.length,
     At: Math.round(readyChangedAt ?? startedAt ?? at),
     ...(container && { Container: container.name }),
@@ -336,15 +340,11 @@ function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {
   const CausedBy = node && findOutageId(node);
   // The task's own message is only "starting" while one of its containers holds it up.
   const reasons = overdue?.status.error === "" ? describeContainers(overdue) : [];
-  const Reason = reasons.length > 0 && joinExplanations(reasons);
+  const own = overdue ? describeDelay(overdue) : readMessage(stopped?.reason);
   return buildServiceProblem(state, "replicas-missing", {
     Count: desired - ready,
-    Message:
-      (overdue && (overdue.status.error || overdue.status.message)) ??
-      stopped?.reason?.message ??
-      "",
+    ...toProblemText(reasons.length > 0 ? joinExplanations(reasons) : own),
     ...(task && { task }),
-    ...(Reason && { Message: Reason.Text, Reason }),
     ...(hasCompleted && { ExitCode: 0 }),
     ...(CausedBy !== undefined && { CausedBy }),
   });
@@ -363,7 +363,7 @@ function findStuckStart(state: ServiceState): ClusterProblem | undefined {
     task &&
     buildServiceProblem(state, "replicas-missing", {
       task,
-      Message: task.status.error || task.status.message,
+      ...toProblemText(describeDelay(task)),
     })
   );
 }
@@ -375,8 +375,8 @@ function findInterruptedStart(state: ServiceState): ClusterProblem | undefined {
     const decisive = slot.find(
       (each) => each.status.startedAt !== undefined || getSlowStartNote(each) !== undefined,
     );
-    const Message = decisive && state.isCurrent(decisive) && getSlowStartNote(decisive);
-    return task && !isTaskTerminal(task) && Message ? { task, Message } : [];
+    const note = decisive && state.isCurrent(decisive) && getSlowStartNote(decisive);
+    return task && !isTaskTerminal(task) && note ? { task, ...toProblemText(note) } : [];
   });
   const [first] = interrupted;
   return (
@@ -398,7 +398,7 @@ function findFailedUpdate(
   const failure = findRolloutFailure(service, tasks);
   const At = status.completedAt ?? status.startedAt;
   const details = {
-    Message: failure?.message ?? status.message,
+    ...toProblemText(failure ? failure.reason : readMessage(status)),
     At,
     ...(failure && { TaskID: failure.taskId }),
   };

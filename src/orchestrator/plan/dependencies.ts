@@ -1,3 +1,4 @@
+import { type Explanation, explain } from "../../model/index.ts";
 import {
   getServiceView,
   isTaskAwaitingHealth,
@@ -13,7 +14,7 @@ import { groupBySlot, type SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";
 import { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 
-const GOALS = { started: "start", ready: "be ready", completed: "complete" } as const;
+const GOALS = { started: "start", ready: "ready", completed: "completion" } as const;
 
 /**
  * Describes the dependency that a service's current spec is waiting for, or returns `undefined` if
@@ -24,14 +25,14 @@ export function findUnmetDependency(
   view: WorkloadStateView,
   service: ServiceRow,
   slots: Iterable<SlotTaskList>,
-): string | undefined {
+): Explanation | undefined {
   return findBlockingDependency(view, service, slots)?.message;
 }
 
 interface BlockingDependency {
   readonly service: string;
   readonly progress: "waiting" | "missing" | "failed";
-  readonly message: string;
+  readonly message: Explanation;
 }
 
 /** Returns the dependency that `findUnmetDependency` describes. */
@@ -46,12 +47,11 @@ export function findBlockingDependency(
     const progress = getProgress(view, dependency);
     if (progress === "reached" || (progress !== "waiting" && dependency.Optional === true))
       continue;
-    const cause = {
-      waiting: "",
-      missing: ", but it does not exist",
-      failed: ", but it has failed",
-    };
-    const message = `waiting for service ${dependency.Service} to ${GOALS[dependency.Condition]}${cause[progress]}`;
+    const reason = explain(`awaits-${GOALS[dependency.Condition]}`, {
+      service: dependency.Service,
+    });
+    const cause = progress !== "waiting" && explain(`dependency-${progress}`);
+    const message = cause ? explain("but", { reason, cause }) : reason;
     return { service: dependency.Service, progress, message };
   }
   return undefined;

@@ -1,3 +1,4 @@
+import { type Explanation, encodeMessage } from "../../model/index.ts";
 import {
   getServiceView,
   type NodeRow,
@@ -46,7 +47,7 @@ export interface PlanContext {
    */
   silentAgents(): ReadonlySet<string>;
   /** Describes the dependency that a service waits for, if any. */
-  findUnmetDependency(service: ServiceRow): string | undefined;
+  findUnmetDependency(service: ServiceRow): Explanation | undefined;
   newId(): string;
   newVolumeId(): string;
   /**
@@ -61,7 +62,7 @@ export interface PlanContext {
 
 export interface StopReason {
   readonly by: TaskDecisionSource;
-  readonly message: string;
+  readonly message: Explanation;
   /** Deletes the task once it has stopped, instead of keeping it as history. */
   readonly remove?: boolean;
 }
@@ -74,7 +75,7 @@ export class ServiceDraft {
   readonly context: PlanContext;
   readonly planState: PlanState;
   /** Describes the dependency that the current spec waits for, if any. */
-  unmetDependency: string | undefined;
+  unmetDependency: Explanation | undefined;
   /** An outdated task, if the update waits for room. Empty slots then get this task's version. */
   heldVersion: TaskRow | undefined;
   #awaitsRoom = false;
@@ -244,7 +245,11 @@ export class ServiceDraft {
     const desiredState = remove ? "remove" : "shutdown";
     const { now, index } = this.context;
     if (task.desiredState !== desiredState)
-      this.put({ ...task, desiredState, reason: { kind: "stopped", at: now, index, by, message } });
+      this.put({
+        ...task,
+        desiredState,
+        reason: { kind: "stopped", at: now, index, by, ...encodeMessage(message) },
+      });
   }
 
   delete(task: TaskRow): void {

@@ -1,3 +1,4 @@
+import { encodeMessage, explain } from "../../model/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import { isTaskTerminal, shouldTaskRun } from "./states.ts";
 
@@ -12,7 +13,7 @@ export function evictTask(task: TaskRow, now: number): TaskRow {
   return {
     ...task,
     desiredState: "shutdown",
-    reason: { kind: "stopped", at: now, by: "user", message: "the task was evicted" },
+    reason: { kind: "stopped", at: now, by: "user", ...encodeMessage(explain("evicted")) },
   };
 }
 

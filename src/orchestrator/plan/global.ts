@@ -1,3 +1,4 @@
+import { explain } from "../../model/index.ts";
 import type { NodeRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isSlotOccupied } from "./identity.ts";
@@ -30,7 +31,7 @@ export function planGlobalService(draft: ServiceDraft): void {
       nodeId: node.id,
       desiredState: "running",
       by: "scale",
-      message: "the service runs on every node",
+      message: explain("wants-every-node"),
     });
   }
 }

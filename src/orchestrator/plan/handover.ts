@@ -1,4 +1,5 @@
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
+import { explain } from "../../model/index.ts";
 import { isTaskReady, listSlotStorageTemplates, type TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
@@ -47,7 +48,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   ) {
     return draft.stop(newest, {
       by: "restart",
-      message: `task ${healthy.id} still works`,
+      message: explain("still-works", { task: healthy.id }),
       remove: !isRunning(newest),
     });
   }
@@ -55,7 +56,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
     if (shouldStopOlderTask(draft, task, newest) && !isPostponed(draft, task, newest))
       draft.stop(task, {
         by: newest.reason?.by ?? "restart",
-        message: `task ${newest.id} takes its place`,
+        message: explain("replaced-by", { task: newest.id }),
       });
   if (newest.desiredState === "ready") release(draft, newest);
 }

@@ -1,3 +1,4 @@
+import { explain } from "../../model/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft, StopReason } from "./draft.ts";
@@ -46,7 +47,7 @@ export function planStatefulReplicas(draft: ServiceDraft, replicas: number): voi
   const surplus = draft.slots().filter(([key]) => Number(key) > replicas);
   stopTasksInSlots(draft, surplus, {
     by: "scale",
-    message: "the service asks for fewer replicas",
+    message: explain("wants-fewer"),
     remove: true,
   });
   let created = 0;
@@ -63,7 +64,8 @@ export function planStatefulReplicas(draft: ServiceDraft, replicas: number): voi
         slot: number,
         desiredState: "running",
         by: slot[0]?.reason?.by ?? "scale",
-        message: slot[0] === undefined ? "the slot was empty" : `follows task ${slot[0].id}`,
+        message:
+          slot[0] === undefined ? explain("slot-empty") : explain("follows", { task: slot[0].id }),
       });
     }
     if (isOrdered && !isUp(draft, slot)) return;

@@ -26,6 +26,7 @@ export { isRestartAllowed } from "./restart-policy.ts";
 export { groupBySlot } from "./service-tasks.ts";
 export {
   BRIEF_WAIT_MS,
+  describeDelay,
   getSlowStartNote,
   isSlowToStart,
   isUnreadyAcrossStops,

@@ -1,5 +1,6 @@
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
+import { explain } from "../../model/index.ts";
 import type { ServiceView, TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { MAX_JOB_BACKOFF_MS, MIN_JOB_BACKOFF_MS } from "./limits.ts";
@@ -21,7 +22,7 @@ export function enforceFailureLimit(draft: ServiceDraft): boolean {
   }
   for (const task of slots.flat())
     if (shouldTaskRun(task) && task.status.state !== "complete")
-      draft.stop(task, { by: "policy", message: "the job has failed too often" });
+      draft.stop(task, { by: "policy", message: explain("job-failed-often") });
   return true;
 }
 

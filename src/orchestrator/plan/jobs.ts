@@ -1,3 +1,4 @@
+import { explain } from "../../model/index.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { listEligibleNodes } from "./global.ts";
@@ -25,7 +26,7 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
       if (task.jobIteration !== job.iteration && overlap !== "allow") {
         draft.stop(task, {
           by: "user",
-          message: `run ${job.iteration} of the job has begun`,
+          message: explain("job-new-run", { run: job.iteration }),
           remove: true,
         });
       } else if (
@@ -35,7 +36,7 @@ export function planJob(draft: ServiceDraft, mayStart: boolean): void {
       ) {
         draft.stop(task, {
           by: "update",
-          message: "the job was edited before this task had a node",
+          message: explain("job-edited"),
           remove: true,
         });
       } else if (task.slot === 0 && fitness.kind === "lost" && fitness.gone)
@@ -78,7 +79,7 @@ function planCompletions(
       slot,
       desiredState: "running",
       by: "scale",
-      message: `the job asks for ${completions} completions`,
+      message: explain("wants-completions", { n: completions }),
     });
     created += 1;
   }
@@ -94,7 +95,7 @@ function planGlobalJob(draft: ServiceDraft, iteration: number): void {
       nodeId: node.id,
       desiredState: "running",
       by: "scale",
-      message: "the job runs once on every node",
+      message: explain("job-every-node"),
     });
   }
 }

@@ -1,3 +1,4 @@
+import { type Explanation, encodeMessage } from "../../model/index.ts";
 import {
   listTaskPorts,
   type TaskDecisionSource,
@@ -21,7 +22,7 @@ interface NewTask {
   readonly versionOf?: TaskRow;
   /** The reason for creating the task. The `why` command shows it. */
   readonly by: TaskDecisionSource;
-  readonly message: string;
+  readonly message: Explanation;
 }
 
 /** Adds a task to a slot, with the service's current spec unless the slot must keep its version. */
@@ -62,7 +63,7 @@ export function addTask(
     genericResources: [],
     jobIteration: service.job?.iteration,
     notBefore,
-    reason: { kind: "pending", at: now, index, by, message },
+    reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },
     ...(restarts === undefined ? {} : { restarts }),
   };
   draft.put(task);

@@ -1,41 +1,40 @@
+import {
+  type Explanation,
+  encodeMessage,
+  explain,
+  joinExplanations,
+  readMessage,
+} from "../../model/index.ts";
 import type { NodeRow, NodeState, NodeStatusCode } from "../../model/workload/index.ts";
 
 type Status = NodeRow["status"];
 
 const STATUSES: Readonly<
-  Record<NodeStatusCode, { readonly state: NodeState; readonly message: string }>
+  Record<NodeStatusCode, { readonly state: NodeState; readonly message: Explanation }>
 > = {
-  left: { state: "down", message: "the node has left the cluster" },
-  leaving: {
-    state: "disconnected",
-    message: "the node leaves the cluster as soon as its tasks run elsewhere",
-  },
+  left: { state: "down", message: explain("node-left") },
+  leaving: { state: "disconnected", message: explain("node-leaving") },
   stopped: {
     state: "unknown",
-    message: "the agent was stopped; its tasks are kept during the restart grace period",
+    message: joinExplanations([explain("agent-stopped"), explain("restart-grace")]),
   },
 };
 
-/**
- * Maps legacy status messages to codes, because earlier versions stored only the message. The keys
- * are part of the data format.
- */
-const LEGACY_MESSAGES: ReadonlyMap<string, NodeStatusCode> = new Map([
-  ["the node has left the cluster", "left"],
-  ["the node leaves the cluster as soon as its tasks run elsewhere", "leaving"],
-]);
-
 /** Builds the node status for a code. */
 export function buildNodeStatus(code: NodeStatusCode, address: string): Status {
-  return { ...STATUSES[code], address, code };
+  const { state, message } = STATUSES[code];
+  return { state, ...encodeMessage(message), address, code };
 }
 
 /** Returns the code of a node status, including one that an earlier version wrote. */
-export function getNodeStatusCode({ state, code, message }: Status): NodeStatusCode | undefined {
+export function getNodeStatusCode(status: Status): NodeStatusCode | undefined {
+  const { state, code } = status;
   // Use the code only if it matches the state. A leader that runs an earlier version can change the
   // state without updating the code.
   if (code !== undefined && STATUSES[code].state === state) return code;
-  return LEGACY_MESSAGES.get(message);
+  const reason = readMessage(status)?.Code;
+  if (reason === "node-left") return "left";
+  return reason === "node-leaving" ? "leaving" : undefined;
 }
 
 /** Reports whether a node has left the cluster, as opposed to having failed. */

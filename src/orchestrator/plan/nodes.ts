@@ -1,3 +1,4 @@
+import { encodeMessage, explain } from "../../model/index.ts";
 import {
   type NodeRow,
   parseDurationLabel,
@@ -170,9 +171,9 @@ function deriveStatus(node: NodeRow, agent: AgentGossipState | undefined): NodeR
   if (agent?.status === "left" || (agent === undefined && hasLeftCluster(node)))
     return buildNodeStatus("left", address);
   if (agent === undefined || agent.status === "failed")
-    return { state: "down", message: "heartbeat failure", address };
+    return { state: "down", ...encodeMessage(explain("heartbeat-failure")), address };
   if (agent.status === "leaving")
-    return { state: "disconnected", message: "the node is leaving the cluster", address };
+    return { state: "disconnected", ...encodeMessage(explain("agent-leaving")), address };
   // Keep the `leaving` status until the agent has left, or restarts and is admitted again.
   if (getNodeStatusCode(status) === "leaving") return buildNodeStatus("leaving", address);
   // A node is not ready until it has reported its description. The scheduler needs the description

@@ -1,6 +1,6 @@
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { findFailingFilter, formatUnschedulableError } from "./placement/filters.ts";
+import { explainUnschedulable, findFailingFilter } from "./placement/filters.ts";
 import { NodeLoadTracker } from "./placement/node-loads.ts";
 import { getTaskRequirements, toSchedulingState } from "./placement/task-requirements.ts";
 import { isTaskTerminal } from "./states.ts";
@@ -34,7 +34,7 @@ export class RelocationChecker {
       const filter = host === undefined ? "ready" : findFailingFilter(host, needs);
       if (filter !== undefined) {
         for (const other of placed) this.#nodeLoads.change(other, undefined);
-        return `cannot run ${task.serviceName}: ${formatUnschedulableError({ [filter]: 1 })}`;
+        return `cannot run ${task.serviceName}: ${explainUnschedulable({ [filter]: 1 }).Text}`;
       }
       const assigned = { ...task, nodeId, status: { ...task.status, state: "assigned" as const } };
       this.#nodeLoads.change(undefined, assigned);

@@ -1,3 +1,4 @@
+import { encodeMessage, explain } from "../../model/index.ts";
 import type { TaskRow, WorkloadChange } from "../../model/workload/index.ts";
 import type { PlanContext } from "./draft.ts";
 import type { PlanState } from "./plan-state.ts";
@@ -23,7 +24,13 @@ export function planServiceRemoval(
     const stopped: TaskRow = {
       ...task,
       desiredState: "remove",
-      reason: { kind: "stopped", at: now, index, by: "remove", message: "the service was removed" },
+      reason: {
+        kind: "stopped",
+        at: now,
+        index,
+        by: "remove",
+        ...encodeMessage(explain("service-removed")),
+      },
     };
     planState.putTask(task.id, stopped);
     return [{ table: "tasks", seen: task.modifyIndex, put: omitStoreMetadata(stopped) }];

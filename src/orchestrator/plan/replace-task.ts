@@ -1,3 +1,4 @@
+import { explain } from "../../model/index.ts";
 import type { TaskDecisionSource, TaskRow, TaskState } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { addTask } from "./new-task.ts";
@@ -9,7 +10,7 @@ import { isExemptFromUpdate } from "./updates/update-config.ts";
 export function stopOutdatedTask(draft: ServiceDraft, task: TaskRow): void {
   draft.stop(task, {
     by: getUpdateCause(draft),
-    message: `the service asks for version ${draft.service.specIndex}`,
+    message: explain("wants-version", { version: draft.service.specIndex }),
   });
 }
 
@@ -40,7 +41,7 @@ export function addUpdatedTask(
     nodeId: outdated.slot === 0 ? outdated.nodeId : "",
     desiredState,
     by: getUpdateCause(draft),
-    message: `follows task ${outdated.id} with version ${draft.service.specIndex} of the service`,
+    message: explain("follows-update", { task: outdated.id, version: draft.service.specIndex }),
   });
 }
 

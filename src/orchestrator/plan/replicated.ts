@@ -1,3 +1,4 @@
+import { explain } from "../../model/index.ts";
 import { isTaskReady } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { isEvicted } from "./eviction.ts";
@@ -25,7 +26,7 @@ export function planReplicas(draft: ServiceDraft, replicas: number): void {
       slot,
       desiredState: "running",
       by: "scale",
-      message: `the service asks for ${replicas} ${replicas === 1 ? "replica" : "replicas"}`,
+      message: explain("wants-replicas", { n: replicas }),
     });
   }
 }
@@ -87,7 +88,7 @@ function removeSurplus(
     for (const task of slot)
       draft.stop(task, {
         by: "scale",
-        message: "the service asks for fewer replicas",
+        message: explain("wants-fewer"),
         remove: true,
       });
   }

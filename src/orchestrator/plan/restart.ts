@@ -1,3 +1,10 @@
+import {
+  type Explanation,
+  explain,
+  joinExplanations,
+  quote,
+  readError,
+} from "../../model/index.ts";
 import { getTaskView, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
@@ -24,8 +31,7 @@ export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
       const [newest, ...older] = chain.filter(shouldTaskRun);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;
       for (const task of older)
-        if (isTaskTerminal(task))
-          draft.stop(task, { by: "restart", message: "another task has followed it" });
+        if (isTaskTerminal(task)) draft.stop(task, { by: "restart", message: explain("followed") });
       if (isTaskTerminal(newest)) {
         if (replacesEnded) replaceEndedTask(draft, newest);
       }
@@ -57,18 +63,27 @@ function isCompletedJobTask({ jobIteration, status }: TaskRow): boolean {
   return jobIteration !== undefined && status.state === "complete";
 }
 
+function describeEnd({ status }: TaskRow): Explanation {
+  const { state } = status;
+  const reason = readError(status);
+  if (reason === undefined)
+    return state === "complete" || state === "failed" ? explain(`ended-${state}`) : quote(state);
+  if (state === "failed" || state === "rejected") return explain(`ended-${state}-with`, { reason });
+  return explain("because", { what: state, reason });
+}
+
 function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
   const { now } = draft.context;
   // The task failed while it was being prepared for a delayed start. Do not replace it until the
   // delay has passed.
   const delayEnd = getRestartDelayEnd(task, now);
   if (task.desiredState === "ready" && delayEnd > now) return draft.scheduleReplan(delayEnd);
-  const ended = `${task.status.state}${task.status.error === "" ? "" : `: ${task.status.error}`}`;
+  const ended = describeEnd(task);
   // A task that should run was shut down only if a restore has undone the request to stop it.
   if (task.status.state !== "shutdown" && !isRestartAllowed(task, now))
     return draft.stop(task, {
       by: "policy",
-      message: `${ended}; the restart policy allows no other task`,
+      message: joinExplanations([ended, explain("no-restart")]),
     });
   if (isBlockedByLowerOrdinal(draft, task.slot)) return;
   const { mode } = draft.view;
@@ -84,7 +99,7 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
       ? buildRestartHistory(task, draft.service, now)
       : undefined,
     by: "restart",
-    message: `follows task ${task.id}, ${ended}`,
+    message: explain("follows-ended", { task: task.id, reason: ended }),
   });
 }
 
@@ -117,7 +132,7 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
     if (!awaitsNode && !resumesInPlace)
       draft.stop(task, {
         by: "policy",
-        message: `${message}; the restart policy allows no other task`,
+        message: joinExplanations([message, explain("no-restart")]),
       });
     return;
   }
@@ -134,7 +149,7 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
     desiredState: fitness.kind === "lost" || startFirst ? "running" : "ready",
     restarts: mustKeepSpecVersion(draft, task) ? task.restarts : undefined,
     by,
-    message: `follows task ${task.id}: ${message}`,
+    message: explain("follows-moved", { task: task.id, reason: message }),
   });
 }
 
@@ -144,6 +159,8 @@ export function getRelocationCause(
   if (fitness.kind === "moving") return fitness;
   return {
     by: "node-down",
-    message: fitness.message ?? (fitness.gone ? "node has left the cluster" : "node is down"),
+    message:
+      fitness.message ??
+      (fitness.gone ? explain("assigned-node-left") : explain("assigned-node-down")),
   };
 }

@@ -1,3 +1,4 @@
+import { explain } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { planGlobalService } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
@@ -39,7 +40,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   planEndpoint(draft);
   holdUpdateWithoutRoom(draft);
   if (isSuspended)
-    stopTasksInSlots(draft, draft.slots(), { by: "scale", message: "the service is suspended" });
+    stopTasksInSlots(draft, draft.slots(), { by: "scale", message: explain("service-suspended") });
   else if (isJob || !stopTasksForRecreate(draft)) {
     if (isJob) planJobTasks(draft);
     else planServiceTasks(draft);

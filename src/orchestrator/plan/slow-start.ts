@@ -1,6 +1,14 @@
 // Tasks that take too long to start. A backup or a move replaces such a task, which erases its
 // status, so the reason for the stop records why it had not started.
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import {
+  type Explanation,
+  explain,
+  findPart,
+  quote,
+  readError,
+  readMessage,
+} from "../../model/index.ts";
 import { isTaskReady, type TaskRow } from "../../model/workload/index.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 
@@ -8,8 +16,6 @@ import { isTaskScheduled } from "./placement/node-loads.ts";
 export const TASK_STARTUP_GRACE_PERIOD_MS = 5 * 60_000;
 /** How long a state that normally passes at once, such as a missing volume, is not reported. */
 export const BRIEF_WAIT_MS = 30_000;
-const SLOW_START_NOTE = "; the task had not started: ";
-const UNREADY_NOTE = "; the replica had been unready for ";
 
 /** Reports whether a task that has a node should have been running by now. */
 export function isSlowToStart(task: TaskRow, now: number): boolean {
@@ -19,29 +25,34 @@ export function isSlowToStart(task: TaskRow, now: number): boolean {
   return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
 }
 
-/** Returns the reason for stopping a task, followed by why it had not started if it was overdue. */
-export function noteSlowStart(reason: string, task: TaskRow, now: number): string {
-  const { error, message, state, containers = [] } = task.status;
+/** Explains why a task that is being stopped has not started, if it is overdue. */
+export function noteSlowStart(task: TaskRow, now: number): Explanation | undefined {
   // An init container may work for any length of time.
-  const isWorking = containers.some((container) => container.state === "running");
-  if (isWorking || !isSlowToStart(task, now)) return reason;
-  return reason + SLOW_START_NOTE + (error || message || state);
+  const isWorking = task.status.containers?.some((container) => container.state === "running");
+  if (isWorking || !isSlowToStart(task, now)) return undefined;
+  return explain("task-had-not-started", { reason: describeDelay(task) });
+}
+
+/** Returns the error of a task that has not started, or else the step that it is at. */
+export function describeDelay({ status }: TaskRow): Explanation {
+  return readError(status) ?? readMessage(status) ?? quote(status.state);
 }
 
 /** Returns why a stopped task had not started, if `noteSlowStart` has recorded that. */
-export function getSlowStartNote({ reason }: TaskRow): string | undefined {
-  return reason?.kind === "stopped" ? reason.message.split(SLOW_START_NOTE)[1] : undefined;
+export function getSlowStartNote({ reason }: TaskRow): Explanation | undefined {
+  if (reason?.kind !== "stopped") return undefined;
+  const note = findPart(readMessage(reason), "task-had-not-started")?.Params?.["reason"];
+  return typeof note === "object" ? note : undefined;
 }
 
-/** Returns the reason for stopping a task, followed by how long its replica has been unready. */
+/** States how long the replica of a task that is being stopped has been unready, if it is. */
 export function noteUnreadyTime(
-  reason: string,
   task: TaskRow,
   slot: readonly TaskRow[],
   now: number,
-): string {
-  if (task.status.state !== "running" || isTaskReady(task)) return reason;
-  return `${reason}${UNREADY_NOTE}${Math.floor(getUnreadyMs(task, slot, now) / 1000)}s`;
+): Explanation | undefined {
+  if (task.status.state !== "running" || isTaskReady(task)) return undefined;
+  return explain("replica-was-unready", { n: Math.floor(getUnreadyMs(task, slot, now) / 1000) });
 }
 
 /** Reports whether a replica has used up its grace period across the stops for backups or moves. */
@@ -66,6 +77,7 @@ function getUnreadyMs(task: TaskRow, slot: readonly TaskRow[], now: number): num
 function getInheritedUnreadyMs(task: TaskRow, slot: readonly TaskRow[]): number {
   const previous = slot.find(({ id, status }) => id !== task.id && status.startedAt !== undefined);
   if (previous?.reason?.kind !== "stopped") return 0;
-  const seconds = Number.parseInt(previous.reason.message.split(UNREADY_NOTE)[1] ?? "", 10);
+  const note = findPart(readMessage(previous.reason), "replica-was-unready");
+  const seconds = Number(note?.Params?.["n"]);
   return seconds > 0 && deepEqual(previous.spec, task.spec) ? seconds * 1000 : 0;
 }

@@ -1,4 +1,5 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
+import { encodeError, explain } from "../../model/index.ts";
 import {
   NAMESPACE_TABLES,
   type NamespaceContents,
@@ -95,7 +96,7 @@ function getTaskStatus(view: WorkloadStateView, task: TaskRow): TaskRow["status"
   const hasEnded = TASK_STATES.indexOf(status.state) > TASK_STATES.indexOf("running");
   const isStopping = !hasEnded && (desiredState === "shutdown" || desiredState === "remove");
   if (!isStopping || nodeId === "" || view.nodes.get(nodeId) !== undefined) return status;
-  return { ...status, state: "orphaned", error: "the node was removed" };
+  return { ...status, state: "orphaned", ...encodeError(explain("move-node-removed")) };
 }
 
 function redactSecret(row: SecretRow): SecretRow {

@@ -5,6 +5,7 @@ import {
   type ClusterProblem,
   type Explanation,
   explain,
+  toProblemText,
   type WriteOptions,
 } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
@@ -31,7 +32,7 @@ function listBackupProblems(context: ServerContext): readonly ClusterProblem[] {
   const [Reason = explainMissingSchedule(context), ...others] = context.backupFailures.values();
   if (Reason === undefined) return [];
   const subject = { Code: "backup-failing", Severity: "warning", Service: "", Node: "" } as const;
-  return [{ ...subject, Message: Reason.Text, Reason, Count: others.length + 1 }];
+  return [{ ...subject, ...toProblemText(Reason), Count: others.length + 1 }];
 }
 
 /** Detects a leader that saves no snapshots, although other nodes are configured for backups. */
@@ -61,8 +62,7 @@ async function listPortProblems(
       Severity: "warning",
       Service: "",
       Node: node,
-      Message: Reason.Text,
-      Reason,
+      ...toProblemText(Reason),
       Count: closed.length,
     });
     if (problems.length === MAX_OVERVIEW_ITEMS) break;
@@ -86,8 +86,7 @@ export function listRefusalProblems(
       Severity: "warning",
       Node: "",
       ...backend.subject,
-      Message: Reason.Text,
-      Reason,
+      ...toProblemText(Reason),
       Count: (problems.get(id)?.Count ?? 0) + 1,
     });
     if (problems.size === MAX_OVERVIEW_ITEMS) break;

@@ -13,6 +13,7 @@ import {
   type MethodRequest,
   type OverviewNode,
   type OverviewQuorum,
+  quote,
   type ReportedProblem,
   recognizeExplanation,
 } from "../../model/index.ts";
@@ -495,7 +496,9 @@ function addReason<P extends ClusterProblem>(problem: P): P {
 }
 
 function shortenMessage<P extends ClusterProblem>(problem: P): P {
-  return { ...problem, Message: problem.Message.slice(0, MAX_OVERVIEW_MESSAGE_LENGTH) };
+  if (problem.Message.length <= MAX_OVERVIEW_MESSAGE_LENGTH) return problem;
+  const Message = problem.Message.slice(0, MAX_OVERVIEW_MESSAGE_LENGTH);
+  return { ...problem, Message, ...(problem.Reason && { Reason: quote(Message) }) };
 }
 
 /**

@@ -218,6 +218,12 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     "Mounts.VolumeOptions.Subpath",
   ]),
 
+  // Reason codes
+  "tasks/status.errorCode": [6, "keep"],
+  ...declareKept(6, ["nodes/status.", "services/updateStatus.", "tasks/reason."], ["messageCode"]),
+  ...declareKept(6, ["tasks/status."], ["messageCode", "containers.messageCode"]),
+  "tasks/status.containers.lastExit.messageCode": [6, "keep"],
+
   // Networks, secrets and configs
   ...declareRequired(3, ["networks/containers."], ["isNode"]),
   ...declareRequired(

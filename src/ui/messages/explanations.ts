@@ -187,6 +187,12 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Верните {node} в работу или, если он утрачен, выполните: {command}",
     zh: "请恢复 {node}；如果它已永久下线，请运行：{command}",
   },
+  "sidecar-blocked": {
+    ru: "не удаётся разместить {name}: {reason}",
+    zh: "无法调度边车 {name}：{reason}",
+  },
+  "sidecar-data-elsewhere": { ru: "её данные на другом узле", zh: "其数据位于其他节点" },
+  "owner-started": { ru: "реплика {n} {service} запущена", zh: "{service} 的副本 {n} 已启动" },
   "no-node": { ru: "нет подходящего узла", zh: "没有合适的节点" },
   "no-node-filters": { ru: "нет подходящего узла ({reason})", zh: "没有合适的节点（{reason}）" },
   "no-node-cause": {
@@ -269,6 +275,15 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "тома {text} находятся на узле {node}",
     zh: "卷 {text} 位于节点 {node}",
   },
+  "sidecar-on-node": { ru: "данные её сайдкара на узле {node}", zh: "其边车的数据位于节点 {node}" },
+  "volume-last-moved": {
+    ru: "другие копии, вероятно, устарели: последним был перенос на {node}",
+    zh: "其他副本可能已过时，因为它最后迁移到了 {node}",
+  },
+  "volume-two-writers": {
+    ru: "внимание: при её запуске контейнер {name} тоже мог писать в {volume}",
+    zh: "警告：启动时容器 {name} 也可能写入 {volume}",
+  },
   "volume-absent": { ru: "том {volume} не существует", zh: "卷 {volume} 不存在" },
   "volume-removing": { ru: "том {volume} удаляется", zh: "卷 {volume} 正在删除" },
   "task-had-not-started": {
@@ -276,8 +291,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "任务此前未能启动：{reason}",
   },
   "replica-was-unready": {
-    ru: "реплика не была готова в течение {text}",
-    zh: "副本此前已有 {text} 未就绪",
+    ru: "реплика не была готова в течение {n} с",
+    zh: "副本此前已有 {n} 秒 未就绪",
   },
   "volume-started-empty": {
     ru: "предупреждение: том {volume} не найден в Docker и создан пустым",
@@ -292,6 +307,8 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "данные тома {volume} есть на нескольких узлах: {text}",
     zh: "多个节点有 {volume} 的数据：{text}",
   },
+  "network-gone": { ru: "сеть {name} удалена", zh: "网络 {name} 已不存在" },
+  "network-no-subnet": { ru: "у сети {name} нет подсети", zh: "网络 {name} 没有子网" },
   "network-full": { ru: "в сети {name} нет свободных адресов", zh: "网络 {name} 没有空闲地址" },
   "wants-replicas": { ru: "сервису нужно реплик: {n}", zh: "服务需要 {n} 个副本" },
   "wants-fewer": { ru: "сервису нужно меньше реплик", zh: "服务需要更少的副本" },
@@ -304,6 +321,7 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   },
   "job-new-run": { ru: "начался запуск {run} задания", zh: "作业的第 {run} 次运行已开始" },
   "job-failed-often": { ru: "задание слишком часто завершалось с ошибкой", zh: "作业失败次数过多" },
+  "slot-released": { ru: "слот отвязан от узла", zh: "槽位已与其节点解绑" },
   "slot-empty": { ru: "слот был пуст", zh: "槽位为空" },
   "follows-update": {
     ru: "заменяет задачу {task} версией {version} сервиса",
@@ -378,6 +396,11 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "node-shut-down": { ru: "узел был выключен", zh: "节点已关机" },
   "step-accepted": { ru: "принята", zh: "已接受" },
   "step-preparing": { ru: "подготовка", zh: "准备中" },
+  receiving: { ru: "получает {text} с {node}", zh: "正在从 {node} 接收 {text}" },
+  "receiving-percent": {
+    ru: "получает {text} с {node}: {n}%",
+    zh: "正在从 {node} 接收 {text}：{n}%",
+  },
   "step-ready": { ru: "подготовлена", zh: "已准备好" },
   "step-starting": { ru: "запуск", zh: "启动中" },
   "update-running": { ru: "идёт обновление", zh: "正在更新" },
@@ -401,6 +424,7 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     zh: "{n} 个任务中有 {updated} 个已作为金丝雀更新：提升服务以更新其余任务",
   },
   "heartbeat-failure": { ru: "узел не отвечает", zh: "心跳失败" },
+  "agent-leaving": { ru: "узел покидает кластер", zh: "节点正在离开集群" },
   "node-left": { ru: "узел покинул кластер", zh: "节点已离开集群" },
   "node-leaving": {
     ru: "узел покинет кластер, как только его задачи запустятся на других",
@@ -820,6 +844,19 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Если данные есть на другом узле, выполните: {command}",
     zh: "如果其他节点有这些数据，请运行：{command}",
   },
+  "fix-adopt-data": {
+    ru: "Если данные есть на другом узле, выполните: {command}",
+    zh: "如果其他节点有这些数据，请运行：{command}",
+  },
+  "fix-adopt-copy": {
+    ru: "Если данные есть на другом узле ({reason}), выполните: {command}",
+    zh: "如果其他节点有这些数据（{reason}），请运行：{command}",
+  },
+  "copy-stale": {
+    ru: "копия на {node} устарела: в ней нет записей после переноса тома",
+    zh: "{node} 上的副本已过时，缺少卷迁出后的写入",
+  },
+  "copy-namesake": { ru: "том с таким именем есть на {node}", zh: "{node} 上有同名卷" },
   "fix-empty-volumes": {
     ru: "Чтобы запустить её с пустыми томами без данных с {node}, выполните: {command}",
     zh: "若要以空卷启动且不使用 {node} 上的数据，请运行：{command}",
@@ -1099,7 +1136,6 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   },
   but: { ru: "{reason}, но {cause}", zh: "{reason}，但{cause}" },
   either: { ru: "{first} или {second}", zh: "{first} 或 {second}" },
-  "one-of-three": { ru: "{first}, {second} или {third}", zh: "{first}、{second} 或 {third}" },
 };
 
 /**

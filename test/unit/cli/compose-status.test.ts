@@ -10,7 +10,7 @@ import { after, describe, it } from "node:test";
 import type { DockerCommandContext } from "../../../src/cli/docker/command.ts";
 import { findEngineAddress } from "../../../src/cli/docker/compose/local-engine.ts";
 import {
-  CONTAINER_PAUSED_REASON,
+  explainPause,
   STACK_SERVICE_LABEL,
   withDeliveredFiles,
 } from "../../../src/model/workload/index.ts";
@@ -97,9 +97,9 @@ async function compose(args: string, project: object, missing = /^$/) {
 }
 
 describe("a paused container", () => {
-  const containers = [{ state: "running", message: CONTAINER_PAUSED_REASON }];
+  const containers = [{ state: "running", message: explainPause().Text }];
   for (const [source, fields] of Object.entries({
-    task: { error: CONTAINER_PAUSED_REASON },
+    task: { error: explainPause().Text },
     container: { error: "", containers },
   }))
     it(`is paused in ps if the status of its ${source} says so`, async () => {

@@ -2,9 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { describeProblem, getProblemId } from "../../../src/model/index.ts";
 import {
-  CONTAINER_PAUSED_REASON,
-  ENGINE_STOPPED_REASON,
-  NODE_SHUTDOWN_REASON,
+  explainPause,
   type ServiceDetails,
   type TaskStatus,
 } from "../../../src/model/workload/index.ts";
@@ -158,7 +156,7 @@ describe("the condition of a service", () => {
       await endTask(swarm, "web", {
         startedAt,
         exitCode: 0,
-        error: `task: ${ENGINE_STOPPED_REASON}`,
+        error: `task: the Docker Engine stopped`,
       });
     }
     assert.deepEqual(
@@ -195,7 +193,7 @@ describe("the condition of a service", () => {
     assert.deepEqual(await readConditions(swarm), { web: "failing" });
     swarm.clock.advanceTo(swarm.clock.wall() + 130_000);
     assert.deepEqual(await readConditions(swarm), { web: "running" });
-    await endTask(swarm, "web", { exitCode: 143, error: NODE_SHUTDOWN_REASON });
+    await endTask(swarm, "web", { exitCode: 143, error: "the node shut down" });
     assert.deepEqual(await readConditions(swarm), { web: "running" });
   });
 
@@ -269,7 +267,7 @@ describe("the condition of a service", () => {
     await using swarm = createCluster();
     swarm.addService("web", { ...replicas(2), TaskTemplate: template() });
     await swarm.run(600);
-    await endTask(swarm, "web", { state: "running", error: CONTAINER_PAUSED_REASON });
+    await endTask(swarm, "web", { state: "running", error: explainPause().Text });
     assert.deepEqual(await readConditions(swarm), { web: "degraded" });
     const details = (await swarm.requestOk(
       "GET /services/web/details",
@@ -359,7 +357,7 @@ describe("the condition of a service", () => {
     await swarm.run(600);
     swarm.setMemberStatus("n2", "leaving");
     await swarm.run(300);
-    await endTask(swarm, "db", { exitCode: 143, error: NODE_SHUTDOWN_REASON });
+    await endTask(swarm, "db", { exitCode: 143, error: "the node shut down" });
     assert.deepEqual(listProblems(swarm), []);
     assert.deepEqual(
       summarize(swarm).nodes.map(({ Condition }) => Condition),

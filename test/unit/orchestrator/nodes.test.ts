@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
+import { encodeMessage, explain } from "../../../src/model/index.ts";
 import type { ServiceSpec, WorkloadChange } from "../../../src/model/workload/index.ts";
 import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import { describeTask } from "../../../src/orchestrator/plan/why/describe-task.ts";
@@ -203,7 +204,7 @@ describe("node lifecycle", () => {
     assert.deepEqual(swarm.view.nodes.get("n1")?.status, {
       ...swarm.view.nodes.get("n1")?.status,
       state: "down",
-      message: "the node has left the cluster",
+      ...encodeMessage(explain("node-left")),
     });
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2"]);
   });

@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import { type ClusterProblem, describeProblem, getProblemId } from "../../../src/model/index.ts";
 import {
-  CONTAINER_PAUSED_REASON,
   type ContainerStatus,
+  explainPause,
   type TaskStatus,
 } from "../../../src/model/workload/index.ts";
 import { WorkloadSummaryCache } from "../../../src/orchestrator/overview/cache.ts";
@@ -420,7 +420,7 @@ describe("the workload summary", () => {
     await using swarm = createSwarm(1);
     swarm.addService("web", replicas(1));
     await swarm.run(2_000);
-    const message = CONTAINER_PAUSED_REASON;
+    const message = explainPause().Text;
     for (const status of [{ error: message }, { error: "", ...container({ message }) }]) {
       await report(swarm, "web", status);
       assert.deepEqual(swarm.tasks("web").map(isRoutable), [false]);

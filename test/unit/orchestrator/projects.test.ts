@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { CONTAINER_PAUSED_REASON } from "../../../src/model/workload/index.ts";
+import { explainPause } from "../../../src/model/workload/index.ts";
 import type { QueryContext } from "../../../src/orchestrator/queries/context.ts";
 import { listProjects } from "../../../src/orchestrator/queries/projects.ts";
 
@@ -16,7 +16,7 @@ it("does not count a project's task as running while it is paused or its node is
     nodes: new Map(states.map((state) => [state, { status: { state } }])),
     tasksOfService: () => [
       ...tasks,
-      { ...tasks[0], slot: 3, status: { state: "running", error: CONTAINER_PAUSED_REASON } },
+      { ...tasks[0], slot: 3, status: { state: "running", error: explainPause().Text } },
       { ...tasks[0], slot: 4, status: { state: "starting", pid: 1 } },
     ],
   };

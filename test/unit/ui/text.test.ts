@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { explain, joinExplanations, recognizeExplanation } from "../../../src/model/index.ts";
+import {
+  explain,
+  joinExplanations,
+  listSentenceForms,
+  recognizeExplanation,
+  type SentenceCode,
+} from "../../../src/model/index.ts";
 import { QUOTA_REFUSAL_MESSAGE } from "../../../src/model/kubernetes/index.ts";
-import { COMPOSED_SENTENCES, RECOGNIZED_SENTENCES } from "../../../src/model/sentences.ts";
 import { CONDITION_STATUSES } from "../../../src/model/workload/index.ts";
 import { CONDITION_STATUSES as UI_STATUSES } from "../../../src/ui/condition-statuses.ts";
 import { EXPLANATION_MESSAGES, formatExplanation } from "../../../src/ui/messages/explanations.ts";
@@ -19,9 +24,8 @@ const listPlaceholders = (form: string): string =>
 
 describe("explanations", () => {
   it("have the same parameters in every language", () => {
-    const english = new Map(Object.entries({ ...COMPOSED_SENTENCES, ...RECOGNIZED_SENTENCES }));
     const mismatched = Object.entries(EXPLANATION_MESSAGES).filter(([code, { ru, zh }]) => {
-      const forms = [english.get(code) ?? "", ru, zh].flat();
+      const forms = [...listSentenceForms(code as SentenceCode), ru, zh];
       return new Set(forms.map(listPlaceholders)).size > 1;
     });
     assert.deepEqual(mismatched, []);

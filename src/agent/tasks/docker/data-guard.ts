@@ -1,5 +1,6 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { explain, joinExplanations } from "../../../model/index.ts";
 import {
   buildEngineVolumeLabels,
   type ContainerSpec,
@@ -87,9 +88,12 @@ export class VolumeDataGuard {
     // The agent may not see the engine's file system, and the engine has no code for this error.
     const [, path] = /bind source path does not exist: (.+)$/.exec(getErrorMessage(error)) ?? [];
     const row = path === undefined ? undefined : findRow(work, normalizeMountPath(path));
-    if (row?.data !== "required") return;
+    if (path === undefined || row?.data !== "required") return;
     throw new TaskError(
-      `the directory ${path} is missing on node ${row.binding?.hostname}; bring it back, or create it to start without its data`,
+      joinExplanations([
+        explain("directory-missing", { text: path, node: row.binding?.hostname ?? "" }),
+        explain("fix-directory"),
+      ]),
       { cause: error, reason: "creating", isWaitingForData: true },
     );
   }
@@ -98,12 +102,17 @@ export class VolumeDataGuard {
     const name = getVolumeDisplayName(row);
     if (row.staleCopies?.some(({ nodeId }) => nodeId === task.nodeId))
       throw new TaskError(
-        `this node has only a stale copy of volume ${name}, which is now on ${row.binding?.hostname}`,
+        explain("data-stale-here", { volume: name, to: row.binding?.hostname ?? "" }),
       );
     if (row.data !== "required" || !isEngineManagedVolume(row)) return;
     if (await this.#isMissing(getVolumeLocalName(row)))
       throw new TaskError(
-        `the data of volume ${name} is missing on this node; restore it, adopt another copy if kvorum volume ls lists one, or give it up with: kvorum volume adopt --empty ${formatVolumeReference(row)}`,
+        joinExplanations([
+          explain("data-missing-here", { volume: name }),
+          explain("fix-missing-data", {
+            command: `kvorum volume adopt --empty ${formatVolumeReference(row)}`,
+          }),
+        ]),
       );
   }
 

@@ -5,15 +5,14 @@ import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
+import { type Explanation, explain, quote } from "../../../model/index.ts";
 import {
   awaitsClient,
   type ContainerSpec,
-  ENGINE_STOPPED_REASON,
   getStopGraceMs,
   getTaskView,
   isComposeTask,
   type LogLine,
-  NETWORK_OWNER_ENDED,
   type NodeDescription,
   type TaskRow,
   type VolumeRow,
@@ -207,7 +206,8 @@ export class DockerTaskDriver implements TaskDriver {
     if (state === undefined || !state.started) {
       if (awaitsClient(getContainerSpec(work)))
         await this.#options.clients.wait(work.task.id, signal);
-      if (this.#sidecars.isGatewayClosed(work.task)) throw new TaskError(NETWORK_OWNER_ENDED);
+      if (this.#sidecars.isGatewayClosed(work.task))
+        throw new TaskError(explain("network-owner-ended"));
       const expansion = expandTemplates(work, await this.#options.node());
       await this.#writePayloads(work, expansion);
       const call = { method: "POST", path: `/containers/${name}/start`, signal };
@@ -245,7 +245,7 @@ export class DockerTaskDriver implements TaskDriver {
     onPauseState?: (isPaused: boolean) => void,
   ): Promise<TaskExit> {
     using changes = this.#watch.subscribe(work.task.id, work.task.networkTaskId);
-    let error = "";
+    let error: Explanation | undefined;
     let isUnhealthy = false;
     for (;;) {
       const state = await this.#inspect(work, signal).catch((error: unknown) =>
@@ -254,16 +254,16 @@ export class DockerTaskDriver implements TaskDriver {
         inspectRemoved(error, work.task, work.run === undefined ? changes.exitCode : undefined),
       );
       if (!state.running) {
-        if (this.#sidecars.isGatewayClosed(work.task)) error = NETWORK_OWNER_ENDED;
+        if (this.#sidecars.isGatewayClosed(work.task)) error = explain("network-owner-ended");
         if (
-          error === "" &&
+          error === undefined &&
           (await wasStoppedByEngine(work.task, state, { ...this.#options, signal }))
         )
-          error = ENGINE_STOPPED_REASON;
+          error = explain("engine-stopped");
         await this.#release(work);
         return {
           info: state.info,
-          error: error || state.error,
+          error: error ?? (state.error === "" ? undefined : quote(state.error)),
           ...(isUnhealthy && { isUnhealthy }),
         };
       }
@@ -272,19 +272,19 @@ export class DockerTaskDriver implements TaskDriver {
         ? this.#options.clock.after(PAUSE_GRACE_PERIOD_MS, () => onPauseState?.(true))
         : undefined;
       if (state.health === "unhealthy") {
-        error = "dockerexec: unhealthy container";
         // The error of a Swarm task must match Docker's.
-        if (isComposeTask(work.task)) error += `: ${state.healthOutput}`;
+        const output = isComposeTask(work.task) ? `: ${state.healthOutput}` : "";
+        error = quote(`dockerexec: unhealthy container${output}`);
         isUnhealthy = true;
         await this.#stopTask(work);
       } else if (await this.#sidecars.hasLostNetwork(work.task, state)) {
-        error = NETWORK_OWNER_ENDED;
+        error = explain("network-owner-ended");
         await this.#stopTask(work);
       } else if (
         state.sandbox !== undefined &&
         (await inspectContainer(this.#engine, state.sandbox))?.running !== true
       ) {
-        error = "the sandbox that held its network has ended";
+        error = quote("the sandbox that held its network has ended");
         await this.#stopTask(work);
       } else await changes.next(signal);
     }

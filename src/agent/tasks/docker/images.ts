@@ -5,6 +5,7 @@ import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObject } from "../../../lib/util/json.ts";
+import { explain } from "../../../model/index.ts";
 import type { ContainerSpec, TaskRow } from "../../../model/workload/index.ts";
 import { isTransient, TaskError } from "../errors.ts";
 import { REGISTRY_BACKOFF_MS, REGISTRY_TIMEOUT_MS } from "../limits.ts";
@@ -74,7 +75,7 @@ export class ImagePuller {
     if (isLocal && (isPinned(image) || policy === "missing" || policy === "never"))
       return undefined;
     if (policy === "never")
-      throw new TaskError(`image ${image} is not present, and its pull policy is never`, {
+      throw new TaskError(explain("pull-never", { name: image }), {
         reason: "image-missing",
       });
     const canFallBack = isLocal && policy === undefined;
@@ -88,7 +89,7 @@ export class ImagePuller {
     // used. Any other transient error is an engine failure.
     if (isTransient(error) && !(isLocal && error instanceof DockerApiError)) throw error;
     if (inspected.status === 200 && !canFallBack)
-      throw new TaskError(`cannot pull image ${image}: ${error.message}`, {
+      throw new TaskError(explain("pull-failed", { name: image, text: error.message }), {
         reason: "image-pull-failed",
       });
     logger.warn(isLocal ? "Cannot pull an image; using the local copy" : "Cannot pull an image", {

@@ -13,6 +13,7 @@ import type {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { explain, quote } from "../../../model/index.ts";
 import {
   type ContainerSpec,
   getContainerView,
@@ -158,8 +159,8 @@ export class ProcessDriver implements TaskDriver {
     const { fault = "" } = (await this.#taskDirectory(id).read()) ?? {};
     return {
       info: { ...info, outOfMemory },
-      error: fault || (outOfMemory ? "out of memory" : ""),
-      ...(fault !== "" && { isUnhealthy: true }),
+      error: outOfMemory ? explain("out-of-memory") : undefined,
+      ...(fault !== "" && { error: quote(fault), isUnhealthy: true }),
     };
   }
 

@@ -2,25 +2,30 @@ import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { createChildAbortController } from "../../../lib/util/async/abort.ts";
 import { Backoff, getBackoffMs } from "../../../lib/util/async/backoff.ts";
-import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
-  CONTAINER_PAUSED_REASON,
+  type Explanation,
+  encodeMessage,
+  explain,
+  getTraits,
+  readMessage,
+} from "../../../model/index.ts";
+import {
   type ContainerExit,
   type ContainerRole,
   type ContainerSpec,
   type ContainerStatus,
-  ENGINE_STOPPED_REASON,
+  explainPause,
   getContainerName,
   getContainerView,
   getStopGraceMs,
   getTaskView,
   isComposeTask,
-  NODE_SHUTDOWN_REASON,
   START_FAILED_EXIT_CODE,
   type TaskRestart,
   withStopGrace,
 } from "../../../model/workload/index.ts";
-import { isTransient, NodeFullError } from "../errors.ts";
+import { explainError, isTransient, NodeFullError } from "../errors.ts";
 import type { HostShutdownTracker } from "../host-shutdown.ts";
 import type {
   AwaitingHealthListener,
@@ -111,7 +116,7 @@ export class ContainerSupervisor {
   }
 
   /** Reports why the container is waiting. */
-  setWaiting(reason: ContainerStatus["reason"], message?: string): void {
+  setWaiting(reason: ContainerStatus["reason"], message?: Explanation): void {
     this.#update({ state: "waiting", reason, message, started: false, ready: false });
   }
 
@@ -146,7 +151,7 @@ export class ContainerSupervisor {
     const exit =
       info === undefined || restart !== undefined
         ? await this.#host.driver.ended(this.work, NEVER_ABORTED)
-        : { info, error: "" };
+        : { info, error: undefined };
     const mayBeShutdown = this.#isInherited || restart?.kind === "in-place";
     await this.#finishRun(mayBeShutdown ? await this.#explain(exit) : exit, restart);
   }
@@ -179,7 +184,7 @@ export class ContainerSupervisor {
     } catch (error) {
       crashOnBug(error);
       if (signal.aborted || isTransient(error)) throw error;
-      const message = getErrorMessage(error);
+      const message = explainError(error);
       if (error instanceof NodeFullError) {
         this.setWaiting(error.reason, message);
         await sleepUnlessAborted(clock, this.#roomBackoff.nextMs(), signal);
@@ -212,11 +217,11 @@ export class ContainerSupervisor {
     const ended = driver.ended(this.work, watching.signal, (isPaused) =>
       this.#reportPause(isPaused),
     );
-    const failed = this.#monitor(watching.signal).then<string | TaskExit>(
+    const failed = this.#monitor(watching.signal).then<Explanation | TaskExit>(
       (reason) => reason ?? ended,
     );
     const result = await Promise.race([ended, failed]).finally(() => watching.abort());
-    if (typeof result !== "string") return result;
+    if ("info" in result) return result;
     await Promise.allSettled([ended]);
     signal.throwIfAborted();
     this.#update({ ready: false, message: result });
@@ -227,14 +232,14 @@ export class ContainerSupervisor {
   #reportPause(isPaused: boolean): void {
     // A readiness probe decides for itself, and owns the message.
     if (getContainerView(this.spec).readiness !== undefined) return;
-    if (isPaused === (this.#status.message === CONTAINER_PAUSED_REASON)) return;
+    if (isPaused === (getTraits(readMessage(this.#status)).isPause ?? false)) return;
     this.#update({
       ready: !isPaused && this.#status.started && this.role !== "init",
-      message: isPaused ? CONTAINER_PAUSED_REASON : undefined,
+      message: isPaused ? explainPause() : undefined,
     });
   }
 
-  #monitor(signal: AbortSignal): Promise<string | undefined> {
+  #monitor(signal: AbortSignal): Promise<Explanation | undefined> {
     const needsProbe = getContainerView(this.spec).readiness !== undefined;
     const saveUpdate = (fields: StatusFields): void => {
       if (this.#update(fields)) void this.#host.save();
@@ -243,7 +248,8 @@ export class ContainerSupervisor {
       // Report only the first of consecutive readiness failures. The message may differ on each
       // attempt, which would cause a status update every time.
       if (failure !== undefined && this.#status.message !== undefined) return;
-      const message = failure && `readiness probe failed: ${failure}`;
+      const message =
+        failure === undefined ? undefined : explain("readiness-failed", { text: failure });
       saveUpdate({ ready: failure === undefined, message });
     };
     return monitorContainer(
@@ -310,11 +316,12 @@ export class ContainerSupervisor {
       startedAt: this.#status.startedAt ?? finishedAt,
       finishedAt,
       ...(info.outOfMemory === true && { outOfMemory: true }),
-      ...(error !== "" && { message: error }),
+      ...(error && encodeMessage(error)),
       ...(output && { output }),
     };
     const wasStable = finishedAt - lastExit.startedAt >= RESTART_BACKOFF_RESET_MS;
-    const wasInterrupted = error === ENGINE_STOPPED_REASON || error === NODE_SHUTDOWN_REASON;
+    const { stoppedBy } = getTraits(error);
+    const wasInterrupted = stoppedBy === "engine" || stoppedBy === "node";
     this.#shortRuns = wasStable || wasInterrupted ? 1 : this.#shortRuns + 1;
     const willRestart = shouldRestart(this.role, restart, lastExit);
     const waitReason = this.#shortRuns > 1 ? "backoff" : "creating";
@@ -346,20 +353,26 @@ export class ContainerSupervisor {
 
   /** Sets status fields, or removes those that are `undefined`. Returns whether any changed. */
   #update(fields: StatusFields): boolean {
-    const before: Readonly<Record<string, unknown>> = { ...this.#status };
-    if (Object.entries(fields).every(([name, value]) => before[name] === value)) return false;
-    const defined = Object.entries({ ...before, ...fields }).filter(([, v]) => v !== undefined);
-    this.#status = Object.fromEntries(defined) as unknown as ContainerStatus;
+    const cleared = "message" in fields && { message: undefined, messageCode: undefined };
+    const message = fields.message ? encodeMessage(fields.message) : cleared;
+    const merged = Object.entries({ ...this.#status, ...fields, ...message });
+    const status = Object.fromEntries(merged.filter(([, value]) => value !== undefined));
+    if (deepEqual(status, this.#status)) return false;
+    this.#status = status as unknown as ContainerStatus;
     this.#host.onChange();
     return true;
   }
 }
 
-type StatusFields = { readonly [K in keyof ContainerStatus]?: ContainerStatus[K] | undefined };
+type StatusFields = {
+  readonly [K in keyof ContainerStatus]?:
+    | (K extends "message" ? Explanation : ContainerStatus[K])
+    | undefined;
+};
 
 interface RunExit {
   readonly info: Pick<TaskExit["info"], "exitCode" | "outOfMemory">;
-  readonly error: string;
+  readonly error: Explanation | undefined;
   readonly output?: string;
 }
 

@@ -1,6 +1,7 @@
 import { sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
+import { type Explanation, explain, quote } from "../../../model/index.ts";
 import {
   type ActionView,
   getContainerView,
@@ -30,16 +31,16 @@ export interface ProbeOptions extends ContainerActionDeps {
 export async function monitorContainer(
   options: ProbeOptions,
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<Explanation | undefined> {
   const { work, hasStarted } = options;
   const { startup, readiness, liveness, postStart } = getContainerView(work.run.spec);
   if (!hasStarted) {
     const limits = { timeoutMs: POST_START_TIMEOUT_MS, signal };
     const hookFailure = await runHooks(postStart, work, { ...options, ...limits });
-    if (hookFailure !== undefined) return `post-start hook failed: ${hookFailure}`;
+    if (hookFailure !== undefined) return quote(`post-start hook failed: ${hookFailure}`);
     if (startup !== undefined) {
       const { value: failure } = await runProbe(startup, options, signal).next();
-      if (failure !== undefined) return `startup probe failed: ${failure}`;
+      if (failure !== undefined) return explain("startup-failed", { text: failure });
     }
     if (signal.aborted) return undefined;
     options.onStarted();
@@ -51,7 +52,7 @@ export async function monitorContainer(
   if (readiness !== undefined) trackReadiness(readiness).catch(crashOnBug);
   if (liveness === undefined) return undefined;
   for await (const failure of runProbe(liveness, options, signal))
-    if (failure !== undefined) return `liveness probe failed: ${failure}`;
+    if (failure !== undefined) return explain("liveness-failed", { text: failure });
   return undefined;
 }
 

@@ -1,6 +1,7 @@
 import type { FileSystem } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
+import type { CodedError } from "../../../model/index.ts";
 import type { ContainerStatus } from "../../../model/workload/index.ts";
 
 export interface ContainerRecord {
@@ -9,9 +10,8 @@ export interface ContainerRecord {
   readonly shortRuns: number;
 }
 
-export interface TaskOutcome {
+export interface TaskOutcome extends CodedError {
   readonly exitCode: number;
-  readonly error: string;
   readonly outOfMemory: boolean;
 }
 

@@ -4,8 +4,9 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { createChildAbortController, raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { getTaskView, TASK_DEADLINE_EXCEEDED } from "../../../model/workload/index.ts";
-import { isTransient, TaskError } from "../errors.ts";
+import { encodeError, explain, quote, readError, readMessage } from "../../../model/index.ts";
+import { getTaskView } from "../../../model/workload/index.ts";
+import { explainError, isTransient, TaskError } from "../errors.ts";
 import type { FileVolumeWriter } from "../file-volumes.ts";
 import type {
   AwaitingHealthListener,
@@ -168,7 +169,7 @@ export class TaskSupervisor implements TaskLifecycle {
         await this.#save({ outcome });
         await this.#shutDown();
         const info = { ...this.#getInfo(outcome.exitCode), outOfMemory: outcome.outOfMemory };
-        return { info, error: outcome.error };
+        return { info, error: readError(outcome) };
       } catch (error) {
         crashOnBug(error);
         signal.throwIfAborted();
@@ -190,7 +191,8 @@ export class TaskSupervisor implements TaskLifecycle {
     } catch (error) {
       crashOnBug(error);
       if (!deadline.hasExpired) throw error;
-      return { exitCode: KILLED_EXIT_CODE, error: TASK_DEADLINE_EXCEEDED, outOfMemory: false };
+      const reason = explain("task-deadline");
+      return { exitCode: KILLED_EXIT_CODE, ...encodeError(reason), outOfMemory: false };
     }
   }
 
@@ -204,7 +206,7 @@ export class TaskSupervisor implements TaskLifecycle {
       return this.#getOutcome();
     } catch (error) {
       if (signal.aborted || !(error instanceof TaskError)) throw error;
-      return { exitCode: 0, error: error.message, outOfMemory: false };
+      return { exitCode: 0, ...encodeError(explainError(error)), outOfMemory: false };
     }
   }
 
@@ -324,7 +326,7 @@ export class TaskSupervisor implements TaskLifecycle {
         if (error instanceof SandboxLostError) throw error;
         const { reason = "creating", isWaitingForData = false } =
           error instanceof TaskError ? error : {};
-        const message = getErrorMessage(error);
+        const message = explainError(error);
         const { restart } = getTaskView(attempted.task.spec);
         const isRetried = restart.kind === "in-place" || isWaitingForData;
         if (!isRetried && !isTransient(error)) throw new TaskError(message, { cause: error });
@@ -379,8 +381,13 @@ export class TaskSupervisor implements TaskLifecycle {
   #getOutcome(): TaskOutcome {
     const exit = this.#findCause()?.status.lastExit;
     if (exit === undefined)
-      return { exitCode: KILLED_EXIT_CODE, error: SANDBOX_LOST, outOfMemory: false };
-    return { exitCode: exit.code, error: exit.message ?? "", outOfMemory: !!exit.outOfMemory };
+      return {
+        exitCode: KILLED_EXIT_CODE,
+        ...encodeError(quote(SANDBOX_LOST)),
+        outOfMemory: false,
+      };
+    const error = encodeError(readMessage(exit));
+    return { exitCode: exit.code, ...error, outOfMemory: !!exit.outOfMemory };
   }
 
   #getInfo(exitCode: number): TaskRuntimeInfo {

@@ -1,4 +1,11 @@
-import { explain, type ReadMeta, recognizeExplanation } from "../../../model/index.ts";
+import {
+  type Explanation,
+  explain,
+  quote,
+  type ReadMeta,
+  readError,
+  readMessage,
+} from "../../../model/index.ts";
 import {
   CONDITION_STATUSES,
   getTaskCondition,
@@ -111,16 +118,17 @@ function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {
   const node = getNodeName(nodeRow);
   const condition = getTaskCondition(task, isTaskNodeUnreachable(task, nodeRow));
   const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
-  const failureReason =
-    status.error ||
-    (condition === "unreachable" ? explain("node-unreachable").Text : "") ||
-    (reason?.kind === "pending" ? reason.message : "");
+  const readReason = (): Explanation =>
+    readError(status) ??
+    (condition === "unreachable" ? explain("node-unreachable") : undefined) ??
+    (reason?.kind === "pending" ? readMessage(reason) : undefined) ??
+    quote("");
   const shown = CONDITION_STATUSES[condition];
   return {
     // Padded so that slots sort numerically.
     order: `${serviceName}.${String(slot).padStart(6, "0")}`,
     status: shown,
-    search: () => `${name}\n${node}\n${status.state}\n${condition}\n${failureReason}`,
+    search: () => `${name}\n${node}\n${status.state}\n${condition}\n${readReason().Text}`,
     toJson: () => ({
       ID: id,
       Name: name,
@@ -130,8 +138,8 @@ function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): UiListRow {
       State: status.state,
       Desired: desiredState,
       Node: node,
-      Reason: failureReason,
-      Explanation: toJsonValue(recognizeExplanation(failureReason)),
+      Reason: readReason().Text,
+      Explanation: toJsonValue(readReason()),
     }),
   };
 }

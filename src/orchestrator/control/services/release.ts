@@ -1,3 +1,4 @@
+import { encodeMessage, explain } from "../../../model/index.ts";
 import {
   ControlError,
   type ControlRequest,
@@ -72,7 +73,7 @@ export function releaseSlotVolumeBindings(
       at: now,
       index: view.index,
       by: "user",
-      message: "the slot was released from its node",
+      ...encodeMessage(explain("slot-released")),
     } as const;
     for (const task of slot.filter(
       (one) => shouldTaskRun(one) && one.status.state !== "complete",

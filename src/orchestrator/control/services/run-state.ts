@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { encodeMessage, explain } from "../../../model/index.ts";
 import {
   type ControlRequest,
   getServiceView,
@@ -23,10 +24,10 @@ import { findService } from "../references.ts";
 import type { Transaction } from "../transaction.ts";
 import { applyServiceUpdate } from "./write.ts";
 
-const MESSAGES = {
-  stop: "the service was stopped",
-  start: "the service was started",
-  restart: "the service was restarted",
+const REASONS = {
+  stop: "service-was-stopped",
+  start: "service-was-started",
+  restart: "service-was-restarted",
 } as const;
 
 /**
@@ -44,7 +45,7 @@ export function setRunState(
     index: tx.view.index,
     // After `scale`, the next task waits for the service's dependencies again.
     by: action === "restart" ? "user" : "scale",
-    message: MESSAGES[action],
+    ...encodeMessage(explain(REASONS[action])),
   } as const;
   for (const id of change.serviceIds) {
     const service = findService(tx.view, id);

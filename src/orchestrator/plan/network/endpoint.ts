@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import type { Explanation } from "../../../model/index.ts";
 import {
   getTaskView,
   type PortConfig,
@@ -91,7 +92,7 @@ function assignPorts(
 export function allocateTaskAddresses(
   draft: ServiceDraft,
   task: TaskRow,
-): TaskRow | { readonly error: string; readonly full: boolean } {
+): TaskRow | { readonly error: Explanation; readonly full: boolean } {
   const attachments = getTaskView(task.spec).networks ?? draft.view.networks;
   if (attachments.length === task.networks.length) return task;
   const networks: TaskNetwork[] = [];

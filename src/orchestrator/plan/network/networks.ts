@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getServiceView,
   type NetworkRow,
@@ -22,7 +23,7 @@ interface Network {
 /** One address for each of the network's IP versions, or the reason why allocation failed. */
 export type AddressAllocation =
   | { readonly addresses: readonly string[] }
-  | { readonly error: string; readonly full: boolean };
+  | { readonly error: Explanation; readonly full: boolean };
 
 /**
  * Tracks the cluster's networks and their address allocations, including plans that are not written
@@ -121,22 +122,22 @@ export class NetworkAllocator {
   /** Allocates a free address for each of the network's IP versions. */
   allocate(networkId: string): AddressAllocation {
     const network = this.#networks.get(networkId);
-    if (network === undefined) return { error: `network ${networkId} is gone`, full: false };
+    if (network === undefined)
+      return { error: explain("network-gone", { name: networkId }), full: false };
     const { row, pools, error } = network;
     // On node-local networks, each engine assigns the addresses.
     if (row.spec.Driver !== "overlay" && row.ipam.Config.length === 0) return { addresses: [] };
-    if (pools.length === 0)
-      return {
-        error: `network ${row.spec.Name} has no subnet${error === undefined ? "" : `: ${error}`}`,
-        full: false,
-      };
+    if (pools.length === 0) {
+      const what = explain("network-no-subnet", { name: row.spec.Name });
+      return { error: error ? explain("because", { what, reason: error }) : what, full: false };
+    }
     const addresses: string[] = [];
     for (const version of new Set(pools.map((pool) => pool.version))) {
       const address = takeFirstFree(pools.filter((pool) => pool.version === version));
       if (address !== undefined) addresses.push(address);
       else {
         this.mark(networkId, addresses, false);
-        return { error: `network ${row.spec.Name} has no free address`, full: true };
+        return { error: explain("network-full", { name: row.spec.Name }), full: true };
       }
     }
     return { addresses };

@@ -1,8 +1,9 @@
 // Schedules each sidecar on the node of its owner, the service whose network namespace it joins.
+
+import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getServiceView,
   isTaskReady,
-  NETWORK_OWNER_ENDED,
   type ServiceRow,
   type TaskRow,
 } from "../../../model/workload/index.ts";
@@ -23,10 +24,10 @@ export function findOwnerTask(
   draft: ServiceDraft,
   { slot, nodeId }: TaskRow,
   ownerName: string,
-): TaskRow | { readonly error: string } {
+): TaskRow | { readonly error: Explanation } {
   const { view } = draft.context;
   const owner = view.services.get(view.idOf("services", ownerName) ?? "");
-  if (owner === undefined) return { error: `waiting for service ${ownerName}, which is missing` };
+  if (owner === undefined) return { error: explain("awaits-missing", { service: ownerName }) };
   const { isGlobal, taskSpec } = getServiceView(owner.spec);
   const isGateway = taskSpec.IsGateway === true;
   const tasks = view.tasksOfService(owner.id);
@@ -37,8 +38,8 @@ export function findOwnerTask(
     .filter((one) => isPaired(one) && hasRunningContainer(one) && (!isGateway || isTaskReady(one)))
     .filter((one) => draft.findNode(one.nodeId)?.status.state === "ready")
     .sort((a, b) => b.createIndex - a.createIndex);
-  const goal = isGateway ? "be ready" : "start";
-  return newest ?? { error: `waiting for service ${ownerName} to ${goal}, to share its network` };
+  const reason = explain(isGateway ? "awaits-ready" : "awaits-start", { service: ownerName });
+  return newest ?? { error: explain("awaits-network", { reason }) };
 }
 
 /**
@@ -79,8 +80,8 @@ export function replaceOrphanedSidecars(draft: ServiceDraft): void {
     const wanted = chain.filter(shouldTaskRun);
     for (const task of wanted.filter((one) => isOrphaned(one) || isMispaired(one))) {
       const message = isOrphaned(task)
-        ? NETWORK_OWNER_ENDED
-        : `replica ${task.slot} of ${NetworkOwner.Service} has started`;
+        ? explain("network-owner-ended")
+        : explain("owner-started", { n: task.slot, service: NetworkOwner.Service });
       const cause = { by: "restart", message } as const;
       draft.stop(task, cause);
       if (task !== wanted[0]) continue;
@@ -132,7 +133,7 @@ export function locateSidecarData(draft: ServiceDraft, task: TaskRow): DataLocat
     // The nodes search for a sidecar's data only while it has a task to place.
     const isWanted = !isSuspended && (slot.length === 0 || slot.some(shouldTaskRun));
     if (data.kind === "blocked" && isWanted) {
-      const error = `its sidecar ${service.spec.Name} cannot be placed: ${data.error}`;
+      const error = explain("sidecar-blocked", { name: service.spec.Name, reason: data.error });
       return { ...data, error, until: now + SIDECAR_DATA_RECHECK_MS };
     }
   }

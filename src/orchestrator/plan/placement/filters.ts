@@ -1,5 +1,5 @@
+import { type Explanation, explain, joinExplanations } from "../../../model/index.ts";
 import {
-  CAPABILITY_DISPLAY_NAMES,
   matchesNodeSelectors,
   type NodeRow,
   normalizeArchitecture,
@@ -30,11 +30,7 @@ export type SchedulerFilterName =
 interface Filter {
   readonly name: SchedulerFilterName;
   passes(host: SchedulerNodeInfo, needs: TaskRequirements): boolean;
-  /** Describes the excluded nodes in a pending task's error message. */
-  explain(nodes: number): string;
 }
-
-const nodes = (count: number): string => (count === 1 ? "1 node" : `${count} nodes`);
 
 /**
  * A node must pass all filters. An excluded node is attributed to the first filter that it fails.
@@ -43,64 +39,40 @@ const FILTERS: readonly Filter[] = [
   {
     name: "ready",
     passes: ({ available, node }, { placement }) => available || isNodeSchedulable(node, placement),
-    explain: (count) => `${nodes(count)} not available for new tasks`,
   },
   {
     name: "capabilities",
     passes: ({ node }, { capabilities }) => findMissingCapability(node, capabilities) === undefined,
-    explain: (count) => `missing capability on ${nodes(count)}`,
   },
   {
     name: "disk",
     passes: ({ node }, { isPinned }) => isPinned || node.description?.DiskPressure === undefined,
-    explain: (count) => `insufficient disk space on ${nodes(count)}`,
   },
-  {
-    name: "resources",
-    passes: hasResources,
-    explain: (count) => `insufficient resources on ${nodes(count)}`,
-  },
-  { name: "plugins", passes: hasPlugins, explain: (count) => `missing plugin on ${nodes(count)}` },
+  { name: "resources", passes: hasResources },
+  { name: "plugins", passes: hasPlugins },
   {
     name: "devices",
     passes: ({ node }, { devices }) => !devices.some((path) => lacksDevice(node, path)),
-    explain: (count) => `missing device on ${nodes(count)}`,
   },
-  {
-    name: "constraints",
-    passes: ({ node }, { meetsConstraints }) => meetsConstraints(node),
-    explain: (count) => `scheduling constraints not satisfied on ${nodes(count)}`,
-  },
+  { name: "constraints", passes: ({ node }, { meetsConstraints }) => meetsConstraints(node) },
   {
     name: "node-selector",
     passes: ({ node }, { placement }) => matchesNodeSelectors(placement, node),
-    explain: (count) => `node selector not matched on ${nodes(count)}`,
   },
   {
     name: "affinity",
     passes: ({ node }, { affinities }) => affinities.every((term) => satisfiesAffinity(node, term)),
-    explain: (count) => `affinity rules not satisfied on ${nodes(count)}`,
   },
-  {
-    name: "platform",
-    passes: hasPlatform,
-    explain: (count) => `unsupported platform on ${nodes(count)}`,
-  },
+  { name: "platform", passes: hasPlatform },
   {
     name: "host-ports",
     passes: ({ ports }, needs) => needs.ports.every((port) => !ports.has(port)),
-    explain: (count) => `host-mode port already in use on ${nodes(count)}`,
   },
-  {
-    name: "exclusive-volume",
-    passes: (_host, { busyVolume }) => busyVolume === undefined,
-    explain: () => "another task uses a ReadWriteOncePod volume",
-  },
+  { name: "exclusive-volume", passes: (_host, { busyVolume }) => busyVolume === undefined },
   {
     name: "max-replicas",
     passes: (host, { serviceId, placement }) =>
       placement.MaxReplicas === 0 || host.countTasks(serviceId) < placement.MaxReplicas,
-    explain: () => "max replicas per node limit exceed",
   },
 ];
 
@@ -155,20 +127,23 @@ export function listFailingFilters(
 }
 
 /**
- * Formats Swarm's error for an unschedulable task, such as `no suitable node (insufficient
+ * Builds Swarm's error for an unschedulable task, such as `no suitable node (insufficient
  * resources on 2 nodes)`.
  */
-export function formatUnschedulableError(
+export function explainUnschedulable(
   excluded: Readonly<Partial<Record<SchedulerFilterName, number>>>,
-): string {
-  const reasons = FILTERS.map((filter) => ({ filter, count: excluded[filter.name] ?? 0 })).filter(
-    ({ count }) => count > 0,
-  );
-  if (reasons.length === 0) return "no suitable node";
-  const texts = reasons
-    .sort((a, b) => b.count - a.count)
-    .map(({ filter, count }) => filter.explain(count));
-  return `no suitable node (${texts.join("; ")})`;
+  cause?: Explanation,
+): Explanation {
+  const reasons = FILTER_NAMES.map((name) => ({ name, n: excluded[name] ?? 0 }))
+    .filter(({ n }) => n > 0)
+    .sort((a, b) => b.n - a.n)
+    .map(({ name, n }) => explain(`filter-${name}`, { n }));
+  if (reasons.length === 0)
+    return cause ? explain("no-node-for-data", { cause }) : explain("no-node");
+  const reason = joinExplanations(reasons);
+  return cause
+    ? explain("no-node-cause", { reason, cause })
+    : explain("no-node-filters", { reason });
 }
 
 /**
@@ -179,14 +154,18 @@ export function formatUnschedulableError(
 export function explainMissingCapability(
   hosts: Iterable<SchedulerNodeInfo>,
   needs: TaskRequirements,
-): string | undefined {
-  let fallback: string | undefined;
+): Explanation | undefined {
+  let fallback: Explanation | undefined;
   for (const { node, available } of hosts) {
     const unmet = available ? findMissingCapability(node, needs.capabilities) : undefined;
     if (unmet === undefined) continue;
-    const text = `${CAPABILITY_DISPLAY_NAMES[unmet.capability]} are unavailable on ${node.description?.Hostname || node.id}: ${unmet.reason}`;
-    if (needs.meetsConstraints(node)) return text;
-    fallback ??= text;
+    const reason = explain("capability-missing-on", {
+      what: explain(`capability-${unmet.capability}`),
+      node: node.description?.Hostname || node.id,
+      text: unmet.reason,
+    });
+    if (needs.meetsConstraints(node)) return reason;
+    fallback ??= reason;
   }
   return fallback;
 }

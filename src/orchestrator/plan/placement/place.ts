@@ -1,4 +1,12 @@
 import {
+  type Explanation,
+  encodeError,
+  encodeMessage,
+  explain,
+  joinExplanations,
+  readMessage,
+} from "../../../model/index.ts";
+import {
   getTaskView,
   hasComposeStorage,
   type NodeRow,
@@ -35,8 +43,8 @@ import { CandidateNodeQueue } from "./candidates.ts";
 import { getDeviceSearchDeadline } from "./devices.ts";
 import {
   explainMissingCapability,
+  explainUnschedulable,
   findFailingFilter,
-  formatUnschedulableError,
   type SchedulerFilterName,
 } from "./filters.ts";
 import { claimGenericResources } from "./generic-resources.ts";
@@ -44,8 +52,7 @@ import type { SchedulerNodeInfo } from "./node-loads.ts";
 import { getNodeRanking } from "./strategy.ts";
 import type { TaskRequirements } from "./task-requirements.ts";
 
-const UNUSABLE_COPIES =
-  "every suitable node has a stale, held or missing copy of its volumes; see kvorum volume ls";
+const UNUSABLE_COPIES = joinExplanations([explain("copies-unusable"), explain("see-volumes")]);
 
 /**
  * Assigns a node to each unscheduled task, yielding after each one. Tasks with the same spec are
@@ -57,7 +64,7 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
     for (const task of tasks) {
       if (!needsScheduling(task)) continue;
       if (awaitsDependency(draft, task)) {
-        markPending(draft, task, {}, draft.unmetDependency ?? "");
+        markPending(draft, task, {}, draft.unmetDependency);
         continue;
       }
       const group = groups.get(task.specIndex);
@@ -151,7 +158,7 @@ function checkRemovedUsers(
         getTaskView(spec).main.Mounts?.some(({ Source }) => Source === name),
     );
     if (user === undefined) continue;
-    const error = `waiting for the removed service ${user.serviceName} to stop using ${name}`;
+    const error = explain("awaits-removed-service", { service: user.serviceName, volume: name });
     return { kind: "blocked", error, remedies: [] };
   }
   return undefined;
@@ -165,7 +172,7 @@ function checkRemovedRemoteUsers(
   for (const name of listRemoteVolumeNames(task)) {
     const user = planState.findRemovedRemoteUser(name);
     if (user === undefined) continue;
-    const error = `waiting for the removed service ${user.serviceName} to stop using ${name}`;
+    const error = explain("awaits-removed-service", { service: user.serviceName, volume: name });
     return { kind: "blocked", error, remedies: [] };
   }
   return undefined;
@@ -212,7 +219,7 @@ function* placeGroup(
     }
     const searchDeadline = getDeviceSearchDeadline(draft, task, needs);
     if (searchDeadline !== undefined) {
-      markPending(draft, task, {}, `looking for a node that has ${needs.devices.join(", ")}`);
+      markPending(draft, task, {}, explain("awaits-device", { text: needs.devices.join(", ") }));
       draft.scheduleReplan(searchDeadline);
       continue;
     }
@@ -289,9 +296,10 @@ function placeSidecar(
       : !data.excluded.has(owner.nodeId);
   if (host !== undefined && hasData && Object.keys(excluded).length === 0)
     return assign(draft, { ...task, networkTaskId: owner.id }, { host, needs, candidates: 1 });
-  const problem = hasData ? formatUnschedulableError(excluded) : "its data is on another node";
-  const place = `it must run beside ${ownerName} on ${host?.node.description?.Hostname}`;
-  markPending(draft, task, excluded, `${problem}: ${place}; recreate that service to move both`);
+  const reason = hasData ? explainUnschedulable(excluded) : explain("sidecar-data-elsewhere");
+  const node = host?.node.description?.Hostname ?? owner.nodeId;
+  const problem = explain("sidecar-beside", { reason, name: ownerName, node });
+  markPending(draft, task, excluded, joinExplanations([problem, explain("sidecar-move-both")]));
 }
 
 /** Assigns a task to the node that holds its data, or leaves it pending. */
@@ -306,26 +314,27 @@ function placeBound(
   if (host !== undefined && Object.keys(excluded).length === 0)
     return assign(draft, task, { host, needs, candidates: 1, warning });
   const volumes = listTaskVolumeNames(draft.service, task);
-  const own =
-    volumes.length === 1 ? `volume ${volumes.join()} is` : `volumes ${volumes.join(", ")} are`;
-  const subject = volumes.length === 0 ? "the data of its sidecar is" : own;
-  const binding = `${subject} on node ${dataNode.hostname}${describeOutage(host?.node)}`;
-  const cause = host?.available === true ? explainMissingCapability([host], needs) : undefined;
-  markPending(
-    draft,
-    task,
-    excluded,
-    `${formatUnschedulableError(excluded)}: ${binding}${cause === undefined ? "" : `; ${cause}`}`,
-  );
+  const binding = addOutage(describeBinding(volumes, dataNode.hostname), host?.node);
+  const cause = host?.available === true && explainMissingCapability([host], needs);
+  const error = joinExplanations([explainUnschedulable(excluded, binding), cause]);
+  markPending(draft, task, excluded, error);
 }
 
-function describeOutage(node: NodeRow | undefined): string {
-  if (node === undefined) return ", which was removed";
-  if (node.status.state !== "ready")
-    return node.status.state === "down" ? ", which is down" : ", which is not ready";
-  return { active: "", drain: ", which is drained", pause: ", which is paused" }[
-    node.spec.Availability
-  ];
+function describeBinding(volumes: readonly string[], node: string): Explanation {
+  if (volumes.length > 1) return explain("volumes-on-node", { text: volumes.join(", "), node });
+  const [volume] = volumes;
+  return volume
+    ? explain("volume-on-node", { volume, node })
+    : explain("sidecar-on-node", { node });
+}
+
+function addOutage(reason: Explanation, node: NodeRow | undefined): Explanation {
+  if (node === undefined) return explain("which-removed", { reason });
+  const { status, spec } = node;
+  if (status.state !== "ready")
+    return explain(status.state === "down" ? "which-down" : "which-unready", { reason });
+  if (spec.Availability === "active") return reason;
+  return explain(spec.Availability === "drain" ? "which-drained" : "which-paused", { reason });
 }
 
 /**
@@ -336,18 +345,11 @@ function ensureAddresses(draft: ServiceDraft, task: TaskRow): TaskRow | undefine
   const attached = allocateTaskAddresses(draft, task);
   if (!("error" in attached)) return attached;
   const { error, full } = attached;
-  if (task.status.error !== error) {
-    const { now, index } = draft.context;
-    const reason = {
-      kind: "pending",
-      at: now,
-      index,
-      by: task.reason?.by ?? "scheduler",
-      message: task.reason?.message ?? "",
-    } as const;
+  if (task.status.error !== error.Text) {
+    const reason = buildPendingDecision(draft, task);
     draft.put({
       ...task,
-      status: { ...task.status, error },
+      status: { ...task.status, ...encodeError(error) },
       reason: full ? { ...reason, excluded: { addresses: 1 } } : reason,
     });
   }
@@ -366,16 +368,17 @@ function assign(
     readonly host: SchedulerNodeInfo;
     readonly needs: TaskRequirements;
     readonly candidates: number;
-    readonly warning?: string | undefined;
+    readonly warning?: Explanation | undefined;
   },
 ): void {
   const attached = ensureAddresses(draft, task);
   if (attached === undefined) return;
   const { now, index } = draft.context;
-  const cause = task.reason ?? { by: "scheduler", message: "" };
+  const by = task.reason?.by ?? "scheduler";
+  const { errorCode: _errorCode, ...status } = task.status;
   const resumed = findResumedTask(draft, draft.slot(getSlotKey(task)));
   const deletions = listEmptyStartWarnings(draft, task, host.node);
-  const message = [cause.message, warning, ...deletions].filter(Boolean).join("; ");
+  const message = joinExplanations([readMessage(task.reason), warning, ...deletions]);
   draft.put({
     ...attached,
     ...attachVolumes(draft, task, host.node),
@@ -383,13 +386,13 @@ function assign(
     nodeId: host.node.id,
     genericResources: needs.generic.size === 0 ? [] : claimGenericResources(host, needs),
     status: {
-      ...task.status,
+      ...status,
       state: "assigned",
       at: now,
       message: "scheduler assigned task to node",
       error: "",
     },
-    reason: { kind: "placed", at: now, index, by: cause.by, message, candidates },
+    reason: { kind: "placed", at: now, index, by, ...encodeMessage(message), candidates },
   });
 }
 
@@ -417,14 +420,7 @@ function markUnschedulable(
       task.nodeId === ""
         ? anyCause
         : explainMissingCapability(own === undefined ? [] : [own], needs);
-    markPending(
-      draft,
-      task,
-      excluded,
-      cause === undefined
-        ? formatUnschedulableError(excluded)
-        : `${formatUnschedulableError(excluded)}: ${cause}`,
-    );
+    markPending(draft, task, excluded, explainUnschedulable(excluded, cause));
   }
 }
 
@@ -432,10 +428,10 @@ function markPending(
   draft: ServiceDraft,
   task: TaskRow,
   excluded: Readonly<Record<string, number>>,
-  error: string,
+  error: Explanation | undefined,
 ): void {
-  if (task.status.state === "pending" && task.status.error === error) return;
-  const { now, index } = draft.context;
+  if (task.status.state === "pending" && task.status.error === error?.Text) return;
+  const { now } = draft.context;
   draft.put({
     ...task,
     status: {
@@ -443,17 +439,19 @@ function markPending(
       state: "pending",
       at: task.status.state === "pending" ? task.status.at : now,
       message: "pending task scheduling",
-      error,
+      ...encodeError(error),
     },
-    reason: {
-      kind: "pending",
-      at: now,
-      index,
-      by: task.reason?.by ?? "scheduler",
-      message: task.reason?.message ?? "",
-      excluded,
-    },
+    reason: { ...buildPendingDecision(draft, task), excluded },
   });
+}
+
+/** Returns the decision to leave a task pending, which keeps the reason for its creation. */
+function buildPendingDecision(
+  { context }: ServiceDraft,
+  { reason }: TaskRow,
+): NonNullable<TaskRow["reason"]> {
+  const cause = { by: reason?.by ?? "scheduler", ...encodeMessage(readMessage(reason)) };
+  return { kind: "pending", at: context.now, index: context.index, ...cause };
 }
 
 /** Counts the nodes that each filter excludes. */

@@ -1,5 +1,5 @@
+import { type Explanation, explain } from "../../../model/index.ts";
 import {
-  CAPABILITY_DISPLAY_NAMES,
   getDriverCapability,
   getServiceView,
   getTaskView,
@@ -23,8 +23,8 @@ import { findOvercommittedTasks, isWithinCapacity } from "./overcommit.ts";
  */
 export type TaskPlacementStatus =
   | { readonly kind: "good" }
-  | { readonly kind: "lost"; readonly gone: boolean; readonly message?: string }
-  | { readonly kind: "moving"; readonly by: TaskDecisionSource; readonly message: string };
+  | { readonly kind: "lost"; readonly gone: boolean; readonly message?: Explanation }
+  | { readonly kind: "moving"; readonly by: TaskDecisionSource; readonly message: Explanation };
 
 const GOOD: TaskPlacementStatus = { kind: "good" };
 const GONE: TaskPlacementStatus = { kind: "lost", gone: true };
@@ -32,23 +32,27 @@ const DOWN: TaskPlacementStatus = { kind: "lost", gone: false };
 const ENGINE_LOST: TaskPlacementStatus = {
   kind: "lost",
   gone: false,
-  message: "the Docker Engine of the node is unavailable",
+  message: explain("assigned-node-engine"),
 };
-const DRAINED: TaskPlacementStatus = { kind: "moving", by: "drain", message: "node is drained" };
+const DRAINED: TaskPlacementStatus = {
+  kind: "moving",
+  by: "drain",
+  message: explain("assigned-node-drained"),
+};
 const LEAVING: TaskPlacementStatus = {
   kind: "moving",
   by: "drain",
-  message: "node is leaving the cluster",
+  message: explain("assigned-node-leaving"),
 };
 const MISPLACED: TaskPlacementStatus = {
   kind: "moving",
   by: "constraint",
-  message: "assigned node no longer meets constraints",
+  message: explain("assigned-node-constraints"),
 };
 const TOO_SMALL: TaskPlacementStatus = {
   kind: "moving",
   by: "resources",
-  message: "assigned node no longer has the resources that it reserved",
+  message: explain("assigned-node-resources"),
 };
 
 /**
@@ -70,7 +74,7 @@ function checkDriver(task: TaskRow, { description }: NodeRow): TaskPlacementStat
   return {
     kind: "moving",
     by: "scheduler",
-    message: `${CAPABILITY_DISPLAY_NAMES[capability]} are unavailable on the assigned node`,
+    message: explain("capability-lost", { what: explain(`capability-${capability}`) }),
   };
 }
 

@@ -1,4 +1,5 @@
 import { getDelayEnd } from "../../../lib/util/wall-time.ts";
+import { explain } from "../../../model/index.ts";
 import { isTaskReady } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { FAILOVER_RECHECK_DELAY_MS, NODE_FAILURE_WINDOW_MS } from "../limits.ts";
@@ -31,7 +32,9 @@ export function planRebalancing(draft: ServiceDraft): void {
     if (requested) draft.changeService({ rebalanceAt: undefined });
     return;
   }
-  const message = `follows task ${move.task.id}: there is more room than on ${move.from.node.description?.Hostname || move.from.node.id}`;
+  const node = move.from.node.description?.Hostname || move.from.node.id;
+  const reason = explain("more-room", { node });
+  const message = explain("follows-moved", { task: move.task.id, reason });
   addTask(draft, { slot: move.task.slot, desiredState: "running", by: "rebalance", message });
 }
 

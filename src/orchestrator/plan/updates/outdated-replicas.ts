@@ -1,3 +1,4 @@
+import { explain } from "../../../model/index.ts";
 import { isTaskReady, type TaskRow } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { isEvicted } from "../eviction.ts";
@@ -29,13 +30,13 @@ export function recreateOutdatedReplicas(draft: ServiceDraft): void {
     // A slot's newest task takes over from the others, so the update must add its task again.
     for (const other of draft.slot(task.slot))
       if (shouldTaskRun(other) && draft.isCurrent(other))
-        draft.stop(other, { by: "update", message: "the old version is recreated first" });
+        draft.stop(other, { by: "update", message: explain("old-version-first") });
     addTask(draft, {
       slot: task.slot,
       desiredState: "running",
       versionOf: task,
       by: isEvicted(task) ? "restart" : "node-down",
-      message: `follows task ${task.id} with the old version, because the new one is not ready`,
+      message: explain("follows-old-version", { task: task.id }),
     });
   }
 }

@@ -1,4 +1,5 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
 import {
   getServiceView,
   type JobRun,
@@ -98,7 +99,7 @@ export function rollBackService(
   else return undefined;
   const updateStatus = createUpdateStatus(
     "rollback_started",
-    "manually requested rollback",
+    explain("rollback-requested"),
     context.at,
   );
   return {
@@ -117,7 +118,7 @@ export function rollBackService(
 export function rollBackFailedUpdate(
   service: ServiceRow,
   at: number,
-  message: string,
+  message: Explanation,
 ): ServiceRow | undefined {
   const version = lastHealthyVersion(service) ?? service.versions.at(-1);
   if (version === undefined) return undefined;
@@ -135,16 +136,16 @@ export function promoteService(service: ServiceRow, at: number): ServiceRow {
   return {
     ...service,
     promotedIndex: service.specIndex,
-    updateStatus: createUpdateStatus("updating", "update in progress", at),
+    updateStatus: createUpdateStatus("updating", explain("update-running"), at),
   };
 }
 
 export function createUpdateStatus(
   state: UpdateStatus["state"],
-  message: string,
+  message: Explanation,
   at: number,
 ): UpdateStatus {
-  return { state, startedAt: at, completedAt: undefined, message };
+  return { state, startedAt: at, completedAt: undefined, ...encodeMessage(message) };
 }
 
 function asPrevious({
@@ -175,9 +176,10 @@ function statusAfterEdit(
     return updateStatus;
   // Resume a paused update, since the edit may have fixed the cause. If not, the planner pauses it
   // again.
-  if (state === "paused") return createUpdateStatus("updating", "update in progress", startedAt);
+  if (state === "paused")
+    return createUpdateStatus("updating", explain("update-running"), startedAt);
   return state === "rollback_paused"
-    ? createUpdateStatus("rollback_started", "rollback resumed", startedAt)
+    ? createUpdateStatus("rollback_started", explain("rollback-resumed"), startedAt)
     : updateStatus;
 }
 

@@ -1,3 +1,4 @@
+import { encodeMessage, explain } from "../../../model/index.ts";
 import type { ServiceRow } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { createUpdateStatus } from "./revisions.ts";
@@ -11,7 +12,7 @@ export function isUpdating({ updateStatus }: ServiceRow): boolean {
 export function beginUpdate(draft: ServiceDraft): void {
   if (isUpdating(draft.service)) return;
   draft.changeService({
-    updateStatus: createUpdateStatus("updating", "update in progress", draft.context.now),
+    updateStatus: createUpdateStatus("updating", explain("update-running"), draft.context.now),
   });
 }
 
@@ -19,11 +20,10 @@ export function beginUpdate(draft: ServiceDraft): void {
 export function completeUpdate(draft: ServiceDraft): void {
   const { updateStatus } = draft.service;
   if (updateStatus === undefined || !isUpdating(draft.service)) return;
-  const [state, message] =
-    updateStatus.state === "rollback_started"
-      ? (["rollback_completed", "rollback completed"] as const)
-      : (["completed", "update completed"] as const);
+  const isRollback = updateStatus.state === "rollback_started";
+  const state = isRollback ? "rollback_completed" : "completed";
+  const message = encodeMessage(explain(isRollback ? "rollback-completed" : "update-completed"));
   draft.changeService({
-    updateStatus: { ...updateStatus, state, message, completedAt: draft.context.now },
+    updateStatus: { ...updateStatus, state, ...message, completedAt: draft.context.now },
   });
 }

@@ -1,3 +1,4 @@
+import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
 import {
   type BatchStrategy,
   getServiceView,
@@ -49,11 +50,7 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
   if (progress.watchUntil > context.now) draft.scheduleReplan(progress.watchUntil);
   else if (progress.outdated.length === 0) completeUpdate(draft);
   else if (progress.renewed >= canaries)
-    pause(
-      draft,
-      `${progress.renewed} of ${total} tasks are updated as canaries: promote the service to update the others`,
-      true,
-    );
+    pause(draft, explain("canaries", { updated: progress.renewed, n: total }), true);
 }
 
 function replace(draft: ServiceDraft, slot: SlotTaskList, { order }: BatchStrategy): void {
@@ -80,7 +77,7 @@ function dropUnfinished(draft: ServiceDraft): void {
     )
       continue;
     if (older.some((task) => isRunning(task) && draft.getFitness(task).kind === "good"))
-      draft.stop(newest, { by: "update", message: "the update is paused" });
+      draft.stop(newest, { by: "update", message: explain("update-is-paused") });
   }
 }
 
@@ -91,25 +88,27 @@ function handleUpdateFailure(
 ): void {
   const { service, context } = draft;
   const rollingBack = service.updateStatus?.state === "rollback_started";
-  const cause = `due to failure or early termination of task ${taskId}`;
   const reverted =
     onFailure === "rollback" && !rollingBack
-      ? rollBackFailedUpdate(service, context.now, `update rolled back ${cause}`)
+      ? rollBackFailedUpdate(service, context.now, explain("update-rolled-back", { task: taskId }))
       : undefined;
   if (reverted === undefined)
-    return pause(draft, `${rollingBack ? "rollback" : "update"} paused ${cause}`);
+    return pause(
+      draft,
+      explain(rollingBack ? "rollback-paused" : "update-paused", { task: taskId }),
+    );
   draft.changeService(reverted);
   draft.scheduleReplan(context.now);
 }
 
-function pause(draft: ServiceDraft, message: string, awaitsPromotion = false): void {
+function pause(draft: ServiceDraft, message: Explanation, awaitsPromotion = false): void {
   const { updateStatus } = draft.service;
   if (updateStatus === undefined) return;
   draft.changeService({
     updateStatus: {
       ...updateStatus,
       state: updateStatus.state === "rollback_started" ? "rollback_paused" : "paused",
-      message,
+      ...encodeMessage(message),
       ...(awaitsPromotion ? { awaitsPromotion } : {}),
     },
   });

@@ -1,4 +1,6 @@
 // Warns when a task creates a volume in the place of one that a user has deleted through Docker.
+
+import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getVolumeLocalName,
   listPersistentVolumes,
@@ -16,7 +18,7 @@ export function listEmptyStartWarnings(
   draft: ServiceDraft,
   task: TaskRow,
   node: NodeRow,
-): readonly string[] {
+): readonly Explanation[] {
   const { volumes } = draft.planState;
   if (!volumes.isTracking || !usesVolumes(draft.service, task)) return [];
   const declared = listPersistentVolumes(task).flatMap(
@@ -34,7 +36,5 @@ export function listEmptyStartWarnings(
     const hasBeenUsed = row.data === "removable" || task.slot === 0;
     return hasBeenUsed && isAbsentFromNode(row, node);
   };
-  return names
-    .filter(wasDeleted)
-    .map((name) => `warning: volume ${name} was not found in Docker, so it started empty`);
+  return names.filter(wasDeleted).map((name) => explain("volume-started-empty", { volume: name }));
 }

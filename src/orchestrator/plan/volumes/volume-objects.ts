@@ -1,3 +1,4 @@
+import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getVolumeLocalName,
   isSameMachine,
@@ -27,7 +28,7 @@ export interface VolumeContext {
 /** The volume objects that a task uses, or the reason why it cannot use them yet. */
 export type VolumeClaims =
   | {
-      readonly error: string;
+      readonly error: Explanation;
       /** Set if the reason is that these volumes are on different nodes. */
       readonly conflicting?: readonly VolumeRow[];
     }
@@ -46,8 +47,8 @@ export function resolveVolumeClaims(
   let dataNode: VolumeNodeRef | undefined;
   for (const { name, volumeName } of listPersistentVolumes(task)) {
     const row = findVolume(volumeName);
-    if (row === undefined) return { error: `volume ${volumeName} does not exist` };
-    if (row.removing === true) return { error: `volume ${volumeName} is being removed` };
+    if (row === undefined) return { error: explain("volume-absent", { volume: volumeName }) };
+    if (row.removing === true) return { error: explain("volume-removing", { volume: volumeName }) };
     volumes.push({ name, row });
     if (row.binding === undefined || row.binding.nodeId === "") continue;
     if (dataNode !== undefined && !isSameMachine(dataNode, row.binding))
@@ -60,8 +61,8 @@ export function resolveVolumeClaims(
   return { volumes, dataNode };
 }
 
-export function describeVolumeNodeConflict(a: VolumeNodeRef, b: VolumeNodeRef): string {
-  return `its volumes are on different nodes: ${a.hostname} and ${b.hostname}`;
+export function describeVolumeNodeConflict(a: VolumeNodeRef, b: VolumeNodeRef): Explanation {
+  return explain("volumes-split", { first: a.hostname, second: b.hostname });
 }
 
 /** Identifies a machine, even after it has rejoined the cluster as a new node. */

@@ -1,4 +1,6 @@
 // Decides on which nodes a task finds its data.
+
+import { type Explanation, explain, joinExplanations, quote } from "../../../model/index.ts";
 import {
   describeFailedRestore,
   formatVolumeReference,
@@ -53,13 +55,13 @@ import {
 export type DataLocation =
   /** The task has no data yet. It may run on any node whose ID is not in `excluded`. */
   | { readonly kind: "none"; readonly excluded: ReadonlySet<string> }
-  | { readonly kind: "node"; readonly node: VolumeNodeRef; readonly warning?: string }
+  | { readonly kind: "node"; readonly node: VolumeNodeRef; readonly warning?: Explanation }
   | DataObstacle;
 
 interface DataObstacle {
   readonly kind: "blocked";
-  readonly error: string;
-  readonly remedies: readonly string[];
+  readonly error: Explanation;
+  readonly remedies: readonly Explanation[];
   /** The Unix time in milliseconds at which the obstacle disappears by itself. */
   readonly until?: number | undefined;
 }
@@ -78,15 +80,15 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
   const unreported = findUnreportedNode(context);
   if (unreported !== undefined)
     return block(
-      `waiting for ${listHostnames([{ node: unreported }])} to report the volumes of the previous task`,
-      "Start the node's Docker Engine, or remove the node",
+      explain("awaits-volume-report", { text: listHostnames([{ node: unreported }]) }),
+      explain("fix-start-engine"),
     );
   if (!usesVolumes(service, task)) return ANYWHERE;
   const claims = resolveVolumeClaims(task, volumes.find);
   if ("error" in claims)
     return claims.conflicting !== undefined
       ? block(claims.error, ...listConflictRemedies(claims.conflicting))
-      : block(claims.error, `Create the volume, or use another one: ${claims.error}`);
+      : block(claims.error, explain("fix-create-volume", { reason: claims.error }));
   const rows = claims.volumes.map(({ row }) => row);
   const held = rows.find(
     (row) => isVolumeHeld(row, context.now) && !isHeldOnLostNode(context, task, row),
@@ -101,7 +103,7 @@ export function locateTaskData(context: VolumeContext, task: TaskRow): DataLocat
     return block(
       task.nodeId === ""
         ? describeVolumeNodeConflict(own, dataNode)
-        : `its volumes are on node ${dataNode.hostname}`,
+        : explain("own-volumes-on-node", { node: dataNode.hostname }),
       ...listConflictRemedies(rows),
       ...listSlotStorage(service, task)
         .filter(({ kind }) => kind !== "named")
@@ -188,8 +190,8 @@ function checkInheritedData(
       .flatMap(({ nodeId }) => nodeLoads.host(nodeId) ?? []);
     if (newer.length > 0)
       return block(
-        `the data for ${name} on ${heir.hostname} may be outdated, because a volume of that name has moved to ${listHostnames(newer)}`,
-        `Choose a copy with: kvorum volume adopt --node NODE ${name}`,
+        explain("data-moved", { volume: name, node: heir.hostname, text: listHostnames(newer) }),
+        explain("fix-choose-copy", { command: `kvorum volume adopt --node NODE ${name}` }),
       );
   }
   return undefined;
@@ -226,17 +228,22 @@ function checkLeftBehind(
   const reference = formatVolumeReference(left.row);
   return block(
     error,
-    `If ${left.node.hostname} is up, run: kvorum volume move ${reference} ${own.hostname}`,
-    `If it is lost, run: kvorum volume restore --node ${own.hostname} ${reference}`,
+    explain("fix-left-move", {
+      node: left.node.hostname,
+      command: `kvorum volume move ${reference} ${own.hostname}`,
+    }),
+    explain("fix-left-restore", {
+      command: `kvorum volume restore --node ${own.hostname} ${reference}`,
+    }),
     ...listAdoptionRemedies(left.row, own),
   );
 }
 
-function listAdoptionRemedies(row: VolumeRow, { hostname }: VolumeNodeRef): readonly string[] {
+function listAdoptionRemedies(row: VolumeRow, { hostname }: VolumeNodeRef): readonly Explanation[] {
   const target = `--node ${hostname} ${formatVolumeReference(row)}`;
   return [
-    `If ${hostname} has a copy, run: kvorum volume adopt ${target}`,
-    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+    explain("fix-left-adopt", { node: hostname, command: `kvorum volume adopt ${target}` }),
+    explain("fix-empty-volume", { command: `kvorum volume adopt --empty ${target}` }),
   ];
 }
 
@@ -260,9 +267,9 @@ function checkPredecessorData(
     if (row === undefined) continue;
     const target = `--node ${heir.hostname} ${formatVolumeReference(row)}`;
     return block(
-      `the data of volume ${localName} was on an earlier node named ${heir.hostname}`,
-      `Bring the data back with: kvorum volume restore ${target}`,
-      `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${target}`,
+      explain("data-earlier-node", { volume: localName, node: heir.hostname }),
+      explain("fix-bring-data", { command: `kvorum volume restore ${target}` }),
+      explain("fix-empty-volume", { command: `kvorum volume adopt --empty ${target}` }),
     );
   }
   return undefined;
@@ -320,9 +327,9 @@ function checkEarlierNamespace(context: VolumeContext, row: VolumeRow): DataObst
   if (copies.length === 0 || listAdoptableCopies(context, row).length > 0) return undefined;
   const { Name } = row.spec;
   return block(
-    `the data for ${Name} on ${listHostnames(copies)} may belong to an earlier namespace of that name, so an operator must decide`,
-    `To use the data, run: kvorum volume adopt --node NODE ${Name}`,
-    `To start with an empty volume, without the data, run: kvorum volume adopt --empty --node NODE ${Name}`,
+    explain("data-earlier-namespace", { volume: Name, text: listHostnames(copies) }),
+    explain("fix-use-data", { command: `kvorum volume adopt --node NODE ${Name}` }),
+    explain("fix-empty-volume", { command: `kvorum volume adopt --empty --node NODE ${Name}` }),
   );
 }
 
@@ -342,9 +349,18 @@ function chooseHolder(
   const elsewhere = expected && lacks(expected);
   if (expected !== undefined && elsewhere !== undefined)
     return block(
-      `its data is on different nodes: ${elsewhere.name} is on ${listHostnames(elsewhere.holders)}, and the rest on ${expected.hostname}`,
-      `Bring the volumes to one node with: kvorum volume move ${elsewhere.name} ${expected.hostname}`,
-      `To start it without the data of ${elsewhere.name}, run: kvorum volume adopt --empty --node ${expected.hostname} ${elsewhere.name}`,
+      explain("data-split", {
+        volume: elsewhere.name,
+        text: listHostnames(elsewhere.holders),
+        node: expected.hostname,
+      }),
+      explain("fix-gather", {
+        command: `kvorum volume move ${elsewhere.name} ${expected.hostname}`,
+      }),
+      explain("fix-without-volume", {
+        volume: elsewhere.name,
+        command: `kvorum volume adopt --empty --node ${expected.hostname} ${elsewhere.name}`,
+      }),
     );
   if (bound !== undefined) return bound;
   const eligible = preferHolders(complete, ({ node }) => isEligible(node));
@@ -361,23 +377,26 @@ function chooseHolder(
     (mayShare && candidates.length <= unboundSlots) ||
     (!hasOneVolume && candidates.every(({ row }) => row !== undefined && row.data !== "removable"));
   if (chosen !== undefined && isClear && chosen.isDoubtful !== true) return toRef(chosen);
-  const isDoubtful = candidates.length === 1;
-  return block(
-    isDoubtful
-      ? `the data for ${name} on ${listHostnames(candidates)} may be outdated, because a volume of that name has moved`
-      : `several nodes have data for ${name}: ${listHostnames(candidates)}${describeLastMove(candidates)}`,
-    `Choose a copy with${isDoubtful ? "" : " a placement constraint, or with"}: kvorum volume adopt --node NODE ${name}`,
-    `If it is the same data on a shared file system, list it in the service label ${SERVICE_OPTION_LABELS.sharedMounts}`,
-  );
+  const copies = { volume: name, text: listHostnames(candidates) };
+  const command = `kvorum volume adopt --node NODE ${name}`;
+  const sharing = explain("fix-shared-mount", { label: SERVICE_OPTION_LABELS.sharedMounts });
+  if (candidates.length === 1)
+    return block(
+      explain("data-outdated", copies),
+      explain("fix-choose-copy", { command }),
+      sharing,
+    );
+  const reasons = [explain("volume-ambiguous", copies), describeLastMove(candidates)];
+  return block(joinExplanations(reasons), explain("fix-constrain-copy", { command }), sharing);
 }
 
 /** Names the copy that a forgotten move has made last, if the copies' labels show one. */
-function describeLastMove(holders: readonly DataHolder[]): string {
+function describeLastMove(holders: readonly DataHolder[]): Explanation | undefined {
   const getGeneration = ({ reported }: DataHolder): number => reported?.generation ?? 0;
   const [newest, next] = holders.toSorted((a, b) => getGeneration(b) - getGeneration(a));
-  if (!newest || !next || getGeneration(newest) === getGeneration(next)) return "";
-  const outage = newest.node.status.state === "down" ? ", which is down" : "";
-  return `; the other copies are probably stale, because it last moved to ${toRef(newest).hostname}${outage}`;
+  if (!newest || !next || getGeneration(newest) === getGeneration(next)) return undefined;
+  const reason = explain("volume-last-moved", { node: toRef(newest).hostname });
+  return newest.node.status.state === "down" ? explain("which-down", { reason }) : reason;
 }
 
 /** Returns the holders that match, or all of them if none does. */
@@ -449,13 +468,18 @@ function checkWriters(
   const writer = findForeignWriter(context, task, rows, node);
   if (writer === undefined) return { kind: "node", node: found };
   const { container, localName, isBlocking } = writer;
-  const warning = `warning: it started while container ${container} could also write to ${localName}`;
+  const warning = explain("volume-two-writers", { name: container, volume: localName });
   if (!isBlocking) return { kind: "node", node: found, warning };
   const hostname = listHostnames([{ node }]);
-  const override = `To let both write to it, run: kvorum volume adopt --node ${hostname} ${localName}`;
+  const override = explain("fix-both-write", {
+    command: `kvorum volume adopt --node ${hostname} ${localName}`,
+  });
   return block(
-    `container ${container} on ${hostname} is still using ${localName}; stop it first`,
-    `On ${hostname}, run docker compose down, or remove the Swarm service or stack`,
+    joinExplanations([
+      explain("data-in-use", { name: container, node: hostname, volume: localName }),
+      explain("stop-it-first"),
+    ]),
+    explain("fix-stop-foreign", { node: hostname }),
     ...(isDockerAnonymousName(localName) ? [] : [override]),
   );
 }
@@ -467,34 +491,38 @@ function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacl
   const { hostname } = place.node;
   if (isStale)
     return block(
-      `node ${hostname} has only a stale copy of volume ${name}, which is now on ${row.binding?.hostname}`,
-      `To delete the stale copy and its data, run: kvorum volume rm ${name}@${hostname}`,
+      explain("data-stale", { node: hostname, volume: name, to: row.binding?.hostname ?? "" }),
+      explain("fix-delete-stale", { command: `kvorum volume rm ${name}@${hostname}` }),
     );
-  if (row.removing === true) return block(`volume ${name} is being removed`);
+  if (row.removing === true) return block(explain("volume-removing", { volume: name }));
   if (isVolumeHeld(row, now)) return describeHold(row);
   if (row.data !== "required" || !isAbsentFromNode(row, node)) return undefined;
   const reference = formatVolumeReference(row);
   const namesakes = node.inventory?.volumes.filter((volume) => volume.name === name) ?? [];
   return block(
-    `the data of volume ${name} is missing on node ${hostname}`,
-    ...namesakes.map(
-      ({ localName }) =>
-        `To use the data of another claim that had this name, run: kvorum volume adopt --from ${localName} ${reference}`,
+    explain("volume-data-missing", { volume: name, node: hostname }),
+    ...namesakes.map(({ localName }) =>
+      explain("fix-other-claim", {
+        command: `kvorum volume adopt --from ${localName} ${reference}`,
+      }),
     ),
-    `If the volume has a backup, run: kvorum volume restore ${reference}`,
-    `If you have an archive of the data, run: kvorum volume import ${reference} FILE`,
-    `If another node has the data, run: kvorum volume adopt --node NODE ${reference}`,
-    `To start with an empty volume, without the data, run: kvorum volume adopt --empty ${reference}`,
+    explain("fix-restore-if-backed-up", { command: `kvorum volume restore ${reference}` }),
+    explain("fix-import", { command: `kvorum volume import ${reference} FILE` }),
+    explain("fix-adopt-data", { command: `kvorum volume adopt --node NODE ${reference}` }),
+    explain("fix-empty-volume", { command: `kvorum volume adopt --empty ${reference}` }),
   );
 }
 
-function listConflictRemedies(rows: readonly VolumeRow[]): readonly string[] {
+function listConflictRemedies(rows: readonly VolumeRow[]): readonly Explanation[] {
   const places = rows.flatMap((row) =>
     row.binding?.nodeId ? [`${formatVolumeReference(row)} is on ${row.binding.hostname}`] : [],
   );
   return [
-    `Bring the volumes to one node (${places.join(", ")}) with: kvorum volume move VOLUME NODE`,
-    "If one of the nodes is lost, run: kvorum volume restore --node NODE VOLUME",
+    explain("fix-gather-listed", {
+      text: places.join(", "),
+      command: "kvorum volume move VOLUME NODE",
+    }),
+    explain("fix-one-node-lost", { command: "kvorum volume restore --node NODE VOLUME" }),
   ];
 }
 
@@ -512,21 +540,27 @@ function isHeldOnLostNode(
 }
 
 function describeHold(row: VolumeRow): DataObstacle {
-  if (isHeldAfterFailedRestore(row)) return block(describeFailedRestore(row));
-  const error = `volume ${getVolumeDisplayName(row)} is held for ${row.hold?.reason}`;
-  return { ...block(error, "The task starts when that has ended"), until: row.hold?.until };
+  if (isHeldAfterFailedRestore(row)) return block(quote(describeFailedRestore(row)));
+  const error = explain("volume-held", {
+    volume: getVolumeDisplayName(row),
+    text: row.hold?.reason ?? "",
+  });
+  return { ...block(error, explain("fix-wait")), until: row.hold?.until };
 }
 
 function describeSilence(nodes: readonly NodeRow[], findings: readonly Finding[]): DataObstacle {
   const name = findings[0]?.name ?? "";
   return block(
-    `waiting for ${listHostnames(nodes.map((node) => ({ node })))} to report whether it has data for ${name}`,
-    "Start the node's agent and Docker Engine, remove the node, or exclude it with a constraint",
-    `To start without waiting, and without any data that the node has, run: kvorum volume adopt --empty --node NODE ${name}`,
+    explain("awaits-inventory", {
+      text: listHostnames(nodes.map((node) => ({ node }))),
+      volume: name,
+    }),
+    explain("fix-start-agent"),
+    explain("fix-skip-wait", { command: `kvorum volume adopt --empty --node NODE ${name}` }),
   );
 }
 
-function block(error: string, ...remedies: readonly string[]): DataObstacle {
+function block(error: Explanation, ...remedies: readonly Explanation[]): DataObstacle {
   return { kind: "blocked", error, remedies };
 }
 

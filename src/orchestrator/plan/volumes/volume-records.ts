@@ -1,6 +1,7 @@
 // Keeps the volume rows in step with the tasks that use them.
 import { BugError } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { type Explanation, explain, joinExplanations } from "../../../model/index.ts";
 import {
   buildSlotVolumeSpec,
   ENGINE_VOLUME_LABELS,
@@ -191,8 +192,8 @@ function recordTaskVolumes(
   );
   if (obstacle !== undefined) {
     if (isTaskTerminal(task)) return false;
-    const reason = noteUnreadyTime(obstacle, task, slot, context.now);
-    draft.stop(task, { by: "user", message: noteSlowStart(reason, task, context.now) });
+    const notes = [noteUnreadyTime(task, slot, context.now), noteSlowStart(task, context.now)];
+    draft.stop(task, { by: "user", message: joinExplanations([obstacle, ...notes]) });
     return true;
   }
   if (!hasTaskEverStarted(task)) return false;
@@ -221,11 +222,12 @@ function isKnownToExist(row: VolumeRow, node: NodeRow, { status }: TaskRow): boo
   return row.service !== undefined && status.startedAt !== undefined;
 }
 
-function findStopReason(row: VolumeRow, node: VolumeNodeRef, now: number): string | undefined {
+function findStopReason(row: VolumeRow, node: VolumeNodeRef, now: number): Explanation | undefined {
   const name = getVolumeDisplayName(row);
-  if (isVolumeHeld(row, now)) return `volume ${name} is held for ${row.hold?.reason}`;
+  if (isVolumeHeld(row, now))
+    return explain("volume-held", { volume: name, text: row.hold?.reason ?? "" });
   return row.binding?.nodeId && !isSameMachine(row.binding, node)
-    ? `volume ${name} is now on node ${row.binding.hostname}`
+    ? explain("volume-moved", { volume: name, node: row.binding.hostname })
     : undefined;
 }
 

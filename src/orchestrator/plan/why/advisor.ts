@@ -1,4 +1,4 @@
-import { type Explanation, recognizeExplanation } from "../../../model/index.ts";
+import type { Explanation } from "../../../model/index.ts";
 import type { TaskRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { NodeLoadTracker, type SchedulerNodeInfo } from "../placement/node-loads.ts";
@@ -21,8 +21,8 @@ export function* suggestRemedies(
   const boundSlots = new VolumeBindingExplainer(view, now);
   yield* boundSlots.prepare(tasks);
   /** Tasks with the same spec need the same fixes. */
-  const cache = new Map<string, readonly string[]>();
-  const suggest = (task: TaskRow): readonly string[] => {
+  const cache = new Map<string, readonly Explanation[]>();
+  const suggest = (task: TaskRow): readonly Explanation[] => {
     if (!needsScheduling(task)) return suggestBlockedSlotFix(view, task);
     const key = `${task.serviceId} ${task.specIndex} ${task.nodeId}`;
     const fixes =
@@ -33,8 +33,7 @@ export function* suggestRemedies(
   };
   const remedies = new Map<string, readonly Explanation[]>();
   for (const task of tasks) {
-    const texts = boundSlots.remediesFor(task, nodeLoads) ?? suggest(task);
-    remedies.set(task.id, texts.map(recognizeExplanation));
+    remedies.set(task.id, boundSlots.remediesFor(task, nodeLoads) ?? suggest(task));
     yield;
   }
   return remedies;

@@ -1,4 +1,4 @@
-import { type Explanation, explain, recognizeExplanation } from "../../../model/index.ts";
+import { type Explanation, explain, readMessage } from "../../../model/index.ts";
 import {
   type ContainerSpec,
   type ContainerStatus,
@@ -29,7 +29,8 @@ function describeState(
   container: ContainerStatus,
   spec: ContainerSpec = {},
 ): Explanation | undefined {
-  const { state, reason, message, started, ready } = container;
+  const { state, reason, started, ready } = container;
+  const message = readMessage(container);
   if (state === "waiting") return reason && addDetail(explain(`container-${reason}`), message);
   if (state === "exited") return undefined;
   const { startup, readiness } = getContainerView(spec);
@@ -42,12 +43,11 @@ function describeState(
 function describeRestarts({ restarts, lastExit }: ContainerStatus): Explanation | undefined {
   const count = restarts === 0 ? undefined : explain("container-restarts", { n: restarts });
   if (lastExit === undefined || (lastExit.code === 0 && restarts === 0)) return count;
-  const cause = lastExit.outOfMemory === true ? "out of memory" : lastExit.message;
+  const cause = lastExit.outOfMemory === true ? explain("out-of-memory") : readMessage(lastExit);
   const exit = addDetail(explain("container-exit", { code: lastExit.code }), cause);
   return count === undefined ? exit : explain("comma", { what: count, reason: exit });
 }
 
-function addDetail(what: Explanation, detail = ""): Explanation {
-  if (detail === "") return what;
-  return explain("with-detail", { what, reason: recognizeExplanation(detail) });
+function addDetail(what: Explanation, reason: Explanation | undefined): Explanation {
+  return reason === undefined ? what : explain("with-detail", { what, reason });
 }

@@ -1,12 +1,13 @@
 import {
   type Explanation,
   explain,
+  findPart,
+  getTraits,
   joinExplanations,
-  recognizeExplanation,
-  type SentenceCode,
+  readError,
+  readMessage,
 } from "../../../model/index.ts";
 import {
-  DELIVERY_PROGRESS_PREFIX,
   isTaskEngineUnreachable,
   isTaskServing,
   type NodeRow,
@@ -28,8 +29,7 @@ export function describeTask(task: TaskRow, row: NodeRow | undefined, nodes: num
   if (!shouldTaskRun(task))
     return joinExplanations([describeStopping(task, row, node), describeDecision(task)]);
   if (needsScheduling(task)) {
-    const { error } = task.status;
-    const reason = error === "" ? explain("task-unscheduled") : recognizeExplanation(error);
+    const reason = readError(task.status) ?? explain("task-unscheduled");
     return joinExplanations([explain("task-pending", { reason }), describeDecision(task)]);
   }
   if (row === undefined) return explain("task-node-left", { node });
@@ -60,51 +60,61 @@ function describeProgress({ status, desiredState, notBefore }: TaskRow, node: st
       node,
     });
   if (status.state === "assigned") return explain("task-assigned", { node });
-  if (status.cause === "unhealthy")
-    return explain("task-unhealthy", { node, reason: recognizeExplanation(status.error) });
-  const step = status.message.startsWith(DELIVERY_PROGRESS_PREFIX) ? status.message : status.state;
-  return explain("task-starting", { node, reason: recognizeExplanation(status.error || step) });
+  const reason = readError(status) ?? describeStep(status);
+  return explain(status.cause === "unhealthy" ? "task-unhealthy" : "task-starting", {
+    node,
+    reason,
+  });
 }
 
-const OUTCOMES: Readonly<Partial<Record<TaskState, SentenceCode>>> = {
-  complete: "task-completed",
-  failed: "task-failed",
-  rejected: "task-rejected",
-  orphaned: "task-orphaned",
+function describeStep(status: TaskRow["status"]): Explanation {
+  const { state } = status;
+  if (state === "accepted" || state === "ready" || state === "starting")
+    return explain(`step-${state}`);
+  const message = readMessage(status);
+  return message && getTraits(message).isProgress ? message : explain("step-preparing");
+}
+
+const OUTCOMES: Readonly<Partial<Record<TaskState, Explanation>>> = {
+  complete: explain("task-completed"),
+  failed: explain("task-failed"),
+  rejected: explain("task-rejected"),
+  orphaned: explain("task-orphaned"),
 };
 
 /** `node` is the name of the task's node, or `undefined` if it has none or it was removed. */
 function describeEnded(task: TaskRow, node: string | undefined): Explanation {
-  const { state, error, exitCode: code = 0 } = task.status;
+  const { state, exitCode: code = 0 } = task.status;
   const outcome = OUTCOMES[state];
-  let what = explain(outcome ?? "task-stopped");
+  let what = outcome ?? explain("task-stopped");
   if (node !== undefined) what = explain("on-node", { what, node });
   else if (task.nodeId !== "") what = explain("on-removed-node", { what });
   if (outcome === undefined)
     return joinExplanations([what, task.reason?.kind === "stopped" && describeDecision(task)]);
-  if (code !== 0 && !error.includes(`(${code})`)) what = explain("with-exit-code", { what, code });
-  if (error !== "") what = explain("because", { what, reason: recognizeExplanation(error) });
+  const reason = readError(task.status);
+  if (code !== 0 && findPart(reason, "non-zero-exit", "non-zero-exit-with") === undefined)
+    what = explain("with-exit-code", { what, code });
+  if (reason !== undefined) what = explain("because", { what, reason });
   return joinExplanations([what, task.reason?.by === "policy" && explain("no-restart")]);
 }
 
 /** The causes of a stop. They precede the planner's message, unless that states the cause. */
-const CAUSES: Readonly<Partial<Record<TaskDecisionSource, SentenceCode>>> = {
-  update: "stopped-by-update",
-  rollback: "stopped-by-rollback",
-  "node-down": "stopped-by-node-down",
-  drain: "stopped-by-drain",
-  constraint: "stopped-by-constraint",
-  resources: "stopped-by-resources",
-  rebalance: "stopped-by-rebalance",
+const CAUSES: Readonly<Partial<Record<TaskDecisionSource, Explanation>>> = {
+  update: explain("stopped-by-update"),
+  rollback: explain("stopped-by-rollback"),
+  "node-down": explain("stopped-by-node-down"),
+  drain: explain("stopped-by-drain"),
+  constraint: explain("stopped-by-constraint"),
+  resources: explain("stopped-by-resources"),
+  rebalance: explain("stopped-by-rebalance"),
 };
 
 function describeDecision({ reason: decision }: TaskRow): Explanation | undefined {
-  if (decision === undefined || decision.message === "") return undefined;
-  const reason = recognizeExplanation(decision.message);
+  const reason = readMessage(decision);
+  if (decision === undefined || reason === undefined) return undefined;
   const cause = decision.kind === "stopped" ? CAUSES[decision.by] : undefined;
-  const isCauseStated = (reason.Parts?.[0] ?? reason).Code.startsWith("assigned-node-");
-  if (cause === undefined || isCauseStated) return reason;
-  return explain("comma", { what: explain(cause), reason });
+  if (cause === undefined || getTraits(reason).statesCause) return reason;
+  return explain("comma", { what: cause, reason });
 }
 
 function describeCandidates({ reason }: TaskRow): Explanation | undefined {

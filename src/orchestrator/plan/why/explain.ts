@@ -2,7 +2,8 @@ import {
   type Explanation,
   explain,
   joinExplanations,
-  recognizeExplanation,
+  readError,
+  readMessage,
 } from "../../../model/index.ts";
 import {
   getServiceView,
@@ -187,14 +188,13 @@ function summarizeService(
         });
     }
   };
-  const error = waiting[0]?.status.error;
-  const reason = error ? recognizeExplanation(error) : explain("tasks-unscheduled");
+  const reason = readError(waiting[0]?.status) ?? explain("tasks-unscheduled");
   const isUpdating = updateStatus !== undefined && updateStatus.completedAt === undefined;
   return joinExplanations([
     describeCounts(),
     lost > 0 && explain("tasks-unreachable", { n: lost }),
     waiting.length > 0 && explain("tasks-pending", { n: waiting.length, reason }),
-    isUpdating && recognizeExplanation(updateStatus.message),
+    isUpdating && readMessage(updateStatus),
     ...obstacles,
   ]);
 }
@@ -203,11 +203,12 @@ function isActive(task: TaskRow): boolean {
   return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
-function describeNode({ spec, status: { state, message } }: NodeRow): Explanation {
+function describeNode({ spec, status }: NodeRow): Explanation {
+  const { state } = status;
   if (state === "ready") return explain(`node-state-${spec.Availability}`);
   let what = explain(`node-state-${state}`);
-  if (message !== "")
-    what = explain("with-detail", { what, reason: recognizeExplanation(message) });
+  const reason = readMessage(status);
+  if (reason !== undefined) what = explain("with-detail", { what, reason });
   return explain("because", { what, reason: explain("node-gets-no-tasks") });
 }
 

@@ -1,8 +1,5 @@
-import {
-  CAPABILITY_DISPLAY_NAMES,
-  type LabelSelector,
-  type TaskRow,
-} from "../../../model/workload/index.ts";
+import { type Explanation, explain, quote } from "../../../model/index.ts";
+import type { LabelSelector, TaskRow } from "../../../model/workload/index.ts";
 import { MAX_NODES_IN_EXPLANATION } from "../limits.ts";
 import { satisfiesAffinity } from "../placement/affinity.ts";
 import { findMissingCapability } from "../placement/capabilities.ts";
@@ -22,7 +19,7 @@ interface UnmetRequirement {
   /** Nodes that fail exactly the same filters. */
   readonly hosts: readonly SchedulerNodeInfo[];
   /** The names of some of these nodes. */
-  readonly names: string;
+  readonly names: Explanation;
 }
 
 /**
@@ -33,7 +30,7 @@ export function suggestSchedulingFixes(
   task: TaskRow,
   hosts: Iterable<SchedulerNodeInfo>,
   cluster: SchedulingClusterState,
-): readonly string[] {
+): readonly Explanation[] {
   const needs = getTaskRequirements(task, cluster);
   const groups = new Map<
     string,
@@ -50,7 +47,7 @@ export function suggestSchedulingFixes(
   const [nearest] = [...groups.values()].sort(
     (a, b) => a.filters.length - b.filters.length || b.hosts.length - a.hosts.length,
   );
-  if (nearest === undefined) return ["Add a node: the cluster has none that could run it"];
+  if (nearest === undefined) return [explain("fix-add-node")];
   // If there are groups of nodes that fail only one filter, list a fix for each group, since any
   // one fix is enough. Otherwise, list the fixes for the group that fails the fewest filters. The
   // user must apply all of those fixes to the same node.
@@ -66,42 +63,32 @@ export function suggestSchedulingFixes(
 }
 
 const REMEDIES: Readonly<
-  Record<SchedulerFilterName, (lack: UnmetRequirement) => readonly string[]>
+  Record<SchedulerFilterName, (lack: UnmetRequirement) => readonly Explanation[]>
 > = {
   ready: ({ hosts }) => {
-    const [idle, unready] = [
-      hosts.filter(({ node }) => node.status.state === "ready"),
-      hosts.filter(({ node }) => node.status.state !== "ready"),
-    ];
-    return [
-      ...(idle.length === 0
-        ? []
-        : [
-            `Set ${formatHostNames(idle)} to active again: ${idle.length === 1 ? "it takes" : "they take"} no new tasks`,
-          ]),
-      ...(unready.length === 0
-        ? []
-        : [
-            `Bring ${formatHostNames(unready)} back: ${unready.length === 1 ? "it is" : "they are"} not ready`,
-          ]),
-    ];
+    const idle = hosts.filter(({ node }) => node.status.state === "ready");
+    const unready = hosts.filter(({ node }) => node.status.state !== "ready");
+    const suggest = (code: "fix-activate" | "fix-bring-back", group: typeof hosts) =>
+      group.length === 0 ? [] : [explain(code, { names: formatHostNames(group), n: group.length })];
+    return [...suggest("fix-activate", idle), ...suggest("fix-bring-back", unready)];
   },
   capabilities: capabilityRemedies,
   disk: ({ hosts }) =>
-    hosts
-      .slice(0, MAX_NODES_IN_EXPLANATION)
-      .map(
-        (host) => `Free disk space on ${getHostName(host)}: ${host.node.description?.DiskPressure}`,
-      ),
+    hosts.slice(0, MAX_NODES_IN_EXPLANATION).map((host) =>
+      explain("fix-disk", {
+        node: getHostName(host),
+        text: host.node.description?.DiskPressure ?? "",
+      }),
+    ),
   resources: resourceRemedies,
   plugins: ({ needs, names }) => [
-    `Install the plugins it needs (${needs.plugins.join(", ")}) on ${names}`,
+    explain("fix-plugins", { text: needs.plugins.join(", "), names }),
   ],
   devices: ({ needs, hosts, names }) => {
     const missing = needs.devices.filter((path) =>
       hosts.some(({ node }) => lacksDevice(node, path)),
     );
-    return [`Attach ${missing.join(", ")} to ${names}, or add a node that has it`];
+    return [explain("fix-devices", { text: missing.join(", "), names })];
   },
   constraints: ({ needs, hosts }) =>
     needs.placement.Constraints.flatMap((text) => {
@@ -110,31 +97,34 @@ const REMEDIES: Readonly<
       return missing.length === 0 ? [] : [constraintRemedy(text, formatHostNames(missing))];
     }),
   "node-selector": ({ needs, names }) => [
-    `Label ${names} to match ${needs.placement.NodeSelectors.map(formatSelector).join(" or ")}, or change the node selector`,
+    explain("fix-selector", {
+      names,
+      text: needs.placement.NodeSelectors.map(formatSelector).join(" or "),
+    }),
   ],
   affinity: affinityRemedies,
-  platform: ({ needs, names }) => [
-    `Use an image for the platform of ${names}: this one is for ${needs.placement.Platforms.map(({ OS, Architecture }) => `${OS}/${Architecture}`).join(", ")}`,
-  ],
-  "host-ports": ({ needs, hosts, names }) => [
-    `Free port ${needs.ports.filter((port) => hosts.some(({ ports }) => ports.has(port))).join(", ")} of ${names}, or add a node`,
-  ],
+  platform: ({ needs, names }) => {
+    const platforms = needs.placement.Platforms.map((each) => `${each.OS}/${each.Architecture}`);
+    return [explain("fix-platform", { names, text: platforms.join(", ") })];
+  },
+  "host-ports": ({ needs, hosts, names }) => {
+    const taken = needs.ports.filter((port) => hosts.some(({ ports }) => ports.has(port)));
+    return [explain("fix-port", { text: taken.join(", "), names })];
+  },
   "exclusive-volume": ({ needs }) => [
-    `Stop the other task that uses volume ${needs.busyVolume}. For a Deployment, use the Recreate strategy`,
+    explain("fix-exclusive-volume", { volume: needs.busyVolume ?? "" }),
   ],
-  "max-replicas": ({ needs }) => [
-    `Allow more than ${needs.placement.MaxReplicas} of its tasks on a node, or add a node`,
-  ],
+  "max-replicas": ({ needs }) => [explain("fix-max-replicas", { n: needs.placement.MaxReplicas })],
 };
 
 /**
  * Returns one suggested fix for each distinct missing capability and reason, up to
  * `MAX_NODES_IN_EXPLANATION` suggestions.
  */
-function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
+function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly Explanation[] {
   const groups = new Map<
     string,
-    { readonly title: string; readonly reason: string; readonly hosts: SchedulerNodeInfo[] }
+    { readonly title: Explanation; readonly reason: string; readonly hosts: SchedulerNodeInfo[] }
   >();
   for (const host of hosts) {
     // The report of a node that is down is stale, and bringing the node back may fix its engine.
@@ -143,27 +133,31 @@ function capabilityRemedies({ needs, hosts }: UnmetRequirement): readonly string
     if (unmet === undefined) continue;
     const key = `${unmet.capability} ${unmet.reason}`;
     const group = groups.get(key) ?? {
-      title: CAPABILITY_DISPLAY_NAMES[unmet.capability],
+      title: explain(`capability-${unmet.capability}`),
       reason: unmet.reason,
       hosts: [],
     };
     group.hosts.push(host);
     groups.set(key, group);
   }
-  return [...groups.values()]
-    .slice(0, MAX_NODES_IN_EXPLANATION)
-    .map((group) => `Enable ${group.title} on ${formatHostNames(group.hosts)}: ${group.reason}`);
+  return [...groups.values()].slice(0, MAX_NODES_IN_EXPLANATION).map((group) =>
+    explain("fix-capability", {
+      what: group.title,
+      names: formatHostNames(group.hosts),
+      text: group.reason,
+    }),
+  );
 }
 
-function affinityRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
+function affinityRemedies({ needs, hosts }: UnmetRequirement): readonly Explanation[] {
   const remedies = needs.affinities
     .filter((term) => hosts.some(({ node }) => !satisfiesAffinity(node, term)))
     .map(({ rule: { Effect, Selector, TopologyKey } }) =>
       Effect === "attract"
-        ? `Start a task that matches ${formatSelector(Selector)} on a node with the label ${TopologyKey}, or change the affinity rule`
-        : `Add a node with another ${TopologyKey}, or change the rule that repels tasks matching ${formatSelector(Selector)}`,
+        ? explain("fix-attract", { text: formatSelector(Selector), label: TopologyKey })
+        : explain("fix-repel", { label: TopologyKey, text: formatSelector(Selector) }),
     );
-  return [...new Set(remedies)];
+  return [...new Map(remedies.map((remedy) => [remedy.Text, remedy])).values()];
 }
 
 function formatSelector(selector: LabelSelector): string {
@@ -175,17 +169,16 @@ function formatSelector(selector: LabelSelector): string {
 
 const NODE_LABEL = "node.labels.";
 
-function constraintRemedy(text: string, names: string): string {
+function constraintRemedy(text: string, names: Explanation): Explanation {
   const constraint = parseConstraint(text);
-  if ("error" in constraint) return `Correct the constraint ${text}: ${constraint.error}`;
+  if ("error" in constraint) return quote(`Correct the constraint ${text}: ${constraint.error}`);
   const { key, equal, value } = constraint;
-  if (!key.toLowerCase().startsWith(NODE_LABEL))
-    return `Change the constraint ${text}, or add a node that meets it`;
+  if (!key.toLowerCase().startsWith(NODE_LABEL)) return explain("fix-constraint", { text });
   const label = `${key.slice(NODE_LABEL.length)}=${value}`;
-  return `${equal ? `Give ${names} the label ${label}` : `Remove the label ${label} from ${names}`}, or change the constraint ${text}`;
+  return explain(equal ? "fix-add-label" : "fix-remove-label", { names, label, text });
 }
 
-function resourceRemedies({ needs, hosts }: UnmetRequirement): readonly string[] {
+function resourceRemedies({ needs, hosts }: UnmetRequirement): readonly Explanation[] {
   const memory = (host: SchedulerNodeInfo): Amount => ({
     total: host.node.description?.Resources.MemoryBytes ?? 0,
     taken: host.memoryBytes,
@@ -197,17 +190,17 @@ function resourceRemedies({ needs, hosts }: UnmetRequirement): readonly string[]
   return [
     ...resourceRemedy(hosts, needs.memoryBytes, {
       amountOf: memory,
-      text: (bytes) => `${Math.ceil(bytes / 2 ** 20)} MiB of memory`,
+      text: (bytes) => explain("amount-memory", { amount: Math.ceil(bytes / 2 ** 20) }),
     }),
     ...resourceRemedy(hosts, needs.nanoCpus, {
       amountOf: cpus,
-      text: (nanos) => `${Math.ceil(nanos / 1e7) / 100} CPUs`,
+      text: (nanos) => explain("amount-cpus", { amount: Math.ceil(nanos / 1e7) / 100 }),
     }),
     ...[...needs.generic].flatMap(([kind, wanted]) => {
       const maxFree = Math.max(...hosts.map((host) => getFreeGenericResources(host, kind).amount));
       return wanted <= maxFree
         ? []
-        : [`Free ${wanted - maxFree} of ${kind} on a node, or add a node that has ${wanted}`];
+        : [explain("fix-generic", { n: wanted - maxFree, name: kind, wanted })];
     }),
   ];
 }
@@ -219,25 +212,27 @@ interface Amount {
 
 interface Resource {
   amountOf(host: SchedulerNodeInfo): Amount;
-  text(amount: number): string;
+  text(amount: number): Explanation;
 }
 
 function resourceRemedy(
   hosts: readonly SchedulerNodeInfo[],
   wanted: number,
   { amountOf, text }: Resource,
-): readonly string[] {
+): readonly Explanation[] {
   const amounts = hosts.map((host) => ({ name: getHostName(host), ...amountOf(host) }));
   const [freest] = amounts.sort((a, b) => b.total - b.taken - (a.total - a.taken));
   if (freest === undefined || wanted <= freest.total - freest.taken) return [];
   const largest = Math.max(...amounts.map(({ total }) => total));
   if (wanted > largest)
-    return [
-      `Reserve less than ${text(wanted)}, or add a larger node: the largest has ${text(largest)}`,
-    ];
+    return [explain("fix-larger-node", { what: text(wanted), cause: text(largest) })];
   const free = Math.max(0, freest.total - freest.taken);
   return [
-    `Free ${text(wanted - free)} on ${freest.name}, reserve less than ${text(wanted)}, or add a node`,
+    explain("fix-free-resources", {
+      what: text(wanted - free),
+      node: freest.name,
+      cause: text(wanted),
+    }),
   ];
 }
 
@@ -245,9 +240,12 @@ function getHostName({ node }: SchedulerNodeInfo): string {
   return node.description?.Hostname || node.id;
 }
 
-function formatHostNames(hosts: readonly SchedulerNodeInfo[]): string {
+function formatHostNames(hosts: readonly SchedulerNodeInfo[]): Explanation {
   const names = hosts.slice(0, MAX_NODES_IN_EXPLANATION).map(getHostName);
-  if (hosts.length > MAX_NODES_IN_EXPLANATION)
-    return `${names.join(", ")} or one of ${hosts.length - MAX_NODES_IN_EXPLANATION} others`;
-  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} or ${names.at(-1)}`;
+  const n = hosts.length - names.length;
+  if (n > 0) return explain("one-of-others", { text: names.join(", "), n });
+  const second = names.pop() ?? "";
+  return names.length === 0
+    ? quote(second)
+    : explain("either", { first: names.join(", "), second });
 }

@@ -1,3 +1,4 @@
+import { type Explanation, explain, joinExplanations } from "../../../model/index.ts";
 import {
   formatVolumeReference,
   getVolumeLocalName,
@@ -52,7 +53,7 @@ export class VolumeBindingExplainer {
   }
 
   /** Returns how to unblock a task, or `undefined` if it is not waiting for its data. */
-  remediesFor(task: TaskRow, nodeLoads: NodeLoadTracker): readonly string[] | undefined {
+  remediesFor(task: TaskRow, nodeLoads: NodeLoadTracker): readonly Explanation[] | undefined {
     const { services, nodes } = this.#view;
     const service = services.get(task.serviceId);
     if (service === undefined || !shouldTaskRun(task) || isTaskTerminal(task)) return undefined;
@@ -82,7 +83,7 @@ export class VolumeBindingExplainer {
     task: TaskRow,
     node: VolumeNodeRef,
     isReachable: boolean,
-  ): readonly string[] {
+  ): readonly Explanation[] {
     const volumes = this.#registry;
     const declared = listPersistentVolumes(task).flatMap(
       (one) => volumes.find(one.volumeName) ?? [],
@@ -92,40 +93,47 @@ export class VolumeBindingExplainer {
     );
     const rows = [...declared, ...mounted].filter(({ binding }) => binding !== undefined);
     const names = rows.map(formatVolumeReference).join(" ");
-    const remedies: string[] = [];
+    const remedies: Explanation[] = [];
     if (isReachable && rows[0] !== undefined && rows.every(({ spec }) => !spec.HostPath))
       remedies.push(
-        `To move its data, run: kvorum volume move ${formatVolumeReference(rows[0])} NODE`,
+        explain("fix-move", {
+          command: `kvorum volume move ${formatVolumeReference(rows[0])} NODE`,
+        }),
       );
     if (!isReachable && rows[0] !== undefined) {
       const backedUp = rows.filter(({ backup }) => backup?.savedAt !== undefined);
       if (backedUp.length > 0) remedies.push(suggestRestore(backedUp));
-      const where = this.#describeOtherCopies(rows[0], node);
+      const copies = this.#describeOtherCopies(rows[0], node);
+      const command = `kvorum volume adopt --node NODE ${names}`;
       remedies.push(
-        `If another node has its data${where}, run: kvorum volume adopt --node NODE ${names}`,
+        copies.length === 0
+          ? explain("fix-adopt", { command })
+          : explain("fix-adopt-copy", { reason: joinExplanations(copies), command }),
       );
     }
     if (declared.length === 0) return [...remedies, suggestRelease(service, task, node.hostname)];
     const all = [...new Set([...declared, ...mounted].map(formatVolumeReference))].join(" ");
     return [
       ...remedies,
-      `To start it with empty volumes, without the data on ${node.hostname}, run: kvorum volume adopt --empty --node NODE ${all}`,
+      explain("fix-empty-volumes", {
+        node: node.hostname,
+        command: `kvorum volume adopt --empty --node NODE ${all}`,
+      }),
     ];
   }
 
-  /** Describes the volumes of the same name on other nodes, in parentheses. */
-  #describeOtherCopies(row: VolumeRow, node: VolumeNodeRef): string {
-    const copies = this.#registry.inventories
+  /** Describes the volumes of the same name on other nodes. */
+  #describeOtherCopies(row: VolumeRow, node: VolumeNodeRef): readonly Explanation[] {
+    return this.#registry.inventories
       .list("localName", getVolumeLocalName(row))
       .filter(({ nodeId }) => nodeId !== node.nodeId)
       .slice(0, MAX_NODES_IN_EXPLANATION)
       .map(({ nodeId }) => {
         const hostname = this.#view.nodes.get(nodeId)?.description?.Hostname ?? nodeId;
         return row.staleCopies?.some((copy) => copy.nodeId === nodeId)
-          ? `the copy on ${hostname} is stale, and lacks the writes since the volume left that node`
-          : `a volume of that name is on ${hostname}`;
+          ? explain("copy-stale", { node: hostname })
+          : explain("copy-namesake", { node: hostname });
       });
-    return copies.length === 0 ? "" : ` (${copies.join("; ")})`;
   }
 
   #getSlot(task: TaskRow): SlotTaskList {
@@ -137,11 +145,14 @@ export class VolumeBindingExplainer {
   }
 }
 
-function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: string): string {
-  return `To start it on another node, without the data on ${hostname}, run: kvorum service release ${spec.Name}.${slot}`;
+function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: string): Explanation {
+  return explain("fix-release", {
+    node: hostname,
+    command: `kvorum service release ${spec.Name}.${slot}`,
+  });
 }
 
-function suggestRestore(rows: readonly VolumeRow[]): string {
+function suggestRestore(rows: readonly VolumeRow[]): Explanation {
   const names = rows.map(formatVolumeReference).join(" ");
-  return `To start it from its newest backup, without the writes since then, run: kvorum volume restore --node NODE ${names}`;
+  return explain("fix-restore", { command: `kvorum volume restore --node NODE ${names}` });
 }

@@ -1,6 +1,6 @@
-import { type Explanation, explain, recognizeExplanation } from "../../../model/index.ts";
+import { type Explanation, explain, readError } from "../../../model/index.ts";
 import {
-  CONTAINER_PAUSED_REASON,
+  explainPause,
   getServiceView,
   isTaskPaused,
   isTaskServing,
@@ -30,28 +30,27 @@ export function listServiceBlockers(
   const unready = active.filter((task) => isRunning(task) && !isTaskServing(task));
   const troubled = [...unready, ...active.filter((task) => !isRunning(task))];
   const isShortOfReplicas = mode.kind === "replicated" && active.length < mode.replicas;
-  const recognize = (text: string | undefined) =>
-    text === undefined ? undefined : recognizeExplanation(text);
   const unhealthy = active.find(({ status }) => status.cause === "unhealthy");
   const stuck = troubled.find(({ status }) => status.state === "preparing" && status.error !== "");
   return [
-    recognize(findUnmetDependency(view, service, slots.values())),
+    findUnmetDependency(view, service, slots.values()),
     unready.length > 0 && explain("tasks-unready", { n: unready.length }),
-    recognize(unready.some(isTaskPaused) ? CONTAINER_PAUSED_REASON : unhealthy?.status.error) ??
+    (unready.some(isTaskPaused) ? explainPause() : readError(unhealthy?.status)) ??
       troubled.flatMap(describeContainers)[0],
-    recognize(stuck?.status.error),
+    readError(stuck?.status),
     identity === "ordered" && isShortOfReplicas && explain("ordered-start"),
   ].filter((each) => typeof each === "object");
 }
 
 /** Suggests how to unblock a slot with a stable identity whose previous task is on a down node. */
-export function suggestBlockedSlotFix(view: WorkloadStateView, task: TaskRow): readonly string[] {
+export function suggestBlockedSlotFix(
+  view: WorkloadStateView,
+  task: TaskRow,
+): readonly Explanation[] {
   const node = view.nodes.get(task.nodeId);
   if (node?.status.state !== "down" || !isTaskScheduled(task) || isTaskTerminal(task)) return [];
   const service = view.services.get(task.serviceId);
   if (service === undefined || getServiceView(service.spec).identity === "none") return [];
   const name = node.description?.Hostname || node.id;
-  return [
-    `The task may still be running, so it is not replaced. Bring ${name} back or, if it is switched off, run: ${formatNodeRemoval(node)}`,
-  ];
+  return [explain("fix-lost-task", { node: name, command: formatNodeRemoval(node) })];
 }

@@ -1,4 +1,4 @@
-import type { DeploymentChange, JournalPayload } from "../../../model/index.ts";
+import { type DeploymentChange, type JournalPayload, readError } from "../../../model/index.ts";
 import {
   getExpectedWait,
   listTaskFailures,
@@ -55,7 +55,7 @@ export function listTaskEvents(
 ): readonly JournalPayload[] {
   if (after === undefined) return [];
   if (isUnschedulable(after) && !isUnschedulable(before))
-    return [buildTaskEvent(after, "unschedulable", { message: after.status.error })];
+    return [buildTaskEvent(after, "unschedulable", { reason: readError(after.status) })];
   const failures = listTaskFailures(after);
   if (before === undefined || failures.length === 0) return [];
   if (before.status.state === "failed" || before.status.state === "rejected") return [];
@@ -76,7 +76,7 @@ function isUnschedulable(task: TaskRow | undefined): boolean {
 function buildTaskEvent(
   task: TaskRow,
   change: TaskEvent["change"],
-  { container = "", isPreviousRun = false, exitCode, message = "" }: Partial<TaskFailure>,
+  { container = "", isPreviousRun = false, exitCode, reason }: Partial<TaskFailure>,
 ): TaskEvent {
   return {
     kind: "task",
@@ -88,6 +88,6 @@ function buildTaskEvent(
     container,
     isPreviousRun,
     exitCode,
-    message: message.slice(0, MAX_EVENT_OUTPUT_LENGTH),
+    message: reason?.Text.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "",
   };
 }

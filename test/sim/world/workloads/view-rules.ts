@@ -1,6 +1,11 @@
 // Invariants about what the APIs show of services.
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
-import { type ClusterOverview, getProblemId } from "../../../../src/model/index.ts";
+import {
+  type ClusterOverview,
+  encodeMessage,
+  getProblemId,
+  readMessage,
+} from "../../../../src/model/index.ts";
 import {
   type EngineService,
   getTaskCondition,
@@ -100,6 +105,7 @@ function* checkServiceViews(
   yield* compare(`the running tasks of ${Name}`, RunningTasks, running.length + stopping.length);
   const explanations = [why, ...why.tasks].flatMap(({ explanation }) => explanation ?? []);
   const fixes = why.tasks.flatMap((task) => task.fixes ?? []);
+  yield* checkReasonCodes(view, ID);
   // The errors of engines and programs are quoted as they are.
   const reports = JSON.stringify(
     view.tasksOfService(ID).flatMap(({ status }) => (status.state === "pending" ? [] : status)),
@@ -107,6 +113,24 @@ function* checkServiceViews(
   for (const text of [...explanations, ...fixes].flatMap(listUntranslated))
     if (!reports.includes(JSON.stringify(text).slice(1, -1)))
       yield `why ${Name} cannot be translated: ${text}`;
+}
+
+/** Planners and agents store a valid code with each reason, so no reader has to parse the text. */
+function* checkReasonCodes(view: WorkloadStateView, serviceId: string): Violations {
+  const reasons = view
+    .tasksOfService(serviceId)
+    .flatMap(({ reason, status }) => [
+      reason,
+      { message: status.error, ...(status.errorCode && { messageCode: status.errorCode }) },
+      ...(status.containers ?? []).flatMap((container) => [container, container.lastExit]),
+    ]);
+  const nodes = listRows(view.nodes).map(({ status }) => status);
+  for (const stored of [...reasons, ...nodes, view.services.get(serviceId)?.updateStatus])
+    if (
+      stored?.message &&
+      !deepEqual(encodeMessage(readMessage(stored)).messageCode, stored.messageCode)
+    )
+      yield `a reason has no valid code: ${stored.message}`;
 }
 
 /** A node, service or stack is down, failing or degraded exactly if it has such a problem. */

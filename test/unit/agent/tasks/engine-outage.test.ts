@@ -5,7 +5,6 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { ENGINE_OUTAGE_THRESHOLD_MS } from "../../../../src/agent/tasks/limits.ts";
 import {
   buildTaskName,
-  ENGINE_STOPPED_REASON,
   type NodeDescription,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
@@ -184,7 +183,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
           reason === "backoff" || (state === "running" && restarts === run),
       );
       assert.equal(status?.state, "running");
-      if (run > 0) assert.equal(status.lastExit?.message, ENGINE_STOPPED_REASON);
+      if (run > 0) assert.equal(status.lastExit?.message, "the Docker Engine stopped");
       if (run === lastRun) engine.networks = [{ Name: "bridge", Created: "2026-01-01T00:00:00Z" }];
       for (const name of engine.containers.keys()) engine.exit(name, 143);
     }

@@ -3,13 +3,10 @@ import { describe, it } from "node:test";
 import { HostShutdownTracker } from "../../../../src/agent/tasks/host-shutdown.ts";
 import type { TaskExit } from "../../../../src/agent/tasks/interfaces.ts";
 import { type FileSystem, realClock } from "../../../../src/lib/platform/index.ts";
-import {
-  ENGINE_STOPPED_REASON,
-  NODE_SHUTDOWN_REASON,
-} from "../../../../src/model/workload/index.ts";
+import { type Explanation, explain } from "../../../../src/model/index.ts";
 
 /** Returns the error that an agent reports, if its previous run had the boot ID `first`. */
-async function explainCleanExit(bootId: string, error: string): Promise<string> {
+async function explainCleanExit(bootId: string, error?: Explanation): Promise<string | undefined> {
   const files = { read: async () => Buffer.from("first"), replace: async () => undefined };
   const tracker = new HostShutdownTracker({
     probe: { getBootId: async () => bootId, isShuttingDown: async () => false },
@@ -18,19 +15,22 @@ async function explainCleanExit(bootId: string, error: string): Promise<string> 
     clock: realClock,
   });
   await tracker.load();
-  return (await tracker.explain({ info: { exitCode: 0 }, error } as TaskExit, true)).error;
+  return (await tracker.explain({ info: { exitCode: 0 }, error } as TaskExit, true)).error?.Text;
 }
 
 describe("an exit with status 0 while the agent is down", () => {
   it("is attributed to a reboot if the engine stopped the container", async () => {
-    assert.equal(await explainCleanExit("second", ENGINE_STOPPED_REASON), NODE_SHUTDOWN_REASON);
+    assert.equal(await explainCleanExit("second", explain("engine-stopped")), "the node shut down");
   });
 
   it("remains a failure if only the engine restarted", async () => {
-    assert.equal(await explainCleanExit("first", ENGINE_STOPPED_REASON), ENGINE_STOPPED_REASON);
+    assert.equal(
+      await explainCleanExit("first", explain("engine-stopped")),
+      "the Docker Engine stopped",
+    );
   });
 
   it("remains a completion if the driver reports no error", async () => {
-    assert.equal(await explainCleanExit("second", ""), "");
+    assert.equal(await explainCleanExit("second"), undefined);
   });
 });

@@ -53,7 +53,7 @@ async function monitor(
     onReadiness: (failure?: string) => record(failure ?? "ready"),
     ...options,
   } as ProbeOptions;
-  const ended = monitorContainer(all, stop.signal).then((reason) => reason && record(reason));
+  const ended = monitorContainer(all, stop.signal).then((reason) => reason && record(reason.Text));
   for (let step = 1; step <= 10; step++) {
     await setImmediate();
     // A probe without an initial delay still waits for a timer.

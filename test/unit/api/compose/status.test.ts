@@ -1,11 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { getServiceProgress } from "../../../../src/api/compose/index.ts";
-import {
-  NETWORK_OWNER_ENDED,
-  type ServiceRow,
-  type TaskRow,
-} from "../../../../src/model/workload/index.ts";
+import type { ServiceRow, TaskRow } from "../../../../src/model/workload/index.ts";
 
 const SERVICE = { id: "s1", specIndex: 1, spec: { Mode: { Replicated: { Replicas: 1 } } } };
 
@@ -39,7 +35,7 @@ describe("the progress of a service", () => {
   });
 
   it("does not count the end of a sidecar's network as an exit of the sidecar", () => {
-    const error = `task: non-zero exit (143): ${NETWORK_OWNER_ENDED}`;
+    const error = `task: non-zero exit (143): the task whose network it shared has ended`;
     assert.equal(getProgress({ state: "failed", containerId: "c", error }), "started");
   });
 

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { BugError } from "../../../../src/lib/util/assert.ts";
+import { quote } from "../../../../src/model/index.ts";
 import {
   type NodeRow,
   type ServiceRow,
@@ -91,7 +92,7 @@ function createDraft(
     growthPausedUntil: 0,
     taskHistory: 1,
     silentAgents: () => new Set(),
-    findUnmetDependency: () => unmetDependency,
+    findUnmetDependency: () => (unmetDependency ? quote(unmetDependency) : undefined),
     newId: () => `new${ids++}`,
     newVolumeId: () => "volume",
     nextRun: () => NOW,

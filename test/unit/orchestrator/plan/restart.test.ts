@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { quote } from "../../../../src/model/index.ts";
 import {
   getServiceView,
   type ServiceRow,
@@ -26,7 +27,7 @@ const NOW = 100_000;
 const UPDATE = { Parallelism: 1, MaxFailureRatio: 0, Order: "stop-first" } as const;
 const DOWN = { kind: "lost", gone: false } as const;
 const GONE = { kind: "lost", gone: true } as const;
-const DRAINED = { kind: "moving", by: "drain", message: "drained" } as const;
+const DRAINED = { kind: "moving", by: "drain", message: quote("drained") } as const;
 
 function task(state: TaskStatus["state"], fields: Partial<TaskRow> = {}, ranMs?: number): TaskRow {
   const status = {
@@ -262,7 +263,7 @@ describe("planning after a task has ended", () => {
       "follows task t1, failed: exit 1",
     ]);
     assert.deepEqual(
-      [DOWN, GONE].map((fitness) => getRelocationCause(fitness).message),
+      [DOWN, GONE].map((fitness) => getRelocationCause(fitness).message.Text),
       ["node is down", "node has left the cluster"],
     );
   });

@@ -32,6 +32,7 @@ export type * from "./gossip.ts";
 export * from "./journal.ts";
 export type * from "./kubelet-methods.ts";
 export type * from "./kv.ts";
+export * from "./limits.ts";
 export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export * from "./methods.ts";
 export * from "./notifications.ts";

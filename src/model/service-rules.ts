@@ -2,12 +2,9 @@ import { quoteGoString } from "../lib/util/encoding/go-quote.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
 import type { ServiceDefinition } from "./agent.ts";
 import type { CatalogNode, ServiceInstance } from "./catalog.ts";
+import { MAX_META_KEY_LENGTH, MAX_META_PAIRS, MAX_META_VALUE_LENGTH, MAX_PORT } from "./limits.ts";
 
-const META_PAIRS_MAX = 64;
-const META_KEY_MAX = 128;
-const META_VALUE_MAX = 512;
 const WEIGHT_MAX = 65_535;
-const PORT_MAX = 65_535;
 /**
  * The only reserved metadata key that users may set. It marks mesh gateways used for WAN
  * federation.
@@ -112,7 +109,7 @@ function getExposeErrors(proxy: JsonObject | undefined): readonly string[] {
       errors.push("expose.paths: duplicate listener ports exposed");
     known.paths.add(path);
     known.ports.add(Number(port));
-    if (typeof port !== "number" || port <= 0 || port > PORT_MAX)
+    if (typeof port !== "number" || port <= 0 || port > MAX_PORT)
       errors.push(`expose.paths: invalid listener port: ${String(port)}`);
   }
   return errors;
@@ -192,8 +189,8 @@ export function getServiceMetaError(
   kind: string,
 ): string | undefined {
   const pairs = Object.entries(meta ?? {});
-  if (pairs.length > META_PAIRS_MAX)
-    return `Node metadata cannot contain more than ${META_PAIRS_MAX} key/value pairs`;
+  if (pairs.length > MAX_META_PAIRS)
+    return `Node metadata cannot contain more than ${MAX_META_PAIRS} key/value pairs`;
   for (const [key, value] of pairs) {
     const error = getMetaPairError(key, value, kind);
     if (error !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${error}`;
@@ -204,11 +201,12 @@ export function getServiceMetaError(
 function getMetaPairError(key: string, value: string, kind: string): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!/^[a-zA-Z0-9_-]+$/.test(key)) return "Key contains invalid characters";
-  if (key.length > META_KEY_MAX) return `Key is too long (limit: ${META_KEY_MAX} characters)`;
+  if (key.length > MAX_META_KEY_LENGTH)
+    return `Key is too long (limit: ${MAX_META_KEY_LENGTH} characters)`;
   if (key.startsWith("consul-") && !(key === WAN_FEDERATION && kind === "mesh-gateway"))
     return "Key prefix 'consul-' is reserved for internal use";
-  return value.length > META_VALUE_MAX
-    ? `Value is too long (limit: ${META_VALUE_MAX} characters)`
+  return value.length > MAX_META_VALUE_LENGTH
+    ? `Value is too long (limit: ${MAX_META_VALUE_LENGTH} characters)`
     : undefined;
 }
 

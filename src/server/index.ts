@@ -14,7 +14,7 @@ export type {
   ServerSettings,
   SuspectedMember,
 } from "./interfaces.ts";
-export { DEAD_SERVER_TIMEOUT_MS, MAX_QUERY_WAIT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
+export { DEAD_SERVER_TIMEOUT_MS, SERVER_FAILURE_TIMEOUT_MS } from "./limits.ts";
 export type {
   ChunkStreamOpener,
   OrchestratorCall,

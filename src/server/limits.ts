@@ -16,8 +16,6 @@ export const LARGE_TXN_READ_BYTES = 1024 * 1024;
 export const MAX_LARGE_TXNS = 4;
 /** Maximum length of a prepared query template field after expansion. */
 export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
-/** Time slice for responding to woken blocking queries. */
-export const WATCH_NOTIFY_TIME_SLICE_MS = 5;
 /**
  * A slice also ends once its results have this many rows, because most responses are encoded after
  * the slice, where its clock does not see them. Shorter lists than the second limit do not count.
@@ -41,8 +39,6 @@ export const READ_STREAM_CONTENDED_IDLE_MS = 5_000;
 export const MAX_READ_STREAM_AGE_MS = 30 * 60_000;
 /** A prepared query with more instances than this is ordered in time slices and sent in pages. */
 export const MAX_WHOLE_QUERY_INSTANCES = 400;
-/** Maximum rows of a synchronous read for DNS. Joining this many takes a few milliseconds. */
-export const MAX_LOCAL_READ_ROWS = 2_048;
 /**
  * A large read that has run for this long is ended once the old rows that it keeps in memory exceed
  * both this size and half the size of the store.
@@ -65,13 +61,6 @@ export const MAX_LOCK_NOTIFY_DELAY_MS = 250;
  * server.
  */
 export const LEADER_CONTACT_TIMEOUT_MS = 5_000;
-/** Consul's maximum wait for a blocking query. */
-export const MAX_QUERY_WAIT_MS = 600_000;
-/**
- * Waits are extended by a random jitter of up to 1/16, as in Consul, so that clients do not return
- * in lockstep.
- */
-export const WAIT_JITTER_DIVISOR = 16;
 /**
  * How long a stale read waits for this server to reach the read's floor before it is forwarded. A
  * healthy follower learns of a commit within a few milliseconds.

@@ -5,6 +5,7 @@ import { CancelledError, getErrorMessage, KvorumError } from "../../lib/util/err
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import {
   type CachedMethod,
+  DEFAULT_MAX_QUERY_WAIT_MS,
   type MethodRequest,
   type MethodResponse,
   type ReadOptions,
@@ -12,7 +13,6 @@ import {
   type RpcBackend,
 } from "../../model/index.ts";
 import {
-  CACHE_FETCH_WAIT_MS,
   CACHE_MIN_BLOCKING_TIME_MS,
   CACHE_REAUTHORIZE_WAIT_MS,
   CACHE_REFRESH_THROTTLE_MS,
@@ -233,7 +233,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     // Cached data may be stale anyway, so any server may respond.
     return {
       ...this.#request,
-      options: { ...options, consistency: "stale", minIndex, maxWaitMs: CACHE_FETCH_WAIT_MS },
+      options: { ...options, consistency: "stale", minIndex, maxWaitMs: DEFAULT_MAX_QUERY_WAIT_MS },
     };
   }
 

@@ -1,6 +1,5 @@
-import type { GossipService } from "../../cluster/gossip/index.ts";
+import { DEFAULT_MAX_EVENT_BYTES, type GossipService } from "../../cluster/gossip/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { USER_EVENT_MAX_BYTES } from "./limits.ts";
 
 /**
  * Broadcasts an `Event.Fire` event in a LAN pool. Throws an error with code `internal` with
@@ -28,7 +27,7 @@ export function broadcastUserEvent(
 }
 
 function formatSizeError(bytes: number): string {
-  return bytes > USER_EVENT_MAX_BYTES
-    ? `user event exceeds configured limit of ${USER_EVENT_MAX_BYTES} bytes before encoding`
-    : `encoded user event exceeds configured limit of ${USER_EVENT_MAX_BYTES} bytes after encoding`;
+  return bytes > DEFAULT_MAX_EVENT_BYTES
+    ? `user event exceeds configured limit of ${DEFAULT_MAX_EVENT_BYTES} bytes before encoding`
+    : `encoded user event exceeds configured limit of ${DEFAULT_MAX_EVENT_BYTES} bytes after encoding`;
 }

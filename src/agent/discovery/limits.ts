@@ -1,10 +1,5 @@
 /** Number of recent user events that an agent buffers. Matches Consul. */
 export const USER_EVENT_BUFFER_SIZE = 256;
-/**
- * Maximum size of an event's name plus payload, and also of the encoded event. This is Serf's
- * limit, which Consul does not make configurable.
- */
-export const USER_EVENT_MAX_BYTES = 512;
 /** Number of status changes, with their output, retained per check. */
 export const CHECK_HISTORY_MAX_ENTRIES = 10;
 /** Default limit on a check's output. Matches Consul's `check_output_max_size`. */
@@ -101,10 +96,6 @@ export const CACHE_REAUTHORIZE_WAIT_MS = 1_000;
 export const CACHE_TTL_MS = 72 * 3_600_000;
 /** Interval between scans for expired cache entries. */
 export const CACHE_SWEEP_INTERVAL_MS = 10 * 60_000;
-/** Wait time of the cache's blocking queries. Matches Consul. */
-export const CACHE_FETCH_WAIT_MS = 600_000;
-/** Wait time for clients that do not specify one. */
-export const CACHE_DEFAULT_WAIT_MS = 300_000;
 /**
  * If a blocking query returns unchanged data within this time, the cache assumes that the query did
  * not block and delays the next query.

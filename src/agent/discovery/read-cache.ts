@@ -1,12 +1,12 @@
-import type {
-  CachedMethod,
-  MethodRequest,
-  MethodResponse,
-  ReadOptions,
+import {
+  type CachedMethod,
+  DEFAULT_QUERY_WAIT_MS,
+  type MethodRequest,
+  type MethodResponse,
+  type ReadOptions,
 } from "../../model/index.ts";
 import { CacheEntry, type CacheEntryOptions } from "./cache-entry.ts";
 import {
-  CACHE_DEFAULT_WAIT_MS,
   CACHE_ENTRIES_MAX,
   CACHE_MAX_BYTES,
   CACHE_SWEEP_INTERVAL_MS,
@@ -191,5 +191,5 @@ function getBlockingOptions(request: object): {
   readonly waitMs: number;
 } {
   const { options } = request as { readonly options?: ReadOptions };
-  return { minIndex: options?.minIndex ?? 0, waitMs: options?.maxWaitMs || CACHE_DEFAULT_WAIT_MS };
+  return { minIndex: options?.minIndex ?? 0, waitMs: options?.maxWaitMs || DEFAULT_QUERY_WAIT_MS };
 }

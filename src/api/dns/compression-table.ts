@@ -1,6 +1,6 @@
+import { HEADER_BYTES } from "./limits.ts";
 import { decodeLabel } from "./question.ts";
 
-const HEADER_BYTES = 12;
 /** Maximum number of names for which a linear search is faster than a map lookup. */
 const LINEAR_SEARCH_MAX = 8;
 const UPPERCASE = /[A-Z]/;

@@ -1,13 +1,12 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { DNS_CLASS_IN, RECORD_TYPE } from "./codes.ts";
 import { CompressionTable } from "./compression-table.ts";
-import { MAX_COMPRESSION_POINTER_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
+import { HEADER_BYTES, MAX_COMPRESSION_POINTER_OFFSET, TCP_MAX_BYTES } from "./limits.ts";
 import type { QueryHeader } from "./question.ts";
 import type { DnsRecord } from "./records.ts";
 import { type DnsReply, OPT_RECORD_BYTES } from "./reply.ts";
 import { encodeDnsName, isUnescapedDnsName } from "./wire-names.ts";
 
-const HEADER_BYTES = 12;
 /** Large enough for a maximum-size message plus the record that overflows it. */
 const scratch = Buffer.alloc(2 * (TCP_MAX_BYTES + 1));
 

@@ -113,10 +113,7 @@ export const LONG_CACHE_TTL_MS = 10_000;
  */
 export const MAX_CONCURRENT_RECURSIONS = 512;
 
-/**
- * A lookup with more rows than this is processed in time slices, and its result is reused for
- * `SHORT_CACHE_TTL_MS`. It matches the largest result that a server reads synchronously.
- */
-export const MAX_SMALL_LOOKUP_ROWS = 2_048;
 /** Addresses that are added to the reverse index in one step, which takes about a millisecond. */
 export const REVERSE_INDEX_ROWS_PER_STEP = 256;
+/** Size of a message header (RFC 1035 §4.1.1). */
+export const HEADER_BYTES = 12;

@@ -3,11 +3,12 @@ import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
-import type {
-  InstanceWithChecks,
-  MethodRequest,
-  MethodResponse,
-  ReadOptions,
+import {
+  type InstanceWithChecks,
+  MAX_SMALL_LOOKUP_ROWS,
+  type MethodRequest,
+  type MethodResponse,
+  type ReadOptions,
 } from "../../model/index.ts";
 import type {
   DnsAgentCache,
@@ -17,7 +18,7 @@ import type {
   DnsRpcBackend,
   LocalPreparedQueryResult,
 } from "./interfaces.ts";
-import { MAX_SMALL_LOOKUP_ROWS, SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
+import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
 import { LookupCache } from "./lookup-cache.ts";
 import type { CatalogLookup, LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";

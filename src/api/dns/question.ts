@@ -7,7 +7,7 @@ import {
   RCODE,
   RECORD_TYPE,
 } from "./codes.ts";
-import { LABEL_MAX_BYTES, NAME_MAX_BYTES } from "./limits.ts";
+import { HEADER_BYTES, LABEL_MAX_BYTES, NAME_MAX_BYTES } from "./limits.ts";
 
 /** The EDNS Client Subnet option (RFC 7871 §6). */
 interface ClientSubnet {
@@ -53,7 +53,6 @@ export type DecodedQuery =
   /** Drop the message: it is too short or is itself a response. */
   | { readonly kind: "ignore" };
 
-const HEADER_BYTES = 12;
 /**
  * The RD and CD flags are copied from a query to its response (RFC 1035 §4.1.1, RFC 4035 §3.2.2).
  */

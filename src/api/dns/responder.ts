@@ -9,7 +9,12 @@ import { buildPerClientDnsReply, type PerClientNameResolver } from "./client-nam
 import { type AuthoritativeZone, buildZoneReply } from "./client-zone.ts";
 import { RCODE } from "./codes.ts";
 import { type EncodedReply, encodeCacheableReply, encodeReply } from "./encode.ts";
-import { LONG_CACHE_TTL_MS, SHORT_CACHE_TTL_MS, UDP_DEFAULT_BYTES } from "./limits.ts";
+import {
+  HEADER_BYTES,
+  LONG_CACHE_TTL_MS,
+  SHORT_CACHE_TTL_MS,
+  UDP_DEFAULT_BYTES,
+} from "./limits.ts";
 import type { LookupResolver } from "./lookup-resolver.ts";
 import type { LookupResult } from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
@@ -335,6 +340,5 @@ function fitToUdp(answer: Buffer, { edns, questionBytes }: DnsQuestion): Buffer 
 
 /** Far above any number of instances, so that the remainder has no noticeable bias. */
 const CHANCE_RANGE = 2 ** 30;
-const HEADER_BYTES = 12;
 /** Prefix of an IPv4-mapped address, as reported by a dual-stack socket. */
 const MAPPED = /^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/i;

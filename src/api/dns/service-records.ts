@@ -1,9 +1,13 @@
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
-import { type InstanceWithChecks, isMaintenanceCheck } from "../../model/index.ts";
+import {
+  type InstanceWithChecks,
+  isMaintenanceCheck,
+  MAX_SMALL_LOOKUP_ROWS,
+} from "../../model/index.ts";
 import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
 import { RECORD_TYPE } from "./codes.ts";
 import { parseIpToBytes } from "./ip.ts";
-import { MAX_CNAME_TARGET_RECORDS, MAX_SMALL_LOOKUP_ROWS } from "./limits.ts";
+import { MAX_CNAME_TARGET_RECORDS } from "./limits.ts";
 import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node-records.ts";
 import type { DnsQuestion } from "./question.ts";
 import { buildAddressRecord, buildCnameRecord, type DnsRecord } from "./records.ts";

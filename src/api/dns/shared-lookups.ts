@@ -1,5 +1,6 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import { MAX_SMALL_LOOKUP_ROWS, SHORT_CACHE_TTL_MS } from "./limits.ts";
+import { MAX_SMALL_LOOKUP_ROWS } from "../../model/index.ts";
+import { SHORT_CACHE_TTL_MS } from "./limits.ts";
 
 /** Just under a second, which is the shortest common retry interval of DNS clients. */
 const FIRST_RETRY_DELAY_MS = 900;

@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { DEFAULT_MAX_QUERY_WAIT_MS, DEFAULT_QUERY_WAIT_MS } from "../../model/index.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
-import { DEFAULT_WAIT_MS, MAX_WAIT_MS } from "./limits.ts";
 
 const TABLES: Readonly<Record<string, "services" | "tasks" | "nodes">> = {
   "/services": "services",
@@ -40,9 +40,9 @@ export async function waitForIndex(
 }
 
 function parseWaitMs(text: string): number {
-  if (text === "") return DEFAULT_WAIT_MS;
+  if (text === "") return DEFAULT_QUERY_WAIT_MS;
   try {
-    return Math.min(parseDurationMs(text), MAX_WAIT_MS);
+    return Math.min(parseDurationMs(text), DEFAULT_MAX_QUERY_WAIT_MS);
   } catch (error) {
     if (error instanceof DurationError)
       throw new KvorumError("bad-request", `Invalid wait time: ${error.message}`);

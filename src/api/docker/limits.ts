@@ -28,9 +28,3 @@ export const MAX_EVENTS_BACKLOG_BYTES = 4 * 1024 * 1024;
  * service can keep creating tasks while a client follows its logs.
  */
 export const MAX_CACHED_LOG_PREFIXES = 16_384;
-/**
- * Maximum wait time of a blocking query. The maximum and the default are the same as in the HTTP
- * API.
- */
-export const MAX_WAIT_MS = 10 * 60_000;
-export const DEFAULT_WAIT_MS = 5 * 60_000;

@@ -8,6 +8,7 @@ export {
 } from "./core/index.ts";
 export { splitJoinAddress } from "./join.ts";
 export { loadInitialGossipKeys, readKeyringFile } from "./keyring-file.ts";
+export { DEFAULT_MAX_EVENT_BYTES } from "./limits.ts";
 export { toSerfStatusCode } from "./members.ts";
 export { applyTimingOverrides } from "./overrides.ts";
 export { startGossip } from "./start.ts";

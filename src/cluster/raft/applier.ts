@@ -1,9 +1,9 @@
-import type { Clock } from "../../lib/platform/index.ts";
+import { type Clock, TIME_SLICE_MS } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
 import { asLogIndex, type LogIndex } from "../../lib/util/ids.ts";
 import type { RaftLogEntry } from "./core/index.ts";
 import type { StateMachine } from "./interfaces.ts";
-import { APPLY_TIME_SLICE_MS, LONG_COMMAND_TIME_SLICE_MS } from "./limits.ts";
+import { LONG_COMMAND_TIME_SLICE_MS } from "./limits.ts";
 import type { Proposal, ProposalTracker } from "./proposals.ts";
 
 export interface ApplierOptions {
@@ -117,7 +117,7 @@ export class Applier {
         results.push(result);
       }
       // Check after every entry, because a small command can be expensive to apply.
-      if (this.#appliedIndex < this.#target && clock.now() - start >= APPLY_TIME_SLICE_MS) break;
+      if (this.#appliedIndex < this.#target && clock.now() - start >= TIME_SLICE_MS) break;
     }
     return bytes;
   }

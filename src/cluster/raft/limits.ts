@@ -1,3 +1,5 @@
+import { DEFAULT_TIMING } from "./core/index.ts";
+
 /**
  * Tick length when `raftMultiplier` is 1. Election timeouts are randomized over 50 ticks, which
  * makes split votes unlikely.
@@ -39,8 +41,6 @@ export const MAX_PENDING_PROPOSAL_BYTES = 64 * 1024 * 1024;
  * must fit in one snapshot record. Messages and records are both limited to 256 MiB.
  */
 export const MAX_ENTRY_BYTES = 128 * 1024 * 1024;
-/** Maximum proposals appended per step, so that they fit in one append message. */
-export const MAX_PROPOSAL_BATCH_SIZE = 1024;
 /**
  * Maximum bytes appended per step or merged into one disk write. Checksums, encryption and copies
  * of this many bytes take a few milliseconds. A single larger entry is written alone.
@@ -49,8 +49,6 @@ export const MAX_WRITE_BATCH_BYTES = 2 * 1024 * 1024;
 /** A batch of this size is flushed without waiting for the current write to finish. */
 export const PROPOSAL_FLUSH_THRESHOLD = 256;
 
-/** Time slice for applying entries before yielding to the event loop. */
-export const APPLY_TIME_SLICE_MS = 5;
 /**
  * Time slice for the parts of one long command. All later writes wait for it, so it gets a larger
  * share of a busy event loop than large reads and controllers do.
@@ -110,14 +108,14 @@ export const TRIMMED_LOG_BYTES = 1024 * 1024;
 export const SNAPSHOT_RESTORE_CHUNK_BYTES = 256 * 1024;
 
 /** Event-loop delay that counts as a stall. Equals the minimum election timeout. */
-export const EVENT_LOOP_STALL_THRESHOLD_TICKS = 50;
+export const EVENT_LOOP_STALL_THRESHOLD_TICKS: number = DEFAULT_TIMING.electionTicks;
 /** Disk write duration that counts as a stall. Equals the maximum election timeout. */
-export const DISK_STALL_THRESHOLD_TICKS = 100;
+export const DISK_STALL_THRESHOLD_TICKS: number = 2 * DEFAULT_TIMING.electionTicks;
 /**
  * Timeout for a leadership transfer. It allows for the Raft core's transfer timeout plus one
  * election.
  */
-export const TRANSFER_TIMEOUT_TICKS = 250;
+export const TRANSFER_TIMEOUT_TICKS: number = 5 * DEFAULT_TIMING.electionTicks;
 /**
  * How long a membership change waits for the previous change to commit. A healthy leader commits a
  * change within milliseconds.

@@ -1,12 +1,8 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { KvorumError, LEADER_OVERLOADED_DETAIL } from "../../lib/util/errors.ts";
 import type { LogIndex, Term } from "../../lib/util/ids.ts";
-import {
-  MAX_ENTRY_BYTES,
-  MAX_PENDING_PROPOSALS,
-  MAX_PROPOSAL_BATCH_SIZE,
-  MAX_WRITE_BATCH_BYTES,
-} from "./limits.ts";
+import { MAX_APPEND_ENTRIES } from "./core/index.ts";
+import { MAX_ENTRY_BYTES, MAX_PENDING_PROPOSALS, MAX_WRITE_BATCH_BYTES } from "./limits.ts";
 
 export interface Proposal {
   readonly data: Uint8Array;
@@ -66,7 +62,7 @@ export class ProposalTracker {
   /** Removes and returns the next batch to append. */
   take(): readonly Proposal[] {
     const queued = this.#queued;
-    const limit = Math.min(queued.length, MAX_PROPOSAL_BATCH_SIZE);
+    const limit = Math.min(queued.length, MAX_APPEND_ENTRIES);
     let count = 0;
     for (let bytes = 0; count < limit && bytes < MAX_WRITE_BATCH_BYTES; count++)
       bytes += (queued[count] as Proposal).data.length;

@@ -1,4 +1,4 @@
-import type { Clock } from "../../lib/platform/index.ts";
+import { type Clock, TIME_SLICE_MS } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm, type LogIndex } from "../../lib/util/ids.ts";
 import {
@@ -11,7 +11,7 @@ import {
 } from "./core/index.ts";
 import { createSnapshotReader } from "./installer.ts";
 import type { PersistedRaftState, RaftStorage, StateMachine } from "./interfaces.ts";
-import { APPLY_TIME_SLICE_MS, ENTRIES_PER_DEADLINE_CHECK } from "./limits.ts";
+import { ENTRIES_PER_DEADLINE_CHECK } from "./limits.ts";
 import { yieldToEventLoop } from "./yield.ts";
 
 export interface RestoreOptions {
@@ -121,8 +121,7 @@ async function applyAll(
   let start = clock.now();
   for (const [at, entry] of entries.entries()) {
     if (entry.kind === "command" && entry.index > after) machine.apply(entry.index, entry.data);
-    if (at % ENTRIES_PER_DEADLINE_CHECK !== 0 || clock.now() - start < APPLY_TIME_SLICE_MS)
-      continue;
+    if (at % ENTRIES_PER_DEADLINE_CHECK !== 0 || clock.now() - start < TIME_SLICE_MS) continue;
     await yieldToEventLoop(clock);
     start = clock.now();
   }

@@ -2,6 +2,7 @@ import {
   type Clock,
   type Logger,
   sleepUnlessAborted,
+  TIME_SLICE_MS,
   waitForTimeSlice,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
@@ -10,7 +11,6 @@ import type { LogIndex } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
 import {
-  APPLY_TIME_SLICE_MS,
   ENTRY_OVERHEAD_BYTES,
   SNAPSHOT_LOG_GROWTH_RATIO,
   SNAPSHOT_RETRY_MS,
@@ -214,7 +214,7 @@ export class Snapshotter {
       if (this.#stopped) throw new KvorumError("unavailable", "Cannot take a snapshot: closing");
       sizeBytes += chunk.length;
       await sink.write(chunk);
-      if (clock.now() - sliceStart < APPLY_TIME_SLICE_MS) continue;
+      if (clock.now() - sliceStart < TIME_SLICE_MS) continue;
       const grown = this.#bytes - bytesAtStart + (appliedIndex() - index) * ENTRY_OVERHEAD_BYTES;
       if (isUrgent()) await yieldToEventLoop(clock);
       else if (this.#awaited || grown >= cutoffBytes) await waitForTimeSlice(clock);

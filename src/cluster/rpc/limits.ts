@@ -18,13 +18,13 @@ export const MAX_FRAME_BYTES = 64 * 1024;
  */
 export const MAX_RPC_MESSAGE_BYTES = 256 * 1024 * 1024;
 /** Maximum total size of the incomplete messages on one connection. */
-export const MAX_REASSEMBLY_BUFFER_BYTES = 512 * 1024 * 1024;
+export const MAX_REASSEMBLY_BUFFER_BYTES: number = 2 * MAX_RPC_MESSAGE_BYTES;
 /**
  * Maximum number of incomplete messages on one connection. A well-behaved peer sends full-size
  * parts and reaches `MAX_REASSEMBLY_BUFFER_BYTES` first, so this limit only guards against tiny
  * parts.
  */
-export const MAX_PARTIAL_MESSAGES = 8_192;
+export const MAX_PARTIAL_MESSAGES: number = MAX_REASSEMBLY_BUFFER_BYTES / MAX_FRAME_BYTES;
 /**
  * Maximum pending calls per connection and direction. Allows 10,000 blocking queries through one
  * follower, with headroom.
@@ -38,7 +38,7 @@ export const MAX_QUEUED_CALL_BYTES = 64 * 1024 * 1024;
  * Maximum size of the responses queued for one peer. A peer that falls further behind is
  * disconnected.
  */
-export const MAX_QUEUED_REPLY_BYTES = 512 * 1024 * 1024;
+export const MAX_QUEUED_REPLY_BYTES: number = 2 * MAX_RPC_MESSAGE_BYTES;
 /**
  * Maximum size of the Raft messages queued for one server. Further messages are dropped, since Raft
  * retransmits.
@@ -69,7 +69,7 @@ export const MAX_DIAL_BACKOFF_MS = 1_000;
 /** Idle time after which a connection is pinged. */
 export const IDLE_PING_INTERVAL_MS = 2_000;
 /** Idle time after which the peer is considered dead and the connection is closed. */
-export const PEER_IDLE_TIMEOUT_MS = 8_000;
+export const PEER_IDLE_TIMEOUT_MS: number = 4 * IDLE_PING_INTERVAL_MS;
 /** Maximum number of servers in the address book. A cluster has a few dozen at most. */
 export const MAX_ADDRESS_BOOK_ENTRIES = 256;
 /**

@@ -22,6 +22,7 @@ import {
   RPC_METHODS,
   type RpcBackend,
   type StreamingRpcMethods,
+  WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
 import type { AddressBook } from "./address-book.ts";
 import { RpcConnection } from "./connection.ts";
@@ -271,7 +272,8 @@ export class RpcTransport implements AsyncDisposable {
     // Responses are not validated. The servers of a cluster already trust each other's log entries,
     // so they also trust each other's responses.
     const timeoutMs =
-      options.timeoutMs ?? RPC_METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
+      options.timeoutMs ??
+      RPC_METHODS[method].timeoutMs + WAIT_TIMEOUT_FACTOR * (options.waitMs ?? 0);
     const response = await link.call(method, request, { timeoutMs, onCancel: options.onCancel });
     const more = getMorePages(response);
     if (more === undefined || !isPagedMethod(method) || acceptsPages(request))

@@ -1,10 +1,10 @@
 import { parseCidr } from "../../lib/util/net/subnet.ts";
+import { MAX_PORT } from "../../model/index.ts";
 import type { ConfigReader } from "./reader.ts";
 import type { EngineSettings } from "./runtime.ts";
 
 /** The `engine` value that disables containers on this node, even if an engine is installed. */
 const NO_ENGINE = "none";
-const MAX_PORT = 65_535;
 const MAX_PROXY_PROCESSES = 64;
 const DEFAULT_PROXY_GRACE_PERIOD_MS = 5 * 60_000;
 

@@ -1,4 +1,5 @@
 import { parseCidr } from "../../lib/util/net/subnet.ts";
+import { MAX_META_KEY_LENGTH, MAX_META_PAIRS, MAX_META_VALUE_LENGTH } from "../../model/index.ts";
 import type { AgentAddresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
 import { validateServiceAndCheckDefinitions } from "./definition-rules.ts";
@@ -15,9 +16,6 @@ const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
  * estimate.
  */
 const SPARE_FILES = 20;
-const MAX_META_PAIRS = 64;
-const MAX_META_KEY_CHARS = 128;
-const MAX_META_VALUE_CHARS = 512;
 
 /**
  * Validates the merged settings. Throws `ConfigError` with Consul's message for the first fatal
@@ -154,11 +152,11 @@ function checkNodeMeta(reader: ConfigReader): void {
 function getNodeMetaError(key: string, value: string): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!NODE_META_KEY.test(key)) return "Key contains invalid characters";
-  if (key.length > MAX_META_KEY_CHARS)
-    return `Key is too long (limit: ${MAX_META_KEY_CHARS} characters)`;
+  if (key.length > MAX_META_KEY_LENGTH)
+    return `Key is too long (limit: ${MAX_META_KEY_LENGTH} characters)`;
   if (key.startsWith("consul-")) return "Key prefix 'consul-' is reserved for internal use";
-  return value.length > MAX_META_VALUE_CHARS
-    ? `Value is too long (limit: ${MAX_META_VALUE_CHARS} characters)`
+  return value.length > MAX_META_VALUE_LENGTH
+    ? `Value is too long (limit: ${MAX_META_VALUE_LENGTH} characters)`
     : undefined;
 }
 

@@ -1,7 +1,11 @@
-import { type HostInfoProvider, type Platform, RecurringTask } from "../../lib/platform/index.ts";
+import {
+  type HostInfoProvider,
+  METRICS_INTERVAL_MS,
+  type Platform,
+  RecurringTask,
+} from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
-import { HOST_METRICS_INTERVAL_MS } from "./limits.ts";
 
 /**
  * The host gauges. Each entry is a metric name, followed by the section and field of the
@@ -39,7 +43,7 @@ export function startHostMetrics(
         if (isJsonObject(values) && values[field] !== undefined) gauge.set(Number(values[field]));
       }
     },
-    pauseMs: () => HOST_METRICS_INTERVAL_MS,
+    pauseMs: () => METRICS_INTERVAL_MS,
     failed: (error) =>
       log.logger.warn("Failed to collect host metrics", { error: getErrorMessage(error) }),
   });

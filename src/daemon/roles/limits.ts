@@ -79,11 +79,6 @@ export const AUTO_RELOAD_INTERVAL_MS = 1_000;
  */
 export const LAST_SEEN_UPDATE_INTERVAL_MS = 10 * 60_000;
 /**
- * Interval at which host metrics are collected. It matches the aggregation interval of
- * `agent/metrics`.
- */
-export const HOST_METRICS_INTERVAL_MS = 10_000;
-/**
  * `limits.request_limits` allows a burst of this many seconds' worth of requests, as Consul does.
  */
 export const REQUEST_LIMIT_BURST_SECONDS = 10;

@@ -11,8 +11,9 @@ import {
   RPC_TIMEOUT_MS,
   type RpcBackend,
   type StreamingRpcMethods,
+  WAIT_TIMEOUT_FACTOR,
 } from "../../model/index.ts";
-import { MAX_QUERY_WAIT_MS, ReadFloor } from "../../server/index.ts";
+import { ReadFloor } from "../../server/index.ts";
 import { MAX_RPC_RETRY_DELAY_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { StallDetector } from "./stall-detector.ts";
@@ -189,8 +190,7 @@ export class RemoteBackend implements RpcBackend {
   #getTimeoutOverride(method: MethodName, waitMs: number): { readonly timeoutMs?: number } {
     const { timeoutMs = 0 } = this.#options;
     const applies = timeoutMs > 0 && RPC_METHODS[method].timeoutMs === RPC_TIMEOUT_MS;
-    // Allow 10% more than the wait time, because the server adds jitter to blocking queries.
-    return applies ? { timeoutMs: timeoutMs + 1.1 * waitMs } : {};
+    return applies ? { timeoutMs: timeoutMs + WAIT_TIMEOUT_FACTOR * waitMs } : {};
   }
 
   #pause(): Promise<void> {
@@ -212,10 +212,7 @@ export class RemoteBackend implements RpcBackend {
       options.maxWaitMs === undefined
     )
       return { request, waitMs: 0 };
-    const wanted =
-      options.maxWaitMs === 0
-        ? this.#options.defaultWaitMs
-        : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
+    const wanted = options.maxWaitMs === 0 ? this.#options.defaultWaitMs : options.maxWaitMs;
     // Wait at least 1 ms, because 0 selects the default wait time.
     const left = Math.max(1, Math.ceil(wanted - elapsedMs));
     return { request: { ...request, options: { ...options, maxWaitMs: left } }, waitMs: left };

@@ -37,7 +37,12 @@ export {
   sendJsonStream,
   writeChunk,
 } from "./json-stream.ts";
-export { MAX_LOG_COMPACTION_BYTES, WRITE_WINDOW_BYTES } from "./limits.ts";
+export {
+  MAX_LOG_COMPACTION_BYTES,
+  METRICS_INTERVAL_MS,
+  TIME_SLICE_MS,
+  WRITE_WINDOW_BYTES,
+} from "./limits.ts";
 export { formatLogJson, formatLogLine } from "./logging/log-format.ts";
 export type { MetricFilterRules } from "./metrics/metric-filter.ts";
 export { dumpMetricsOnSignal } from "./metrics/metrics-dump.ts";

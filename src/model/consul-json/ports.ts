@@ -2,9 +2,8 @@ import { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
 import type { ServiceInstance, ServicePort } from "../catalog.ts";
+import { MAX_PORT } from "../limits.ts";
 import { goBool, goInt, goSlice, goString, goStruct } from "./go-struct.ts";
-
-const MAX_PORT = 65_535;
 
 /** Decodes the `Ports` of a service. */
 export const portsField = goSlice(

@@ -1,6 +1,6 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { iterateResources } from "../../model/index.ts";
+import { iterateResources, USAGE_INTERVAL_MS } from "../../model/index.ts";
 import {
   type AutoscalingExplanation,
   SERVICE_OPTION_LABELS,
@@ -11,7 +11,6 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { diffRows } from "../kubernetes/owned-rows.ts";
 import type { AutoscaleController } from "./controller.ts";
-import { AUTOSCALE_INTERVAL_MS } from "./limits.ts";
 
 /**
  * Runs the autoscale controller periodically, but only while at least one workload has autoscaling
@@ -62,7 +61,7 @@ export class Autoscaler {
         this.#controller = new AutoscaleController(this.#context);
       }
       await this.#controller.reconcile([...labeled], signal);
-      await sleepUnlessAborted(clock, AUTOSCALE_INTERVAL_MS, signal);
+      await sleepUnlessAborted(clock, USAGE_INTERVAL_MS, signal);
     }
   }
 }

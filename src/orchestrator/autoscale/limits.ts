@@ -1,5 +1,3 @@
-/** Time between two decisions for a service. Agents sample usage at the same interval. */
-export const AUTOSCALE_INTERVAL_MS = 5_000;
 /** Samples from a task's first seconds are ignored, because they measure its startup. */
 export const TASK_WARM_UP_PERIOD_MS = 15_000;
 /**

@@ -1,6 +1,7 @@
 export { findBlockingDependency } from "./dependencies.ts";
 export { evictTask } from "./eviction.ts";
 export * from "./labels.ts";
+export { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "./limits.ts";
 export { allocateNetwork } from "./network/allocate-network.ts";
 export type { NetworkAllocator } from "./network/networks.ts";
 export { listHostPortClaims, listHostPortConflicts } from "./network/published-ports.ts";

@@ -1,4 +1,5 @@
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import { MAX_PORT } from "../../model/index.ts";
 import {
   ENGINE_ACTION_FEATURE_LEVEL,
   getInstanceName,
@@ -10,8 +11,6 @@ import {
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasTaskHostAccess } from "../control/host-privileges.ts";
 import { MAX_STREAM_REQUEST_LENGTH } from "./limits.ts";
-
-const MAX_PORT = 65_535;
 
 /**
  * Validates a request and returns its node. Calls `checkHost` if the stream would give access to a

@@ -3,19 +3,20 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mapPages } from "../../lib/util/page-stream.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
-import type {
-  InstanceWithChecks,
-  MethodRequest,
-  MethodResponse,
-  PreparedQueryResult,
-  QueryExecution,
-  ReadMeta,
-  ResolvedPreparedQuery,
+import {
+  type InstanceWithChecks,
+  MAX_SMALL_LOOKUP_ROWS,
+  type MethodRequest,
+  type MethodResponse,
+  type PreparedQueryResult,
+  type QueryExecution,
+  type ReadMeta,
+  type ResolvedPreparedQuery,
 } from "../../model/index.ts";
 import { CallCancellation, type CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
-import { MAX_LOCAL_READ_ROWS, MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
+import { MAX_WHOLE_QUERY_INSTANCES } from "../limits.ts";
 import type { ReadRouter } from "../reads/reads.ts";
 import { PageScan, WatchSet } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
@@ -145,7 +146,7 @@ export class PreparedQueryExecutor {
   now(request: Request, contact: Omit<ReadMeta, "index">): LocalQueryExecution | undefined {
     const { state, platform, settings, access } = this.#context;
     const watch = new WatchSet();
-    const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
+    const scan = PageScan.probeRows(MAX_SMALL_LOOKUP_ROWS);
     const { index, value } = access.guard("Query.Resolve", request, (watchSet) =>
       resolveQuery(state, request, watchSet, scan),
     )(watch);

@@ -1,16 +1,19 @@
 import type { Deadline, DeadlineScheduler } from "../../cluster/rpc/index.ts";
-import type { Clock, Gauge, RandomSource } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Gauge,
+  type RandomSource,
+  TIME_SLICE_MS,
+} from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { SyncFuture } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { ReadOptions } from "../../model/index.ts";
+import { type ReadOptions, WAIT_JITTER_DIVISOR } from "../../model/index.ts";
 import { type CancelCallbackRegistrar, createCancelledError } from "../cancel.ts";
 import {
   MAX_BLOCKING_QUERIES,
-  WAIT_JITTER_DIVISOR,
   WATCH_NOTIFY_MIN_COUNTED_ROWS,
   WATCH_NOTIFY_ROWS_PER_SLICE,
-  WATCH_NOTIFY_TIME_SLICE_MS,
 } from "../limits.ts";
 import type { FairLockNotifier, LockWaiter } from "../locks/lock-handover.ts";
 import { type IndexedResult, WatchSet } from "../state/index.ts";
@@ -91,8 +94,10 @@ export class BlockingQueryManager {
     this.#options = options;
   }
 
-  get defaultWaitMs(): number {
-    return this.#options.defaultWaitMs;
+  /** Returns a query's wait after applying `default_query_time` and `max_query_time`. */
+  getAllowedWaitMs(options: Pick<ReadOptions, "maxWaitMs">): number {
+    const { defaultWaitMs, maxWaitMs } = this.#options;
+    return Math.min(maxWaitMs, options.maxWaitMs === 0 ? defaultWaitMs : options.maxWaitMs);
   }
 
   get size(): number {
@@ -101,9 +106,8 @@ export class BlockingQueryManager {
 
   /** Returns the wait time for these options in milliseconds, including jitter. */
   waitMs(options: Pick<ReadOptions, "maxWaitMs">): number {
-    const { defaultWaitMs, maxWaitMs, random } = this.#options;
-    const wait = Math.min(maxWaitMs, options.maxWaitMs === 0 ? defaultWaitMs : options.maxWaitMs);
-    return wait + random.int(Math.floor(wait / WAIT_JITTER_DIVISOR) + 1);
+    const wait = this.getAllowedWaitMs(options);
+    return wait + this.#options.random.int(Math.floor(wait / WAIT_JITTER_DIVISOR) + 1);
   }
 
   /** Returns the result synchronously, or `undefined` if the query must wait. */
@@ -198,7 +202,7 @@ export class BlockingQueryManager {
     while (at < woken.length) {
       const waiter = woken[at++] as Waiter<unknown>;
       if (this.#waiters.has(waiter)) this.#reevaluate(waiter);
-      const hasTime = clock.now() - began < WATCH_NOTIFY_TIME_SLICE_MS;
+      const hasTime = clock.now() - began < TIME_SLICE_MS;
       if (hasTime && this.#rowsInSlice < WATCH_NOTIFY_ROWS_PER_SLICE) continue;
       clock.soon(() => this.#processWoken(at));
       return;

@@ -1,8 +1,7 @@
-import type { MethodRequest, ReadMeta } from "../../model/index.ts";
+import { MAX_SMALL_LOOKUP_ROWS, type MethodRequest, type ReadMeta } from "../../model/index.ts";
 import type { AclEnforcer } from "../access/access.ts";
 import type { LocalQueryExecution, PreparedQueryExecutor } from "../endpoints/query-execute.ts";
 import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "../endpoints/reads.ts";
-import { MAX_LOCAL_READ_ROWS } from "../limits.ts";
 import { PageScan, type StateStore, WatchSet } from "../state/index.ts";
 import type { ReadRouter } from "./reads.ts";
 
@@ -71,7 +70,7 @@ export function createLocalStateReader(
     read(method, request) {
       if (!isReady(method, request)) return undefined;
       const watch = new WatchSet();
-      const scan = PageScan.probeRows(MAX_LOCAL_READ_ROWS);
+      const scan = PageScan.probeRows(MAX_SMALL_LOOKUP_ROWS);
       const guarded = access.guard(method, request, (watchSet) =>
         READ_HANDLERS[method](state, request, watchSet, scan),
       );

@@ -23,7 +23,7 @@ import { READ_HANDLERS, type ReadMethodName, type ReadMethodValue } from "../end
 import { compileFilterAndPagination, supportsFilterOrPagination } from "../endpoints/select.ts";
 import type { LeaderForwarder } from "../forward.ts";
 import type { LeadershipTracker } from "../leadership.ts";
-import { MAX_QUERY_WAIT_MS, READ_FLOOR_WAIT_MS } from "../limits.ts";
+import { READ_FLOOR_WAIT_MS } from "../limits.ts";
 import type { ServerMetrics } from "../metrics.ts";
 import {
   type IndexedResult,
@@ -395,10 +395,7 @@ export class ReadRouter {
    */
   #withRemainingWait(options: ReadOptions, elapsedMs: number): ReadOptions {
     if (options.minIndex === 0) return options;
-    const wanted =
-      options.maxWaitMs === 0
-        ? this.#deps.blocking.defaultWaitMs
-        : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);
+    const wanted = this.#deps.blocking.getAllowedWaitMs(options);
     // Use at least 1 ms, because 0 selects the default wait.
     return {
       ...options,

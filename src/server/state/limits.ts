@@ -27,7 +27,7 @@ export const RESTORE_ROWS_PER_TICK = 500;
  * the oldest records are evicted until `CATALOG_TOMBSTONE_LOW_WATERMARK` remain.
  */
 export const MAX_CATALOG_TOMBSTONES = 16_384;
-export const CATALOG_TOMBSTONE_LOW_WATERMARK = 12_288;
+export const CATALOG_TOMBSTONE_LOW_WATERMARK: number = 0.75 * MAX_CATALOG_TOMBSTONES;
 /** Maximum characters of check output in a status change event. */
 export const MAX_EVENT_OUTPUT_LENGTH = 300;
 /**

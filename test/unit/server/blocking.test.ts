@@ -1,12 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DeadlineScheduler } from "../../../src/cluster/rpc/index.ts";
-import type { Clock, MonotonicMs } from "../../../src/lib/platform/index.ts";
+import { type Clock, type MonotonicMs, TIME_SLICE_MS } from "../../../src/lib/platform/index.ts";
 import type { ByteString } from "../../../src/lib/util/byte-string.ts";
-import {
-  WATCH_NOTIFY_ROWS_PER_SLICE,
-  WATCH_NOTIFY_TIME_SLICE_MS,
-} from "../../../src/server/limits.ts";
+import { WATCH_NOTIFY_ROWS_PER_SLICE } from "../../../src/server/limits.ts";
 import { FairLockNotifier } from "../../../src/server/locks/lock-handover.ts";
 import { BlockingQueryManager } from "../../../src/server/reads/blocking.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -61,7 +58,7 @@ function countAnswersPerTurn(cost: { readonly ms: number; readonly rows: number 
 
 describe("BlockingQueryManager", () => {
   it("ends a slice after the woken query that uses up its time", () => {
-    const answers = countAnswersPerTurn({ ms: WATCH_NOTIFY_TIME_SLICE_MS / 2, rows: 0 });
+    const answers = countAnswersPerTurn({ ms: TIME_SLICE_MS / 2, rows: 0 });
     assert.deepEqual(answers, Array(15).fill(2));
   });
 

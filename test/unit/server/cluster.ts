@@ -274,7 +274,7 @@ export function createServerConfig(
     ui: { enabled: false, dir: "", contentPath: "/ui/" },
     sessionTtlMinMs: 200,
     defaultQueryTimeMs: 300_000,
-    maxQueryTimeMs: 600_000,
+    maxQueryTimeMs: 3_600_000,
     discoveryMaxStaleMs: 0,
     leaveDrainTimeMs: 0,
     rpcHoldTimeoutMs: 4_000,

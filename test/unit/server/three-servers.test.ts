@@ -3,6 +3,7 @@ import { after, before, describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { asPromise } from "../../../src/lib/util/async/maybe-async.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
+import { BlockingQueryManager } from "../../../src/server/reads/blocking.ts";
 import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
@@ -129,6 +130,15 @@ describe("a three-server cluster", () => {
 
     assert.equal((await waiting).value?.value, "2");
     await rejected;
+  });
+
+  it("lets a forwarded query wait for a max_query_time above the default, but no longer", async (t) => {
+    const waitMs = t.mock.method(BlockingQueryManager.prototype, "waitMs", () => 1);
+    await put(cluster.leader, "long", "1");
+    const { meta } = await get(follower(), "long");
+    await get(follower(), "long", { minIndex: meta.index, maxWaitMs: 7_200_000 });
+    const granted = waitMs.mock.calls.at(-1)?.arguments[0]?.maxWaitMs ?? 0;
+    assert.ok(granted > 3_000_000 && granted <= 3_600_000, `${granted} ms`);
   });
 
   it("reports members, peers and health", async () => {

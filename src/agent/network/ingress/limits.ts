@@ -5,8 +5,6 @@
 export const BACKEND_IDLE_TIMEOUT_MS = 1_500;
 /** Maximum number of unused connections per task. */
 export const MAX_IDLE_BACKEND_CONNECTIONS = 256;
-/** Timeout for connecting to a task before trying another one. */
-export const CONNECT_TIMEOUT_MS = 1_500;
 /** Timeout for the TLS handshake with a task that has accepted the connection. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Maximum number of tasks to try for one request. */

@@ -2,8 +2,8 @@ import { connect } from "node:net";
 import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { runInBackground } from "../../../lib/util/async/background.ts";
-import type { ProxyBackend } from "../proxy/index.ts";
-import { CONNECT_TIMEOUT_MS, REFUSAL_GRACE_MS, REFUSAL_PROBE_INTERVAL_MS } from "./limits.ts";
+import { CONNECT_TIMEOUT_MS, type ProxyBackend } from "../proxy/index.ts";
+import { REFUSAL_GRACE_MS, REFUSAL_PROBE_INTERVAL_MS } from "./limits.ts";
 
 /**
  * Finds the upstreams whose tasks all keep refusing connections. Probing starts with a failed

@@ -2,8 +2,8 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
 import { type Clock, enableTcpKeepAlive } from "../../../lib/platform/index.ts";
 import type { BackendProtocol } from "../../../model/workload/index.ts";
-import type { ProxyBackend } from "../proxy/index.ts";
-import { CONNECT_TIMEOUT_MS, HANDSHAKE_TIMEOUT_MS } from "./limits.ts";
+import { CONNECT_TIMEOUT_MS, type ProxyBackend } from "../proxy/index.ts";
+import { HANDSHAKE_TIMEOUT_MS } from "./limits.ts";
 
 let secureContext: SecureContext | undefined;
 

@@ -13,6 +13,7 @@ export {
   type TrafficProxy,
 } from "./interfaces.ts";
 export { getDrainTimeoutMs } from "./labels.ts";
+export { CONNECT_TIMEOUT_MS } from "./limits.ts";
 export { type ListenFunction, listenOnPort } from "./listen.ts";
 export { LocalProxy } from "./local-proxy.ts";
 export { LostTaskDetector } from "./lost-task-detector.ts";

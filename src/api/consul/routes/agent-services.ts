@@ -2,6 +2,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   decodeServiceDefinition,
   unwrapConfigDefinition,
+  WAIT_JITTER_DIVISOR,
   writeAgentService,
   writeAgentServices,
 } from "../../../model/index.ts";
@@ -136,7 +137,7 @@ function waitForServiceChange(
     };
     const watching = agent.local.onService(call.name, done);
     const timer = platform.clock.after(
-      maxWaitMs + platform.random.int(Math.max(1, Math.trunc(maxWaitMs / 16))),
+      maxWaitMs + platform.random.int(Math.max(1, Math.trunc(maxWaitMs / WAIT_JITTER_DIVISOR))),
       done,
     );
     call.onGone(done);

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../lib/util/json.ts";
-import type { ReadMeta } from "../../../model/index.ts";
+import { type ReadMeta, WAIT_JITTER_DIVISOR } from "../../../model/index.ts";
 import { createBadRequestError } from "../errors.ts";
 import {
   buildConsistencyHeaders,
@@ -246,7 +246,8 @@ function blockUntilTimeout(call: HttpApiRequest, context: RouteContext): Promise
   if (minIndex < EMPTY_META.index) return Promise.resolve();
   return new Promise((resolve) => {
     const timer = context.platform.clock.after(
-      maxWaitMs + context.platform.random.int(Math.max(1, Math.trunc(maxWaitMs / 16))),
+      maxWaitMs +
+        context.platform.random.int(Math.max(1, Math.trunc(maxWaitMs / WAIT_JITTER_DIVISOR))),
       resolve,
     );
     call.onGone(() => {

@@ -1,3 +1,4 @@
+import { PART_OVERHEAD_BYTES } from "./limits.ts";
 import { computeRetransmitLimit } from "./timing.ts";
 
 interface Broadcast {
@@ -6,9 +7,6 @@ interface Broadcast {
   readonly id: number;
   readonly done: (() => void) | undefined;
 }
-
-/** Framing overhead of each message in a compound message. */
-const PART_OVERHEAD_BYTES = 2;
 
 /**
  * A priority queue of gossip broadcasts. The broadcast with the fewest transmissions goes first,

@@ -1,19 +1,14 @@
+import { MAX_COMPOUND_PARTS, PART_OVERHEAD_BYTES } from "./limits.ts";
 import { isSameAddress, type MemberRow } from "./members.ts";
 import type { GossipCoreState } from "./state.ts";
 import type { GossipAddress } from "./types.ts";
 
 /** First memberlist protocol version that supports datagram checksums. */
 const CRC_VERSION = 5;
-/** Overhead of a compound message and of each of its parts. */
+/** Overhead of a compound message, without its parts. */
 const COMPOUND_BYTES = 2;
-const PART_BYTES = 2;
 /** Gossip interval while this node is leaving. */
 const LEAVING_INTERVAL_MS = 50;
-/**
- * Maximum number of parts in a compound message. Memberlist misparses compound messages with more
- * parts.
- */
-const MAX_PARTS = 127;
 
 /**
  * Disseminates broadcasts by gossiping to a few random members each interval and by piggybacking on
@@ -76,7 +71,7 @@ export class BroadcastDisseminator {
     if (known === undefined || !isSameAddress(known, to))
       return void this.#shared.effects.push({ kind: "send", to, messages, crc });
     const used = messages.reduce(
-      (sum, message) => sum + message.length + PART_BYTES,
+      (sum, message) => sum + message.length + PART_OVERHEAD_BYTES,
       COMPOUND_BYTES,
     );
     const piggybacked = this.#broadcasts(this.#shared.options.timing.datagramBytes - used);
@@ -88,7 +83,7 @@ export class BroadcastDisseminator {
     const availableBytes = limitBytes - options.reservedBytes();
     const own = queue.take(availableBytes);
     const left =
-      availableBytes - own.reduce((sum, message) => sum + message.length + PART_BYTES, 0);
-    return [...own, ...options.moreBroadcasts(left)].slice(0, MAX_PARTS - 2);
+      availableBytes - own.reduce((sum, message) => sum + message.length + PART_OVERHEAD_BYTES, 0);
+    return [...own, ...options.moreBroadcasts(left)].slice(0, MAX_COMPOUND_PARTS - 2);
   }
 }

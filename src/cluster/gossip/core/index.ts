@@ -1,5 +1,6 @@
 export * from "./coordinates.ts";
 export { GossipCore } from "./core.ts";
+export { MAX_COMPOUND_PARTS } from "./limits.ts";
 export type * from "./messages.ts";
 export { computeDefaultQueryTimeoutMs } from "./queries.ts";
 export { SerfCore, sortEventsByTime } from "./serf.ts";

@@ -23,3 +23,10 @@ export const MAX_SUSPICION_EXTENSIONS = 3;
  * can really fail together, so many suspicions do not imply that this node is unhealthy.
  */
 export const SUSPICION_EXTENSION_MIN_MEMBERS = 5;
+/**
+ * Maximum number of parts in a compound message. Memberlist computes the header length modulo 256,
+ * so it misparses messages with more parts.
+ */
+export const MAX_COMPOUND_PARTS = 127;
+/** Framing overhead of each part of a compound message. */
+export const PART_OVERHEAD_BYTES = 2;

@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
+import { MAX_COMPOUND_PARTS } from "../core/index.ts";
 import { TruncatedMessageError, WireError } from "./error.ts";
-import { MAX_COMPOUND_PARTS, MAX_MESSAGE_NESTING_DEPTH } from "./limits.ts";
+import { MAX_MESSAGE_NESTING_DEPTH } from "./limits.ts";
 import { lzwCompress, lzwDecompress } from "./lzw.ts";
 import { MESSAGE_TYPE } from "./memberlist.ts";
 import { GossipMsgpackWriter } from "./pack.ts";

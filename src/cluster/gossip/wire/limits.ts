@@ -1,9 +1,4 @@
 /**
- * Maximum number of parts in a compound message. Memberlist computes the header length modulo 256,
- * so it misparses messages with more parts.
- */
-export const MAX_COMPOUND_PARTS = 127;
-/**
  * Maximum nesting depth of compression and compound layers. Memberlist nests only two layers. The
  * limit prevents CPU exhaustion.
  */

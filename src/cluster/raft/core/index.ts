@@ -2,6 +2,7 @@ export { RaftCore } from "./core.ts";
 export { decodeRaftMessage } from "./decode.ts";
 export type * from "./effects.ts";
 export type * from "./events.ts";
+export { MAX_APPEND_ENTRIES } from "./limits.ts";
 
 export {
   buildRaftConfiguration,

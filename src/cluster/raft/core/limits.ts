@@ -20,7 +20,7 @@ export const ENTRY_OVERHEAD_BYTES = 48;
  */
 export const SNAPSHOT_CHUNK_BYTES = 256 * 1024;
 /** Maximum unacknowledged snapshot bytes per peer. */
-export const SNAPSHOT_WINDOW_BYTES = 1024 * 1024;
+export const SNAPSHOT_WINDOW_BYTES: number = 4 * SNAPSHOT_CHUNK_BYTES;
 /**
  * Maximum size of the log that the leader retains during a snapshot transfer. The retained entries
  * let the peer catch up afterward without needing another snapshot.

@@ -1,3 +1,4 @@
+import { DEFAULT_MAX_QUERY_WAIT_MS, DEFAULT_QUERY_WAIT_MS } from "../../../model/index.ts";
 import { CHECK_SCHEMA, SERVICE_SCHEMA } from "../schema/services.ts";
 import {
   boolSetting,
@@ -109,7 +110,7 @@ export const GENERAL_SETTINGS = {
     "default_query_time",
     "Wait time for a blocking query that does not specify one.",
     {
-      default: "300s",
+      default: `${DEFAULT_QUERY_WAIT_MS / 1000}s`,
       flag: "default-query-time",
       shown: "DefaultQueryTime",
     },
@@ -118,7 +119,7 @@ export const GENERAL_SETTINGS = {
     "max_query_time",
     "Maximum time that a blocking query may wait.",
     {
-      default: "600s",
+      default: `${DEFAULT_MAX_QUERY_WAIT_MS / 1000}s`,
       flag: "max-query-time",
       shown: "MaxQueryTime",
     },

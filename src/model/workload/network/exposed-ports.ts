@@ -1,10 +1,10 @@
+import { MAX_PORT } from "../../limits.ts";
+
 /**
  * The service label that lists the ports which a container declares without publishing them.
  * Proxies read them from the engine. Unlike a field of the task, a label replaces no task.
  */
 export const EXPOSED_PORTS_LABEL = "com.docker.stack.expose";
-
-const MAX_PORT = 65_535;
 
 /**
  * Expands a comma-separated list of `PORT[-PORT][/PROTOCOL]` to entries such as `80/tcp`. Skips

@@ -1,3 +1,4 @@
+import { MAX_PORT } from "../../limits.ts";
 import { mapParsed, type ParsedLabel, parseBooleanLabel } from "../common.ts";
 import type { ServiceRow, TaskRow } from "../rows.ts";
 import type { Labels, PortConfig, ServiceSpec } from "../spec.ts";
@@ -25,7 +26,6 @@ const RESTRICTING_LABEL =
 const PATTERN_SYNTAX = /[*|^[{\\]|\.\+/;
 
 const ROUTE_PATTERN = /^((?:\*\.)?[\w-]+(?:\.[\w-]+)*)?(\/[^\s?#]*)?:(\d{1,5})$/;
-const MAX_PORT = 65_535;
 
 /** The parsers of the labels `kvorum.route.NAME`, which apply to all routes of a service. */
 const OPTION_PARSERS = new Map<string, (text: string) => ParsedLabel<RouteOptions>>([

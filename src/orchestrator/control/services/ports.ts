@@ -1,9 +1,8 @@
+import { MAX_PORT } from "../../../model/index.ts";
 import type { PortConfig, ServiceRow, ServiceSpec } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { listHostPortClaims, listHostPortConflicts } from "../../plan/index.ts";
 import { createInvalidSpecError } from "../errors.ts";
-
-const MAX_PORT = 65_535;
 
 const portKey = ({ PublishedPort, Protocol }: PortConfig): string => `${PublishedPort}/${Protocol}`;
 

@@ -19,7 +19,7 @@ import {
   StatusError,
 } from "../../../model/kubernetes/schema/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
+import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../../plan/index.ts";
 import { FieldErrorCollector } from "./validation/checker.ts";
 
 type ServiceSpec = Service["spec"];
@@ -111,8 +111,8 @@ function withNodePorts(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
   for (const [at, { nodePort }] of spec.ports.entries()) {
     if (nodePort === undefined || held.some((port) => port.nodePort === nodePort)) continue;
     const field = check.at("ports").item(at).at("nodePort");
-    const range = `The range of valid ports is ${FIRST_NODE_PORT}-${LAST_NODE_PORT}`;
-    if (nodePort < FIRST_NODE_PORT || nodePort > LAST_NODE_PORT)
+    const range = `The range of valid ports is ${DYNAMIC_PORT_RANGE_START}-${DYNAMIC_PORT_RANGE_END}`;
+    if (nodePort < DYNAMIC_PORT_RANGE_START || nodePort > DYNAMIC_PORT_RANGE_END)
       field.invalid(nodePort, `provided port is not in the valid range. ${range}`);
     else if (isPortOpen(allocation, nodePort))
       field.invalid(nodePort, "provided port is already allocated");
@@ -120,13 +120,17 @@ function withNodePorts(spec: ServiceSpec, allocation: Allocation): ServiceSpec {
   const requested = new Set(spec.ports.map(({ nodePort }) => nodePort));
   const own = new Set([...requested, ...held.map((port) => port.nodePort)]);
   const isTaken = (port: number): boolean => own.has(port) || isPortOpen(allocation, port);
-  const size = LAST_NODE_PORT - FIRST_NODE_PORT + 1;
+  const size = DYNAMIC_PORT_RANGE_END - DYNAMIC_PORT_RANGE_START + 1;
   const ports = spec.ports.map((port) => {
     if (port.nodePort !== undefined) return port;
     const previous = held.find(({ name }) => name === port.name)?.nodePort;
     if (previous !== undefined && !requested.has(previous)) return { ...port, nodePort: previous };
     if (spec.allocateLoadBalancerNodePorts === false) return port;
-    const nodePort = pickFree("node port", { size, isTaken, random }, (at) => FIRST_NODE_PORT + at);
+    const nodePort = pickFree(
+      "node port",
+      { size, isTaken, random },
+      (at) => DYNAMIC_PORT_RANGE_START + at,
+    );
     own.add(nodePort);
     return { ...port, nodePort };
   });

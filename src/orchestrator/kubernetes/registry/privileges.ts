@@ -12,10 +12,10 @@ import {
 } from "../../../model/kubernetes/index.ts";
 import { findEscalation } from "../../../server/service-accounts/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
+import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../../plan/index.ts";
 import { withAnnotation, withMetadata } from "../objects.ts";
 import { hasOperatorPolicy, LABEL_PREFIX, relaxesPolicy } from "../pod-security/policy.ts";
 import { isPortOpen } from "./allocate.ts";
-import { FIRST_NODE_PORT, LAST_NODE_PORT } from "./limits.ts";
 import { findEscapedWebhook, findLabelRestriction, findPolicyLabel } from "./namespace-labels.ts";
 
 const OPERATOR_RULE = 'a token with the ACL rule operator = "write"';
@@ -130,8 +130,8 @@ function findNewNodePort(
   for (const { port, protocol } of listChosenPorts(object)) {
     if (held.has(`${port}/${protocol}`)) continue;
     if (object.kind !== "Service") return `hostPort ${port} requires ${HOST_RULE}`;
-    if (port < FIRST_NODE_PORT || port > LAST_NODE_PORT)
-      return `load balancer port ${port} requires ${HOST_RULE}; use a port from ${FIRST_NODE_PORT} to ${LAST_NODE_PORT}, the type NodePort or an Ingress`;
+    if (port < DYNAMIC_PORT_RANGE_START || port > DYNAMIC_PORT_RANGE_END)
+      return `load balancer port ${port} requires ${HOST_RULE}; use a port from ${DYNAMIC_PORT_RANGE_START} to ${DYNAMIC_PORT_RANGE_END}, the type NodePort or an Ingress`;
     if (isPortOpen({ id: getResourceId(object), view }, port))
       return `load balancer port ${port} is already allocated`;
   }

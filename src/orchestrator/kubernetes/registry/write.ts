@@ -28,6 +28,7 @@ import {
   exceedsDepth,
   getNestedField,
   getSchemaForKind,
+  MAX_BODY_DEPTH,
   normalizeObject,
   omitFields,
   type StructType,
@@ -39,7 +40,7 @@ import { allocateClusterIpAndNodePorts } from "./allocate.ts";
 import { planAndCommitWrite, type RegistryContext, type WritePlan } from "./context.ts";
 import { canDeleteImmediately } from "./delete.ts";
 import { enqueueLargeWrite, isLargeObject } from "./large-writes.ts";
-import { MAX_OBJECT_BYTES, MAX_OBJECT_DEPTH } from "./limits.ts";
+import { MAX_OBJECT_BYTES } from "./limits.ts";
 import { withOptInMark } from "./namespace-labels.ts";
 import { findPodSecurityDenial, withPodSecurityMark } from "./pod-security.ts";
 import {
@@ -136,8 +137,8 @@ export function decodeInput(
   { kind, namespace, name }: ResourceTarget,
   custom?: { readonly apiVersion: string; readonly type: StructType },
 ): AnyKubeObject {
-  if (exceedsDepth(input, MAX_OBJECT_DEPTH))
-    throw createBadRequestError(`the object is nested more than ${MAX_OBJECT_DEPTH} levels deep`);
+  if (exceedsDepth(input, MAX_BODY_DEPTH))
+    throw createBadRequestError(`the object is nested more than ${MAX_BODY_DEPTH} levels deep`);
   if (getResourceInfo(kind).namespaced === (namespace === ""))
     throw createBadRequestError(`the namespace does not match the scope of ${kind}`);
   const builtIn = isResourceKind(kind) ? getApiVersion(kind) : undefined;

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { DnsLocalStateReader, DnsOptions } from "../../../../src/api/dns/index.ts";
-import { MAX_SMALL_LOOKUP_ROWS, SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
+import { SHORT_CACHE_TTL_MS } from "../../../../src/api/dns/limits.ts";
 import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
-import type { MethodRequest } from "../../../../src/model/index.ts";
+import { MAX_SMALL_LOOKUP_ROWS, type MethodRequest } from "../../../../src/model/index.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { queryDns } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";

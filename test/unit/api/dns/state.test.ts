@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SharedLookups } from "../../../../src/api/dns/shared-lookups.ts";
 import type { RunningServer } from "../../../../src/daemon/roles/index.ts";
-import { MAX_LOCAL_READ_ROWS } from "../../../../src/server/limits.ts";
+import { MAX_SMALL_LOOKUP_ROWS } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, TestCluster, WRITE } from "../../server/cluster.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
@@ -102,7 +102,7 @@ describe("DNS backed by server state", () => {
   it("keeps the reverse index of a large catalog until an address changes", async (t) => {
     await using cluster = await TestCluster.start(1, { dns: DNS });
     const node = cluster.nodes[0] ?? assert.fail();
-    const numbers = Array.from({ length: MAX_LOCAL_READ_ROWS + 1 }, (_, at) => at);
+    const numbers = Array.from({ length: MAX_SMALL_LOOKUP_ROWS + 1 }, (_, at) => at);
     await Promise.all(numbers.map((n) => registerWeb(node, `n${n}`, `10.0.${n >> 8}.${n & 255}`)));
     const lookUp = async (name: string) =>
       (await query(node, `PTR ${name}.in-addr.arpa`))?.answer[0]?.split(" ").at(-1);

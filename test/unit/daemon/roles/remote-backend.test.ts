@@ -207,6 +207,22 @@ describe("RemoteBackend", () => {
     assert.deepEqual([meta.index, list.first?.name], [6, "s1"]);
   });
 
+  it("passes on a wait above the default max_query_time", async () => {
+    let receivedMs = 0;
+    for (const server of servers)
+      server.serve(
+        createFakeBackend({
+          "Session.List": async (request) => {
+            receivedMs = request.options.maxWaitMs;
+            return listAt(6);
+          },
+        }),
+      );
+    addServers();
+    await remote.call("Session.List", { options: { ...READ, minIndex: 5, maxWaitMs: 3_600_000 } });
+    assert.ok(receivedMs > 3_000_000, `${receivedMs} ms`);
+  });
+
   it("finishes a large list on a stopping server, and starts the next one elsewhere", async () => {
     for (const [at, server] of servers.entries())
       server.serve(

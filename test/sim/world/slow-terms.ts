@@ -2,6 +2,9 @@ import { createDockerOrchestrator as createOriginal } from "../../../src/daemon/
 import type { Clock } from "../../../src/lib/platform/index.ts";
 import type { Feature } from "./interfaces.ts";
 
+/** @public The bundle substitutes this module for the one that it wraps. */
+export * from "../../../src/daemon/lifecycle/orchestrator.ts";
+
 const MAX_CLEANUP_MS = 3_000;
 const slowClocks = new WeakSet<Clock>();
 

@@ -12,7 +12,7 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import { recordEvent, recordWarning } from "../events.ts";
-import { isTerminating, withFinalizer, withoutFinalizer } from "../objects.ts";
+import { findCondition, isTerminating, withFinalizer, withoutFinalizer } from "../objects.ts";
 import { isPodFinished } from "../pod-status.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
@@ -50,7 +50,9 @@ export function* reconcileClaim(pass: ReconcileContext): Steps {
 /** Removes the protection finalizer from a deleted claim once no pod uses the claim. */
 function* finalizeClaim(pass: ReconcileContext, claim: PersistentVolumeClaim): Steps {
   for (const pod of pass.list(INDEXES.podsByClaim(pass.namespace, claim.metadata.name))) {
-    if (!isPodFinished(pod) && pod.spec.nodeName !== undefined) return;
+    // A DaemonSet's pod has a node name even while it waits for this claim.
+    const isScheduled = findCondition(pod.status?.conditions, "PodScheduled")?.status === "True";
+    if (isScheduled && !isPodFinished(pod)) return;
     yield;
   }
   const finalized = withoutFinalizer(claim, CLAIM_FINALIZER);

@@ -34,7 +34,13 @@ import {
   Planner,
   QuotaWaits,
 } from "./plan/index.ts";
-import { omitServicesWithBindings, type PlanBatch, splitPlan } from "./plan-batches.ts";
+import {
+  deferReplacements,
+  omitServicesWithBindings,
+  type PlanBatch,
+  separateNewTasks,
+  splitPlan,
+} from "./plan-batches.ts";
 
 /**
  * Reconciles nodes, services and tasks with their desired state while this server is the leader.
@@ -229,17 +235,21 @@ export class ControllerManager {
     plan: readonly WorkloadChange[],
     signal: AbortSignal,
   ): Promise<void> {
-    const batches = splitPlan(plan);
+    const view = this.#context.view();
+    const batches = splitPlan(plan).flatMap((batch) => deferReplacements(batch, view));
+    let rejected: readonly WorkloadChange[] = [];
     let written = 0;
     try {
-      for (const { changes, isAtomic } of batches) {
+      for (const { changes: planned, isAtomic } of batches) {
         if (written > 0) await waitForTimeSlice(this.#context.platform.clock);
         // Do not write after the term has ended: if this server was re-elected meanwhile, Raft
         // would accept the outdated plan.
         if (signal.aborted) return;
+        const { added: dropped, others: changes } = separateNewTasks(planned, rejected);
         const { conflicts } = await this.#context.write(changes, { atomic: isAtomic });
         if (isAtomic && conflicts.length > 0) return;
-        planner.requeue(conflicts.flatMap(({ at }) => changes[at] ?? []));
+        rejected = conflicts.flatMap(({ at }) => changes[at] ?? []);
+        planner.requeue([...dropped, ...rejected]);
         written += 1;
       }
     } catch (error) {

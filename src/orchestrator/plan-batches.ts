@@ -1,5 +1,6 @@
 import { estimateSize } from "../lib/util/estimate-size.ts";
 import type { WorkloadChange } from "../model/workload/index.ts";
+import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
 
 /** The changes for one log entry. */
@@ -19,6 +20,38 @@ export function splitPlan(changes: readonly WorkloadChange[]): readonly PlanBatc
   if (chunks.length === 1) return [{ changes, isAtomic: true }];
   const others = splitPlan(changes.filter((change) => !isPartOfBinding(change)));
   return [{ changes: changes.filter(isPartOfBinding), isAtomic: true }, ...others];
+}
+
+/**
+ * Moves the replacements of stopped tasks to a batch of their own, if their service has a surge
+ * limit. A stop can conflict with the task's report, and its replacement must then be dropped.
+ */
+export function deferReplacements(batch: PlanBatch, view: WorkloadStateView): readonly PlanBatch[] {
+  const stops = batch.changes.filter((change) => {
+    if (change.table !== "tasks" || !("put" in change)) return false;
+    const { desiredState, serviceId } = change.put;
+    return desiredState === "shutdown" && view.services.get(serviceId)?.spec.UpdateConfig?.Budget;
+  });
+  const { added, others } = separateNewTasks(batch.changes, stops);
+  if (batch.isAtomic || added.length === 0) return [batch];
+  return [others, added].map((changes) => ({ changes, isAtomic: false }));
+}
+
+/** Separates the changes that add a task to a slot in which `related` changes another one. */
+export function separateNewTasks(
+  changes: readonly WorkloadChange[],
+  related: readonly WorkloadChange[],
+): Readonly<Record<"added" | "others", readonly WorkloadChange[]>> {
+  const slots = new Set(related.flatMap((change) => getSlotId(change) ?? []));
+  const isAdded = (change: WorkloadChange): boolean =>
+    slots.size > 0 && change.seen === 0 && slots.has(getSlotId(change) ?? "");
+  return { added: changes.filter(isAdded), others: changes.filter((change) => !isAdded(change)) };
+}
+
+function getSlotId(change: WorkloadChange): string | undefined {
+  if (change.table !== "tasks" || !("put" in change)) return undefined;
+  const { serviceId, slot, nodeId } = change.put;
+  return `${serviceId}.${slot || nodeId}`;
 }
 
 /** Returns the changes of the services that can be written without the plan's volume bindings. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isTaskTerminal } from "../../../src/orchestrator/plan/index.ts";
+import { FakeSwarm } from "./support/fake-swarm.ts";
 import {
   budget,
   countReady,
@@ -213,5 +214,31 @@ describe("an evicted task", () => {
       swarm.running("app").map((text) => text[0]),
       ["2", "3"],
     );
+  });
+});
+
+describe("a stop that conflicts with a task's report", () => {
+  it("does not let the replacement exceed the surge limit", async () => {
+    let hasConflicted = false;
+    await using swarm = new FakeSwarm({
+      behaviour: { ready: () => false },
+      tamper: (changes) =>
+        changes.map((change) => {
+          const isStop =
+            "put" in change && change.table === "tasks" && change.put.desiredState === "shutdown";
+          if (hasConflicted || !isStop) return change;
+          hasConflicted = true;
+          return { ...change, seen: 1 };
+        }),
+    });
+    swarm.addCluster();
+    swarm.addNode("n1");
+    const UpdateConfig = budget(0, 1);
+    swarm.addService("app", { ...replicas(2), TaskTemplate: template(), UpdateConfig });
+    await swarm.run(500);
+    swarm.setImage("app", "app:2");
+    await swarm.run(1_000);
+    assert.ok(hasConflicted);
+    assert.deepEqual(swarm.images("app"), ["app:2", "app:2"]);
   });
 });

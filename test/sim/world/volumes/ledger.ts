@@ -30,7 +30,8 @@ export class DataLedger {
   /** The last revision of each workload whose data a user has asked to delete. */
   readonly #deletedRevisions = new Map<string, number>();
   readonly #mustWait: (missing: DataSet) => boolean;
-  readonly #prunedRecords: string[] = [];
+  /** The names, labels and records of the pruned volumes. Even an empty one can be required. */
+  readonly #prunedTexts: string[] = [];
   /** The records whose latest copy was pruned. The source of a move may still have them. */
   readonly #prunedLatest = new Set<string>();
   #isPruning = false;
@@ -56,7 +57,7 @@ export class DataLedger {
   /** Reports whether a user has ever deleted or pruned any of a workload's data. */
   wasDeleted(workload: string): boolean {
     if (this.#deletedRevisions.has(workload)) return true;
-    return this.#prunedRecords.some((record) => record.startsWith(`${workload} `));
+    return this.#prunedTexts.some((text) => text.includes(workload));
   }
 
   /** Gives up a workload's data, including what revisions up to `revision` have yet to create. */
@@ -138,8 +139,8 @@ export class DataLedger {
     );
   }
 
-  #checkDeletion(engine: SimEngine, { name, contents, createdAt }: SimVolume): void {
-    if (this.#isPruning) this.#prunedRecords.push(...contents);
+  #checkDeletion(engine: SimEngine, { name, labels, contents, createdAt }: SimVolume): void {
+    if (this.#isPruning) this.#prunedTexts.push(name, ...Object.values(labels), ...contents);
     for (const data of this.dataSets.values()) {
       if (!contents.includes(data.record) || this.#prunedLatest.has(data.record)) continue;
       const copies = this.#engines.flatMap((each) => listCopies(each, data));

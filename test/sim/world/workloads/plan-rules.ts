@@ -2,6 +2,7 @@
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import {
   getTaskReadyTime,
+  isTaskReady,
   type NodeRow,
   type ServiceRow,
   type TaskRow,
@@ -92,7 +93,13 @@ export class PlanRules {
     const isRequested = task.reason?.by === "user" || task.reason?.by === "rebalance";
     const hasOwnRules = service.job ?? task.networkTaskId ?? task.volumes;
     const slot = listSlot(basis, task).filter(shouldTaskRun);
-    const isOutdated = slot.some(({ specIndex }) => specIndex !== service.specIndex);
+    // In a stalled update, an evicted task returns with its old version and displaces an unready one.
+    const evicted = listSlot(basis, task).filter(
+      ({ reason }) => reason?.by === "user" && !isTaskReady(task),
+    );
+    const isOutdated = [...slot, ...evicted].some(
+      ({ specIndex }) => specIndex !== service.specIndex,
+    );
     const wasEdited = (this.#changes.get(service.id) ?? 0) > (this.#origins.get(task.id) ?? 0);
     if (isRequested || hasOwnRules || isOutdated || wasEdited) return;
     if (!slot.some((each) => this.#wasDisturbed(basis, each)))

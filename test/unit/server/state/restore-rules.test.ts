@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, it } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+import { WORKLOAD_TABLES, type WorkloadTable } from "../../../../src/model/workload/index.ts";
 import { OBJECT_RULES } from "../../../../src/server/state/restore/rules.ts";
 import { restoreRandomState } from "./random-restores.ts";
 
@@ -28,24 +30,28 @@ describe("the rules of a restore", () => {
   it("take every table and field from its declared source", () => {
     for (const seed of SEEDS) {
       const states = restoreRandomState(seed, 5);
-      for (const [table, { value: rows }] of states.restored) {
-        const rule = OBJECT_RULES[table];
-        if (rule === "backup")
-          assert.deepEqual(rows, states.backup.get(table)?.value, `seed ${seed}: ${table}`);
-        if (typeof rule === "string" || rule.fields === "unchanged") continue;
-        const findRow = (source: "backup" | "current", id: string) =>
-          states[source].get(table)?.value.find((row) => row.id === id);
-        // A slot volume that is newer than the backup keeps its whole row.
-        const isNewer = (row: { id: string }) =>
-          Reflect.get(row, "spec") === Reflect.get(findRow("current", row.id) ?? {}, "spec");
-        for (const row of rows.filter((one) => !isNewer(one)))
-          for (const [field, source] of Object.entries(rule.fields)) {
-            const origin = source === "merged" ? undefined : findRow(source, row.id);
-            if (origin === undefined) continue;
-            const context = `seed ${seed}: ${table} ${row.id} ${field}`;
-            assert.deepEqual(Reflect.get(row, field), Reflect.get(origin, field), context);
-          }
-      }
+      const violations = WORKLOAD_TABLES.flatMap((table) => listViolations(states, table));
+      assert.deepEqual(violations, [], `seed ${seed}`);
     }
   });
 });
+
+/** Lists the parts of a restored table that differ from their declared source. */
+function listViolations(states: ReturnType<typeof restoreRandomState>, table: WorkloadTable) {
+  const getRows = (state: keyof typeof states) => states[state].get(table)?.value ?? [];
+  const rule = OBJECT_RULES[table];
+  if (rule === "backup")
+    return isDeepStrictEqual(getRows("restored"), getRows("backup")) ? [] : [table];
+  if (typeof rule === "string" || rule.fields === "unchanged") return [];
+  const fields = Object.entries<"backup" | "current" | "merged">(rule.fields);
+  return getRows("restored").flatMap((row) => {
+    const findRow = (state: "backup" | "current") => getRows(state).find(({ id }) => id === row.id);
+    // A slot volume that is newer than the backup keeps its whole row.
+    if (Reflect.get(row, "spec") === Reflect.get(findRow("current") ?? {}, "spec")) return [];
+    const changed = fields.filter(([field, source]) => {
+      const origin = source === "merged" ? row : (findRow(source) ?? row);
+      return !isDeepStrictEqual(Reflect.get(row, field), Reflect.get(origin, field));
+    });
+    return changed.map(([field]) => `${table} ${row.id} ${field}`);
+  });
+}

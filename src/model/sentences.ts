@@ -559,6 +559,7 @@ export const RECOGNIZED_SENTENCES = {
   "metric-of-container": "{what} of container {name}",
   "metric-no-base": "the target for {what} is a percentage, but no {name} request is set",
   "metric-of-reservation": "{what} is at {value}% of the reservation (target {target}%)",
+  "metric-of-request": "{what} is at {value}% of the request (target {target}%)",
   "metric-of-limit": "{what} is at {value}% of the limit (target {target}%)",
   "metric-cores": "{what} is at {value} cores per task (target {target} cores)",
   "metric-mebibytes": "{what} is at {value} MiB per task (target {target} MiB)",

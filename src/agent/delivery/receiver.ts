@@ -75,7 +75,7 @@ export class DeliveryReceiver {
       download = { ...created, result: this.#run(created) };
       this.#downloads.set(name, download);
     }
-    const waiter = (message: string): void => onProgress(message);
+    const waiter = (progress: Explanation): void => onProgress(progress);
     download.waiters.add(waiter);
     try {
       return await raceWithAbortSignal(download.result, signal);

@@ -47,11 +47,13 @@ export class AutoscaleController {
     const state = this.#states.get(id);
     if (state === undefined) return undefined;
     const { policy, decision } = state;
+    const explanation = summarizeScalingDecision(decision, policy);
     return {
       min: policy.min,
       max: policy.max,
       replicas: spec.Mode.Replicated?.Replicas ?? 1,
-      summary: summarizeScalingDecision(decision, policy),
+      summary: explanation.Text,
+      explanation,
       ...(lastAutoscale && { lastChange: lastAutoscale }),
     };
   }
@@ -119,7 +121,7 @@ export class AutoscaleController {
     this.#states.set(service.id, { history, policy, decision });
 
     const to = decision.replicas;
-    const record = { at, from: current, to, reason: describeScalingReason(decision, policy) };
+    const record = { at, from: current, to, reason: describeScalingReason(decision, policy).Text };
     const changes = [
       ...(to === current ? [] : [buildScaleChange(service, record)]),
       ...(target.listChanges?.(decision) ?? []),

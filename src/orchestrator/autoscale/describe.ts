@@ -1,23 +1,27 @@
 import { formatDurationMs } from "../../lib/util/duration.ts";
-import type { ScalingResource } from "../../model/workload/index.ts";
+import { type Explanation, explain, joinExplanations } from "../../model/index.ts";
 import type { ScalingConstraint, ScalingDecision } from "./decide.ts";
 import type { ScalingPolicy } from "./policy.ts";
 import type { MetricReading } from "./recommend.ts";
 
 /** Returns a decision and its reason, such as `keeping 3 replicas: CPU is at …`. */
-export function summarizeScalingDecision(decision: ScalingDecision, policy: ScalingPolicy): string {
+export function summarizeScalingDecision(
+  decision: ScalingDecision,
+  policy: ScalingPolicy,
+): Explanation {
   const { current, replicas } = decision;
-  const action = replicas === current ? "keeping" : `scaling from ${current} to`;
-  return `${action} ${countOf(replicas, "replica")}: ${describeScalingReason(decision, policy)}`;
+  const params = { from: current, n: replicas, reason: describeScalingReason(decision, policy) };
+  return explain(replicas === current ? "scale-keep" : "scale-change", params);
 }
 
-export function describeScalingReason(decision: ScalingDecision, policy: ScalingPolicy): string {
+export function describeScalingReason(
+  decision: ScalingDecision,
+  policy: ScalingPolicy,
+): Explanation {
   const { deciding, constraint } = decision;
-  const parts = [
-    deciding && describeMetricReading(deciding),
-    constraint && describeConstraint(constraint, decision, policy),
-  ];
-  return parts.filter((part) => part !== undefined).join(", but ");
+  const reason = deciding && describeMetricReading(deciding);
+  const cause = constraint && describeConstraint(constraint, decision, policy);
+  return reason && cause ? explain("but", { reason, cause }) : joinExplanations([reason, cause]);
 }
 
 /** Describes a metric's value and its effect on the replica count. */
@@ -27,66 +31,61 @@ export function describeMetricReading({
   missing,
   replicas,
   hold,
-}: MetricReading): string {
-  const { resource, container, target, base } = metric;
-  const owner = container === undefined ? "" : ` of container ${container}`;
-  const name = `${resource === "cpu" ? "CPU" : "memory"}${owner}`;
-  if (hold === "no-base")
-    return `the target for ${name} is a percentage, but no ${resource} request is set`;
-  const gap =
-    missing > 0
-      ? `usage data is missing for ${countOf(missing, "task")}`
-      : "some tasks are not ready or have only just started";
-  if (average === undefined)
-    return missing > 0 ? gap : "no task has been ready long enough to be measured";
-  const value =
-    "percent" in target
-      ? `${Math.round((100 * average) / (base?.amount ?? 1))}% of the ${base?.name} (target ${target.percent}%)`
-      : `${formatAmount(resource, average)} per task (target ${formatAmount(resource, target.amount)})`;
-  const measured = `${name} is at ${value}`;
-  if (hold === undefined)
-    return `${measured}, which needs ${countOf(Math.max(1, replicas), "replica")}`;
-  return hold === "on-target" ? `${measured}, which needs no change` : `${measured}, but ${gap}`;
+}: MetricReading): Explanation {
+  const { resource, container } = metric;
+  let what = explain(`metric-${resource}`);
+  if (container !== undefined) what = explain("metric-of-container", { what, name: container });
+  if (hold === "no-base") return explain("metric-no-base", { what, name: resource });
+  const cause = missing > 0 ? explain("metric-missing", { n: missing }) : explain("metric-unready");
+  if (average === undefined) return missing > 0 ? cause : explain("metric-too-early");
+  const reason = describeUsage(what, metric, average);
+  if (hold === undefined) return explain("metric-needs", { reason, n: Math.max(1, replicas) });
+  if (hold === "on-target") return explain("metric-on-target", { reason });
+  return explain("but", { reason, cause });
+}
+
+function describeUsage(
+  what: Explanation,
+  { resource, target, base }: MetricReading["metric"],
+  average: number,
+): Explanation {
+  if ("percent" in target) {
+    const value = Math.round((100 * average) / (base?.amount ?? 1));
+    return explain(`metric-of-${base?.name ?? "limit"}`, { what, value, target: target.percent });
+  }
+  const isCpu = resource === "cpu";
+  const round = (amount: number): number =>
+    Number(isCpu ? amount.toFixed(3) : (amount / 2 ** 20).toFixed(1));
+  const amounts = { value: round(average), target: round(target.amount) };
+  return explain(isCpu ? "metric-cores" : "metric-mebibytes", { what, ...amounts });
 }
 
 function describeConstraint(
   constraint: ScalingConstraint,
   { current, replicas, recommended, waitMs = 0 }: ScalingDecision,
   { min, max, unsupportedMetrics }: ScalingPolicy,
-): string {
-  const direction = recommended > current ? "up" : "down";
+): Explanation {
+  const isUp = recommended > current;
+  const what = explain(isUp ? "scale-up" : "scale-down");
+  const duration = formatDurationMs(Math.ceil(waitMs / 1000) * 1000);
   switch (constraint) {
     case "off":
-      return "autoscaling is off until the service is scaled up by hand";
     case "conflict":
-      return "several HorizontalPodAutoscalers have the same target";
-    case "unsupported":
-      return `these metrics are not supported: ${unsupportedMetrics.join(", ")}`;
     case "rollout":
-      return "a rollout is in progress";
+      return explain(`scale-${constraint}`);
+    case "unsupported":
+      return explain("scale-unsupported", { text: unsupportedMetrics.join(", ") });
     case "paused":
-      return "an update is paused; promote it or roll it back";
+      return joinExplanations([explain("scale-paused"), explain("scale-promote")]);
     case "min":
-      return `the minimum is ${min}`;
+      return explain("scale-min", { n: min });
     case "max":
-      return `the maximum is ${max}`;
+      return explain("scale-max", { n: max });
     case "rate":
-      return `the rate of scaling ${direction} is limited`;
     case "disabled":
-      return `scaling ${direction} is disabled`;
+      return explain(`scale-${constraint}`, { what });
     case "window":
-      return replicas === current
-        ? `the stabilization window delays scaling ${direction} for another ${formatDurationMs(Math.ceil(waitMs / 1000) * 1000)}`
-        : `the ${direction === "up" ? "lowest" : "highest"} need in the stabilization window was ${replicas}`;
+      if (replicas === current) return explain("scale-window", { what, duration });
+      return explain(isUp ? "scale-lowest" : "scale-highest", { n: replicas });
   }
-}
-
-function formatAmount(resource: ScalingResource, amount: number): string {
-  return resource === "cpu"
-    ? `${Number(amount.toFixed(3))} cores`
-    : `${Number((amount / 2 ** 20).toFixed(1))} MiB`;
-}
-
-function countOf(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

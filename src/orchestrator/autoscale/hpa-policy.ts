@@ -46,7 +46,7 @@ function toScalingMetric(metric: HpaMetric, pod: PodSpec): ScalingMetric | undef
   if (supported === undefined) return undefined;
   const { resource, container, target } = supported;
   const amount = sumRequests(pod, resource, container);
-  const base = amount === undefined ? undefined : { name: "request", amount };
+  const base = amount === undefined ? undefined : { name: "request" as const, amount };
   return { resource, container, target, base };
 }
 

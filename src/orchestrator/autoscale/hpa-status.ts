@@ -81,7 +81,7 @@ function checkAbleToScale({
 function checkScalingActive(decision: ScalingDecision, policy: ScalingPolicy): Verdict {
   const { constraint, readings, current, replicas } = decision;
   const describe = (): string =>
-    describeScalingReason({ ...decision, deciding: undefined }, policy);
+    describeScalingReason({ ...decision, deciding: undefined }, policy).Text;
   if (constraint === "off") return [false, "ScalingDisabled", describe()];
   if (constraint === "conflict") return [false, "AmbiguousSelector", describe()];
   if (constraint === "unsupported") return [false, "InvalidMetricSourceType", describe()];
@@ -89,7 +89,7 @@ function checkScalingActive(decision: ScalingDecision, policy: ScalingPolicy): V
   if (failed === undefined || (replicas > current && decision.deciding !== undefined))
     return [true, "ValidMetricFound", "the replica count follows the usage of the pods"];
   const source = failed.metric.container === undefined ? "Resource" : "ContainerResource";
-  return [false, `FailedGet${source}Metric`, describeMetricReading(failed)];
+  return [false, `FailedGet${source}Metric`, describeMetricReading(failed).Text];
 }
 
 function checkScalingLimited({ constraint, current, recommended }: ScalingDecision): Verdict {

@@ -95,7 +95,7 @@ function buildTarget(
     listChanges(decision) {
       if (decision.replicas !== decision.current) {
         pass.put(withReplicas(object, decision.replicas, pass.now));
-        const message = `New size: ${decision.replicas}; reason: ${describeScalingReason(decision, policy)}`;
+        const message = `New size: ${decision.replicas}; reason: ${describeScalingReason(decision, policy).Text}`;
         recordEvent(pass, hpa, { type: "Normal", reason: "SuccessfulRescale", message });
       }
       stageStatus(pass, hpa, decision, policy);

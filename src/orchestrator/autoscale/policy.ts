@@ -22,7 +22,9 @@ export interface ScalingMetric {
   readonly container?: string | undefined;
   readonly target: AutoscalingTargetValue;
   /** The per-task amount, in cores or bytes, that equals 100% for a percentage target. */
-  readonly base: { readonly name: string; readonly amount: number } | undefined;
+  readonly base:
+    | { readonly name: "reservation" | "request" | "limit"; readonly amount: number }
+    | undefined;
 }
 
 /** The rules for one direction of scaling. */

@@ -1,6 +1,14 @@
 import { getNextCronTime } from "../../lib/platform/index.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { ClusterProblem } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  joinExplanations,
+  quote,
+  recognizeExplanation,
+  toProblemText,
+} from "../../model/index.ts";
 import {
   BACKUP_LABELS,
   describeOmittedDirectories,
@@ -24,7 +32,7 @@ export function* summarizeBackups(
 ): Generator<void, { backups: VolumeBackupSummary[]; problems: ClusterProblem[] }> {
   const backups: VolumeBackupSummary[] = [];
   const problems: ClusterProblem[] = [];
-  let omissions: ReadonlyMap<string, string> | undefined;
+  let omissions: ReadonlyMap<string, Explanation> | undefined;
   for (const [, row] of view.volumes.entries()) {
     yield;
     const isBackedUp = hasBackupLabels(row) || row.backup?.job?.kind === "backup";
@@ -46,7 +54,7 @@ export function* summarizeBackups(
       Severity: outage === undefined ? "warning" : "critical",
       Service: "",
       Node: row.binding?.hostname ?? "",
-      Message: `Volume ${volume}: ${reason}`,
+      ...toProblemText(explain("about-volume", { volume, reason })),
       Count: 1,
       Volume: volume,
     });
@@ -55,10 +63,13 @@ export function* summarizeBackups(
 }
 
 /** Returns what the backups of each volume omit, by its local name. Yields after each service. */
-function* collectOmissions(view: WorkloadStateView): Generator<void, ReadonlyMap<string, string>> {
-  const omissions = new Map<string, string>();
+function* collectOmissions(
+  view: WorkloadStateView,
+): Generator<void, ReadonlyMap<string, Explanation>> {
+  const omissions = new Map<string, Explanation>();
   for (const [, service] of view.services.entries()) {
-    for (const [name, text] of describeOmittedDirectories(service)) omissions.set(name, text);
+    for (const [name, text] of describeOmittedDirectories(service))
+      omissions.set(name, quote(text));
     yield;
   }
   return omissions;
@@ -69,7 +80,7 @@ function* explainStalledBackup(
   view: WorkloadStateView,
   row: VolumeRow,
   now: number,
-): Generator<void, string | undefined> {
+): Generator<void, Explanation | undefined> {
   const job = getActiveBackupJob(row, now);
   if (job?.kind !== "backup" || job.holds !== true || !job.waitsFor) return undefined;
   // Volumes that share a stop wait for each other.
@@ -80,7 +91,7 @@ function* explainStalledBackup(
     yield;
   }
   const command = `kvorum volume cancel ${formatVolumeReference(row)}`;
-  return `its tasks are stopped for a backup that waits for ${job.waitsFor}. To start them, run: ${command}`;
+  return explain("backup-blocks-tasks", { text: job.waitsFor, command });
 }
 
 /** Returns why a volume's scheduled backup has failed, is late or cannot run, if that is so. */
@@ -88,26 +99,31 @@ function explainMissedBackup(
   view: WorkloadStateView,
   row: VolumeRow,
   now: number,
-): string | undefined {
+): Explanation | undefined {
   let dueAt: number;
   try {
     dueAt = getBackupDueTime(row, getNextCronTime);
   } catch (error) {
-    if (error instanceof BadRequestError) return error.message;
+    if (error instanceof BadRequestError) return quote(error.message);
     throw error;
   }
   if (row.backup?.job?.kind === "backup" && getActiveBackupJob(row, now) === undefined)
-    return `its last backup did not finish, because its node stopped responding. Run: kvorum volume backup ${formatVolumeReference(row)}`;
+    return quote(
+      `its last backup did not finish, because its node stopped responding. Run: kvorum volume backup ${formatVolumeReference(row)}`,
+    );
   const schedule = row.spec.Labels[BACKUP_LABELS.schedule];
   if (schedule === undefined) return undefined;
-  if (dueAt === Number.POSITIVE_INFINITY) return `its schedule "${schedule}" matches no date`;
+  if (dueAt === Number.POSITIVE_INFINITY) return explain("backup-never-due", { text: schedule });
   const node = view.nodes.get(row.binding?.nodeId ?? "");
   if (node?.description !== undefined && node.description.HasBackupRepository !== true)
-    return "backup.repository is not set on its node";
+    return explain("backup-no-repository");
   const { outcome, savedAt } = row.backup ?? {};
-  if (outcome?.kind === "backup" && outcome.error !== undefined) return outcome.error;
+  if (outcome?.kind === "backup" && outcome.error !== undefined)
+    return recognizeExplanation(outcome.error);
   if (savedAt !== undefined && savedAt > now + MAX_BACKUP_DELAY_MS)
-    return `its last backup is dated in the future, which delays the next. Run: kvorum volume backup ${formatVolumeReference(row)}`;
+    return explain("backup-future", {
+      command: `kvorum volume backup ${formatVolumeReference(row)}`,
+    });
   const isRunning = getActiveBackupJob(row, now) !== undefined;
   // The first backup of an old volume is late from the moment that it gets its label.
   if (dueAt > now || (isRunning && savedAt === undefined)) return undefined;
@@ -116,8 +132,8 @@ function explainMissedBackup(
     dueAt = Math.max(dueAt, outcome.at);
   const nextDueAt = getBackupDueTime(row, getNextCronTime, dueAt);
   if (now < Math.min(nextDueAt, dueAt + MAX_BACKUP_DELAY_MS)) return undefined;
-  if (isRunning) return "its backup is late, and still running";
-  if (node?.status.state !== "ready") return "its backup is late, because its node is unavailable";
-  const hookAdvice = row.spec.Labels[BACKUP_LABELS.hook] ? " and a running task for the hook" : "";
-  return `its backup is late; check that the node has the data${hookAdvice}, and see the node's log`;
+  if (isRunning) return explain("backup-late-running");
+  if (node?.status.state !== "ready") return explain("backup-late-node");
+  const advice = row.spec.Labels[BACKUP_LABELS.hook] ? "backup-check-hook" : "backup-check-node";
+  return joinExplanations([explain("backup-late"), explain(advice)]);
 }

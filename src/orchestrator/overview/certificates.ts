@@ -3,7 +3,12 @@ import { isIPv4 } from "node:net";
 import { createSecureContext } from "node:tls";
 import { getValidityPeriod } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { ClusterProblem } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  recognizeExplanation,
+} from "../../model/index.ts";
 import {
   findCoveringWildcard,
   getRouteTenant,
@@ -17,10 +22,10 @@ import type { WorkloadStateView } from "../../server/state/index.ts";
 import { readKeyPair } from "../routing/route-certificates.ts";
 
 type Subject = Pick<ClusterProblem, "Service" | "Resource">;
-type Finding = Pick<ClusterProblem, "Severity" | "Message">;
+type Finding = Pick<ClusterProblem, "Severity"> & { readonly Reason: Explanation };
 
 /** Each secret's certificate, or why it is unusable. Parsing takes a while. */
-const inspections = new WeakMap<SecretRow, X509Certificate | string>();
+const inspections = new WeakMap<SecretRow, X509Certificate | Explanation>();
 
 /** Returns the problems with the certificates of routes. Yields after each route and service. */
 export function* listCertificateProblems(
@@ -31,7 +36,9 @@ export function* listCertificateProblems(
   const check = (spec: RouteSpec, subject: Subject): void => {
     const add = (Code: ClusterProblem["Code"], findings: readonly Finding[]): void => {
       const worst = findings.find(({ Severity }) => Severity === "critical") ?? findings[0];
-      if (worst) problems.push({ ...subject, ...worst, Code, Node: "", Count: findings.length });
+      if (worst === undefined) return;
+      const details = { ...worst, Message: worst.Reason.Text };
+      problems.push({ ...subject, ...details, Code, Node: "", Count: findings.length });
     };
     add("certificate-invalid", listSecretFindings(view, spec, now));
     add("certificate-not-issued", listAcmeFindings(view, spec, now));
@@ -57,8 +64,11 @@ export function listAcmeFindings(view: WorkloadStateView, spec: RouteSpec, now: 
     const { problem = "", issued } = view.certificates.get(host) ?? {};
     if (problem === "") return [];
     if (issued !== undefined && issued.expiresAt <= now)
-      return { Severity: "critical", Message: `${host}: The certificate has expired. ${problem}` };
-    return { Severity: "warning", Message: `${host}: ${problem}` };
+      return {
+        Severity: "critical",
+        Reason: explain("acme-expired", { name: host, text: problem }),
+      };
+    return { Severity: "warning", Reason: recognizeExplanation(`${host}: ${problem}`) };
   });
 }
 
@@ -75,9 +85,8 @@ export function listSecretFindings(
     const hosts = Hosts.length > 0 ? Hosts : listRouteHosts(spec);
     const isManaged = (host: string) => view.certificates.get(host.toLowerCase()) !== undefined;
     if (hosts.every(isManaged)) return [];
-    const cause = Secret === "" ? "The route names no secret" : `Secret ${Secret} does not exist`;
-    const Message = `${cause}, so HTTPS uses a self-signed certificate. Create the secret, or turn on ACME`;
-    return { Severity: "warning", Message };
+    const code = Secret === "" ? "certificate-unnamed" : "certificate-no-secret";
+    return { Severity: "warning", Reason: explain(code, { name: Secret }) };
   });
 }
 
@@ -100,17 +109,17 @@ function inspectSecret(
 ): Finding | undefined {
   const leaf = inspections.get(secret) ?? readLeaf(secret);
   inspections.set(secret, leaf);
-  const report = (Severity: Finding["Severity"], reason: string): Finding => ({
+  const report = (Severity: Finding["Severity"], reason: Explanation): Finding => ({
     Severity,
-    Message: `Replace secret ${secret.spec.Name}: ${reason}`,
+    Reason: explain("replace-secret", { name: secret.spec.Name, reason }),
   });
-  if (typeof leaf === "string") return report("critical", leaf);
-  if (getValidityPeriod(leaf).to <= now) return report("critical", "its certificate has expired");
+  if ("Code" in leaf) return report("critical", leaf);
+  if (getValidityPeriod(leaf).to <= now) return report("critical", explain("certificate-expired"));
   const host = hosts.find((one) => !isValidFor(leaf, one));
   // This is only a warning, because a load balancer in front may not verify the name.
   return host === undefined
     ? undefined
-    : report("warning", `its certificate is not valid for ${host}`);
+    : report("warning", explain("certificate-host", { name: host }));
 }
 
 function isValidFor(leaf: X509Certificate, host: string): boolean {
@@ -120,17 +129,16 @@ function isValidFor(leaf: X509Certificate, host: string): boolean {
 }
 
 /** Returns a secret's first certificate, or why the proxy cannot use it. */
-function readLeaf({ spec }: SecretRow): X509Certificate | string {
+function readLeaf({ spec }: SecretRow): X509Certificate | Explanation {
   const pair = readKeyPair(spec);
-  if (pair === undefined) return "it must hold a certificate and its key in PEM format";
+  if (pair === undefined) return explain("certificate-format");
   try {
     const leaf = new X509Certificate(pair.certificate);
-    if (!leaf.checkPrivateKey(createPrivateKey(pair.key)))
-      return "its key does not belong to its first certificate";
+    if (!leaf.checkPrivateKey(createPrivateKey(pair.key))) return explain("certificate-key");
     // The proxy also rejects a damaged intermediate certificate, and a key that is too weak.
     createSecureContext({ cert: pair.certificate, key: pair.key });
     return leaf;
   } catch (error) {
-    return `its certificate or key is invalid (${getErrorMessage(error)})`;
+    return explain("certificate-unreadable", { text: getErrorMessage(error) });
   }
 }

@@ -1,4 +1,10 @@
-import { type ClusterProblem, explain, getResource, iterateResources } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  explain,
+  getResource,
+  iterateResources,
+  toProblemText,
+} from "../../model/index.ts";
 import {
   explainInactivePolicy,
   type Ingress,
@@ -88,13 +94,13 @@ function* listUnenforcedPolicies(view: WorkloadStateView): Generator<void, Clust
       .tasksOfNode(id)
       .filter((task) => !isTaskTerminal(task) && view.isSelectedByPolicy(task));
     if (Count === 0) continue;
-    const Message = `The node runs pods whose network policies it cannot enforce: ${missing.reason}`;
+    const reason = explain("policy-unenforced", { text: missing.reason });
     problems.push({
       ...common,
       Service: "",
       Node: node.agentName,
       Count,
-      Message,
+      ...toProblemText(reason),
       At: node.updatedAt,
     });
   }
@@ -160,8 +166,7 @@ export function findMissingAccount(state: ServiceState): ClusterProblem | undefi
   const Reason = explain("account-missing", { name });
   return buildServiceProblem(state, "workload-invalid", {
     Severity: "warning",
-    Message: Reason.Text,
-    Reason,
+    ...toProblemText(Reason),
   });
 }
 

@@ -4,6 +4,7 @@ import {
   explain,
   iterateResources,
   type ResourceRow,
+  toProblemText,
 } from "../../model/index.ts";
 import { readServiceAccess, type Service, type ServicePort } from "../../model/kubernetes/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -29,8 +30,7 @@ export function* listClosedServices(view: WorkloadStateView): Generator<void, Cl
       ...describeObject(row.object, undefined),
       Code: "port-closed",
       Severity: "warning",
-      Message: Reason.Text,
-      Reason,
+      ...toProblemText(Reason),
       Count: reasons.length,
     });
   }

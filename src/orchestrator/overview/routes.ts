@@ -1,4 +1,4 @@
-import { type ClusterProblem, iterateResources } from "../../model/index.ts";
+import { type ClusterProblem, iterateResources, toProblemText } from "../../model/index.ts";
 import { NAMESPACE_HOSTS_ANNOTATION } from "../../model/kubernetes/index.ts";
 import {
   getRouteTenant,
@@ -70,7 +70,7 @@ function* listEmptyServices(
       ...ROUTE_PROBLEM,
       Code: "route-broken",
       Resource,
-      Message: fault.Text,
+      ...toProblemText(fault),
       Count: faults.length,
     });
   }

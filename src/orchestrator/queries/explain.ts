@@ -76,9 +76,7 @@ export function* explainWorkload(
     summary: explanation.Text,
     explanation,
     condition: applyProblems(assessService(call.view, subject.row, call.now).condition, problems),
-    ...(autoscaling && {
-      autoscaling: { ...autoscaling, explanation: recognizeExplanation(autoscaling.summary) },
-    }),
+    ...(autoscaling && { autoscaling }),
   };
 }
 

@@ -154,7 +154,7 @@ function describeRule(
     ...(Closed && { Closure: recognizeExplanation(Closed) }),
     ...(conflict && { Conflict: recognizeExplanation(conflict) }),
     ...(Certificate && { Certificate }),
-    CertificateProblems: findings.map(({ Message }) => recognizeExplanation(Message)),
+    CertificateProblems: findings.map(({ Reason }) => Reason),
     ...(isOrdering && { Order: { Attempts: acme.failures, RetryAt: acme.retryAt } }),
     Status: isBroken ? "critical" : hasWarning ? "warning" : "passing",
   };

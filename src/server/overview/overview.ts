@@ -16,6 +16,7 @@ import {
   quote,
   type ReportedProblem,
   recognizeExplanation,
+  toProblemText,
 } from "../../model/index.ts";
 import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
 import { filterLeaderProblems } from "../access/leader-problems.ts";
@@ -316,14 +317,12 @@ function buildNoLeaderProblem({ leadership }: ServerContext): ClusterProblem {
 
 function listDiskProblems({ raft }: ServerContext, canRead: CanRead): readonly ClusterProblem[] {
   const low = raft.listLowDisks();
-  const Message =
-    "A server's disk has no room for a snapshot, so writes that add data may be refused. Delete data, free disk space or enlarge the disk";
   return raft
     .status()
     .configuration.servers.filter(({ id }) => low.includes(id))
     .map(({ name }) => ({
       ...buildNodeProblem("disk-low", canRead("node", name) ? name : ""),
-      Message,
+      ...toProblemText(explain("disk-low")),
     }));
 }
 
@@ -334,7 +333,7 @@ function listReceiverProblems({ state }: ServerContext): readonly ClusterProblem
       : {
           ...buildNodeProblem("receiver-failing", ""),
           Receiver: id,
-          Message: `Receiver ${id}: ${failure.error}`,
+          ...toProblemText(explain("about-receiver", { name: id, text: failure.error })),
           Since: failure.since,
         },
   );

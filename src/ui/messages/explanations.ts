@@ -1078,6 +1078,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "{what}: {value}% резерва (цель {target}%)",
     zh: "{what}为预留量的 {value}%（目标 {target}%）",
   },
+  "metric-of-request": {
+    ru: "{what}: {value}% запроса (цель {target}%)",
+    zh: "{what}为请求量的 {value}%（目标 {target}%）",
+  },
   "metric-of-limit": {
     ru: "{what}: {value}% лимита (цель {target}%)",
     zh: "{what}为上限的 {value}%（目标 {target}%）",

@@ -1,4 +1,4 @@
-import { getResource } from "../../../model/index.ts";
+import { explain, getResource } from "../../../model/index.ts";
 import type { Ingress } from "../../../model/kubernetes/index.ts";
 import type { RouteRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -50,5 +50,5 @@ export function explainUnknownClass(
 }
 
 export function formatUnknownClass(name: string): string {
-  return `This Ingress is not served, because no IngressClass is named ${name}. To serve the class on every node, an operator can create one with the controller ${INGRESS_CONTROLLER}`;
+  return explain("class-unknown", { name, controller: INGRESS_CONTROLLER }).Text;
 }

@@ -88,7 +88,7 @@ function bindDeclaredVolumes(
 ): NonNullable<TaskRow["volumes"]> {
   const { volumes } = planState;
   const claims = resolveVolumeClaims(task, volumes.find);
-  if ("error" in claims) throw new BugError(`Task ${task.id} was placed, but ${claims.error}`);
+  if ("error" in claims) throw new BugError(`Task ${task.id} was placed, but ${claims.error.Text}`);
   const binding = { ...toVolumeNodeRef(node.id, node), index: context.index };
   for (const { row } of claims.volumes.filter((one) => !isSharedVolume(one.row.spec))) {
     if (row.binding?.nodeId) {

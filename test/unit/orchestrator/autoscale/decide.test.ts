@@ -48,7 +48,7 @@ function decide(
     now: NOW,
     ...more,
   });
-  return summarizeScalingDecision(decision, policy);
+  return summarizeScalingDecision(decision, policy).Text;
 }
 
 describe("the scaling decision", () => {

@@ -232,9 +232,11 @@ describe("a large read", () => {
       OutgoingCalls.prototype,
       "call",
       function (this: OutgoingCalls, ...args: Parameters<typeof call>) {
-        const hasOwn = t.mock.method(Object, "hasOwn", () => false);
+        const method = RPC_METHODS[args[0] as MethodName];
+        const { pages } = method;
+        Object.assign(method, { pages: undefined });
         const reply = call.apply(this, args);
-        hasOwn.mock.restore();
+        Object.assign(method, { pages });
         return reply;
       },
     );

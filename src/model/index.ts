@@ -71,3 +71,4 @@ export * from "./usage/methods.ts";
 export * from "./usage/series.ts";
 export * from "./usage/types.ts";
 export { CONSUL_VERSION, KVORUM_VERSION } from "./version.ts";
+export * from "./write-classes.ts";

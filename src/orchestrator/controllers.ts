@@ -22,7 +22,6 @@ import {
   MAX_PLAN_CHANGES,
   MAX_RANDOM_TASK_IDS_PER_BATCH,
   PLANNER_RETRY_DELAY_MS,
-  QUOTA_RETRY_DELAY_MS,
   TASK_ID_BATCH_PREFIX_LENGTH,
 } from "./limits.ts";
 import { getNextRunTime } from "./next-run.ts";
@@ -32,6 +31,7 @@ import {
   type NetworkAllocator,
   NodePlanner,
   Planner,
+  QUOTA_RETRY_DELAY_MS,
   QuotaWaits,
 } from "./plan/index.ts";
 import {
@@ -51,12 +51,6 @@ export class ControllerManager {
   readonly #ids: TaskIdGenerator;
   /** Set once the planner has loaded the full state. */
   #planner: Planner | undefined;
-  /** The monotonic time at which to try adding tasks again, after the store quota refused some. */
-  #growthResumesAt = Number.NEGATIVE_INFINITY;
-  /** The services whose new tasks or volume rows the quota refused in the latest plan. */
-  readonly #refusedServices = new Set<string>();
-  /** The services that exceeded the quota, and get no new replicas until `#growthResumesAt`. */
-  readonly #pausedServices = new Set<string>();
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -135,59 +129,38 @@ export class ControllerManager {
       const work = untilAborted(this.#plan(view, planner, nodePlanner, nodes), signal);
       const changes = (await slices.drive(work)) ?? [];
       if (changes.length === 0) return;
-      this.#refusedServices.clear();
       try {
         await this.#write(planner, changes, signal);
       } catch (error) {
         nodes.reset();
         if (!isQuotaError(error)) throw error;
-        this.#recordRefusedServices(changes);
-        await this.#backOff(error, signal);
+        await this.#backOff(changes, error, signal);
       }
     }
   }
 
-  #recordRefusedServices(plan: readonly WorkloadChange[]): void {
-    const view = this.#context.view();
-    const { tasks } = view;
-    for (const change of plan)
-      if (change.table === "tasks" && "put" in change && tasks.get(change.put.id) === undefined)
-        this.#refusedServices.add(change.put.serviceId);
-    const now = this.#context.platform.clock.wall();
-    for (const id of this.#refusedServices) this.quotaWaits.recordRefusal(id, now);
-    // Volume rows protect existing data, so they wait only if pausing new replicas was not enough.
-    if (this.#context.platform.clock.now() >= this.#growthResumesAt) return;
-    for (const change of plan) {
-      if (change.table !== "volumes" || !("put" in change)) continue;
-      const serviceId = view.idOf("services", change.put.service ?? "");
-      const isNew = view.volumes.get(change.put.id) === undefined;
-      if (isNew && serviceId !== undefined) this.#refusedServices.add(serviceId);
-    }
-  }
-
-  /** Pauses the creation of new replicas, so that the next plans contain only what fits. */
-  async #backOff(error: unknown, signal: AbortSignal): Promise<void> {
+  /** Pauses the services whose new rows were refused, so that the next plans contain what fits. */
+  async #backOff(
+    plan: readonly WorkloadChange[],
+    error: unknown,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { platform, logger } = this.#context;
-    const sinceResumeMs = platform.clock.now() - this.#growthResumesAt;
-    if (sinceResumeMs > QUOTA_RETRY_DELAY_MS) {
+    const view = this.#context.view();
+    const now = platform.clock.wall();
+    const { retryAt } = this.quotaWaits;
+    if (retryAt === 0 || now > retryAt + QUOTA_RETRY_DELAY_MS)
       logger.warn("Cannot add tasks; retrying", { error: getErrorMessage(error) });
-      this.#pausedServices.clear();
-    }
-    const hasPausedMore = this.#pauseRefusedServices();
-    if (sinceResumeMs >= 0) this.#growthResumesAt = platform.clock.now() + QUOTA_RETRY_DELAY_MS;
-    // Even a plan without new replicas was refused.
-    else if (!hasPausedMore)
+    const refused = plan.flatMap((change) => {
+      if ("delete" in change) return [];
+      const { table, put } = change;
+      if (table === "tasks" && !view.tasks.get(put.id)) return put.serviceId;
+      // Volume rows protect existing data, so they wait only if pausing replicas was not enough.
+      if (table !== "volumes" || now >= retryAt || view.volumes.get(put.id)) return [];
+      return view.idOf("services", put.service ?? "") ?? [];
+    });
+    if (!this.quotaWaits.recordRefusal(refused, now))
       await sleepUnlessAborted(platform.clock, PLANNER_RETRY_DELAY_MS, signal);
-  }
-
-  /** Pauses the refused services and forgets deleted ones. Returns true if it paused a new one. */
-  #pauseRefusedServices(): boolean {
-    const { services } = this.#context.view();
-    const paused = this.#pausedServices;
-    for (const id of paused) if (services.get(id) === undefined) paused.delete(id);
-    const previousSize = paused.size;
-    for (const id of this.#refusedServices) paused.add(id);
-    return paused.size > previousSize;
   }
 
   /** Returns the next changes to write. Yields after each unit of work. */
@@ -212,15 +185,12 @@ export class ControllerManager {
       this.#context.logVersion() >= VOLUME_TRACKING_LOG_VERSION,
     );
     if (volumeChanges.length > 0) return volumeChanges;
-    const growthPausedUntil = now + Math.max(0, this.#growthResumesAt - clock.now());
     this.#ids.beginBatch();
     while (changes.length < MAX_PLAN_CHANGES) {
       const planned = yield* planner.next({
         now,
-        growthPausedUntil,
-        pausedServices: this.#pausedServices,
         quotaWaits: this.quotaWaits,
-        hasRoomToUpdate: this.#context.hasRoomToUpdate,
+        hasRoom: this.#context.hasRoom,
       });
       if (planned === undefined) break;
       for (const change of planned) changes.push(change);
@@ -237,6 +207,7 @@ export class ControllerManager {
   ): Promise<void> {
     const view = this.#context.view();
     const batches = splitPlan(plan).flatMap((batch) => deferReplacements(batch, view));
+    const { label } = planner;
     let rejected: readonly WorkloadChange[] = [];
     let written = 0;
     try {
@@ -246,14 +217,15 @@ export class ControllerManager {
         // would accept the outdated plan.
         if (signal.aborted) return;
         const { added: dropped, others: changes } = separateNewTasks(planned, rejected);
-        const { conflicts } = await this.#context.write(changes, { atomic: isAtomic });
+        const { conflicts } = await this.#context.write(changes, { atomic: isAtomic, label });
         if (isAtomic && conflicts.length > 0) return;
         rejected = conflicts.flatMap(({ at }) => changes[at] ?? []);
         planner.requeue([...dropped, ...rejected]);
         written += 1;
       }
     } catch (error) {
-      if (isQuotaError(error)) await this.#writeAfterRefusal(batches.slice(written), signal);
+      if (isQuotaError(error))
+        await this.#writeAfterRefusal(planner, batches.slice(written), signal);
       throw error;
     } finally {
       for (const { changes } of batches.slice(written)) planner.requeue(changes);
@@ -264,13 +236,17 @@ export class ControllerManager {
    * Writes what it can of a plan whose first batch exceeded the quota, so that a growing service
    * does not prevent the others from being maintained.
    */
-  async #writeAfterRefusal(batches: readonly PlanBatch[], signal: AbortSignal): Promise<void> {
+  async #writeAfterRefusal(
+    { label }: Planner,
+    batches: readonly PlanBatch[],
+    signal: AbortSignal,
+  ): Promise<void> {
     const remaining = batches[0]?.isAtomic
       ? splitPlan(omitServicesWithBindings(batches.flatMap(({ changes }) => changes)))
       : batches.slice(1);
     for (const { changes } of remaining) {
       if (signal.aborted) return;
-      await this.#context.write(changes, { atomic: false }).catch((error: unknown) => {
+      await this.#context.write(changes, { atomic: false, label }).catch((error: unknown) => {
         if (!isQuotaError(error)) throw error;
       });
     }

@@ -15,8 +15,6 @@ export const MAX_RANDOM_TASK_IDS_PER_BATCH = 20;
 export const TASK_ID_BATCH_PREFIX_LENGTH = 3;
 /** Delay before retrying a failed plan write. */
 export const PLANNER_RETRY_DELAY_MS = 500;
-/** Time for which the planner adds no replicas after the store quota has refused a plan. */
-export const QUOTA_RETRY_DELAY_MS = 5_000;
 /**
  * Minimum interval between node rescans caused by membership changes. The first change is handled
  * immediately.

@@ -2,7 +2,7 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
-import type { Explanation } from "../model/index.ts";
+import { DATA_WRITE, type Explanation, type WriteLabels } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { AuthMethodService } from "./auth-method-service.ts";
 import type { BootstrapVoteTracker } from "./bootstrap-votes.ts";
@@ -25,7 +25,6 @@ import {
   encodeCommand,
   isVersionDependentCommand,
   type StateStore,
-  type WriteOrigin,
 } from "./state/index.ts";
 import type { UsageStore } from "./usage/store.ts";
 
@@ -66,14 +65,13 @@ export async function propose<T extends CommandType>(
   context: ServerContext,
   type: T,
   body: CommandBodies[T],
-  origin: WriteOrigin = "client",
-  token?: string,
+  labels: WriteLabels = DATA_WRITE,
 ): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
-  const reservedBytes = context.quota.reserve(type, body, origin, token);
-  if (reservedBytes === undefined)
-    return (await context.quota.proposeUnlessGrowing(type, body)) as CommandResults[T];
+  const reserved = context.quota.reserve(type, body, labels);
+  if (reserved === undefined)
+    return (await context.quota.proposeByNetGrowth(type, body)) as CommandResults[T];
   try {
     // The cast is safe because `CommandResults` describes what the state machine returns for each
     // command.
@@ -81,7 +79,7 @@ export async function propose<T extends CommandType>(
       encodeCommand({ type, body }, context.logVersions.common),
     )) as CommandResults[T];
   } finally {
-    context.quota.release(reservedBytes);
+    context.quota.release(reserved);
   }
 }
 

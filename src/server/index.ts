@@ -11,6 +11,7 @@ export type {
   LanPoolMember,
   Member,
   MemberSource,
+  QuotaSettings,
   ServerSettings,
   SuspectedMember,
 } from "./interfaces.ts";

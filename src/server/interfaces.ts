@@ -88,7 +88,7 @@ export interface GossipPoolService {
 }
 
 /** A server's identity and configuration. */
-export interface ServerSettings {
+export interface ServerSettings extends QuotaSettings {
   readonly id: NodeId;
   readonly nodeName: string;
   readonly datacenter: string;
@@ -120,8 +120,6 @@ export interface ServerSettings {
    * call servers.
    */
   readonly usesSwarmCertificates?: boolean;
-  /** `limits.store_quota_bytes` at startup. If 0 or omitted, it is derived from the memory. */
-  readonly storeQuotaBytes?: number;
   /** `journal.keep_values`. Defaults to true. */
   readonly journalValues?: boolean;
   /** `config_entries.bootstrap`: the entries that a new leader creates if they are missing. */
@@ -167,4 +165,11 @@ export interface ServerOptions {
   /** The auth methods for ACL login. If omitted, login is unavailable. */
   readonly logins?: AuthMethodService | undefined;
   readonly notifications?: NotificationOptions;
+}
+
+export interface QuotaSettings {
+  /** `limits.store_quota_bytes`. If 0 or omitted, it is derived from the memory. */
+  readonly storeQuotaBytes?: number;
+  /** `limits.kv_prefix_quota_bytes`. */
+  readonly kvPrefixQuotaBytes?: Readonly<Record<string, number>>;
 }

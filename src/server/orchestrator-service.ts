@@ -11,20 +11,19 @@ import type {
   OverviewNode,
   Rollout,
   TaskUsageSource,
+  WriteLabel,
 } from "../model/index.ts";
 import type {
   NodeDescription,
   ServiceCondition,
   TaskReport,
-  TaskRow,
-  TaskSpec,
   WorkloadChange,
   WorkloadTable,
   WorkloadWriteResult,
 } from "../model/workload/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
 import type { Member } from "./member.ts";
-import type { WorkloadStateView, WriteOrigin } from "./state/index.ts";
+import type { WorkloadStateView } from "./state/index.ts";
 
 /** Streams the chunks that `produce` yields, within the server's limits for large reads. */
 export type ChunkStreamOpener = (
@@ -135,14 +134,18 @@ export interface OrchestratorContext {
   /**
    * Writes a batch, all or nothing if `atomic`. Rejects with code `not-leader`, `no-leader` or
    * `unavailable`. Rejects with code `quota` if the store has no room for some of the changes; the
-   * rest of a non-atomic batch is still written. `origin` defaults to `leader`.
+   * rest of a non-atomic batch is still written. Without `label`, new rows are upkeep of the
+   * cluster, and the writer promises that its updates only record a status.
    */
   write(
     changes: readonly WorkloadChange[],
-    options: { readonly atomic: boolean; readonly origin?: WriteOrigin },
+    options: {
+      readonly atomic: boolean;
+      readonly label?: ((change: WorkloadChange) => WriteLabel) | undefined;
+    },
   ): Promise<WorkloadWriteResult>;
-  /** Reports whether the quota has room to replace all these tasks of one service with `spec`. */
-  hasRoomToUpdate?(tasks: readonly TaskRow[], spec: TaskSpec): boolean;
+  /** Reports whether the quota has room for `count` changes like this one. */
+  hasRoom?(change: WorkloadChange, label: WriteLabel, count: number): boolean;
   /** Writes task statuses. Rejects with the same errors as `write`. */
   report(reports: readonly TaskReport[]): Promise<WorkloadWriteResult>;
   /** Returns this datacenter's agents and servers, according to gossip and Raft. */

@@ -1,5 +1,10 @@
 import { isQuotaError } from "../lib/util/errors.ts";
-import { DESCRIPTION_REQUEST_EVENT } from "../model/index.ts";
+import {
+  DESCRIPTION_REQUEST_EVENT,
+  labelUpkeep,
+  NEUTRAL_WRITE,
+  type WriteLabel,
+} from "../model/index.ts";
 import {
   type TaskReport,
   WORKLOAD_TABLES,
@@ -55,7 +60,7 @@ export function createOrchestratorContext(
             whole: false,
             at,
           },
-          "leader",
+          NEUTRAL_WRITE,
         ),
       );
     },
@@ -75,7 +80,7 @@ export function createOrchestratorContext(
             lastContactMs > SERVER_UNRESPONSIVE_THRESHOLD_MS ? [id] : [],
           ),
       ),
-    hasRoomToUpdate: (tasks, spec) => context.quota.hasRoomToUpdate(tasks, spec),
+    hasRoom: (change, label, count) => context.quota.hasRoom(change, label, count),
     removeServer: async (agentId) => {
       const server = raft.status().configuration.servers.find(({ id }) => id === agentId);
       if (server !== undefined && server.id !== settings.id)
@@ -92,22 +97,31 @@ export function createOrchestratorContext(
 async function writeChanges(
   context: ServerContext,
   changes: readonly WorkloadChange[],
-  { atomic, origin = "leader" }: Parameters<OrchestratorContext["write"]>[1],
+  { atomic, label = labelLeaderChange }: Parameters<OrchestratorContext["write"]>[1],
 ): Promise<WorkloadWriteResult> {
   const at = context.platform.clock.wall();
   const write = async (batch: readonly WorkloadChange[]): Promise<WorkloadWriteResult> =>
     unwrapWriteOutcome(
-      await propose(context, "swarm.write", { changes: batch, whole: atomic, at }, origin),
+      await propose(
+        context,
+        "swarm.write",
+        { changes: batch, whole: atomic, at },
+        batch.map(label),
+      ),
     );
   try {
     return await write(changes);
   } catch (error) {
     if (atomic || !isQuotaError(error)) throw error;
-    const fitting = context.quota.selectChanges(changes, origin);
+    const fitting = context.quota.selectChanges(changes, changes.map(label));
     if (fitting.length === changes.length) return write(changes);
     if (fitting.length > 0) await write(fitting);
     throw error;
   }
+}
+
+function labelLeaderChange({ table, seen = 0 }: WorkloadChange): WriteLabel {
+  return seen === 0 ? labelUpkeep("cluster", table) : NEUTRAL_WRITE;
 }
 
 /**

@@ -42,7 +42,7 @@ import {
 } from "./endpoints/table.ts";
 import { LeaderForwarder } from "./forward.ts";
 import { registerHealthMetrics } from "./health-metrics.ts";
-import type { DatacenterRouter, Member, ServerOptions } from "./interfaces.ts";
+import type { DatacenterRouter, Member, QuotaSettings, ServerOptions } from "./interfaces.ts";
 import { createServerJournal, recordJournalEvents } from "./journal.ts";
 import { startLeaderTasks } from "./leader/start.ts";
 import { watchLeaderContactLoss } from "./leader-contact.ts";
@@ -77,8 +77,7 @@ export interface Server extends AsyncDisposable {
   members(): readonly Member[];
   /** Transfers leadership if this server is the leader and there is another voter. */
   handOver(): Promise<void>;
-  /** Changes `limits.store_quota_bytes`. With 0, the quota is derived from the memory. */
-  setStoreQuota(bytes: number): void;
+  setStoreQuota(settings: QuotaSettings): void;
   /** Streams a snapshot archive without an ACL check. Rejects unless this server is the leader. */
   saveBackup(): Promise<AsyncIterable<Uint8Array>>;
   readonly backupFailures: ServerContext["backupFailures"];
@@ -169,7 +168,7 @@ export function createServer(options: ServerOptions): Server {
     local: createLocalStateReader(context, reads, executions),
     members: () => context.members.members(),
     handOver: () => handOver(context),
-    setStoreQuota: (bytes) => context.quota.configure(bytes),
+    setStoreQuota: (limits) => context.quota.configure(limits),
     loadKubernetesAuthority: () => context.access.loadKubernetes(),
     backupFailures: context.backupFailures,
     saveBackup: async () => (await snapshots.saveUnchecked(false)).chunks,

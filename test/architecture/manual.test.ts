@@ -4,14 +4,18 @@ import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { cliPage } from "../../scripts/manual/cli-page.ts";
 import { libraryPage } from "../../scripts/manual/library-page.ts";
+import { quotaTable } from "../../scripts/manual/quota-table.ts";
 import { settingsPage } from "../../scripts/manual/settings-page.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
 import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
-import { assertGeneratedSection } from "./golden.ts";
+import { assertGeneratedBlock, assertGeneratedSection } from "./golden.ts";
 
 describe("the manual", () => {
   it("documents every command in docs/cli.md, matching its help text", async () =>
     assertGeneratedSection("docs/cli.md", await cliPage()));
+
+  it("lists the classes of writes in docs/limits.md", () =>
+    assertGeneratedBlock("docs/limits.md", "write-classes", quotaTable()));
 
   it("documents every setting in docs/configuration.md", () =>
     assertGeneratedSection("docs/configuration.md", settingsPage()));

@@ -1,4 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
+import type { QuotaSettings } from "../../server/index.ts";
 import { getKeysRequiringRestart } from "../config/index.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
@@ -17,8 +18,8 @@ export interface ReloadableComponents {
   readonly security: AgentTlsManager;
   /** The request rate limiter, which exists only on servers. */
   readonly requestLimiter?: RequestLimiter | undefined;
-  /** Applies `limits.store_quota_bytes`. Only servers have a store. */
-  readonly setStoreQuota?: ((bytes: number) => void) | undefined;
+  /** Applies the quota settings. Only servers have a store. */
+  readonly setStoreQuota?: ((settings: QuotaSettings) => void) | undefined;
   readonly interfaces: AgentComponents | undefined;
 }
 
@@ -61,7 +62,7 @@ async function applyConfig(
   if (credentials !== undefined) components?.http?.changeCredentials(credentials);
   live.change(fresh);
   requestLimiter?.configure(fresh.requestLimits);
-  setStoreQuota?.(fresh.limits.storeQuotaBytes);
+  setStoreQuota?.(fresh.limits);
   applySecurity();
   await encrypt?.();
   components?.http?.limitClients(getHttpClientLimits(fresh));

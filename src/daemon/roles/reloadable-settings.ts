@@ -56,6 +56,7 @@ export class ReloadableSettings {
       limits: {
         ...now.limits,
         storeQuotaBytes: limits.storeQuotaBytes,
+        kvPrefixQuotaBytes: limits.kvPrefixQuotaBytes,
         rpcRate: limits.rpcRate,
         rpcMaxBurst: limits.rpcMaxBurst,
         rpcMaxConnsPerClient: limits.rpcMaxConnsPerClient,

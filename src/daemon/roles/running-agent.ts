@@ -5,6 +5,7 @@ import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
+import type { QuotaSettings } from "../../server/index.ts";
 import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
@@ -32,7 +33,7 @@ interface AgentHandleDeps {
   readonly live: ReloadableSettings;
   readonly security: AgentTlsManager;
   readonly requestLimiter?: RequestLimiter | undefined;
-  readonly setStoreQuota?: ((bytes: number) => void) | undefined;
+  readonly setStoreQuota?: ((settings: QuotaSettings) => void) | undefined;
   readonly stopping: ShutdownController;
   /** Leaves the cluster without stopping the agent. */
   readonly depart: () => Promise<void>;

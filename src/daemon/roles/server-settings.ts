@@ -38,6 +38,7 @@ export function buildServerSettings(
     autoConfigAuth: config.autoConfig.authorization,
     bootstrapConfigEntries: config.bootstrapConfigEntries,
     storeQuotaBytes: config.limits.storeQuotaBytes,
+    kvPrefixQuotaBytes: config.limits.kvPrefixQuotaBytes,
     journalValues: config.access.journalValues,
     access: { ...accessSettings(config, files), replicationToken },
   };

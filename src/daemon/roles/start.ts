@@ -457,7 +457,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
     live,
     security,
     requestLimiter,
-    setStoreQuota: (bytes) => server.setStoreQuota(bytes),
+    setStoreQuota: (limits) => server.setStoreQuota(limits),
     stopping,
     depart,
   });

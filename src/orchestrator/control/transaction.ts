@@ -2,12 +2,19 @@ import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { CowTree, type FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { writeJson } from "../../lib/util/json.ts";
-import type { RowInput } from "../../model/index.ts";
+import {
+  DATA_WRITE,
+  labelUpkeep,
+  NEUTRAL_WRITE,
+  type RowInput,
+  type WriteLabel,
+} from "../../model/index.ts";
 import type { WorkloadChange, WorkloadRows, WorkloadTable } from "../../model/workload/index.ts";
 import { getVolumeLocalName, isTransferActive } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import type { WorkloadStateView, WriteOrigin } from "../../server/state/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listVolumeNodeIds } from "../../server/state/index.ts";
+import { isScaling } from "../plan/index.ts";
 import { createBadRequestError, createOutOfSequenceError } from "./errors.ts";
 import { grantsHostPrivileges } from "./host-privileges.ts";
 import { MAX_SPEC_BYTES, MAX_TRANSACTION_ATTEMPTS } from "./limits.ts";
@@ -40,8 +47,8 @@ export class Transaction {
   #view: WorkloadStateView;
   /** If set, the changes are validated and authorized, but not written. */
   isDryRun = false;
-  /** Decides how the changes count toward the quota. */
-  origin: WriteOrigin = "client";
+  /** Whether the changes count toward the quota as a client's, and not as the leader's own. */
+  isForClient = true;
 
   constructor(context: OrchestratorContext) {
     this.context = context;
@@ -121,7 +128,7 @@ export class Transaction {
     if (this.isDryRun || this.#changes.size === 0) return true;
     const { conflicts } = await this.context.write([...this.#changes.values()], {
       atomic: true,
-      origin: this.origin,
+      label: this.isForClient ? (change) => labelClientChange(this.base, change) : undefined,
     });
     if (conflicts.length > 0) return false;
     for (const hook of this.#commitHooks) await hook();
@@ -188,6 +195,22 @@ export async function runTransaction<T>(
     if (await tx.commit()) return result;
   }
   throw createOutOfSequenceError();
+}
+
+function labelClientChange(view: WorkloadStateView, change: WorkloadChange): WriteLabel {
+  if ("delete" in change || change.table === "resources" || change.table === "certificates")
+    return DATA_WRITE;
+  const { table, put } = change;
+  if (table === "clusters" || table === "nodes") return labelUpkeep("cluster", table);
+  const old = view[table].get(put.id);
+  if (old === undefined) return table === "tasks" ? labelUpkeep("workloads", table) : DATA_WRITE;
+  const service = view.services.get(put.id);
+  const isScaled =
+    table === "services" && service !== undefined && isScaling(put.spec, service.spec);
+  // Tasks, transfers and backups record their progress outside the spec.
+  return isScaled || deepEqual(put.spec, old.spec)
+    ? NEUTRAL_WRITE
+    : labelUpkeep("edits", "", put.id);
 }
 
 function nameKey(table: WorkloadTable, name = ""): string {

@@ -27,6 +27,8 @@ export class ChangeBatch {
   readonly random: RandomSource;
   /** The hosts that staged routes claim for the first time. */
   readonly hosts = new HostOwners();
+  /** The IDs of the staged objects that a full store must admit. */
+  readonly neutralIds = new Set<string>();
   /** Staged objects by row ID. `undefined` marks a deletion. */
   readonly #objects = new Map<string, AnyKubeObject | undefined>();
   /** Maps index keys to the IDs of staged objects. */

@@ -6,7 +6,7 @@ import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
-import type { QuotaWaits } from "../plan/index.ts";
+import { QuotaWaits } from "../plan/index.ts";
 import { ChangeBatch } from "./change-batch.ts";
 import { CLUSTER_ID } from "./cluster.ts";
 import { type CommitResult, commitChanges } from "./commit.ts";
@@ -53,9 +53,7 @@ export class KubernetesController {
   readonly #fired = new Set<string>();
   /** The number of consecutive failures of each object. */
   readonly #failures = new Map<string, number>();
-  /** The objects whose latest changes were in a batch that the quota refused in part. */
-  readonly #overQuota = new Set<string>();
-  readonly #quotaWaits: QuotaWaits | undefined;
+  readonly #quotaWaits: QuotaWaits;
   readonly #activity: Activity = { kind: "controller", name: "kubernetes" };
   #view: WorkloadStateView;
   /** The monotonic time before which no further failure is logged. */
@@ -65,7 +63,7 @@ export class KubernetesController {
     context: OrchestratorContext & WebhookContext,
     wallClock = new WallClockMonitor(context.platform.clock),
     ports?: PortErrorSource,
-    quotaWaits?: QuotaWaits,
+    quotaWaits = new QuotaWaits(),
   ) {
     this.#quotaWaits = quotaWaits;
     this.#wallClock = wallClock;
@@ -105,7 +103,7 @@ export class KubernetesController {
       for (const id of this.#index.members.get(balancers)) this.#queue.add(id);
       wake.call();
     });
-    using _waits = this.#quotaWaits?.watch((serviceId) => {
+    using _waits = this.#quotaWaits.watch((serviceId) => {
       const id = findOwnerId(this.#context.view().services.get(serviceId));
       if (id !== undefined) this.#queue.add(id);
       wake.call();
@@ -141,7 +139,7 @@ export class KubernetesController {
     const results: PassResult[] = [];
     await this.#drive(this.#fillBatch(batch, results), signal);
     const elapsedMs = clock.now() - startedAt;
-    const commit = await commitChanges(this.#context, batch.listChanges(), signal);
+    const commit = await commitChanges(this.#context, batch, signal);
     if (signal.aborted) return;
     for (const result of results) this.#finishPass(result, commit);
     // Leave at least half of the CPU time to the rest of the server.
@@ -166,7 +164,7 @@ export class KubernetesController {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const pass = new ReconcileContext(batch, this.#index, this.#reviews, id);
-    pass.wasOverQuota = this.#overQuota.delete(id);
+    pass.wasOverQuota = this.#quotaWaits.delete(id);
     pass.quotaWaits = this.#quotaWaits;
     if (batch.get(id) === undefined) {
       this.#reviews.templates.forget(id);
@@ -196,7 +194,7 @@ export class KubernetesController {
     // A name can stay taken, whereas other conflicts end with a newer view. An object whose changes
     // were applied does not wait for the retry, because those changes queue it.
     if (hasChanges && (error !== undefined || conflicts.has("name"))) {
-      if (isQuotaError(error)) this.#overQuota.add(id);
+      if (isQuotaError(error)) this.#quotaWaits.add(id, this.#context.platform.clock.wall());
       if (error !== undefined) this.#logFailure(id, error);
       this.#retry(id);
       return;

@@ -43,6 +43,11 @@ export interface EventReport {
  * name limit.
  */
 const MAX_PREFIX_LENGTH = 240;
+const QUOTA_REFUSAL: EventReport = {
+  type: "Warning",
+  reason: "FailedCreate",
+  message: QUOTA_REFUSAL_MESSAGE,
+};
 
 /** Records an occurrence. Repeats increment the count of the existing event. */
 export function recordEvent(
@@ -98,19 +103,20 @@ export function recordCreationFailure(
 }
 
 /** Names the quota as the reason if a workload has to repeat a write that its pods depend on. */
-export function reportQuotaRefusal(pass: ReconcileContext, workload: KubeObject): void {
-  if (!pass.wasOverQuota || pass.creationFailure !== undefined) return;
-  recordCreationFailure(pass, workload, QUOTA_REFUSAL_MESSAGE);
+export function reportQuotaRefusal(
+  pass: ReconcileContext,
+  workload: KubeObject,
+  isRefused = pass.wasOverQuota,
+): void {
+  if (!isRefused || pass.creationFailure !== undefined) return;
+  recordCreationFailure(pass, workload, QUOTA_REFUSAL.message);
+  // Each workload has at most one such event.
+  pass.batch.neutralIds.add(pass.getId("Event", getEventName(workload, QUOTA_REFUSAL)));
 }
 
 /** Deletes the event of `reportQuotaRefusal`, and so ends the problem that it causes. */
 export function clearQuotaRefusal(pass: ReconcileContext, workload: KubeObject): void {
-  const report = {
-    type: "Warning",
-    reason: "FailedCreate",
-    message: QUOTA_REFUSAL_MESSAGE,
-  } as const;
-  const event = pass.peek("Event", getEventName(workload, report));
+  const event = pass.peek("Event", getEventName(workload, QUOTA_REFUSAL));
   if (event !== undefined) pass.remove(event);
 }
 

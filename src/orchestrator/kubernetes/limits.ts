@@ -46,3 +46,5 @@ export const MAX_COOLDOWN_MS = 200;
 export const MIN_COOLDOWN_PASS_MS = 5;
 /** The TCP ports that a load balancer cannot have while the ingress proxy serves routes. */
 export const INGRESS_PORTS: readonly number[] = [80, 443];
+/** Size up to which `managedFields` may grow when a workload is scaled in a full store. */
+export const MAX_NEUTRAL_MANAGED_FIELDS_BYTES = 32 * 1024;

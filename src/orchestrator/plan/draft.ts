@@ -1,4 +1,4 @@
-import { type Explanation, encodeMessage } from "../../model/index.ts";
+import { type Explanation, encodeMessage, type WriteLabel } from "../../model/index.ts";
 import {
   getServiceView,
   type NodeRow,
@@ -6,7 +6,6 @@ import {
   type ServiceView,
   type TaskDecisionSource,
   type TaskRow,
-  type TaskSpec,
   type WorkloadChange,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -32,13 +31,11 @@ export interface PlanContext {
   readonly index: number;
   /** The store as of `index`. Only a sidecar and its owner read each other's rows from it. */
   readonly view: Pick<WorkloadStateView, "services" | "tasks" | "idOf" | "tasksOfService">;
-  /** The Unix time in milliseconds before which empty slots stay empty. See `mayFillSlot`. */
-  readonly growthPausedUntil: number;
-  /** The IDs of the services whose slots wait for `growthPausedUntil`. Defaults to all. */
-  readonly pausedServices?: ReadonlySet<string> | undefined;
   readonly quotaWaits?: QuotaWaits | undefined;
-  /** Reports whether the quota has room to replace all these tasks with `spec`. */
-  readonly hasRoomToUpdate?: ((tasks: readonly TaskRow[], spec: TaskSpec) => boolean) | undefined;
+  /** Reports whether the quota has room for `count` changes like this one. */
+  readonly hasRoom?:
+    | ((change: WorkloadChange, label: WriteLabel, count: number) => boolean)
+    | undefined;
   /** Number of tasks retained per slot. A negative value retains all. */
   readonly taskHistory: number;
   /**
@@ -169,11 +166,11 @@ export class ServiceDraft {
    * quota refuses this service, only its existing tasks are replaced.
    */
   mayFillSlot(key: SlotKey): boolean {
-    const { now, growthPausedUntil, quotaWaits } = this.context;
+    const { now, quotaWaits } = this.context;
     const { id } = this.service;
     if (this.#slots.has(key)) return true;
     if (this.isGrowthPaused) {
-      this.awaitRoom(growthPausedUntil);
+      this.awaitRoom();
       return false;
     }
     if (!quotaWaits || this.#newSlotCount++ < quotaWaits.getMaxNewSlots(id)) return true;
@@ -182,15 +179,18 @@ export class ServiceDraft {
   }
 
   /** Records that the quota postpones a part of this plan, and schedules the next attempt. */
-  awaitRoom(retryAt: number): void {
+  awaitRoom(retryAt = this.#pausedUntil): void {
     this.#awaitsRoom = true;
     this.scheduleReplan(retryAt);
   }
 
   /** Whether the quota has recently refused new rows of this service. */
   get isGrowthPaused(): boolean {
-    const { now, growthPausedUntil, pausedServices } = this.context;
-    return now < growthPausedUntil && pausedServices?.has(this.service.id) !== false;
+    return this.context.now < this.#pausedUntil;
+  }
+
+  get #pausedUntil(): number {
+    return this.context.quotaWaits?.getPauseEnd(this.service.id) ?? 0;
   }
 
   get awaitsRoom(): boolean {

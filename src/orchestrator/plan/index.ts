@@ -1,7 +1,11 @@
 export { findBlockingDependency } from "./dependencies.ts";
 export { evictTask } from "./eviction.ts";
 export * from "./labels.ts";
-export { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "./limits.ts";
+export {
+  DYNAMIC_PORT_RANGE_END,
+  DYNAMIC_PORT_RANGE_START,
+  QUOTA_RETRY_DELAY_MS,
+} from "./limits.ts";
 export { allocateNetwork } from "./network/allocate-network.ts";
 export type { NetworkAllocator } from "./network/networks.ts";
 export { listHostPortClaims, listHostPortConflicts } from "./network/published-ports.ts";
@@ -49,7 +53,7 @@ export {
   type RevisionContext,
   rollBackService,
 } from "./updates/revisions.ts";
-export { haveSameWorkload } from "./updates/spec-changes.ts";
+export { haveSameWorkload, isScaling } from "./updates/spec-changes.ts";
 export { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 export { isAbsentFromNode } from "./volumes/volume-inventories.ts";
 export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes/volumes.ts";

@@ -128,8 +128,10 @@ export const SIDECAR_DATA_RECHECK_MS = 1_000;
 /** Maximum number of deleted volumes whose names the leader remembers, in order to warn of them. */
 export const MAX_REMEMBERED_DELETIONS = 1_000;
 
-/** How often a held update checks for room. Deleting keys frees room but wakes no planner. */
-export const HELD_UPDATE_RECHECK_INTERVAL_MS = 5_000;
+/** Time after which the planner retries work for which the store had no room. */
+export const QUOTA_RETRY_DELAY_MS = 5_000;
+/** How much larger a task's spec may be than its predecessor's without needing room. */
+export const MAX_REPLACEMENT_GROWTH_BYTES = 1024;
 /**
  * Delay before a service is reported as blocked by the quota. It gives the planner time to free
  * space by deleting the service's old tasks.

@@ -1,6 +1,7 @@
 import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import type { WriteLabel } from "../../model/index.ts";
 import {
   getServiceView,
   getTaskView,
@@ -40,6 +41,7 @@ import { omitStoreMetadata } from "./store-metadata.ts";
 import { isUpdating } from "./updates/update-status.ts";
 import { mayReplaceDeletedVolume, planVolumeUpkeep } from "./volumes/volume-upkeep.ts";
 import { usesVolumes } from "./volumes/volumes.ts";
+import { labelPlannedChange } from "./write-labels.ts";
 
 type PlannerOptions = Pick<PlanContext, "newId" | "newVolumeId" | "nextRun" | "silentAgents">;
 
@@ -327,14 +329,12 @@ export class Planner {
    */
   *next({
     now,
-    growthPausedUntil,
-    pausedServices,
     quotaWaits,
-    hasRoomToUpdate,
-  }: Pick<
-    PlanContext,
-    "now" | "growthPausedUntil" | "pausedServices" | "quotaWaits" | "hasRoomToUpdate"
-  >): Generator<void, readonly WorkloadChange[] | undefined> {
+    hasRoom,
+  }: Pick<PlanContext, "now" | "quotaWaits" | "hasRoom">): Generator<
+    void,
+    readonly WorkloadChange[] | undefined
+  > {
     const pauseMs = this.#planState.isBusyRecovering
       ? MAX_LOST_TASK_SHUTDOWN_DELAY_MS
       : LOST_TASK_SHUTDOWN_DELAY_MS;
@@ -363,10 +363,8 @@ export class Planner {
     const draft = new ServiceDraft(
       {
         now,
-        growthPausedUntil,
-        pausedServices,
         quotaWaits,
-        hasRoomToUpdate,
+        hasRoom,
         index: view.index,
         view,
         taskHistory,
@@ -391,6 +389,10 @@ export class Planner {
     if (addsTasks && quotaWaits?.has(id)) this.#queue.addBy(id, now + 1);
     return changes;
   }
+
+  /** Returns how a change of the latest plan counts toward the quota. */
+  readonly label = (change: WorkloadChange): WriteLabel =>
+    labelPlannedChange(change, this.#view, this.#tasks);
 
   /** Records what a service waits for, and returns its unscheduled tasks. */
   #recordWaits(draft: ServiceDraft): readonly TaskRow[] {

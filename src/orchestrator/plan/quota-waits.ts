@@ -1,4 +1,4 @@
-import { QUOTA_WAIT_REPORT_DELAY_MS } from "./limits.ts";
+import { QUOTA_RETRY_DELAY_MS, QUOTA_WAIT_REPORT_DELAY_MS } from "./limits.ts";
 
 interface Wait {
   /** Unix time in milliseconds. */
@@ -7,12 +7,24 @@ interface Wait {
   /** Whether the quota refused a task of the service's latest plan. */
   wasRefused: boolean;
   maxNewSlots: number;
+  /** The Unix time in milliseconds before which the service gets no new rows. */
+  pausedUntil: number;
 }
 
-/** The services that wait for room in the store. Only the leader's memory has this state. */
+/** The services and Kubernetes objects that wait for room in the store, in the leader's memory. */
 export class QuotaWaits {
   readonly #waits = new Map<string, Wait>();
   readonly #listeners = new Set<(serviceId: string) => void>();
+  /** When the paused services retry. They do so together, to share the room. */
+  #retryAt = 0;
+
+  get retryAt(): number {
+    return this.#retryAt;
+  }
+
+  getPauseEnd(serviceId: string): number {
+    return this.#waits.get(serviceId)?.pausedUntil ?? 0;
+  }
 
   has(serviceId: string): boolean {
     return this.#waits.has(serviceId);
@@ -41,10 +53,18 @@ export class QuotaWaits {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  recordRefusal(serviceId: string, now: number): void {
-    const wait = this.#extend(serviceId, now);
-    wait.wasRefused = true;
-    wait.maxNewSlots = 1;
+  /** Pauses the growth of the services in a refused plan. Returns false if all were paused already. */
+  recordRefusal(serviceIds: Iterable<string>, now: number): boolean {
+    let hasPausedMore = now >= this.#retryAt;
+    if (hasPausedMore) this.#retryAt = now + QUOTA_RETRY_DELAY_MS;
+    for (const id of serviceIds) {
+      const wait = this.add(id, now);
+      hasPausedMore ||= wait.pausedUntil <= now;
+      wait.pausedUntil = this.#retryAt;
+      wait.wasRefused = true;
+      wait.maxNewSlots = 1;
+    }
+    return hasPausedMore;
   }
 
   /** Records a service's plan. Its wait ends once it has no more tasks to add. */
@@ -53,30 +73,40 @@ export class QuotaWaits {
     now: number,
     { awaitsRoom, addsTasks }: { readonly awaitsRoom: boolean; readonly addsTasks: boolean },
   ): void {
-    const wait = awaitsRoom ? this.#extend(serviceId, now) : this.#waits.get(serviceId);
+    const wait = awaitsRoom ? this.add(serviceId, now) : this.#waits.get(serviceId);
     if (wait === undefined) return;
     wait.wasRefused = false;
     if (addsTasks) wait.maxNewSlots *= 2;
     else if (!awaitsRoom) this.delete(serviceId);
   }
 
-  delete(serviceId: string): void {
-    const wasWaiting = this.isWaiting(serviceId);
-    this.#waits.delete(serviceId);
-    if (wasWaiting) for (const listener of this.#listeners) listener(serviceId);
+  /** Ends a wait. Returns false if there was none. */
+  delete(id: string): boolean {
+    const wait = this.#waits.get(id);
+    this.#waits.delete(id);
+    if (wait?.isReported) for (const listener of this.#listeners) listener(id);
+    return wait !== undefined;
   }
 
   clear(): void {
+    this.#retryAt = 0;
     for (const serviceId of this.#waits.keys()) this.delete(serviceId);
   }
 
-  #extend(serviceId: string, now: number): Wait {
-    const started = { since: now, isReported: false, wasRefused: false, maxNewSlots: 1 };
-    const wait = this.#waits.get(serviceId) ?? started;
-    this.#waits.set(serviceId, wait);
+  /** Starts or continues a wait. */
+  add(id: string, now: number): Wait {
+    const started = {
+      since: now,
+      isReported: false,
+      wasRefused: false,
+      maxNewSlots: 1,
+      pausedUntil: 0,
+    };
+    const wait = this.#waits.get(id) ?? started;
+    this.#waits.set(id, wait);
     if (!wait.isReported && now - wait.since >= QUOTA_WAIT_REPORT_DELAY_MS) {
       wait.isReported = true;
-      for (const listener of this.#listeners) listener(serviceId);
+      for (const listener of this.#listeners) listener(id);
     }
     return wait;
   }

@@ -98,7 +98,7 @@ export class VolumeTransferManager {
     const hasBackupState = findVolumeCopy(this.#context.view(), volume).row.backup !== undefined;
     const backups = hasBackupState ? await loadBackups() : undefined;
     return runTransaction(this.#context, undefined, (tx) => {
-      tx.origin = "leader";
+      tx.isForClient = false;
       const { row } = findVolumeCopy(tx.view, volume);
       const name = formatVolumeReference(row);
       const active = this.#listActive().find(({ rows }) => rows.includes(row));
@@ -146,7 +146,7 @@ export class VolumeTransferManager {
       if (signal.aborted) return;
       await runTransaction(this.#context, undefined, (tx) => {
         // A full store must not keep a workload stopped.
-        tx.origin = "leader";
+        tx.isForClient = false;
         const all = this.#listActive();
         const active = all.find(({ transfer }) => transfer.id === id);
         if (active !== undefined) advanceTransfer(tx, active, { all, tracker: this.#tracker });

@@ -5,13 +5,16 @@ import {
   convertCutoffsToLeaderClock,
   type MethodRequest,
   type MethodResponse,
+  NEUTRAL_WRITE,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
-import { findCheck, MAX_UPKEEP_NOTES_LENGTH } from "../state/index.ts";
+import { MAX_SHORT_OUTPUT_LENGTH } from "../quota/limits.ts";
+import { findCheck } from "../state/index.ts";
 import { normalizeRegistration } from "./registration.ts";
+import { labelRegistration } from "./write-labels.ts";
 
-/** Replaces a check's output. It must not be longer than `FREE_CHECK_OUTPUT_LENGTH`. */
+/** Replaces a check's output. It must not be longer than `MAX_SHORT_OUTPUT_LENGTH`. */
 const OMITTED_OUTPUT = "Output omitted: the store quota is exceeded";
 
 /**
@@ -29,21 +32,17 @@ export async function registerInCatalog(
   const { clock } = context.platform;
   const startedAt = clock.now();
   // Only anti-entropy sends these fields.
-  const origin = sentAt === undefined && heeds === undefined ? "client" : "agent";
-  const write = async (wanted: CatalogRegistration): Promise<MethodResponse<"Catalog.Register">> =>
-    heeds === undefined
-      ? unwrapWriteOutcome(await propose(context, "catalog.register", wanted, origin))
-      : unwrapWriteOutcome(
-          await propose(
-            context,
-            "catalog.sync",
-            {
-              registration: wanted,
-              heeds: convertCutoffsToLeaderClock(heeds, sentAt, clock.wall()),
-            },
-            origin,
-          ),
-        );
+  const isAgent = sentAt !== undefined || heeds !== undefined;
+  const write = async (
+    wanted: CatalogRegistration,
+  ): Promise<MethodResponse<"Catalog.Register">> => {
+    const labels = labelRegistration(context.state, wanted, isAgent);
+    if (heeds === undefined)
+      return unwrapWriteOutcome(await propose(context, "catalog.register", wanted, labels));
+    const cutoffs = convertCutoffsToLeaderClock(heeds, sentAt, clock.wall());
+    const body = { registration: wanted, heeds: cutoffs };
+    return unwrapWriteOutcome(await propose(context, "catalog.sync", body, labels));
+  };
   let written: MethodResponse<"Catalog.Register">;
   try {
     written = await write(normalized).catch((error: unknown) => {
@@ -52,11 +51,11 @@ export async function registerInCatalog(
       return write({ ...normalized, checks });
     });
   } catch (error) {
-    if (isQuotaError(error) && origin === "agent") await writeCheckStatuses(context, normalized);
+    if (isQuotaError(error) && isAgent) await writeCheckStatuses(context, normalized);
     throw error;
   }
   // An agent signals the end of a sync with a registration that has no service or checks.
-  if (origin === "agent" && normalized.service === undefined && normalized.checks.length === 0)
+  if (isAgent && normalized.service === undefined && normalized.checks.length === 0)
     context.members.reportSync(normalized.node.node);
   context.metrics.catalogRegister.observe(clock.now() - startedAt);
   return written;
@@ -72,7 +71,7 @@ async function writeCheckStatuses(
   for (const check of wanted) {
     const old = findCheck(context.state.tables, check.node, check.checkId);
     if (old === undefined && check.type === "maintenance")
-      maintenance.push({ ...check, notes: check.notes.slice(0, MAX_UPKEEP_NOTES_LENGTH) });
+      maintenance.push({ ...check, notes: check.notes.slice(0, MAX_SHORT_OUTPUT_LENGTH) });
     else if (old?.serviceId === check.serviceId && old.status !== check.status) {
       const { createIndex: _created, modifyIndex: _modified, ...stored } = old;
       changed.push({ ...stored, status: check.status, output: shortenOutput(check) });
@@ -83,7 +82,10 @@ async function writeCheckStatuses(
   for (const checks of [changed, maintenance]) {
     if (checks.length === 0) continue;
     const registration = { node, skipNodeUpdate: true, service: undefined, checks };
-    await propose(context, "catalog.register", registration, "agent");
+    const isBounded =
+      checks === changed && checks.every(({ status }) => status.length <= "critical".length);
+    const labels = isBounded ? NEUTRAL_WRITE : labelRegistration(context.state, registration, true);
+    await propose(context, "catalog.register", registration, labels);
   }
 }
 

@@ -10,6 +10,7 @@ import {
   type TxnOp,
   type TxnResponse,
   type TxnResult,
+  type WriteLabel,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { LARGE_TXN_READ_BYTES, MAX_TXN_READ_BYTES } from "../limits.ts";
@@ -18,6 +19,7 @@ import type { ReadStreamLimiter } from "../reads/read-streams.ts";
 import { isReadOnlyOp, PageScan, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";
+import { labelKvOp, labelTxnOp } from "./write-labels.ts";
 
 /** Approximate size of one result in the response, excluding its key and value. */
 const RESULT_OVERHEAD_BYTES = 128;
@@ -38,10 +40,11 @@ export async function applyKv(
   }
   const { clock } = context.platform;
   const startedAt = clock.now();
+  const label = labelKvOp(context, write, options.token);
   const applied =
     write.verb === "lock"
-      ? await applyLock(context, write, options.token)
-      : unwrapWriteOutcome(await propose(context, "kv.write", write, "client", options.token));
+      ? await applyLock(context, write, label)
+      : unwrapWriteOutcome(await propose(context, "kv.write", write, label));
   context.metrics.kvApply.observe(clock.now() - startedAt);
   if (write.verb !== "unlock") return applied;
   // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
@@ -71,7 +74,7 @@ export async function applyTxn(
 async function applyLock(
   context: ServerContext,
   write: KvWriteOp & { readonly verb: "lock" },
-  token: string,
+  label: WriteLabel,
 ): Promise<boolean> {
   await context.lockHandover.waitForTurn(write.session, context.state.kv.get(write.key).value);
   const isUnavailable = (): boolean =>
@@ -81,7 +84,7 @@ async function applyLock(
     async () => {
       if (needsBarrier(context, [write])) await context.raft.readBarrier();
       if (isUnavailable()) return false;
-      return unwrapWriteOutcome(await propose(context, "kv.write", write, "client", token));
+      return unwrapWriteOutcome(await propose(context, "kv.write", write, label));
     },
     isUnavailable,
   );
@@ -167,15 +170,10 @@ async function commitTxn(
       (op.kind === "service" || op.kind === "check") &&
       (op.verb === "delete" || op.verb === "delete-cas"),
   );
+  const labels = normalized.ops.map((op) => labelTxnOp(context, op, options.token));
   const response = await (removes
-    ? propose(
-        context,
-        "txn.remove",
-        { ops: normalized.ops, at: clock.wall() },
-        "client",
-        options.token,
-      )
-    : propose(context, "txn", { ops: normalized.ops }, "client", options.token));
+    ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() }, labels)
+    : propose(context, "txn", { ops: normalized.ops }, labels));
   context.metrics.txnApply.observe(clock.now() - startedAt);
   return response;
 }

@@ -6,6 +6,7 @@ import {
   getResource,
   type MethodRequest,
   type MethodResponse,
+  NEUTRAL_WRITE,
 } from "../../model/index.ts";
 import { getResourceInfo } from "../../model/kubernetes/index.ts";
 import type { ClusterRow } from "../../model/workload/index.ts";
@@ -105,7 +106,12 @@ async function writeKubernetesSettings(
   const put = { ...cluster, kubernetes };
   const changes = [{ table: "clusters", seen: cluster.modifyIndex, put }] as const;
   const at = context.platform.clock.wall();
-  const outcome = await propose(context, "swarm.write", { changes, whole: true, at });
+  const outcome = await propose(
+    context,
+    "swarm.write",
+    { changes, whole: true, at },
+    NEUTRAL_WRITE,
+  );
   return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }
 

@@ -6,8 +6,9 @@ import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import { SERF_CHECK_ID } from "../leader/unlisted-nodes.ts";
 import { CATCH_UP_POLL_MS, MAX_SESSION_TTL_MS } from "../limits.ts";
-import { findCheck, getSessionCheckIds } from "../state/index.ts";
+import { findCheck, getSessionCheckIds, measureValue } from "../state/index.ts";
 import { generateUuid } from "../uuid.ts";
+import { labelElection } from "./write-labels.ts";
 
 /** How long gossip may take to tell the leader of a join through another member. */
 const JOIN_GOSSIP_WAIT_MS = 2_000;
@@ -27,10 +28,11 @@ export async function createSession(
   checkTtl(session.ttl, context.settings.sessionTtlMinMs);
   if (!isNodeReady(context, session)) await waitForNode(context, session);
   const created = { ...session, id: generateSessionId(context), behavior };
+  const label = labelElection(context, options.token, session.node, measureValue(created));
   const { clock } = context.platform;
   const startedAt = clock.now();
   const id = unwrapWriteOutcome(
-    await propose(context, "session.create", { session: created }, "client", options.token),
+    await propose(context, "session.create", { session: created }, label),
   );
   context.metrics.sessionApply.observe(clock.now() - startedAt);
   return id;

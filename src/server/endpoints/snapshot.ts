@@ -197,14 +197,14 @@ export class SnapshotEndpoint {
     const bytes = await measureSnapshot(
       splitIntoEntries(converter?.convert(archive.chunks()) ?? archive.chunks()),
       {
-        limitBytes: quota.restoreRoomBytes,
+        limitBytes: quota.memory.restoreRoomBytes,
         async pause() {
           await waitForTimeSlice(platform.clock);
           if (cancel.fired) throw createCancelledError();
         },
       },
     );
-    return quota.reserveRestore(bytes);
+    return quota.memory.reserveRestore(bytes);
   }
 
   /** Rejects unless the disks can take the whole state into the log, beside the spooled copy. */

@@ -39,7 +39,7 @@ export function getServerStats(context: ServerContext): ServerStats {
       commitIndex: status.commitIndex,
       appliedIndex: status.appliedIndex,
     },
-    capacity: context.quota.ownCapacity,
+    capacity: context.quota.memory.ownCapacity,
     ...(context.members.hasLeft() && { hasLeft: true }),
     empty: status.lastLogIndex === 0 && status.snapshotIndex === 0,
   };

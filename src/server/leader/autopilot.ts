@@ -144,7 +144,7 @@ export class Autopilot {
       const { raft, rpc } = this.#context;
       const { heartbeatPostponedMs } = raft.status();
       const stats = await rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
-      this.#context.quota.recordCapacity(stats);
+      this.#context.quota.memory.recordCapacity(stats);
       if (stats.lastContactMs === undefined) return stats;
       // Subtract the time by which the leader postponed its heartbeat, so that the follower does
       // not appear to have lost contact.

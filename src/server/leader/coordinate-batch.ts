@@ -2,7 +2,7 @@ import type { Deadline } from "../../cluster/rpc/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { NodeCoordinate } from "../../model/index.ts";
+import { labelUpkeep, type NodeCoordinate } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
 import {
   COORDINATE_BATCH_SIZE,
@@ -55,9 +55,9 @@ export class CoordinateUpdateBatcher {
     const updates = [...this.#pending.values()];
     this.#pending.clear();
     for (let at = 0; at < updates.length; at += COORDINATE_BATCH_SIZE) {
-      const written = propose(this.#context, "coordinates.update", {
-        updates: updates.slice(at, at + COORDINATE_BATCH_SIZE),
-      });
+      const batch = { updates: updates.slice(at, at + COORDINATE_BATCH_SIZE) };
+      const label = labelUpkeep("cluster", "coordinates");
+      const written = propose(this.#context, "coordinates.update", batch, label);
       runInBackground(written, (error) =>
         this.#context.logger.warn("Failed to write coordinates", { error: getErrorMessage(error) }),
       );

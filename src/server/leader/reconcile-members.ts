@@ -10,12 +10,13 @@ import { parseDuration } from "../../lib/util/duration.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
-import type {
-  CatalogNode,
-  CatalogRegistration,
-  Check,
-  ServiceInstance,
-  Session,
+import {
+  type CatalogNode,
+  type CatalogRegistration,
+  type Check,
+  NEUTRAL_WRITE,
+  type ServiceInstance,
+  type Session,
 } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { Member } from "../interfaces.ts";
@@ -260,7 +261,7 @@ export class MemberReconciler {
         this.#context,
         "catalog.register",
         isDifferentNode ? this.#buildRegistration(member, undefined) : wanted,
-        "leader",
+        NEUTRAL_WRITE,
       ),
     );
   }
@@ -324,12 +325,17 @@ export class MemberReconciler {
       output: "Agent not live or unreachable",
     } as const;
     unwrapWriteOutcome(
-      await propose(this.#context, "catalog.register", {
-        node: withoutIndexes(node),
-        skipNodeUpdate: true,
-        service: undefined,
-        checks: [critical],
-      }),
+      await propose(
+        this.#context,
+        "catalog.register",
+        {
+          node: withoutIndexes(node),
+          skipNodeUpdate: true,
+          service: undefined,
+          checks: [critical],
+        },
+        NEUTRAL_WRITE,
+      ),
     );
   }
 

@@ -78,13 +78,13 @@ export class Notifier {
     const keepsNotices = notifications.findReceiver(name)?.spec.type === spec.type;
     const change = { table: "receivers", seen: undefined, put: { id: name, spec } } as const;
     const deletions = keepsNotices ? [] : this.#buildNoticeDeletions(name);
-    await writeRows(this.#context, [change, ...deletions], "client");
+    await writeRows(this.#context, [change, ...deletions]);
   }
 
   async deleteReceiver({ name }: MethodRequest<"Notify.DeleteReceiver">): Promise<void> {
     await this.#requireReceiver(name);
     const change = { table: "receivers", seen: undefined, delete: name } as const;
-    await writeRows(this.#context, [change, ...this.#buildNoticeDeletions(name)], "client");
+    await writeRows(this.#context, [change, ...this.#buildNoticeDeletions(name)]);
   }
 
   async test({ name }: MethodRequest<"Notify.Test">): Promise<DeliveryResult> {
@@ -122,7 +122,7 @@ export class Notifier {
       (row) => ({ table: "silences", seen: row.modifyIndex, delete: row.id }) as const,
     );
     const change = { table: "silences", seen: undefined, put } as const;
-    await writeRows(this.#context, [...deletions, change], "client");
+    await writeRows(this.#context, [...deletions, change]);
     const problems = await listClusterProblems(this.#context, this.#orchestrator);
     const hasTarget = await new TimeSlicer(platform.clock).drive(
       hasSilenceTarget(id, state, problems),
@@ -142,7 +142,7 @@ export class Notifier {
         `No silence for ${JSON.stringify(match)}. Run "kvorum notify silences" to list them`,
       );
     const change = { table: "silences", seen: undefined, delete: match } as const;
-    await writeRows(this.#context, [change], "client");
+    await writeRows(this.#context, [change]);
   }
 
   async #requireReceiver(name: string): Promise<ReceiverRow> {

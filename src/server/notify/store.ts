@@ -1,6 +1,5 @@
 import type { NotificationRows, ReceiverRow, TableChange } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
-import type { WriteOrigin } from "../state/index.ts";
 import { MAX_NOTICES_PER_WRITE } from "./limits.ts";
 import type { NoticeChange } from "./planner.ts";
 import { isSilenceActive } from "./silences.ts";
@@ -9,10 +8,9 @@ import { isSilenceActive } from "./silences.ts";
 export async function writeRows(
   context: ServerContext,
   changes: readonly TableChange<NotificationRows>[],
-  origin: WriteOrigin,
 ): Promise<void> {
   const at = Math.round(context.platform.clock.wall());
-  unwrapWriteOutcome(await propose(context, "notify.write", { changes, whole: false, at }, origin));
+  unwrapWriteOutcome(await propose(context, "notify.write", { changes, whole: false, at }));
 }
 
 /** Stores the notices of a receiver, unless the receiver has been deleted. */
@@ -29,7 +27,7 @@ export async function writeNotices(
   });
   for (let from = 0; from < rows.length; from += MAX_NOTICES_PER_WRITE) {
     if (context.state.notifications.findReceiver(receiver) === undefined) return;
-    await writeRows(context, rows.slice(from, from + MAX_NOTICES_PER_WRITE), "leader");
+    await writeRows(context, rows.slice(from, from + MAX_NOTICES_PER_WRITE));
   }
 }
 
@@ -42,7 +40,7 @@ export async function recordFailure(
   if (error === failure?.error) return;
   const since = failure?.since ?? Math.round(context.platform.clock.wall());
   const put = { id, spec, ...(error !== undefined && { failure: { since, error } }) };
-  await writeRows(context, [{ table: "receivers", seen: modifyIndex, put }], "leader");
+  await writeRows(context, [{ table: "receivers", seen: modifyIndex, put }]);
 }
 
 /** Returns the patterns of the silences that apply now. */

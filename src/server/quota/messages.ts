@@ -30,6 +30,18 @@ export function createTenantShareError(namespace: string): KvorumError {
   );
 }
 
+export function createPrefixQuotaError(
+  prefix: string,
+  sizeBytes: number,
+  quotaBytes: number,
+): KvorumError {
+  return new KvorumError(
+    "quota",
+    `Store quota exceeded: the keys under "${prefix}" hold ${sizeBytes} of ${quotaBytes} bytes. ` +
+      "Delete some, or raise limits.kv_prefix_quota_bytes",
+  );
+}
+
 /** Wraps the reason that `RaftNode.getDiskShortage` gives. */
 export function createDiskShortageError(shortage: string): KvorumError {
   return new KvorumError("quota", `Not enough disk space: ${shortage}`);

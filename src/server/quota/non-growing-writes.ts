@@ -1,17 +1,16 @@
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import { type Clock, RequestQueue, WRITE_WINDOW_BYTES } from "../../lib/platform/index.ts";
-import {
-  type CommandBodies,
-  type ConditionalCommandType,
-  measureValue,
-  type StateStore,
-} from "../state/index.ts";
+import { measureValue } from "../state/index.ts";
+import type { Reservation } from "./ledger.ts";
 import { NON_GROWING_WRITE_WAIT_MS } from "./limits.ts";
 
+/** The room for a command's net growth, or the result of a command whose condition fails. */
+export type NetDecision = Reservation | { readonly result: unknown };
+
 interface NonGrowingWrite {
-  readonly body: CommandBodies[ConditionalCommandType];
-  readonly commit: () => Promise<unknown>;
-  readonly refuse: () => Error;
+  readonly body: unknown;
+  readonly decide: () => NetDecision;
+  readonly commit: (reservation: Reservation) => Promise<unknown>;
 }
 
 /**
@@ -19,24 +18,21 @@ interface NonGrowingWrite {
  * store: its condition fails, or it deletes as much as it adds.
  */
 export class NonGrowingWrites {
-  readonly #state: StateStore;
   readonly #raft: Pick<RaftNode, "readBarrier">;
   readonly #queue: RequestQueue;
 
-  constructor(state: StateStore, raft: Pick<RaftNode, "readBarrier">, clock: Clock) {
-    this.#state = state;
+  constructor(raft: Pick<RaftNode, "readBarrier">, clock: Clock) {
     this.#raft = raft;
     this.#queue = new RequestQueue(clock);
   }
 
-  /** Returns the command's result, or rejects with the error of `refuse` if it grows the store. */
-  async run({ body, commit, refuse }: NonGrowingWrite): Promise<unknown> {
-    const decide = async (onFit: () => Promise<unknown>): Promise<unknown> => {
+  /** Returns the command's result, or rejects with the error of `decide`. */
+  async run({ body, decide, commit }: NonGrowingWrite): Promise<unknown> {
+    const attempt = async (onFit: typeof commit): Promise<unknown> => {
       // A failed condition is a read that bypasses the log, so it must be linearizable.
       await this.#raft.readBarrier();
-      const preview = this.#state.preview(body);
-      if (preview.kind === "grows") throw refuse();
-      return preview.kind === "fails" ? preview.result : onFit();
+      const decision = decide();
+      return "result" in decision ? decision.result : onFit(decision);
     };
     // Charge the queue's full capacity to serialize these writes. Concurrent ones could each count
     // the same deletion as freed space.
@@ -47,6 +43,9 @@ export class NonGrowingWrites {
       timeoutMs: NON_GROWING_WRITE_WAIT_MS,
       onGone: () => undefined,
     };
-    return decide(() => this.#queue.run(request, () => decide(commit)));
+    return attempt((reservation) => {
+      reservation.release();
+      return this.#queue.run(request, () => attempt(commit));
+    });
   }
 }

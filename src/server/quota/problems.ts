@@ -7,7 +7,7 @@ import type { StoreQuota } from "./quota.ts";
  * lowest quota among the servers, and whether it refuses writes.
  */
 export function listQuotaProblems(quota: StoreQuota): readonly ClusterProblem[] {
-  const status = quota.getStatus();
+  const status = quota.memory.getStatus();
   const warning: ClusterProblem = {
     Code: "store-nearly-full",
     Severity: "warning",
@@ -17,8 +17,8 @@ export function listQuotaProblems(quota: StoreQuota): readonly ClusterProblem[] 
     Count: 1,
   };
   if (status.level === "full") return [{ ...warning, Code: "store-full", Severity: "critical" }];
-  if (status.level === "nearly-full" || quota.usesInheritedRoom) return [warning];
-  const name = quota.findFullTenant();
+  if (status.level === "nearly-full" || quota.memory.usesInheritedRoom) return [warning];
+  const name = quota.tenants.findFullTenant();
   if (name === undefined) return [];
   const Reason = explain("store-tenant-share", { name });
   return [{ ...warning, Message: Reason.Text, Reason }];

@@ -1,8 +1,12 @@
 import { type NamedRule, parseAclRules } from "../../model/acl/index.ts";
 import type { AclPolicyRow } from "../../model/index.ts";
-import { WORKLOAD_TABLES, type WorkloadChange } from "../../model/workload/index.ts";
-import { findRowNamespace, type Growth, type StateStore } from "../state/index.ts";
-import { MIN_TENANT_UPKEEP_RATIO, TENANT_HEADROOM_RATIO, TENANT_SHARES } from "./limits.ts";
+import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
+import type { StateStore } from "../state/index.ts";
+import { getReserveBytes } from "./capacity.ts";
+import type { SizeLimit } from "./ledger.ts";
+import { ALARM_HYSTERESIS_RATIO, TENANT_HEADROOM_RATIO, TENANT_SHARE_RATIO } from "./limits.ts";
+import type { MemoryLimit } from "./memory-limit.ts";
+import { createTenantShareError } from "./messages.ts";
 
 /**
  * Keeps tenants from filling the store. A tenant is a namespace that an ACL policy lets a
@@ -10,47 +14,51 @@ import { MIN_TENANT_UPKEEP_RATIO, TENANT_HEADROOM_RATIO, TENANT_SHARES } from ".
  */
 export class TenantShare {
   readonly #state: StateStore;
+  readonly #memory: MemoryLimit;
   readonly #rulesByPolicy = new WeakMap<AclPolicyRow, readonly NamedRule[]>();
   #rules = { generation: -1, index: -1, list: [] as readonly NamedRule[] };
+  #lastRefused: string | undefined;
 
-  constructor(state: StateStore) {
+  constructor(state: StateStore, memory: MemoryLimit) {
     this.#state = state;
+    this.#memory = memory;
   }
 
-  /**
-   * Reports whether a namespace's growth would exceed the tenants' share, or leave too little of it
-   * for smaller namespaces. Without `namespace`, reports whether that is possible for any of them.
-   */
-  isExceeded(
-    { bytes, priority }: Growth,
-    quotaBytes: number,
-    pendingBytes: number,
-    namespace?: string,
-  ): boolean {
-    if (bytes === 0) return false;
-    const { tables, sizeBytes } = this.#state;
-    const usedBytes = WORKLOAD_TABLES.reduce((sum, of) => sum + tables.objects.rows[of].bytes, 0);
-    const roomBytes = quotaBytes - (sizeBytes - usedBytes);
-    const totalBytes = usedBytes + pendingBytes + bytes;
-    if (priority !== "data" && priority !== "generated")
-      return (
-        totalBytes >
-        Math.max(roomBytes * TENANT_SHARES.upkeep, quotaBytes * MIN_TENANT_UPKEEP_RATIO)
-      );
-    const ownBytes =
-      namespace === undefined ? usedBytes : (tables.objects.namespaceBytes.get(namespace) ?? 0);
-    const headroomBytes = (ownBytes + bytes) * TENANT_HEADROOM_RATIO;
-    return totalBytes + headroomBytes > roomBytes * TENANT_SHARES[priority];
-  }
-
-  /** Returns the tenant to which a change adds or updates a row, if any. */
-  findTenant(change: WorkloadChange): string | undefined {
-    const namespace = "put" in change ? findRowNamespace(change.table, change.put) : undefined;
+  /** Returns the limit of a namespace, if it is a tenant. It leaves room for smaller ones. */
+  findLimit(namespace: string | undefined): SizeLimit | undefined {
     if (namespace === undefined) return undefined;
-    const isDelegated = this.#listRules().some(({ name, isPrefix }) =>
+    const isTenant = this.#listRules().some(({ name, isPrefix }) =>
       isPrefix ? namespace.startsWith(name) : namespace === name,
     );
-    return isDelegated ? namespace : undefined;
+    if (!isTenant) return undefined;
+    const { rows, namespaceBytes } = this.#state.tables.objects;
+    const { quotaBytes } = this.#memory;
+    const usedBytes = WORKLOAD_TABLES.reduce((sum, table) => sum + rows[table].bytes, 0);
+    const shareBytes = (quotaBytes - (this.#state.sizeBytes - usedBytes)) * TENANT_SHARE_RATIO;
+    const ownBytes = namespaceBytes.get(namespace) ?? 0;
+    const leftBytes = Math.max(0, shareBytes - (usedBytes - ownBytes));
+    return {
+      id: "tenants",
+      roomBytes: leftBytes / (1 + TENANT_HEADROOM_RATIO) - ownBytes,
+      // Other data can push a tenant up to 35% of the quota above its limit.
+      reserveBytes: 2 * getReserveBytes(quotaBytes),
+      refuse: () => {
+        this.#lastRefused = namespace;
+        return createTenantShareError(namespace);
+      },
+    };
+  }
+
+  /** Returns the namespace that was last refused, while it has almost no room. */
+  findFullTenant(): string | undefined {
+    const tenant = this.#lastRefused ?? "";
+    if (this.#state.tables.objects.namespaceBytes.get(tenant) === undefined) return undefined;
+    const roomBytes = this.findLimit(this.#lastRefused)?.roomBytes ?? Number.POSITIVE_INFINITY;
+    return roomBytes < this.#memory.quotaBytes * ALARM_HYSTERESIS_RATIO ? tenant : undefined;
+  }
+
+  forgetRefusal(): void {
+    this.#lastRefused = undefined;
   }
 
   /** Returns the rules of all policies that allow writes to namespaces. */

@@ -3,18 +3,13 @@ export { encodeCommand, getEntryLogVersion, isVersionDependentCommand } from "./
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
 export { createUpgradeRequiredError } from "./downgrade.ts";
 export type { LockDelay, StateEvent } from "./events.ts";
-export { type Growth, type GrowthPriority, sumGrowth, type WriteOrigin } from "./growth/growth.ts";
+export { type CommandGrowth, estimateGrowth, type RowGrowth } from "./growth/estimate.ts";
 export { type ConditionalCommandType, isConditionalCommand } from "./growth/preview.ts";
 export type { IndexedResult } from "./indexed.ts";
-export {
-  MAX_UPKEEP_NOTES_LENGTH,
-  MIN_LIGHT_ROW_BYTES,
-  MIN_ROW_BYTES,
-  READ_PAGE_BYTES,
-} from "./limits.ts";
+export { MIN_LIGHT_ROW_BYTES, MIN_ROW_BYTES, READ_PAGE_BYTES } from "./limits.ts";
 export { LOG_VERSION } from "./log-version.ts";
 export { findRowNamespace } from "./objects/namespaces.ts";
-export { listVolumeNodeIds } from "./objects/workloads.ts";
+export { isTaskAssigned, listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore/step.ts";
 export { measureKvEntry, measureValue } from "./size.ts";
@@ -35,6 +30,8 @@ export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
 export { getSessionCheckIds } from "./tables/definitions.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { TOMBSTONE_COMPACTION_LOG_VERSION } from "./tables/kv-tombstones.ts";
+export { findNode } from "./tables/nodes.ts";
+export { findService } from "./tables/services.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";
 export type { WorkloadStateView } from "./tables/workload-reader.ts";
 export { isReadOnlyOp } from "./txn.ts";

@@ -51,27 +51,6 @@ export const MAX_ASSIGNMENT_POLL_DELAY_MS = 5_000;
  */
 export const MAX_RESOURCE_HISTORY = 4_096;
 export const MAX_RESOURCE_HISTORY_BYTES = 32 * 1024 * 1024;
-/** Length up to which an existing check's output is stored even if the store has no room left. */
-export const FREE_CHECK_OUTPUT_LENGTH = 64;
-/** How many tags, of what length, an existing service may set even if the store has no room left. */
-export const FREE_TAGS = { count: 4, length: 20 } as const;
-/**
- * How much a client may add to an existing workload in one write above the quota. It is enough to
- * change an image or restart a rollout.
- */
-export const SMALL_EDIT_BYTES = 1024;
-/**
- * Size up to which a service's new tasks count as upkeep without evidence that they replace others.
- * This keeps ordinary services complete while a very large one has filled the store.
- */
-export const MAX_UPKEEP_REPLICAS = 128;
-/**
- * Fraction of a namespace's size up to which its EndpointSlices and Endpoints follow the pods without
- * room in the quota. They need a limit, because any number of Services can select the same pods.
- */
-export const FREE_ENDPOINTS_RATIO = 0.25;
-/** Size up to which an object's `managedFields` do not make an edit count as adding data. */
-export const FREE_MANAGED_FIELDS_BYTES = 32 * 1024;
 /** Rows that a long command changes (3 to 20 µs each) in one call of `applyPart`. */
 export const ROWS_PER_APPLY_PART = 200;
 /** Events that a long command emits at once. */
@@ -80,11 +59,3 @@ export const EVENTS_PER_APPLY_PART = 1_000;
 export const MAX_NOTIFICATIONS_PER_COMMAND = 20_000;
 /** Tombstones that one step of `kv.reap` rewrites. Subtrees that it drops whole do not count. */
 export const TOMBSTONES_PER_REAP_STEP = 50_000;
-/** Length up to which the reason of a maintenance check counts as upkeep. */
-export const MAX_UPKEEP_NOTES_LENGTH = 256;
-/** Size up to which a session, or a key with its value, can belong to a leader election. */
-export const MAX_ELECTION_ROW_BYTES = 4 * 1024;
-/** Size of a node's entries in the session index (about 64) above which they count as a flood. */
-export const MAX_ELECTION_SESSION_INDEX_BYTES = 7 * 1024;
-/** Size of a session's entries in the lock index (about 16) above which they count as data. */
-export const MAX_ELECTION_LOCK_INDEX_BYTES = 2 * 1024;

@@ -13,14 +13,10 @@ import {
   type TableCommandType,
 } from "./commands.ts";
 import type { LockDelay, StateEvent } from "./events.ts";
-import { estimateGrowth } from "./growth/commands.ts";
-import type { Growth, WriteOrigin } from "./growth/growth.ts";
-import { estimateChangesGrowth } from "./growth/objects.ts";
 import { type ConditionalCommandType, previewWrite, type WritePreview } from "./growth/preview.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import { EVENTS_PER_APPLY_PART, RESTORE_ROWS_PER_TICK, ROWS_PER_APPLY_PART } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
-import type { ObjectChange } from "./objects/write.ts";
 import {
   COMMAND_RESULT_VOID,
   CommandRejectedError,
@@ -177,26 +173,16 @@ export class StateStore implements TableReadContext {
     return this.#tables.tombstones.rows.bytes;
   }
 
-  /** Estimates how much a command would add to `sizeBytes` if it were applied now. */
-  estimateGrowth<T extends CommandType>(
-    type: T,
-    body: CommandBodies[T],
-    origin: WriteOrigin,
-  ): Growth {
-    return estimateGrowth(this.#tables, type, body, origin);
-  }
-
   /** Reports what a KV write or a transaction would do if it were applied now. */
-  preview(body: CommandBodies[ConditionalCommandType]): WritePreview {
+  preview(
+    body: CommandBodies[ConditionalCommandType],
+    prefixes: readonly string[] = [],
+  ): WritePreview {
     return previewWrite(
       new WriteTx(this.#tables, this.#lastIndex + 1, this.#recordedVersion),
       body,
+      prefixes,
     );
-  }
-
-  /** Like `estimateGrowth`, for each change of a batch. */
-  estimateChangesGrowth(changes: readonly ObjectChange[], origin: WriteOrigin): readonly Growth[] {
-    return estimateChangesGrowth(this.#tables, changes, origin);
   }
 
   /**

@@ -106,6 +106,19 @@ describe("reloading an agent's configuration", { timeout: 120_000 }, () => {
     await until("the catalog is updated", async () => (await meta())["rack"] === "4");
   });
 
+  it("applies the quota of a key prefix, and reports its usage", async () => {
+    const put = (key: string) => server.api.request("PUT", `/v1/kv/${key}`, { body: "value" });
+    await put("My.App/a");
+    writeExtraConfig({ limits: { kv_prefix_quota_bytes: { "My.App/": 300 } } });
+    await server.api.request("PUT", "/v1/agent/reload");
+    const refused = await put("My.App/b");
+    assert.equal(refused.status, 507);
+    assert.match(String(refused.body), /"My\.App\/" hold 205 of 300 bytes/);
+    assert.deepEqual([(await put("My.App/a")).status, (await put("other")).status], [200, 200]);
+    const { body } = await server.api.request("GET", "/v1/agent/metrics");
+    assert.match(String(body), /store\.prefix\.size_bytes",\s*"Value":\s*205/);
+  });
+
   it("applies new limits: excess requests get an empty 429 and excess connections are refused", async () => {
     writeExtraConfig({
       limits: { rpc_rate: 0.001, rpc_max_burst: 2, http_max_conns_per_client: 1 },

@@ -139,7 +139,7 @@ class Leader {
       quota: {
         reserve: () => 0,
         release: ignore,
-        recordCapacity: ({ id }: { id: string }) => this.polled.push(id),
+        memory: { recordCapacity: ({ id }: { id: string }) => this.polled.push(id) },
       },
       state: {
         autopilot: () => bench.store.autopilot(),

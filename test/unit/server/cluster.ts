@@ -190,6 +190,7 @@ export function createServerConfig(
       rpcMaxBurst: 1_000,
       kvMaxValueBytes: 524_288,
       storeQuotaBytes: 0,
+      kvPrefixQuotaBytes: {},
       txnMaxReqBytes: 524_288,
     },
     http: {

@@ -63,7 +63,10 @@ describe("the overview of a cluster without the orchestrator", () => {
       backupFailures: new Map(),
       problemStarts: new ProblemStartTracker(),
       computedReads: new ComputedReadLimiter(realClock),
-      quota: { getStatus: () => ({ level: "ok" }), findFullTenant: () => undefined },
+      quota: {
+        memory: { getStatus: () => ({ level: "ok" }) },
+        tenants: { findFullTenant: () => undefined },
+      },
       raft: {
         status: () => ({ ...status, configuration: { servers } }),
         listLowDisks: () => ["lost"],
@@ -88,7 +91,10 @@ function createLeaderContext(state: object): ServerContext {
     platform: { clock: realClock },
     backupFailures: new Map(),
     problemStarts: new ProblemStartTracker(),
-    quota: { getStatus: () => ({ level: "ok" }), findFullTenant: () => undefined },
+    quota: {
+      memory: { getStatus: () => ({ level: "ok" }) },
+      tenants: { findFullTenant: () => undefined },
+    },
     raft: {
       status: () => ({ configuration: { servers: [] }, leader: { address: "s1" } }),
       listLowDisks: () => [],

@@ -5,8 +5,9 @@ import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { KvReadOp, KvWriteOp } from "../../../src/model/index.ts";
 import { propose, type ServerContext } from "../../../src/server/context.ts";
+import type { StoreQuotaOptions } from "../../../src/server/quota/memory-limit.ts";
 import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
-import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/quota.ts";
+import { StoreQuota } from "../../../src/server/quota/quota.ts";
 import { buildQuotaRecord } from "../../../src/server/quota/records.ts";
 import { LOG_VERSION } from "../../../src/server/state/index.ts";
 import { bytes, key, OTHER, StoreHarness, service } from "./state/harness.ts";
@@ -135,7 +136,7 @@ describe("a store that was above the default quota before quotas existed", () =>
       await propose(context, "version.raise", { version: LOG_VERSION });
       assert.match(listQuotaProblems(quota)[0]?.Message ?? "", /limits\.store_quota_bytes/);
       await write(set("more", 8 * MIB));
-      assert.ok(quota.restoreRoomBytes > harness.store.sizeBytes);
+      assert.ok(quota.memory.restoreRoomBytes > harness.store.sizeBytes);
 
       const next = lead(scope, harness);
       await next.write(set("small", 1));

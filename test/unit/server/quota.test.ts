@@ -1,113 +1,36 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { isQuotaError } from "../../../src/lib/util/errors.ts";
-import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
-import type { ServerStats } from "../../../src/model/index.ts";
-import { TASK_ID_ANNOTATION } from "../../../src/model/kubernetes/index.ts";
+import {
+  DATA_WRITE,
+  type KvWriteOp,
+  labelUpkeep,
+  NEUTRAL_WRITE,
+  type ServerStats,
+} from "../../../src/model/index.ts";
 import type { WorkloadChange } from "../../../src/model/workload/index.ts";
-import { ACL_DISABLED_SETTINGS } from "../../../src/server/access/tokens.ts";
+import { Transaction } from "../../../src/orchestrator/control/transaction.ts";
+import { labelClientChange } from "../../../src/orchestrator/kubernetes/write-labels.ts";
+import {
+  labelElection,
+  labelKvOp,
+  labelRegistration,
+  labelTxnOp,
+} from "../../../src/server/endpoints/write-labels.ts";
 import { getDefaultQuotaBytes } from "../../../src/server/quota/capacity.ts";
 import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
-import { StoreQuota, type StoreQuotaOptions } from "../../../src/server/quota/quota.ts";
 import {
   type CommandBodies,
   type CommandType,
-  LOG_VERSION,
   measureSnapshot,
-  type WriteOrigin,
 } from "../../../src/server/state/index.ts";
 import { until } from "../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "./cluster.ts";
-import {
-  bytes,
-  check,
-  key,
-  node,
-  OTHER,
-  SESSION,
-  StoreHarness,
-  service,
-  session,
-} from "./state/harness.ts";
+import { Bench, MIB, QUOTA_BYTES, RESERVE_BYTES, set } from "./quota-bench.ts";
+import { check, key, node, OTHER, SESSION, service, session } from "./state/harness.ts";
 import { PLACED, pause, secret, task } from "./state/swarm-fixture.ts";
 
-const MIB = 2 ** 20;
-const QUOTA_BYTES = 4 * MIB;
-const RESERVE_BYTES = QUOTA_BYTES / 10;
-
-/** A leader's quota and store, without Raft. */
-class Bench implements AsyncDisposable {
-  readonly #scope = new Scope();
-  readonly harness = new StoreHarness();
-  readonly lines: string[] = [];
-  readonly servers = [{ id: "self" }, { id: "small" }];
-  readonly quota: StoreQuota;
-  diskShortage: string | undefined;
-
-  constructor(memory = { heapBytes: 1024 * MIB, totalBytes: 2048 * MIB }) {
-    const { harness } = this;
-    const write = (text: string): void => void this.lines.push(text);
-    const platform = createRealPlatform(this.#scope, { log: { level: "info", write } });
-    const raft = {
-      status: () => ({ configuration: { servers: this.servers } }),
-      readBarrier: async () => harness.index,
-      getDiskShortage: () => this.diskShortage,
-      propose: async (entry: Uint8Array) => harness.store.apply(++harness.index, entry),
-    };
-    this.quota = new StoreQuota({
-      settings: {
-        id: asNodeId("self"),
-        nodeName: "s1",
-        storeQuotaBytes: QUOTA_BYTES,
-        access: { ...ACL_DISABLED_SETTINGS, enabled: true },
-      },
-      platform: { ...platform, memory },
-      raft: raft as unknown as StoreQuotaOptions["raft"],
-      state: harness.store,
-      logVersions: { common: LOG_VERSION },
-    });
-    this.startTerm();
-  }
-
-  startTerm(): void {
-    this.quota.start(this.#scope);
-  }
-
-  /** Reports whether the quota admits a command by its estimate, without applying it. */
-  admits<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin = "client") {
-    try {
-      const reservedBytes = this.quota.reserve(type, body, origin);
-      this.quota.release(reservedBytes ?? 0);
-      return reservedBytes !== undefined;
-    } catch (error) {
-      if (isQuotaError(error)) return false;
-      throw error;
-    }
-  }
-
-  /** Applies a command if the quota admits it. */
-  submit<T extends CommandType>(type: T, body: CommandBodies[T], origin: WriteOrigin = "client") {
-    if (!this.admits(type, body, origin)) return false;
-    this.harness.run(type, body);
-    this.quota.release(0);
-    return true;
-  }
-
-  /** Grows the store to `sizeBytes`, bypassing the quota. */
-  fill(sizeBytes: number): void {
-    this.harness.set("filler");
-    this.harness.set("filler", "x".repeat(Math.ceil(sizeBytes - this.harness.store.sizeBytes)));
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#scope[Symbol.asyncDispose]();
-  }
-}
-
-const set = (name: string, value: string) =>
-  ({ verb: "set", key: key(name), value: bytes(value), flags: 0n }) as const;
 const batch = <C>(...changes: C[]) => ({ changes, whole: true, at: 1_700_000_000_000 });
 const register = (more: Partial<CommandBodies["catalog.register"]>) => ({
   node: node("n1"),
@@ -214,13 +137,10 @@ const AT_QUOTA: {
   "autopilot.set": { admitted: [{ config: createServerConfig(1).autopilot, cas: 0 }] },
   "swarm.write": {
     admitted: [
-      batch(scale(1, { previousSpec: { Name: "web" } })),
+      batch(scale(1)),
       batch<WorkloadChange>({ table: "services", seen: undefined, delete: "s1" }),
-      batch(task("t1", { desiredState: "shutdown", nodeId: "another node" })),
-      batch(resource("ConfigMap", "old", DELETED)),
     ],
     refused: [
-      batch(scale(3)),
       batch(secret("new", "new")),
       batch(resource("ConfigMap", "new")),
       batch(resource("ConfigMap", "old", { data: { a: "b" } })),
@@ -247,7 +167,7 @@ const AT_QUOTA: {
 function populate({ harness }: Bench): void {
   harness.node();
   harness.service("web");
-  harness.check("alive", { status: "passing", output: "" });
+  harness.check("alive", { status: "critical", output: "connection timed out" });
   harness.session();
   harness.set("old", "value");
   harness.run("coordinates.update", { updates: [coordinate("")] });
@@ -255,20 +175,40 @@ function populate({ harness }: Bench): void {
   harness.run("swarm.write", batch(scale(2), ...tasks, resource("ConfigMap", "old")));
 }
 
+const FULL_BYTES = QUOTA_BYTES + RESERVE_BYTES;
+const lock = (name: string, value: string) =>
+  ({ ...set(name, value), verb: "lock", session: SESSION }) as const;
+
+function writeKey(bench: Bench, op: KvWriteOp, token = ""): Promise<boolean> {
+  return bench.submit("kv.write", op, labelKvOp(bench.context, op, token));
+}
+
+function syncAgent(bench: Bench, more: Parameters<typeof sync>[0]): Promise<boolean> {
+  const labels = labelRegistration(bench.harness.store, register(more), true);
+  return bench.submit("catalog.sync", sync(more), labels);
+}
+
+function createSession(bench: Bench, node: string): Promise<boolean> {
+  const id = `${bench.harness.index}`.padStart(8, "0") + OTHER.slice(8);
+  const body = { session: session({ id, node, name: "x".repeat(3000) }) };
+  return bench.submit("session.create", body, labelElection(bench.context, "", node, 3000));
+}
+
+async function floodCatalog(bench: Bench): Promise<void> {
+  const tags = ["x".repeat(10_000)];
+  while (await syncAgent(bench, { service: service(`flood-${bench.harness.index}`, { tags }) }));
+}
+
 describe("the store quota", () => {
-  it("admits only small lock values while disk space is short", async () => {
+  it("refuses overwrites and large locks while disk space is short", async () => {
     await using bench = new Bench();
     populate(bench);
-    const large = set("old", "x".repeat(100_000));
-    assert.ok(bench.submit("kv.write", large));
+    bench.harness.set("old", "x".repeat(100_000));
     bench.diskShortage = "the disk is small";
-    for (const verb of ["lock", "unlock"] as const) {
-      const op = { ...large, verb, session: SESSION };
-      assert.equal(bench.admits("kv.write", op), false);
-      assert.equal(bench.admits("txn", { ops: [{ kind: "kv", op }] }), false);
-      assert.ok(bench.admits("kv.write", { ...set("old", "id"), verb, session: SESSION }));
-    }
-    assert.ok(bench.admits("kv.write", { verb: "delete", key: key("old") }));
+    assert.equal(await writeKey(bench, lock("old", "x".repeat(100_000))), false);
+    assert.equal(await writeKey(bench, set("old", "id")), false);
+    assert.equal(bench.admits("txn", { ops: [{ kind: "kv", op: set("old", "id") }] }), false);
+    assert.ok(await writeKey(bench, lock("old", "id")));
   });
 
   it("limits writes that free nothing while disk space is short, but no real delete", async () => {
@@ -291,15 +231,13 @@ describe("the store quota", () => {
   it("admits a bounded number of registrations, and then sessions, while disk space is short", async () => {
     await using bench = new Bench();
     populate(bench);
-    bench.quota.configure(100 * MIB);
+    bench.quota.configure({ storeQuotaBytes: 100 * MIB });
     bench.diskShortage = "the disk is small";
     const before = bench.harness.store.sizeBytes;
-    const tags = ["x".repeat(10_000)];
-    const registration = (at: number) => sync({ service: { ...service(`web${at}`), tags } });
-    for (let at = 0; at < 200; at++) bench.submit("catalog.sync", registration(at), "agent");
+    await floodCatalog(bench);
     const addedBytes = bench.harness.store.sizeBytes - before;
-    assert.ok(addedBytes > 0.4 * MIB && addedBytes < 0.6 * MIB, `${addedBytes}`);
-    assert.ok(bench.admits("session.create", { session: session({ id: OTHER }) }));
+    assert.ok(addedBytes > 0.9 * MIB && addedBytes < 1.1 * MIB, `${addedBytes}`);
+    assert.ok(await createSession(bench, "n1"));
     assert.equal(bench.admits("kv.write", set("new", "")), false);
   });
 
@@ -329,48 +267,23 @@ describe("the store quota", () => {
     });
   }
 
-  for (const [table, origin, stored, progress] of [
-    ["volumes", "client", { spec: { Name: "data" } }, { backup: { job: { id: "job" } } }],
-    ["certificates", "leader", { issued: { certificate: "old" } }, { order: { url: "order" } }],
-  ] as const)
-    it(`records the progress of backups and renewals in ${table} beyond the reserve`, async () => {
-      await using bench = new Bench();
-      const put = (more: object) =>
-        batch({ table, seen: undefined, put: { id: "a", ...stored, ...more } } as WorkloadChange);
-      assert.ok(bench.submit("swarm.write", put({})));
-      bench.fill(QUOTA_BYTES + RESERVE_BYTES);
-      assert.ok(bench.admits("swarm.write", put(progress), origin));
-      assert.equal(bench.admits("swarm.write", put({ id: "b" }), origin), false);
-    });
-
   it("counts the proposals in flight", async () => {
     await using bench = new Bench();
-    const write = set("big", "x".repeat(3 * MIB));
-    const reservedBytes = bench.quota.reserve("kv.write", write, "client");
+    const write = set("big", "x".repeat(0.75 * MIB));
+    const reservedBytes = bench.quota.reserve("kv.write", write, DATA_WRITE);
     assert.equal(bench.admits("kv.write", write), false);
     bench.quota.release(reservedBytes ?? 0);
     assert.equal(bench.admits("kv.write", write), true);
   });
 
-  it("stops a growing controller within the reserve, and still replaces tasks", async () => {
+  it("selects the groups of a batch that fit whole", async () => {
     await using bench = new Bench();
     populate(bench);
     bench.fill(QUOTA_BYTES);
-    const generate = (at: number) => batch(resource("PersistentVolumeClaim", `claim-${at}`));
-    for (let at = 0; bench.submit("swarm.write", generate(at), "leader"); at++);
-    assert.ok(bench.harness.store.sizeBytes < QUOTA_BYTES + RESERVE_BYTES * 0.6);
-
-    const wanted = [
-      task("t500", { slot: 500, desiredState: "shutdown" }),
-      task("replaces t500", { slot: 500 }),
-      task("of a small service", { slot: 2 }),
-      resource("Pod", "p", { metadata: { annotations: { [TASK_ID_ANNOTATION]: "t1" } } }),
-    ];
-    const huge = { id: "huge", spec: { Name: "huge", Mode: { Replicated: { Replicas: 1e6 } } } };
-    bench.harness.run("swarm.write", batch(scale(1e6, huge)));
-    const changes = [task("of a huge service", { serviceId: "huge" }), ...wanted];
-    assert.deepEqual(bench.quota.selectChanges(changes, "leader"), wanted);
-    assert.equal(bench.admits("catalog.sync", sync({ service: service("t1") })), true);
+    const changes = [task("t1", { desiredState: "shutdown" }), task("new"), task("other")];
+    const slot = [NEUTRAL_WRITE, DATA_WRITE].map((label) => ({ ...label, group: "slot" }));
+    const labels = [...slot, labelUpkeep("workloads", "web")];
+    assert.deepEqual(bench.quota.selectChanges(changes, labels), changes.slice(2));
   });
 
   it("leaves room for keys and other namespaces when a tenant and its controllers fill their share", async () => {
@@ -382,25 +295,26 @@ describe("the store quota", () => {
     const data = { text: "x".repeat(20_000) };
     const add = (namespace: string, name: string) =>
       resource("ConfigMap", name, { metadata: { name, namespace }, data });
-    const spec = { ...PLACED.spec, Namespace: "team-a", Instance: {}, Labels: data } as never;
-    const addPod = (at: number) => task(`pod-${at}`, { slot: 2, spec });
-    for (let at = 0; bench.submit("swarm.write", batch(add("team-a", `a${at}`))); at++);
-    assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES * 0.5);
+    const generate = (namespace: string, at: number) =>
+      bench.submit(
+        "swarm.write",
+        batch(add(namespace, `${namespace}${at}`)),
+        labelUpkeep("workloads", namespace, "Pod"),
+      );
+    bench.quota.configure({ storeQuotaBytes: 5 * MIB });
+    for (let at = 0; await bench.submit("swarm.write", batch(add("team-a", `a${at}`))); at++);
+    assert.ok(bench.sizeBytes > 2.5 * MIB);
+    assert.ok(await generate("team-a", 0), "a rollout");
+    for (let at = 1; await generate("team-a", at); at++);
     for (let at = 0; at < 10; at++)
-      assert.ok(bench.submit("swarm.write", batch(add("team-b", `b${at}`))), "another tenant");
-    const metadata = { name: "web-2", namespace: "team-a", annotations: data };
-    const revision = resource("ReplicaSet", "web-2", { metadata });
-    assert.ok(bench.admits("swarm.write", batch(revision), "leader"), "a rollout");
-    for (let at = 0; bench.submit("swarm.write", batch(addPod(at)), "leader"); at++);
-    assert.ok(bench.harness.store.sizeBytes < QUOTA_BYTES * 0.9);
-    const pod = bench.harness.store.workloads.view().tasks.get("pod-0") ?? assert.fail();
-    const larger = { ...pod.spec, Labels: { text: "x".repeat(25_000) } };
-    assert.equal(bench.quota.hasRoomToUpdate([pod], pod.spec), true);
-    assert.equal(bench.quota.hasRoomToUpdate([pod], larger), false);
-    const other = add("default", "b");
-    assert.deepEqual(bench.quota.selectChanges([addPod(-1), other], "leader"), [other]);
-    assert.ok(bench.admits("swarm.write", batch(other)));
-    assert.ok(bench.admits("kv.write", set("new", "x".repeat(QUOTA_BYTES / 10))));
+      assert.ok(
+        await bench.submit("swarm.write", batch(add("team-b", `b${at}`))),
+        "another tenant",
+      );
+    assert.ok(bench.admits("swarm.write", batch(add("default", "b"))));
+    assert.ok(bench.admits("kv.write", set("new", "x".repeat(MIB))));
+    bench.fill(5 * MIB);
+    assert.ok(await generate("team-b", 0), "another tenant's upkeep in a full store");
   });
 
   it("warns after refusing a tenant's write, until that tenant has room again", async () => {
@@ -411,107 +325,95 @@ describe("the store quota", () => {
     const data = { text: "x".repeat(20_000) };
     const add = (name: string) =>
       resource("ConfigMap", name, { metadata: { name, namespace: "team" }, data });
-    for (let at = 0; bench.submit("swarm.write", batch(add(`a${at}`))); at++)
+    for (let at = 0; await bench.submit("swarm.write", batch(add(`a${at}`))); at++)
       assert.deepEqual(listQuotaProblems(bench.quota), []);
     assert.match(listQuotaProblems(bench.quota)[0]?.Message ?? "", /Namespace team cannot grow/);
-    bench.quota.configure(2 * QUOTA_BYTES);
+    bench.quota.configure({ storeQuotaBytes: 2 * QUOTA_BYTES });
     assert.deepEqual(listQuotaProblems(bench.quota), []);
   });
 
-  it("admits suspending a workload without any room, unless the edit adds more", async () => {
+  it("admits suspending and deleting an object without any room, unless the edit adds more", async () => {
     await using bench = new Bench();
-    bench.fill(2 * QUOTA_BYTES);
+    bench.fill(FULL_BYTES);
     const specs = {
       CronJob: { suspend: true },
       Job: { suspend: true },
       Deployment: { paused: true },
     };
     for (const [kind, spec] of Object.entries(specs)) {
-      const edit = (more: object) => batch(resource(kind, "a", more));
-      bench.harness.run("swarm.write", edit({ spec: {} }));
-      assert.equal(bench.admits("swarm.write", edit({ spec })), true, kind);
-      assert.equal(bench.admits("swarm.write", edit({ spec: { ...spec, replicas: 9 } })), false);
-      const metadata = { name: "a", labels: { a: "b" } };
-      assert.equal(bench.admits("swarm.write", edit({ spec, metadata })), false);
+      const admits = (more: object): boolean => {
+        const change = resource(kind, "old", more);
+        const label = labelClientChange(bench.harness.store.workloads.view(), change);
+        return bench.admits("swarm.write", batch(change), label);
+      };
+      bench.harness.run("swarm.write", batch(resource(kind, "old", { spec: {} })));
+      assert.ok(admits({ spec }) && admits({ spec, ...DELETED }), kind);
+      assert.equal(admits({ spec, metadata: { name: "old", labels: { a: "b" } } }), false);
     }
   });
 
-  it("keeps a part of the election reserve from a token that floods it", async () => {
+  it("counts a client's scaling and backups as no growth, and other edits as upkeep", async () => {
+    await using bench = new Bench();
+    const volume = { id: "v", spec: { Name: "data" } };
+    const created = { table: "volumes", seen: 0, put: volume } as WorkloadChange;
+    bench.harness.run("swarm.write", batch(scale(2), created));
+    const classes: unknown[] = [];
+    const write: Transaction["context"]["write"] = async (changes, { label }) => {
+      classes.push(...changes.map((change) => label?.(change).class));
+      return { index: 1, conflicts: [] };
+    };
+    const spec = { Name: "web", Mode: { Replicated: { Replicas: 1 } } };
+    for (const [table, row] of [
+      ["volumes", { ...volume, backup: { job: { id: "job" } } }],
+      ["services", { id: "s1", spec, previousSpec: spec }],
+      ["services", { id: "s1", spec: { ...spec, Labels: { a: "b" } } }],
+      ["services", { id: "s2", spec }],
+    ] as const) {
+      const tx = new Transaction({
+        write,
+        view: () => bench.harness.store.workloads.view(),
+      } as never);
+      tx.put(table, row as never);
+      await tx.commit();
+    }
+    assert.deepEqual(classes, ["neutral", "neutral", "upkeep", "data"]);
+  });
+
+  it("keeps a part of the reserve from a token that floods it with locks", async () => {
     await using bench = new Bench();
     populate(bench);
     bench.fill(QUOTA_BYTES);
-    const create = (token: string, at: number): void => {
-      const write = set(`lock/${at}`, "x".repeat(3000));
-      const lock = { ...write, verb: "lock", session: SESSION } as const;
-      bench.quota.release(bench.quota.reserve("kv.write", lock, "client", token) ?? 0);
-      bench.harness.set(`lock/${at}`, "x".repeat(3000));
-    };
-    assert.throws(() => {
-      for (let at = 0; at < 1000; at++) create("flood", at);
-    }, isQuotaError);
-    assert.ok(bench.harness.store.sizeBytes > QUOTA_BYTES + RESERVE_BYTES * 0.65);
-    assert.doesNotThrow(() => create("other", 1e6));
+    for (let at = 0; await writeKey(bench, lock(`lock/${at}`, "x".repeat(3000)), "flood"); at++);
+    assert.ok(await writeKey(bench, lock("lock/other", "x".repeat(3000)), "other"));
   });
 
-  it("keeps a reserve for upkeep in a store that is already larger", async () => {
-    await using bench = new Bench();
-    populate(bench);
-    bench.fill(3 * QUOTA_BYTES);
-    bench.startTerm();
-    assert.equal(bench.admits("swarm.write", batch(task("new")), "leader"), true);
-    assert.equal(bench.admits("kv.write", set("new", "")), false);
-  });
-
-  for (const sizeBytes of [QUOTA_BYTES, 1.09 * QUOTA_BYTES, 3 * QUOTA_BYTES]) {
-    it(`keeps room for each priority over many terms in a store of ${sizeBytes} bytes`, async () => {
+  for (const ratio of [1, 1.09, 3])
+    it(`keeps failovers working through floods and terms at ${ratio} times the quota`, async () => {
       await using bench = new Bench();
       populate(bench);
-      bench.fill(sizeBytes);
-      let count = 0;
-      const createSession = (name: string) => {
-        const id = `${++count}`.padStart(8, "0") + OTHER.slice(8);
-        return { session: session({ id, node: name }) };
+      bench.harness.node("n2");
+      bench.fill(ratio * QUOTA_BYTES);
+      const advertise = (id: string): boolean => {
+        const op = { kind: "kv", op: set(`core/leader/${id}`, "address") } as const;
+        return bench.admits("txn", { ops: [op] }, labelTxnOp(bench.context, op, ""));
       };
-      const createService = () => sync({ service: service(`flood-${++count}`) });
-      const lock = { ...set("core/lock", "id"), verb: "lock", session: SESSION } as const;
-      const advertise = (id: string) => ({
-        ops: [{ kind: "kv", op: set(`core/leader/${id}`, "address") } as const],
-      });
-      const maintenance = sync({ checks: [check("_node_maintenance", { type: "maintenance" })] });
-      for (let term = 0; term < 4; term++) {
-        bench.startTerm();
-        await pause();
-        while (bench.submit("session.create", createSession("n1")));
-        assert.equal(bench.admits("catalog.sync", createService(), "agent") || term > 0, true);
-        while (bench.submit("catalog.sync", createService(), "agent"));
-        assert.ok(bench.admits("session.create", createSession("n2")));
-        assert.ok(bench.submit("kv.write", lock));
-        assert.ok(bench.admits("txn", advertise("id")));
-        assert.equal(bench.admits("txn", advertise("other")), false);
+      for (let term = 1; term <= 4; term++) {
+        await bench.startTerm();
+        while (await createSession(bench, "n1"));
+        await floodCatalog(bench);
+        assert.ok(await syncAgent(bench, { node: node("n2"), service: service(`web${term}`) }));
+        assert.ok(await createSession(bench, "n2"));
+        assert.ok(await writeKey(bench, lock("core/lock", "id")));
+        assert.deepEqual([advertise("id"), advertise("other")], [true, false]);
+        const tags = Array(term).fill("active");
+        assert.ok(await syncAgent(bench, { service: service("web", { tags }) }));
+        assert.ok(await syncAgent(bench, { service: service("t1") }), "a task");
+        assert.ok(await syncAgent(bench, { checks: [check(`m${term}`, { type: "maintenance" })] }));
         assert.equal(bench.admits("kv.write", set("new", "")), false);
-        assert.ok(bench.admits("catalog.sync", maintenance, "agent"));
-        assert.ok(bench.admits("swarm.write", batch(task("new")), "leader"));
       }
-      assert.ok(bench.harness.store.sizeBytes < sizeBytes + RESERVE_BYTES);
+      assert.ok(bench.sizeBytes < ratio * QUOTA_BYTES + RESERVE_BYTES);
       assert.deepEqual(bench.harness.store.configEntries.find("", undefined).value, []);
     });
-  }
-
-  it("lets a service change a few short tags beyond the reserve", async () => {
-    await using bench = new Bench();
-    populate(bench);
-    const checks = [check("sealed", { serviceId: "web" })];
-    const route = "route".repeat(100);
-    const retag = (...tags: string[]): boolean =>
-      bench.submit("catalog.sync", sync({ service: service("web", { tags }), checks }), "agent");
-    assert.equal(retag(route, "active"), true);
-    bench.fill(2 * QUOTA_BYTES);
-    assert.equal(retag(route, "standby"), true);
-    assert.equal(retag(route, "active", "initialized"), true);
-    assert.equal(retag(route, "a", "b", "c", "d", "e"), false);
-    // Trading the free tags for other data would let a client repeat this without a bound.
-    assert.equal(retag(`${route}more`), false);
-  });
 
   it("stores the check status and maintenance of a service whose update is refused", async () => {
     await using cluster = await TestCluster.start(1);
@@ -543,15 +445,15 @@ describe("the store quota", () => {
 
   it("logs each level once, and clears the alarm although deletes leave tombstones", async () => {
     await using bench = new Bench();
-    const name = (at: number): string => `${at}`.padEnd(20_000);
+    const name = (at: number): string => `${at}`.padEnd(10_000);
     let count = 0;
-    while (bench.submit("kv.write", set(name(count), ""))) count += 1;
-    assert.equal(bench.quota.getStatus().level, "full");
+    while (await bench.submit("kv.write", set(name(count), ""))) count += 1;
+    assert.equal(bench.quota.memory.getStatus().level, "full");
     for (let at = 0; at < count / 2; at++) {
-      assert.ok(bench.submit("kv.write", { verb: "delete", key: key(name(at)) }));
+      assert.ok(await bench.submit("kv.write", { verb: "delete", key: key(name(at)) }));
       await pause();
     }
-    assert.equal(bench.quota.getStatus().level, "ok");
+    assert.equal(bench.quota.memory.getStatus().level, "ok");
     assert.deepEqual(
       bench.lines.map((line) => /nearing|reached|cleared|no longer/.exec(line)?.[0]),
       ["nearing", "reached", "cleared", "no longer"],
@@ -560,41 +462,46 @@ describe("the store quota", () => {
 
   it("applies the limits of the smallest server until it is removed", async () => {
     await using bench = new Bench();
+    bench.quota.configure({ storeQuotaBytes: 4 * MIB });
     const capacity = { quotaBytes: MIB, restoreBytes: 2 * MIB };
-    bench.quota.recordCapacity({ id: "small", name: "s2", capacity } as ServerStats);
+    bench.quota.memory.recordCapacity({ id: "small", name: "s2", capacity } as ServerStats);
     const write = set("big", "x".repeat(2 * MIB));
-    assert.throws(() => bench.quota.reserve("kv.write", write, "client"), /"s2" is 1\.0 MiB/);
-    assert.throws(() => bench.quota.reserveRestore(3 * MIB), { code: "quota", message: /"s2"/ });
+    assert.throws(() => bench.quota.reserve("kv.write", write, DATA_WRITE), /"s2" is 1\.0 MiB/);
+    assert.throws(() => bench.quota.memory.reserveRestore(3 * MIB), {
+      code: "quota",
+      message: /"s2"/,
+    });
     bench.servers.pop();
-    bench.startTerm();
+    await bench.startTerm();
     assert.equal(bench.admits("kv.write", write), true);
   });
 
   it("forgets the quotas of other servers when its term ends", async () => {
     await using bench = new Bench();
+    bench.quota.configure({ storeQuotaBytes: 4 * MIB });
     bench.fill(2 * MIB);
     {
       await using term = new Scope();
       bench.quota.start(term);
       const capacity = { quotaBytes: MIB, restoreBytes: 2 * MIB };
-      bench.quota.recordCapacity({ id: "small", name: "s2", capacity } as ServerStats);
-      assert.equal(bench.quota.getStatus().level, "full");
+      bench.quota.memory.recordCapacity({ id: "small", name: "s2", capacity } as ServerStats);
+      assert.equal(bench.quota.memory.getStatus().level, "full");
     }
-    assert.equal(bench.quota.getStatus().level, "ok");
+    assert.equal(bench.quota.memory.getStatus().level, "ok");
   });
 
   it("has room to restore a backup of a full store with the default quota", async () => {
     const memory = { heapBytes: 128 * MIB, totalBytes: 512 * MIB };
     await using bench = new Bench(memory);
-    bench.quota.configure(0);
+    bench.quota.configure({});
     populate(bench);
     bench.fill(getDefaultQuotaBytes(memory));
     const { store } = bench.harness;
-    const limitBytes = bench.quota.restoreRoomBytes;
+    const limitBytes = bench.quota.memory.restoreRoomBytes;
     const sizeBytes = await measureSnapshot(store.snapshot().chunks(), { limitBytes, pause });
     assert.equal(sizeBytes, store.sizeBytes);
-    using _first = bench.quota.reserveRestore(sizeBytes);
-    assert.throws(() => bench.quota.reserveRestore(sizeBytes), {
+    using _first = bench.quota.memory.reserveRestore(sizeBytes);
+    assert.throws(() => bench.quota.memory.reserveRestore(sizeBytes), {
       code: "quota",
       message: /another restore/,
     });

@@ -5,6 +5,7 @@ import {
   BOOL_SETTING_KIND,
   type ConfigObjectSchema,
   createListSettingKind,
+  createMapSettingKind,
   createObjectSettingKind,
   FLOAT_SETTING_KIND,
   INT_SETTING_KIND,
@@ -186,6 +187,17 @@ export const stringMapSetting: SettingFactory<
   kind: STRING_MAP_SETTING_KIND,
   type: "map of strings",
   read: (reader, key) => reader.stringMap(key),
+});
+export const uint64MapSetting: SettingFactory<
+  Readonly<Record<string, number>>,
+  SettingsTree
+> = createSettingFactory({
+  kind: createMapSettingKind(UINT64_SETTING_KIND),
+  type: "map of integers",
+  read: (reader, key) => {
+    const entries = Object.entries(reader.trees(key)[0] ?? {});
+    return Object.fromEntries(entries.map(([name, value]) => [name, Number(value)]));
+  },
 });
 
 /**

@@ -6,6 +6,7 @@ import {
   stringListSetting,
   stringMapSetting,
   stringSetting,
+  uint64MapSetting,
   uint64Setting,
 } from "./entry.ts";
 
@@ -163,6 +164,11 @@ export const LIMIT_SETTINGS = {
     unit: "bytes",
     shown: "KVMaxValueSize",
   }),
+  kvPrefixQuotaBytes: uint64MapSetting(
+    "limits.kv_prefix_quota_bytes",
+    "Maps key prefixes, without a leading slash, to the size in bytes above which new data under them is refused. With 0, a prefix has no limit. The leader's setting applies, so set it on every server.",
+    { own: true, reloads: true },
+  ),
   storeQuotaBytes: uint64Setting(
     "limits.store_quota_bytes",
     "Size of the store above which writes that add data are refused. With 0, it is derived from the server's memory. The lowest quota among the servers applies.",

@@ -183,6 +183,12 @@ export class CowTree<V> {
     return measureKeyRange(this.#root, prefix, getPrefixRangeEnd(prefix), this.#measure);
   }
 
+  /** Returns the size of one entry, or 0 if there is none. */
+  bytesAt(key: string): number {
+    const value = this.get(key);
+    return value === undefined ? 0 : (this.#measure?.(key, value) ?? 0);
+  }
+
   /** Returns the smallest key that is greater than or equal to `key`. */
   ceiling(key: string): string | undefined {
     return findCeilingKey(this.#root, key);

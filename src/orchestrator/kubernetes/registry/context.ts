@@ -5,6 +5,7 @@ import type { WorkloadChange } from "../../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import type { WebhookContext } from "../webhooks/client.ts";
+import { labelClientChange } from "../write-labels.ts";
 import { MAX_WRITE_ATTEMPTS } from "./limits.ts";
 
 export type RegistryContext = WebhookContext & Pick<OrchestratorContext, "write" | "logVersion">;
@@ -31,9 +32,13 @@ export async function planAndCommitWrite(
 ): Promise<ResourceWriteResult> {
   return reportFailure(async () => {
     for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
-      const { kind, object, seen, changes } = plan(context.view());
+      const view = context.view();
+      const { kind, object, seen, changes } = plan(view);
       if (dryRun || changes.length === 0) return { kind, object, index: seen };
-      const { index, conflicts } = await context.write(changes, { atomic: true, origin: "client" });
+      const { index, conflicts } = await context.write(changes, {
+        atomic: true,
+        label: (change) => labelClientChange(view, change),
+      });
       if (conflicts.length === 0) return { kind, object, index };
     }
     throw createConflictError(target);

@@ -3,7 +3,6 @@ import {
   getWorkloadServiceName,
   type KubeObject,
   NAME_SUFFIX_ANNOTATION,
-  QUOTA_REFUSAL_MESSAGE,
 } from "../../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
@@ -54,8 +53,8 @@ export function* syncService(
     findService(pass, workload.object) ?? (yield* findOrphanedService(pass, workload.object));
   const tasks = row === undefined ? [] : pass.listTasks(row.id);
   const spec = yield* buildServiceSpec(pass, workload, row);
-  if (row !== undefined && pass.quotaWaits?.isWaiting(row.id) && !pass.creationFailure)
-    recordCreationFailure(pass, workload.object, QUOTA_REFUSAL_MESSAGE);
+  if (row !== undefined && pass.quotaWaits?.isWaiting(row.id))
+    reportQuotaRefusal(pass, workload.object, true);
   if (spec === undefined || deepEqual(row?.spec, spec)) return tasks;
   const problem = findFatalProblem(pass, spec);
   if (problem !== undefined) {

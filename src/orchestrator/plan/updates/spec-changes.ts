@@ -1,5 +1,7 @@
 // Compares stored specs field by field. The rest of the planner reads their normalized view.
+
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { estimateSize } from "../../../lib/util/estimate-size.ts";
 import type { PortConfig, ServiceSpec, TaskSpec } from "../../../model/workload/index.ts";
 
 /**
@@ -117,4 +119,11 @@ function omitEmpty(value: unknown): unknown {
   const fields = Object.entries(value).map(([name, field]) => [name, omitEmpty(field)] as const);
   const present = fields.filter(([, field]) => field !== undefined);
   return present.length === 0 ? undefined : Object.fromEntries(present);
+}
+
+/** Reports whether an edit scales, suspends or resumes a service, and adds nothing to its spec. */
+export function isScaling(spec: ServiceSpec, old: ServiceSpec): boolean {
+  const measure = (of: ServiceSpec): number => estimateSize({ ...of, Suspended: true });
+  const changesCount = spec.Suspended !== old.Suspended || !deepEqual(spec.Mode, old.Mode);
+  return changesCount && measure(spec) <= measure(old);
 }

@@ -201,7 +201,7 @@ function recordTaskVolumes(
   for (const { row: stored, storage } of uses) {
     const isNew = stored === undefined && storage !== undefined;
     if (isNew && draft.isGrowthPaused) {
-      draft.scheduleReplan(context.growthPausedUntil);
+      draft.awaitRoom();
       continue;
     }
     const row = isNew ? buildSlotVolume(draft, storage, node) : stored;

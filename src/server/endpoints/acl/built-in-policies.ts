@@ -2,6 +2,7 @@ import {
   type AclChange,
   type AclPolicyRow,
   MANAGEMENT_POLICY_ID,
+  NEUTRAL_WRITE,
   READ_ONLY_POLICY_ID,
   type RowInput,
 } from "../../../model/index.ts";
@@ -49,7 +50,9 @@ export async function createMissingBuiltInPolicies(context: ServerContext): Prom
   const changes = listMissingBuiltInPolicies(context);
   if (changes.length === 0) return;
   const at = context.platform.clock.wall();
-  unwrapWriteOutcome(await propose(context, "acl.write", { changes, whole: false, at }, "leader"));
+  unwrapWriteOutcome(
+    await propose(context, "acl.write", { changes, whole: false, at }, NEUTRAL_WRITE),
+  );
 }
 
 /** Returns a change that creates each built-in policy that does not exist. */

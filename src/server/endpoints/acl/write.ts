@@ -1,5 +1,13 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { AclChange, AclQueryResult, AclTable } from "../../../model/index.ts";
+import {
+  type AclChange,
+  type AclQueryResult,
+  type AclTable,
+  DATA_WRITE,
+  labelUpkeep,
+  MANAGEMENT_POLICY_ID,
+  type WriteLabel,
+} from "../../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../../context.ts";
 import {
   MAX_ACL_BATCH_CHANGES,
@@ -24,8 +32,18 @@ async function tryWriteAcl(
   changes: readonly AclChange[],
 ): Promise<boolean> {
   const at = context.platform.clock.wall();
-  const outcome = await propose(context, "acl.write", { changes, whole: true, at });
+  const labels = changes.map(labelChange);
+  const outcome = await propose(context, "acl.write", { changes, whole: true, at }, labels);
   return unwrapWriteOutcome(outcome).conflicts.length === 0;
+}
+
+/** A node needs its token to join, and an operator may need a management token to delete data. */
+function labelChange(change: AclChange): WriteLabel {
+  if (change.table !== "aclTokens" || "delete" in change) return DATA_WRITE;
+  const { swarmNode, policies } = change.put;
+  const isUpkeep =
+    swarmNode !== undefined || policies.some(({ id }) => id === MANAGEMENT_POLICY_ID);
+  return isUpkeep ? labelUpkeep("cluster", change.table) : DATA_WRITE;
 }
 
 function createConflictError(): KvorumError {

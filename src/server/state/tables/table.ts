@@ -94,9 +94,8 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
     return before;
   }
 
-  /** Returns the stored row that `put` would replace. */
-  findReplaced(row: Row): Row | undefined {
-    return this.rows.get(this.#definition.key(row));
+  getKey(row: Row): string {
+    return this.#definition.key(row);
   }
 
   /** Returns the memory that a row and its index entries use when stored, or 0 for no row. */

@@ -7,12 +7,10 @@ import { SwarmClient } from "./swarm-client.ts";
 import { HELPER_IMAGE } from "./workload.ts";
 
 const FLOOD = "flood";
-/** The tasks of a service with more replicas count as growth, and not as upkeep. */
-const MAX_ORDINARY_REPLICAS = 128;
 /** Few large tasks fill the store at less cost than many small ones. */
 const TASKS_TO_FILL = 80;
-/** The fraction of the reserve beyond which the catalog refuses registrations. */
-const REGISTRATION_SHARE = 0.65;
+/** What all workloads together may take of the reserve, with a margin for changes of leader. */
+const MAX_WORKLOAD_SHARE = 0.75;
 
 /** Creates a service that has more replicas than the store has room for. They fit on no node. */
 export function startFlood(
@@ -41,10 +39,9 @@ export function* checkReserve(
   quotaBytes: number,
 ): Violations {
   const share = (sizeBytes - quotaBytes) / getReserveBytes(quotaBytes);
-  if (share <= REGISTRATION_SHARE) return;
+  if (share <= MAX_WORKLOAD_SHARE) return;
   for (const { row: task } of listWrites(before.tasks, after.tasks)) {
-    const replicas = after.services.get(task.serviceId)?.spec.Mode.Replicated?.Replicas ?? 0;
-    if (replicas > MAX_ORDINARY_REPLICAS && listSlot(before, task).length === 0)
+    if (task.serviceName === FLOOD && listSlot(before, task).length === 0)
       yield `new replicas of ${task.serviceName} fill ${Math.round(share * 100)}% of the reserve`;
   }
 }

@@ -1,16 +1,18 @@
 import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
+import { DATA_WRITE } from "../../../../src/model/index.ts";
 import type { WorkloadChange } from "../../../../src/model/workload/index.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
-import { StoreQuota, type StoreQuotaOptions } from "../../../../src/server/quota/quota.ts";
+import type { StoreQuotaOptions } from "../../../../src/server/quota/memory-limit.ts";
+import { StoreQuota } from "../../../../src/server/quota/quota.ts";
 import type { KubeSwarm } from "./support.ts";
 
 /**
  * Subjects all controllers to a real quota until the result is disposed of, and fills the store to
  * `fillRatio` times that quota. By default, no reserve is left.
  */
-export function exhaustQuota(swarm: KubeSwarm, fillRatio = 2): Scope {
+export function exhaustQuota(swarm: KubeSwarm, fillRatio = 3): Scope {
   const scope = new Scope();
   const raft = { status: () => ({ configuration: { servers: [] } }), getDiskShortage() {} };
   const quota = new StoreQuota({
@@ -27,21 +29,25 @@ export function exhaustQuota(swarm: KubeSwarm, fillRatio = 2): Scope {
   };
   swarm.write([{ table: "configs", seen: 0, put: { id: "filler", spec } }]);
   scope.defer(() => void swarm.write([{ table: "configs", seen: undefined, delete: "filler" }]));
-  const admit = (changes: readonly WorkloadChange[], whole: boolean) => {
-    quota.release(quota.reserve("swarm.write", { changes, whole, at: 0 }, "leader") ?? 0);
-    return swarm.write(changes, whole);
-  };
-  const write: OrchestratorContext["write"] = async (changes, { atomic }) => {
+  const write: OrchestratorContext["write"] = async (
+    changes,
+    { atomic, label = () => DATA_WRITE },
+  ) => {
+    const admit = (batch: readonly WorkloadChange[]) => {
+      const body = { changes: batch, whole: atomic, at: 0 };
+      const reserved = quota.reserve("swarm.write", body, batch.map(label));
+      const result = swarm.write(batch, atomic);
+      quota.release(reserved ?? 0);
+      return result;
+    };
     try {
-      return admit(changes, atomic);
+      return admit(changes);
     } catch (error) {
-      if (!atomic) admit(quota.selectChanges(changes, "leader"), false);
+      if (!atomic) admit(quota.selectChanges(changes, changes.map(label)));
       throw error;
     }
   };
-  const hasRoomToUpdate: StoreQuota["hasRoomToUpdate"] = (...args) =>
-    quota.hasRoomToUpdate(...args);
-  Object.assign(swarm.context, { write, hasRoomToUpdate });
+  Object.assign(swarm.context, { write, hasRoom: quota.hasRoom.bind(quota) });
   swarm.overrides = { logger: swarm.context.logger };
   swarm.restartControllers();
   return scope;

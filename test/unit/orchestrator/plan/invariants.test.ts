@@ -89,7 +89,6 @@ function createDraft(
     now: NOW,
     index: 100,
     view: EMPTY_VIEW,
-    growthPausedUntil: 0,
     taskHistory: 1,
     silentAgents: () => new Set(),
     findUnmetDependency: () => (unmetDependency ? quote(unmetDependency) : undefined),

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { TxnOp } from "../../../../src/model/index.ts";
-import { estimateGrowth } from "../../../../src/server/state/growth/commands.ts";
+import {
+  type CommandGrowth,
+  estimateGrowth,
+} from "../../../../src/server/state/growth/estimate.ts";
 import { check, node, StoreHarness, service } from "./harness.ts";
 
 const TAG_BYTES = 100_000;
@@ -9,12 +12,14 @@ const TAGGED = service("web", { tags: ["x".repeat(TAG_BYTES)] });
 const CHECKS = ["web", "Web", "WEB"].map((serviceId, at) => check(`c${at}`, { serviceId }));
 const MIN_GROWTH_BYTES = TAG_BYTES * (1 + CHECKS.length);
 
+const sum = (growth: CommandGrowth) => growth.reduce((total, row) => total + (row?.bytes ?? 0), 0);
+
 describe("the growth estimate counts each check's copy of its service's tags", () => {
   const { tables } = new StoreHarness().store;
 
   it("when a registration spells the service ID in another case", () => {
     const body = { node: node("n1"), skipNodeUpdate: false, service: TAGGED, checks: CHECKS };
-    const { bytes } = estimateGrowth(tables, "catalog.register", body, "client");
+    const bytes = sum(estimateGrowth(tables, "catalog.register", body, () => false));
     assert.ok(bytes > MIN_GROWTH_BYTES, `${bytes} bytes`);
   });
 
@@ -23,7 +28,7 @@ describe("the growth estimate counts each check's copy of its service's tags", (
       { kind: "service", verb: "set", index: 0, service: TAGGED },
       ...CHECKS.map((input): TxnOp => ({ kind: "check", verb: "set", index: 0, check: input })),
     ];
-    const { bytes } = estimateGrowth(tables, "txn", { ops }, "client");
+    const bytes = sum(estimateGrowth(tables, "txn", { ops }, () => false));
     assert.ok(bytes > MIN_GROWTH_BYTES, `${bytes} bytes`);
   });
 });

@@ -1,0 +1,66 @@
+/** The writes of each class. The manual's table is generated from this and `UPKEEP_PURPOSES`. */
+export const WRITE_CLASSES = {
+  neutral: {
+    title: "No growth",
+    outcome: "Passes",
+    writes:
+      "Deletes, writes that leave the data no larger, failed conditions, status from agents and controllers, gossip members, notifications, scaling or suspending a workload, replacing a task with one of about its size",
+  },
+  data: { title: "New data", outcome: "507", writes: "Everything that no other row names" },
+  upkeep: { title: "Upkeep", outcome: "Uses the reserve" },
+} as const;
+
+/** The purposes that divide the reserve, and the callers that divide each purpose's share. */
+export const UPKEEP_PURPOSES = {
+  elections: {
+    writes:
+      "Sessions, locks, and `DIR/leader/ID` while `DIR/lock` is held with the value `ID`, up to 4 KiB each",
+    callers: "Token, then node or session",
+  },
+  registrations: {
+    writes: "Agents' new services and checks, and long check output",
+    callers: "Node; all output is one caller",
+  },
+  edits: {
+    writes: "Changes to existing catalog entries and workload objects, and maintenance mode",
+    callers: "Node or namespace, then service or kind",
+  },
+  workloads: {
+    writes: "The tasks, objects and catalog entries that stored workloads need",
+    callers: "Namespace or node, then service or kind",
+  },
+  cluster: {
+    writes: "Nodes, certificates, coordinates, and node and management tokens",
+    callers: "Kind",
+  },
+} as const;
+
+/**
+ * What a writer declares about a write. Labels never come from clients or enter the log. A write
+ * that adds no bytes passes with any label. `neutral` is the writer's promise that the write adds
+ * only a bounded amount to something that exists, however often it is repeated.
+ */
+export interface WriteLabel {
+  readonly class: keyof typeof WRITE_CLASSES;
+  /** For upkeep: its purpose, followed by ever narrower names of its caller. */
+  readonly caller: readonly string[];
+  /** The changes of a non-atomic batch that have the same group are admitted together. */
+  readonly group?: string;
+}
+
+/** One label for a command, or one for each of its parts. See `CommandGrowth`. */
+export type WriteLabels = WriteLabel | readonly WriteLabel[];
+
+export const NEUTRAL_WRITE: WriteLabel = { class: "neutral", caller: [] };
+export const DATA_WRITE: WriteLabel = { class: "data", caller: [] };
+
+export function labelUpkeep(
+  purpose: keyof typeof UPKEEP_PURPOSES,
+  ...caller: readonly string[]
+): WriteLabel {
+  return { class: "upkeep", caller: [purpose, ...caller] };
+}
+
+export function getPartLabel(labels: WriteLabels, part: number): WriteLabel {
+  return "class" in labels ? labels : (labels[part] ?? DATA_WRITE);
+}

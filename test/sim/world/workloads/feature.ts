@@ -244,6 +244,11 @@ class FrontEndsRun implements FeatureRun {
       for (const job of jobs) if (job.workload.readRelease(cluster.view)) await job.remove();
       return findChange();
     });
+    // A leader whose clock is behind counts delays such as `minReadySeconds` as still running.
+    const times = cluster.world.agents.flatMap(({ server, run }) =>
+      server && run ? run.process.wall() : [],
+    );
+    if (Math.max(...times) - Math.min(...times) > IDLE_MS) return;
     const change = await findChange(() => this.#operator.transferLeadership());
     cluster.require("a new leader changes nothing", change);
   }

@@ -105,6 +105,9 @@ class VolumesRun implements FeatureRun {
     if (isDue && (await owner.deploy())) this.#redeployedMs.set(owner, now);
     const isLost = this.#ledger.wasDeleted(name);
     if (isLost && tasks.some(({ status }) => /is missing on/.test(status.error))) return undefined;
+    // While a DaemonSet is removed, its claim can be moved off the only node that it selects.
+    const isMoved = tasks.some(({ status }) => status.error.startsWith("its volumes are on node"));
+    if (isMoved && owner.removedRevision > 0) return undefined;
     const states = tasks.map(({ id, status }) => `${id} ${status.state} ${status.error}`);
     return `${name} does not run: ${states.join(", ")}`;
   }

@@ -53,7 +53,7 @@ describe("service update and rollback", () => {
     await using agent = await withUpdate(
       "registryAuthFrom=spec&version=12",
       "paused",
-      "1 of 3 tasks are updated as canaries: promote it",
+      "1 of 3 tasks are updated as canaries: promote the service to update the others",
     );
     const { code, out } = await kvorum(["service", "update", "--env-add", "A=1", "web"], {
       env: agent.env,
@@ -61,7 +61,7 @@ describe("service update and rollback", () => {
     assert.equal(code, 0);
     assert.match(
       out,
-      /1 of 3 tasks are updated as canaries: promote it\n {4}\$ kvorum service promote web\n$/,
+      /1 of 3 tasks are updated as canaries: promote the service to update the others\n {4}\$ kvorum service promote web\n$/,
     );
   });
 

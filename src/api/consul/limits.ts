@@ -90,8 +90,6 @@ export const MAX_WHOLE_KEY_LIST_ROWS = 8_192;
 /** Rows of such a list that are encoded in one step. */
 export const ROWS_PER_LIST_PAGE = 128;
 
-/** Maximum size of one socket read, equal to libuv's suggested buffer size. */
-export const SHARED_READ_BUFFER_BYTES = 64 * 1024;
 /**
  * Maximum size of a request head on the fast path. Typical API clients send a few hundred bytes.
  */

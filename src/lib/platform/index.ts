@@ -26,8 +26,9 @@ export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
 export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
 export { measureDiskSpace } from "./fs/files.ts";
-export { tuneGarbageCollector } from "./garbage-collector.ts";
 export type * from "./interfaces.ts";
+export { tuneGarbageCollector } from "./internals/garbage-collector.ts";
+export { enableSharedReadBuffer } from "./internals/shared-read-buffer.ts";
 export {
   encodeJsonList,
   gzipJsonStream,

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { JsonStream } from "../../../lib/platform/index.ts";
+import { enableSharedReadBuffer, type JsonStream } from "../../../lib/platform/index.ts";
 import type { HttpContext } from "../context.ts";
 import { dispatchBufferedApiRequest, handleRequestError } from "../dispatch.ts";
 import { FAST_PATH_MAX_UNSENT_BYTES, READ_HEADER_TIMEOUT_MS } from "../limits.ts";
@@ -24,7 +24,6 @@ import {
 import { getStatusLineByte, probeHalfOpenConnection } from "./half-open.ts";
 import { normalizeRequestHeaders } from "./normalize-headers.ts";
 import { formatProtocolError } from "./protocol-errors.ts";
-import { enableSharedReadBuffer } from "./shared-read-buffer.ts";
 
 /** High-traffic paths that the fast path serves. Their only streams are large lists. */
 const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/", "/v1/health/"];

@@ -1,5 +1,5 @@
-import { isAllocationSlowWhileMarking } from "../garbage-collector.ts";
 import type { EventLoopLagMonitor, EventLoopStall, Histogram, Metrics } from "../interfaces.ts";
+import { isAllocationSlowWhileMarking } from "../internals/garbage-collector.ts";
 import {
   EVENT_LOOP_PROBE_INTERVAL_MS,
   EVENT_LOOP_STALL_THRESHOLD_MS,

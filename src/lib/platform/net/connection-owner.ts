@@ -1,9 +1,9 @@
 import { readFile, stat } from "node:fs/promises";
 import { isIPv4, type Server, type Socket, SocketAddress } from "node:net";
 import { endianness, networkInterfaces } from "node:os";
+import { getSocketFd } from "../internals/socket.ts";
 import { SO_PEERCRED, SOL_SOCKET } from "../linux.ts";
 import { loadSystemCalls } from "../system-calls.ts";
-import { getSocketFd } from "./socket-fd.ts";
 
 /** The other end of an accepted connection, as far as the operating system can identify it. */
 export type ConnectionOwner =

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { getSocketFd } from "../internals/socket.ts";
 import {
   KEEPALIVE_FALLBACK_IDLE_MS,
   KEEPALIVE_PROBES,
@@ -13,7 +14,6 @@ import {
   TCP_KEEPINTVL,
 } from "../linux.ts";
 import { loadSystemCalls, type SystemCalls } from "../system-calls.ts";
-import { getSocketFd } from "./socket-fd.ts";
 
 let calls: SystemCalls | undefined;
 let isLoadStarted = false;

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { after, before, describe, it } from "node:test";
-import { enableSharedReadBuffer } from "../../../../src/api/consul/connections/shared-read-buffer.ts";
-import { TestLog } from "./scripted-backend.ts";
+import { enableSharedReadBuffer } from "../../../../../src/lib/platform/internals/shared-read-buffer.ts";
+import { TestLog } from "../../../api/consul/scripted-backend.ts";
 
 describe("enableSharedReadBuffer", () => {
   const log = new TestLog().logger;

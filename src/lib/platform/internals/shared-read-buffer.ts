@@ -1,6 +1,5 @@
 import { Socket } from "node:net";
-import type { Logger } from "../../../lib/platform/index.ts";
-import { SHARED_READ_BUFFER_BYTES } from "../limits.ts";
+import type { Logger } from "../interfaces.ts";
 
 /**
  * Receives data, which is valid only until the callback returns. Returning false pauses reading.
@@ -13,6 +12,8 @@ interface OnreadSymbols {
   readonly callback: symbol;
 }
 
+/** Maximum size of one socket read, equal to libuv's suggested buffer size. */
+const SHARED_READ_BUFFER_BYTES = 64 * 1024;
 const SHARED = Buffer.allocUnsafeSlow(SHARED_READ_BUFFER_BYTES);
 let known: OnreadSymbols | "none" | undefined;
 let hasWarned = false;

@@ -198,9 +198,11 @@ created.push(
   writeCodeCache(cliBundle, ["members", "top"]),
   writeCodeCache(quickBundle, ["members"]),
 );
+const resetHeapFlags = readFileSync(join(root, "src/lib/platform/internals/reset-heap-flags.cjs"));
 put(
   "main.cjs",
-  `exports.main = (argv) => {
+  `${resetHeapFlags}
+exports.main = (argv) => {
   if (argv[0] === "agent" && !process.env.COMP_LINE)
     return require("./${CHUNK_LOADER}").openChunks("${agent.name}").importChunk(0).then((cli) => cli.main(argv));
   const isQuick = ${JSON.stringify(QUICK_COMMANDS)}.includes(argv[0]) && !process.env.COMP_LINE;

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { onClientGone } from "../../lib/platform/index.ts";
+import { onClientGone, setKeptAlive } from "../../lib/platform/index.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { keepOpenAfterServerClose } from "./connections/open-connections.ts";
@@ -141,11 +141,11 @@ export class NodeHttpTransportInfo implements RequestTransportInfo {
   sendContinue(): void {
     if (this.header("expect").toLowerCase() !== "100-continue") return;
     this.#response.writeContinue();
-    this.#response.shouldKeepAlive = this.#request.headers.connection?.toLowerCase() !== "close";
+    setKeptAlive(this.#response, this.#request.headers.connection?.toLowerCase() !== "close");
   }
 
   surviveRestart(): void {
-    this.#response.shouldKeepAlive = false;
+    setKeptAlive(this.#response, false);
     keepOpenAfterServerClose(this.#request.socket);
   }
 

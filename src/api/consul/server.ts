@@ -2,12 +2,15 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import {
+  allowHalfClosedClients,
+  detachConnectionHandler,
   enableTcpKeepAlive,
   formatAddress,
   type HostPort,
   listenOnUnixSocket,
   paceHttpsHandshakes,
   parseAddress,
+  setKeptAlive,
   type UnixSocketPermissions,
 } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
@@ -108,12 +111,8 @@ interface Listener {
  */
 function installFastPath(server: Server | SecureServer, context: HttpContext): HttpFastPathServer {
   const eventName = server instanceof SecureServer ? "secureConnection" : "connection";
-  const accept = server.listeners(eventName);
-  server.removeAllListeners(eventName);
+  const handOff = detachConnectionHandler(server, eventName);
   const bypasses = requiresNodeHttp(getConnectionLimits(context));
-  const handOff = (socket: Socket): void => {
-    for (const listener of accept) listener.call(server, socket);
-  };
   const fastPath = new HttpFastPathServer(context, handOff);
   server.on(eventName, (socket: Socket) => {
     // Plain HTTP sockets already allow half-open connections. For TLS sockets, this can be enabled
@@ -202,15 +201,12 @@ function attachHandlers<S extends Server | SecureServer>(
   context: HttpContext,
 ): S {
   const { log } = context.routeContext;
-  if (!("httpAllowHalfOpen" in server))
+  if (!allowHalfClosedClients(server))
     log.warn("This version of Node may not respond to half-closed HTTP connections");
-  // `httpAllowHalfOpen` lets half-closed clients receive a response. It is missing from Node's type
-  // definitions.
-  Object.assign(server, { httpAllowHalfOpen: true });
   server.on("request", serve);
   server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
     // Disable keep-alive for now. It is enabled again if the route reads the request body.
-    response.shouldKeepAlive = false;
+    setKeptAlive(response, false);
     serve(request, response);
   });
   server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) => {

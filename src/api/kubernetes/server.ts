@@ -3,7 +3,7 @@ import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { AddressInfo } from "node:net";
 import type { Duplex } from "node:stream";
-import { paceHttpsHandshakes, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { paceHttpsHandshakes, setKeptAlive, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { createApp } from "./app.ts";
 import { RequestAudit } from "./audit.ts";
 import { admitRequest } from "./authenticate.ts";
@@ -42,7 +42,7 @@ export class KubernetesApiServer implements AsyncDisposable {
       (message, socket, head) => void this.#upgrade(message, socket, head),
     );
     this.#server.on("request", ({ method }, response) => {
-      if (!this.#server.listening) response.shouldKeepAlive = false;
+      if (!this.#server.listening) setKeptAlive(response, false);
       if (method === "GET") return;
       this.#writesInFlight += 1;
       response.once("close", () => this.#writesInFlight--);

@@ -323,11 +323,11 @@ export class LevelDbRaftLog implements RaftLog {
   }
 
   /** Writes a batch, and retries it if LevelDB rejects it because of a failed compaction. */
-  async #writeWithRetry(operations: readonly Operation[]): Promise<void> {
+  async #writeWithRetry(operations: Operation[]): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       if (this.#isSuspended) await this.#resume();
       try {
-        return await writeBatch(this.#options.database, operations);
+        return await this.#options.database.batch(operations, { sync: true });
       } catch (error) {
         if (attempt === MAX_WRITE_ATTEMPTS || !isTableSpaceError(error)) throw error;
         await this.#suspend();
@@ -427,18 +427,6 @@ function sumSegmentBytes(segments: readonly LogSegment[]): number {
  */
 function isTableSpaceError(error: unknown): boolean {
   return /\.ldb: (No space left on device|Dis[ck] quota exceeded)/.test(getErrorMessage(error));
-}
-
-/**
- * Writes and syncs a batch. Calls the internal `_batch` method, because the public `batch`
- * needlessly copies and encodes binary operations, which accounts for 10% of a follower's work per
- * write.
- */
-function writeBatch(database: LogDatabase, operations: readonly Operation[]): Promise<void> {
-  const store = database as LogDatabase & {
-    _batch(operations: readonly Operation[], options: { readonly sync: boolean }): Promise<void>;
-  };
-  return store._batch(operations, { sync: true });
 }
 
 /** Calls LevelDB's `compactRange`, which the `level` types omit because browsers lack it. */

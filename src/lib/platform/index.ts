@@ -28,6 +28,15 @@ export { DiskSpaceGuard, getDiskReserveBytes } from "./fs/disk-space.ts";
 export { measureDiskSpace } from "./fs/files.ts";
 export type * from "./interfaces.ts";
 export { tuneGarbageCollector } from "./internals/garbage-collector.ts";
+export {
+  allowHalfClosedClients,
+  createUpgradeResponse,
+  editResponseHead,
+  isChunked,
+  isKeptAlive,
+  setKeptAlive,
+} from "./internals/http.ts";
+export { detachConnectionHandler, replaceSecureContext } from "./internals/server.ts";
 export { enableSharedReadBuffer } from "./internals/shared-read-buffer.ts";
 export {
   encodeJsonList,

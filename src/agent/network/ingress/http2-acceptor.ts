@@ -2,7 +2,7 @@ import type { Server } from "node:http";
 import { performServerHandshake, type ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { type TLSSocket, Server as TlsServer } from "node:tls";
-import type { Clock } from "../../../lib/platform/index.ts";
+import { type Clock, detachConnectionHandler } from "../../../lib/platform/index.ts";
 import type { HttpExchange } from "./exchange.ts";
 import { Http2Exchange } from "./http2-exchange.ts";
 import {
@@ -33,11 +33,8 @@ export class Http2Acceptor {
     this.#clock = clock;
     this.#onRequest = onRequest;
     const event = server instanceof TlsServer ? "secureConnection" : "connection";
-    const listeners = server.listeners(event);
-    this.serveHttp1 = (socket) => {
-      for (const listener of listeners) listener.call(server, socket);
-    };
-    server.removeAllListeners(event).on(event, (socket: TLSSocket) => {
+    this.serveHttp1 = detachConnectionHandler(server, event);
+    server.on(event, (socket: TLSSocket) => {
       if (event === "connection") this.#detectProtocol(socket);
       else if (socket.alpnProtocol === "h2") this.#serveHttp2(socket);
       else this.serveHttp1(socket);

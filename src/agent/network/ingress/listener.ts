@@ -1,6 +1,12 @@
-import { type IncomingMessage, type Server, ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { type Socket, Server as TcpServer } from "node:net";
-import { type Clock, enableTcpKeepAlive, type Logger } from "../../../lib/platform/index.ts";
+import {
+  type Clock,
+  createUpgradeResponse,
+  enableTcpKeepAlive,
+  type Logger,
+  setKeptAlive,
+} from "../../../lib/platform/index.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { ListenFunction } from "../proxy/index.ts";
 import type { HttpExchange } from "./exchange.ts";
@@ -69,7 +75,7 @@ export class IngressListener implements Disposable {
       socket.once("close", () => this.#sockets.delete(socket));
     });
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
-      if (this.#drainTimer !== undefined) response.shouldKeepAlive = false;
+      if (this.#drainTimer !== undefined) setKeptAlive(response, false);
       const exchange = new Http1Exchange(request, response, false);
       if (response.socket === null) this.#deferPipelined(exchange);
       else options.onRequest(exchange);
@@ -189,23 +195,4 @@ export class IngressListener implements Disposable {
     }
     throw firstError;
   }
-}
-
-/**
- * Creates a response object for an upgrade request. The proxy uses this object to respond if no
- * task accepts the upgrade. Returns `undefined` if the request is pipelined behind another one that
- * is still in progress.
- */
-function createUpgradeResponse(request: IncomingMessage): ServerResponse | undefined {
-  const { socket } = request;
-  const response = new ServerResponse(request);
-  response.shouldKeepAlive = false;
-  try {
-    response.assignSocket(socket);
-  } catch {
-    return undefined;
-  }
-  socket.on("drain", () => response.emit("drain"));
-  response.on("finish", () => socket.destroySoon());
-  return response;
 }

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { Clock } from "../../../lib/platform/index.ts";
+import { type Clock, isChunked } from "../../../lib/platform/index.ts";
 import { HALF_OPEN_PROBE_DELAYS_MS } from "../limits.ts";
 
 /** The prefix shared by every response, whatever its status. */
@@ -52,7 +52,7 @@ export function enableHalfOpenProbes(response: ServerResponse): void {
  */
 export function takeHalfOpenProbeByte(response: ServerResponse): string | undefined {
   if (response.writableEnded) return undefined;
-  if (response.headersSent) return response.chunkedEncoding ? "0" : undefined;
+  if (response.headersSent) return isChunked(response) ? "0" : undefined;
   const count = probedBytes.get(response);
   if (count !== undefined) probedBytes.set(response, count + 1);
   return count === undefined ? undefined : getStatusLineByte(count);

@@ -1,5 +1,5 @@
 import { createSecureContext, type SecureVersion, type Server, type TlsOptions } from "node:tls";
-import { withSecurityLevelZero } from "../../../lib/platform/index.ts";
+import { replaceSecureContext, withSecurityLevelZero } from "../../../lib/platform/index.ts";
 
 /** TLS settings of an HTTPS listener. Certificates and keys are in PEM format. */
 export interface HttpsCredentials {
@@ -51,11 +51,8 @@ export function toHttpsTlsOptions({
   };
 }
 
-/**
- * Applies new TLS options to a server. `setSecureContext` drops `allowPartialTrustChain`, so Node's
- * internal context is replaced as well.
- */
+/** Applies new TLS options to a server. */
 export function applyTlsOptions(server: Server, options: TlsOptions): void {
   server.setSecureContext(options);
-  if ("_sharedCreds" in server) server._sharedCreds = createSecureContext(options);
+  replaceSecureContext(server, createSecureContext(options));
 }

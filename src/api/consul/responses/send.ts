@@ -1,6 +1,11 @@
 import type { ServerResponse } from "node:http";
 import type { Context } from "koa";
-import type { Logger } from "../../../lib/platform/index.ts";
+import {
+  editResponseHead,
+  isKeptAlive,
+  type Logger,
+  setKeptAlive,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { waitForDrain } from "../../../lib/util/async/drain.ts";
 import { countSentProbeBytes } from "../connections/half-open.ts";
@@ -110,20 +115,16 @@ export function appendHeaders(ctx: Context, headers: readonly string[]): void {
 export function writeResponseHeaders(response: ServerResponse, log: Logger): void {
   if (response.headersSent) return;
   const { socket, httpVersionMinor } = response.req;
-  if (socket.readableEnded && !hasPipelinedRequest(response)) response.shouldKeepAlive = false;
-  if (httpVersionMinor === 1 && response.shouldKeepAlive && !response.hasHeader("Connection"))
+  if (socket.readableEnded && !hasPipelinedRequest(response)) setKeptAlive(response, false);
+  if (httpVersionMinor === 1 && isKeptAlive(response) && !response.hasHeader("Connection"))
     response.removeHeader("Connection");
   response.writeHead(response.statusCode);
   const bytesSent = countSentProbeBytes(response);
   if (httpVersionMinor !== 0 && bytesSent === 0) return;
-  // Node has no public API for changing the status line.
-  if ("_header" in response && typeof response._header === "string") {
-    const head =
-      httpVersionMinor === 0
-        ? response._header.replace(/^HTTP\/1\.1/, "HTTP/1.0")
-        : response._header;
-    response._header = head.slice(bytesSent);
-  } else {
+  const isEdited = editResponseHead(response, (head) =>
+    (httpVersionMinor === 0 ? head.replace(/^HTTP\/1\.1/, "HTTP/1.0") : head).slice(bytesSent),
+  );
+  if (!isEdited) {
     log.warn(
       "Cannot adjust the status line for an HTTP/1.0 or half-closed client on this version of Node",
     );

@@ -2,7 +2,12 @@ import type { IncomingMessage } from "node:http";
 import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import { issueCertificate, signCsr } from "../../../lib/pki/index.ts";
-import { type Logger, type Platform, parseAddress } from "../../../lib/platform/index.ts";
+import {
+  detachConnectionHandler,
+  type Logger,
+  type Platform,
+  parseAddress,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { collectBytes } from "../../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
@@ -106,14 +111,13 @@ async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
  * rejects.
  */
 function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
-  const accept = server.listeners("connection");
-  server.removeAllListeners("connection");
+  const accept = detachConnectionHandler(server, "connection");
   server.on("connection", (socket: Socket) => {
     socket.on("error", () => socket.destroy());
     prepare().then(
       () => {
         if (socket.destroyed || !server.listening) socket.destroy();
-        else for (const listener of accept) listener.call(server, socket);
+        else accept(socket);
       },
       (error: unknown) => {
         crashOnBug(error);

@@ -1,5 +1,15 @@
 import { setFlagsFromString } from "node:v8";
 
+const IS_NODE_20 = process.versions.node.startsWith("20.");
+
+export const GARBAGE_COLLECTOR_FLAGS: readonly string[] = [
+  // A parallel scavenge stalls on a busy machine while it waits for the helper threads.
+  "--no-parallel-scavenge",
+  // In Node 20, only the marking task enforces the deadline. Without it, the helper threads do most
+  // of the marking. Later versions keep the deadline regardless of this flag.
+  ...(IS_NODE_20 ? ["--no-incremental-marking-task"] : []),
+];
+
 let hasMarkingDeadline = true;
 
 /**
@@ -7,13 +17,8 @@ let hasMarkingDeadline = true;
  * agent must not call it. V8 rejects the prebuilt code cache afterwards, so call it after startup.
  */
 export function tuneGarbageCollector(): void {
-  // A parallel scavenge stalls on a busy machine while it waits for the helper threads.
-  setFlagsFromString("--no-parallel-scavenge");
-  // In Node 20, only the marking task enforces the deadline. Without it, the helper threads do most
-  // of the marking. Later versions keep the deadline regardless of this flag.
-  if (!process.versions.node.startsWith("20.")) return;
-  setFlagsFromString("--no-incremental-marking-task");
-  hasMarkingDeadline = false;
+  for (const flag of GARBAGE_COLLECTOR_FLAGS) setFlagsFromString(flag);
+  hasMarkingDeadline = !IS_NODE_20;
 }
 
 /**

@@ -23,9 +23,6 @@ let hasWarned = false;
  * synchronously to `onRead`. This emulates the `onread` option, which Node supports only when a
  * socket is constructed. Returns false, leaving the socket unchanged, if the Node version or socket
  * type is not supported.
- *
- * This function relies on private fields of Node. Without the shared buffer, Node allocates 64 KiB
- * per read, and a KV read takes about 25% more CPU time.
  */
 export function enableSharedReadBuffer(socket: Socket, onRead: ReadCallback, log: Logger): boolean {
   if (socket.constructor !== Socket) return false;

@@ -1,4 +1,4 @@
-import type { Socket } from "node:net";
+import type { Server, Socket } from "node:net";
 
 let hasWarned = false;
 
@@ -16,4 +16,9 @@ export function getSocketFd(socket: Socket): number | undefined {
     );
   }
   return undefined;
+}
+
+/** Returns the server that accepted a socket, or `undefined` for an outgoing socket. */
+export function getAcceptingServer(socket: Socket): Server | undefined {
+  return (socket as { readonly server?: Server | null }).server ?? undefined;
 }

@@ -1,7 +1,7 @@
 import { readFile, stat } from "node:fs/promises";
-import { isIPv4, type Server, type Socket, SocketAddress } from "node:net";
+import { isIPv4, type Socket, SocketAddress } from "node:net";
 import { endianness, networkInterfaces } from "node:os";
-import { getSocketFd } from "../internals/socket.ts";
+import { getAcceptingServer, getSocketFd } from "../internals/socket.ts";
 import { SO_PEERCRED, SOL_SOCKET } from "../linux.ts";
 import { loadSystemCalls } from "../system-calls.ts";
 
@@ -61,7 +61,7 @@ export function markAsHealthCheckConnection(socket: Socket): void {
 }
 
 async function identify(socket: Socket): Promise<ConnectionOwner> {
-  const listener = (socket as { readonly server?: Server }).server?.address();
+  const listener = getAcceptingServer(socket)?.address();
   if (typeof listener === "string") return identifyUnixPeer(socket, listener);
   const client = getEndpoint(socket.remoteAddress, socket.remotePort);
   const server = getEndpoint(socket.localAddress, socket.localPort);

@@ -1,6 +1,7 @@
 import type { Server, Socket } from "node:net";
 import { TickBudget } from "../event-loop/time-slicer.ts";
 import type { Clock } from "../interfaces.ts";
+import { detachConnectionHandler } from "../internals/server.ts";
 import { TIME_SLICE_MS } from "../limits.ts";
 
 /** The response to plain HTTP on an HTTPS port. Its text is the same as Consul's. */
@@ -14,14 +15,13 @@ const PLAIN_HTTP_RESPONSE =
  */
 export function paceHttpsHandshakes(server: Server, clock: Clock, timeoutMs: number): void {
   const budget = new TickBudget(clock, TIME_SLICE_MS);
-  const tlsListeners = server.listeners("connection");
-  server.removeAllListeners("connection");
+  const accept = detachConnectionHandler(server, "connection");
   server.on("connection", (socket: Socket) => {
     const timeout = clock.after(timeoutMs, () => socket.destroy());
     const startHandshake = (): void => {
       timeout[Symbol.dispose]();
       if (socket.destroyed) return;
-      for (const listener of tlsListeners) listener.call(server, socket);
+      accept(socket);
     };
     socket.once("close", () => timeout[Symbol.dispose]());
     socket.on("error", () => socket.destroy());

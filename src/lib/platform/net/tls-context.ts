@@ -7,6 +7,7 @@ import {
   describeHandshakeError,
   withSecurityLevelZero,
 } from "../dial/index.ts";
+import { replaceSecureContext } from "../internals/server.ts";
 
 /**
  * An agent's TLS certificate, trusted CAs and protocol settings. Certificates and keys are in PEM
@@ -100,9 +101,7 @@ export class TlsContext {
     this.canAccept = own !== undefined;
     // This server never listens. It is handed connections that have started a TLS handshake.
     this.#server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
-    // Replace the secure context that Node creates for the server, because it lacks
-    // `allowPartialTrustChain`.
-    if ("_sharedCreds" in this.#server) this.#server._sharedCreds = this.#secureContext;
+    replaceSecureContext(this.#server, this.#secureContext);
     this.#server.on("secureConnection", (socket) =>
       this.#take(socket)?.onSecure(socket, identifyPeer(socket, this.#grace)),
     );

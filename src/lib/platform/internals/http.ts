@@ -1,0 +1,54 @@
+import { type IncomingMessage, type Server, ServerResponse } from "node:http";
+
+/** Makes a server respond to half-closed clients. Returns false if Node lacks the option. */
+export function allowHalfClosedClients(server: Server): boolean {
+  if (!("httpAllowHalfOpen" in server)) return false;
+  server.httpAllowHalfOpen = true;
+  return true;
+}
+
+/** Reports whether the connection stays open after this response. */
+export function isKeptAlive(response: ServerResponse): boolean {
+  return response.shouldKeepAlive;
+}
+
+/** Decides whether the connection stays open after a response whose head is not written yet. */
+export function setKeptAlive(response: ServerResponse, isKept: boolean): void {
+  response.shouldKeepAlive = isKept;
+}
+
+/** Reports whether a response whose head has been written uses chunked encoding. */
+export function isChunked(response: ServerResponse): boolean {
+  return response.chunkedEncoding;
+}
+
+/**
+ * Edits the status line and headers between `writeHead` and the first write. Returns false if this
+ * version of Node does not expose them.
+ */
+export function editResponseHead(
+  response: ServerResponse,
+  edit: (head: string) => string,
+): boolean {
+  if (!("_header" in response) || typeof response._header !== "string") return false;
+  response._header = edit(response._header);
+  return true;
+}
+
+/**
+ * Creates the response with which a server can decline an upgrade request. Returns `undefined` if
+ * the request is pipelined behind another one that is still in progress.
+ */
+export function createUpgradeResponse(request: IncomingMessage): ServerResponse | undefined {
+  const { socket } = request;
+  const response = new ServerResponse(request);
+  response.shouldKeepAlive = false;
+  try {
+    response.assignSocket(socket);
+  } catch {
+    return undefined;
+  }
+  socket.on("drain", () => response.emit("drain"));
+  response.on("finish", () => socket.destroySoon());
+  return response;
+}

@@ -52,7 +52,7 @@ interface Site {
   readonly client: SteadyClient;
 }
 
-/** Runs the key-value part for each program, and the whole scenario for Kvorum. */
+/** Runs the key-value part for each program, and the whole scenario for each build of Kvorum. */
 export async function benchPressure(bench: BenchContext): Promise<void> {
   for (const contestant of bench.contestants) {
     const token = randomUUID();
@@ -65,7 +65,7 @@ export async function benchPressure(bench: BenchContext): Promise<void> {
     const site = { bench, contestant, servers: cluster.servers, leader, follower, client };
     try {
       await pressKeys(site);
-      if (contestant.at === 0) await pressEverything(site);
+      if (contestant.name !== "consul") await pressEverything(site);
     } finally {
       for (const server of cluster.servers) printWarnings(server);
     }
@@ -77,7 +77,7 @@ function buildConfig(bench: BenchContext, { name }: Contestant, token: string): 
   return {
     performance: { raft_multiplier: 2 },
     acl: { enabled: true, default_policy: "deny", tokens: { master: token, default: token } },
-    ...(name === "kvorum" && { engine: "none", limits: { store_quota_bytes: quotaBytes } }),
+    ...(name !== "consul" && { engine: "none", limits: { store_quota_bytes: quotaBytes } }),
   };
 }
 

@@ -76,14 +76,14 @@ function* visitTasks(
 ): Generator<VisitedRow> {
   const [firstService = "", firstTask = ""] = from.split("/");
   for (const [id, { spec }] of view.services.entries(firstService)) {
-    if (spec.Namespace !== namespace) yield [id, undefined];
-    else
-      for (const task of view.tasksOfService(id))
-        if (id !== firstService || task.id >= firstTask)
-          yield [
-            `${id}/${task.id}`,
-            { ...task, spec: omitCredentials(task.spec), status: getTaskStatus(view, task) },
-          ];
+    const tasks = spec.Namespace === namespace ? view.tasksOfService(id) : [];
+    if (tasks.length === 0) yield [id, undefined];
+    for (const task of tasks)
+      if (id !== firstService || task.id >= firstTask)
+        yield [
+          `${id}/${task.id}`,
+          { ...task, spec: omitCredentials(task.spec), status: getTaskStatus(view, task) },
+        ];
   }
 }
 

@@ -10,6 +10,7 @@ export {
 } from "./advertised-addresses.ts";
 export type * from "./agent.ts";
 export type * from "./backend.ts";
+export { getCaller, SENDING_AGENT } from "./caller.ts";
 export type * from "./catalog.ts";
 export type * from "./changes.ts";
 export * from "./config-entries.ts";

@@ -1,5 +1,5 @@
 import { timingSafeEqual } from "node:crypto";
-import type { SerialQueue } from "../lib/util/async/serial-queue.ts";
+import { FairQueue } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import {
   type ClusterRow,
@@ -34,7 +34,7 @@ interface PendingAdmission {
  */
 export class NodeAdmissionQueue {
   readonly #context: OrchestratorContext;
-  readonly #writes: Pick<SerialQueue, "run">;
+  readonly #writes: FairQueue;
   #waiting: PendingAdmission[] = [];
   #writing = false;
 
@@ -42,7 +42,7 @@ export class NodeAdmissionQueue {
    * The `writes` queue serializes admissions with other write requests, so that every admission is
    * validated against the current state of the store.
    */
-  constructor(context: OrchestratorContext, writes: Pick<SerialQueue, "run">) {
+  constructor(context: OrchestratorContext, writes: FairQueue) {
     this.#context = context;
     this.#writes = writes;
   }
@@ -67,7 +67,7 @@ export class NodeAdmissionQueue {
     while (this.#waiting.length > 0) {
       let batch = this.#waiting;
       try {
-        await this.#writes.run(async () => {
+        await this.#writes.run({ caller: "joining nodes" }, async () => {
           batch = this.#waiting.splice(0, MAX_ADMISSION_BATCH);
           await this.#admit(batch);
         });
@@ -128,7 +128,8 @@ export function admitNode(
   context: OrchestratorContext,
   admission: NodeAdmissionRequest,
 ): Promise<NodeAdmissionResult> {
-  return new NodeAdmissionQueue(context, { run: (task) => task() }).submit(admission);
+  const writes = new FairQueue("commits", context.platform.clock);
+  return new NodeAdmissionQueue(context, writes).submit(admission);
 }
 
 /**

@@ -44,11 +44,6 @@ export const MAX_QUEUED_NODE_REPORTS = 16_384;
  */
 export const MAX_QUEUED_JOIN_REQUESTS = 16_384;
 export const MAX_ADMISSION_BATCH = 200;
-/**
- * Maximum queued Engine API requests. Each needs at most one write, so a full queue drains within
- * seconds.
- */
-export const MAX_QUEUED_API_REQUESTS = 5_000;
 /** Idle timeout of a task log session. Readers poll about once per second. */
 export const LOG_SESSION_IDLE_TIMEOUT_MS = 20_000;
 /** Maximum number of concurrent task log readers. */

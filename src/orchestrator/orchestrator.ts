@@ -1,9 +1,13 @@
-import { TimeSlicer } from "../lib/platform/index.ts";
+import { FairQueue, TimeSlicer } from "../lib/platform/index.ts";
 import { assert } from "../lib/util/assert.ts";
-import { SerialQueue } from "../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
-import { DELIVERY_REQUEST_EVENT, RPC_METHODS, TASK_STREAM_REQUEST_EVENT } from "../model/index.ts";
+import {
+  DELIVERY_REQUEST_EVENT,
+  getCaller,
+  RPC_METHODS,
+  TASK_STREAM_REQUEST_EVENT,
+} from "../model/index.ts";
 import type { AcmeSettings, StreamRequest } from "../model/workload/index.ts";
 import type {
   OrchestratorContext,
@@ -20,7 +24,6 @@ import { ControllerManager } from "./controllers.ts";
 import { DeliveryBroker } from "./delivery-broker.ts";
 import { type ControlRunner, createDispatcher, type EngineAdapterFactory } from "./dispatch.ts";
 import { startKubernetesControllers } from "./kubernetes/start.ts";
-import { MAX_QUEUED_API_REQUESTS } from "./limits.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
 import { removeEndedOneOffs } from "./one-offs.ts";
@@ -66,7 +69,7 @@ export function createOrchestrator(
   createEngineAdapter: EngineAdapterFactory = () => rejectEngineRequest,
 ): OrchestratorService {
   // Serialize write requests, so that no other request writes between validation and commit.
-  const requests = new SerialQueue(MAX_QUEUED_API_REQUESTS);
+  const requests = new FairQueue("commits", context.platform.clock);
   const admissions = new NodeAdmissionQueue(context, requests);
   const controllers = new ControllerManager(context);
   const autoscaler = new Autoscaler(context);
@@ -82,14 +85,13 @@ export function createOrchestrator(
   const spareCopies = new SpareCopyPlanner(context.platform.clock);
   const deliveries = new DeliveryBroker(context.platform.clock, spareCopies);
   const traffic = new RoutingTablePublisher(context);
-  const volumeSizes = new VolumeSizeCache();
   const overview = new OverviewReader(context);
   const sources = {
     context,
     ports: traffic,
     autoscaler,
     quotaWaits: controllers.quotaWaits,
-    volumeSizes,
+    volumeSizes: new VolumeSizeCache(),
     spareCopies,
     taskCounts: new ServiceTaskCounter(),
     readObjectProblems: () => overview.readObjectProblems(traffic.listRefusingUpstreams()),
@@ -111,17 +113,17 @@ export function createOrchestrator(
   };
   const control: ControlRunner = async (method, request, checkHost) => {
     requireReady();
-    return requests.run(() => handleControlRequest(context, method, request, checkHost));
+    const queued = { caller: getCaller(request) };
+    return requests.run(queued, () => handleControlRequest(context, method, request, checkHost));
   };
   const leader = { ...sources, control };
-  const handleEngineRequest = createEngineAdapter(leader);
   const dispatch = createDispatcher<OrchestratorMethod>(leader, {
     "Swarm.Request": ({ request, options }, { access, openChunks }) =>
-      handleEngineRequest(request, () => access.checkHost(options.token), openChunks),
+      createEngineAdapter(leader)(request, () => access.checkHost(options.token), openChunks),
     "Swarm.Admit": ({ admission }) => admissions.submit(admission),
     "Swarm.Report": async ({ report }) => {
       await deleteRemovedVolumes(context, report);
-      volumeSizes.record(context.view(), report);
+      sources.volumeSizes.record(context.view(), report);
       const { known } = await reports.submit(report);
       const result = { known, ...(known && report.inventory && { hasInventory: true }) };
       if (report.images === undefined || !result.known) return result;
@@ -159,7 +161,8 @@ export function createOrchestrator(
     "Stream.Receive": ({ key }) => relay.receive(key),
     "Stream.KeepAlive": ({ key }) => relay.keepAlive(key),
     "Stream.Close": ({ key }) => relay.close(key),
-    "Transfer.Start": ({ request }) => requests.run(() => transfers.start(request)),
+    "Transfer.Start": ({ request, options }) =>
+      requests.run({ caller: options.token }, () => transfers.start(request)),
     "Transfer.Get": ({ volume }) => transfers.get(volume),
     "Transfer.Cancel": (request) => transfers.cancel(request),
     "Transfer.Sync": (request) => transfers.sync(request),

@@ -1,6 +1,6 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { RpcTransport } from "../cluster/rpc/index.ts";
-import type { Logger, Platform } from "../lib/platform/index.ts";
+import type { FairQueue, Logger, Platform } from "../lib/platform/index.ts";
 import { type ErrorCode, KvorumError } from "../lib/util/errors.ts";
 import { DATA_WRITE, type Explanation, type WriteLabels } from "../model/index.ts";
 import type { AclEnforcer } from "./access/access.ts";
@@ -17,7 +17,6 @@ import type { ClusterMemberList } from "./members.ts";
 import type { ServerMetrics } from "./metrics.ts";
 import type { ProblemStartTracker } from "./overview/problem-starts.ts";
 import type { StoreQuota } from "./quota/quota.ts";
-import type { ComputedReadLimiter } from "./reads/computed-reads.ts";
 import {
   type CommandBodies,
   type CommandResults,
@@ -50,7 +49,8 @@ export interface ServerContext {
   readonly logVersions: LogVersionTracker;
   readonly quota: StoreQuota;
   readonly problemStarts: ProblemStartTracker;
-  readonly computedReads: ComputedReadLimiter;
+  readonly computedReads: FairQueue;
+  readonly largeTransactions: FairQueue;
   /** Why each kind of scheduled backup last failed. The schedulers clear it on a follower. */
   readonly backupFailures: Map<string, Explanation>;
   /** Resource usage samples. Only the leader stores any. */
@@ -66,12 +66,13 @@ export async function propose<T extends CommandType>(
   type: T,
   body: CommandBodies[T],
   labels: WriteLabels = DATA_WRITE,
+  caller = "",
 ): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
   const reserved = context.quota.reserve(type, body, labels);
   if (reserved === undefined)
-    return (await context.quota.proposeByNetGrowth(type, body)) as CommandResults[T];
+    return (await context.quota.proposeByNetGrowth(type, body, caller)) as CommandResults[T];
   try {
     // The cast is safe because `CommandResults` describes what the state machine returns for each
     // command.

@@ -13,7 +13,6 @@ export const MAX_TXN_READ_BYTES = 64 * 1024 * 1024;
  * Each builds all its results when it is applied, and keeps them until the client has read them.
  */
 export const LARGE_TXN_READ_BYTES = 1024 * 1024;
-export const MAX_LARGE_TXNS = 4;
 /** Maximum length of a prepared query template field after expansion. */
 export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
 /**
@@ -22,19 +21,6 @@ export const MAX_QUERY_FIELD_LENGTH = 64 * 1024;
  */
 export const WATCH_NOTIFY_ROWS_PER_SLICE = 512;
 export const WATCH_NOTIFY_MIN_COUNTED_ROWS = 16;
-/**
- * Maximum number of large reads that run at once, in total and for one method. A read holds about
- * 1 MiB of buffers on each agent that it passes through.
- */
-export const MAX_READ_STREAMS = 256;
-export const MAX_READ_STREAMS_PER_METHOD = 128;
-/** How long a read waits before it gets a page out of turn, which prevents idle timeouts. */
-export const MAX_PAGE_WAIT_MS = 4_000;
-/** How long a large read waits for its turn. It must be shorter than the RPC timeout. */
-export const READ_STREAM_QUEUE_MS = 20_000;
-/** How long the client of a large read may read nothing: normally, and while other reads wait. */
-export const READ_STREAM_IDLE_MS = 60_000;
-export const READ_STREAM_CONTENDED_IDLE_MS = 5_000;
 /** Maximum duration of a large read, which keeps an old version of the tables in memory. */
 export const MAX_READ_STREAM_AGE_MS = 30 * 60_000;
 /** A prepared query with more instances than this is ordered in time slices and sent in pages. */
@@ -46,7 +32,7 @@ export const MAX_WHOLE_QUERY_INSTANCES = 400;
 export const READ_STREAM_GRACE_MS = 10_000;
 export const MIN_READ_STREAM_RETAINED_BYTES = 32 * 1024 * 1024;
 /** How often the limits of large reads are checked. */
-export const READ_STREAM_SWEEP_INTERVAL_MS = 1_000;
+export const READ_STREAM_CHECK_INTERVAL_MS = 1_000;
 /**
  * When a lock is released, the server first notifies only the client that has waited longest. That
  * client has `LOCK_HANDOVER_GRACE_MS` to acquire the lock, and the same time again to release it.
@@ -282,21 +268,6 @@ export const MAX_REGISTRATION_CHECK_TAGS = 500_000;
 export const MAX_BEARER_TOKEN_LENGTH = 256 * 1024;
 /** How long the overview waits for the problems that only the leader knows of. */
 export const LEADER_PROBLEMS_TIMEOUT_MS = 1_000;
-
-/** Maximum number of snapshot saves that wait for their archive to start. */
-export const MAX_PENDING_SNAPSHOT_SAVES = 1024;
-/** Maximum number of open downloads. Each keeps a version of the state and a compressor. */
-export const MAX_SNAPSHOT_DOWNLOADS = 16;
-/** How long the client of a download may read nothing while another save waits for its place. */
-export const SNAPSHOT_CONTENDED_IDLE_MS = 10_000;
-export const SNAPSHOT_SLOT_POLL_INTERVAL_MS = 50;
-
-/** Reads of one kind that compute at once. They share a time slice, so more would be no faster. */
-export const MAX_COMPUTED_READS_PER_KIND = 8;
-/** Reads of one kind that wait to compute. Leaves room for a burst of DNS queries. */
-export const MAX_WAITING_COMPUTED_READS = 4096;
-/** Maximum number of uploaded snapshots that wait on disk to be restored. */
-export const MAX_PENDING_SNAPSHOT_RESTORES = 64;
 
 /** How long a stopping server waits for the writes of other agents. */
 export const DRAIN_TIMEOUT_MS = 2_000;

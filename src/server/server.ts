@@ -1,4 +1,5 @@
 import {
+  FairQueue,
   getSharedBudget,
   sleepUnlessAborted,
   type TickBudget,
@@ -9,6 +10,7 @@ import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { Scope } from "../lib/util/scope.ts";
 import {
+  getCaller,
   getMethodFlow,
   type MethodName,
   type MethodRequest,
@@ -59,7 +61,6 @@ import { PeerDialer } from "./peer-dialer.ts";
 import { StoreQuota } from "./quota/quota.ts";
 import { RaftMemberList } from "./raft-members.ts";
 import { BlockingQueryManager } from "./reads/blocking.ts";
-import { ComputedReadLimiter } from "./reads/computed-reads.ts";
 import { createLocalStateReader, type LocalStateReader } from "./reads/local-reads.ts";
 import { ReadStreamLimiter } from "./reads/read-streams.ts";
 import { ReadRouter } from "./reads/reads.ts";
@@ -221,7 +222,8 @@ function createContext({
     journal: createServerJournal({ settings, platform }),
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
-    computedReads: new ComputedReadLimiter(platform.clock),
+    computedReads: new FairQueue("computed", clock),
+    largeTransactions: new FairQueue("transactions", clock),
     problemStarts: new ProblemStartTracker(),
     backupFailures: new Map(),
     usage: new UsageStore({
@@ -495,9 +497,8 @@ class Dispatcher {
     const deps = this.#leaderDeps;
     if (getMethodFlow(method, request) !== "computed")
       return handleLeaderCall(deps, method, request);
-    return deps.context.computedReads.run(method, onCancel, () =>
-      handleLeaderCall(deps, method, request),
-    );
+    const queued = { caller: getCaller(request), kind: method, onCancel };
+    return deps.context.computedReads.run(queued, () => handleLeaderCall(deps, method, request));
   }
 
   async #saveSnapshot(

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
 import { cliPage } from "../../scripts/manual/cli-page.ts";
 import { libraryPage } from "../../scripts/manual/library-page.ts";
+import { formatOverloadTable } from "../../scripts/manual/overload-table.ts";
 import { quotaTable } from "../../scripts/manual/quota-table.ts";
 import { settingsPage } from "../../scripts/manual/settings-page.ts";
 import { ALL_SETTINGS } from "../../src/daemon/config/table/index.ts";
@@ -31,6 +32,9 @@ describe("the manual", () => {
       [],
     );
   });
+
+  it("documents every queue level in docs/limits.md", () =>
+    assertGeneratedBlock("docs/limits.md", "overload", formatOverloadTable()));
 
   it("has no broken links", () => {
     assert.deepEqual(

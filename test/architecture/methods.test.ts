@@ -20,7 +20,6 @@ const METHOD_SPECIFIC_STEPS = [
   'peer-authorization.ts "Swarm.Admit"',
   'peer-authorization.ts "Swarm.Assignments"',
   'peer-authorization.ts "Swarm.Report"',
-  'read-streams.ts "Txn.Apply"',
   'reads.ts "Health.Instances"',
   'removal-notifier.ts "Catalog.Deregister"',
   'removal-notifier.ts "Txn.Apply"',

@@ -111,6 +111,7 @@ export async function bufferRequestBody(
   request: IncomingMessage,
   rule: RequestBodyRule & { readonly kind: "collect" },
   limits: BodyLimits,
+  call: { readonly caller: string },
 ): Promise<Buffer> {
   const isAnnounced = request.headers["content-length"] !== undefined;
   const isJson = rule.type === "application/json";
@@ -118,9 +119,9 @@ export async function bufferRequestBody(
     const body = await readBoundedBody(request, {
       maxBytes: isAnnounced ? limits.announced : limits.collected,
       tooLarge: (size) => new KvorumError("too-large", rule.tooLarge(size, limits.collected)),
-      queue: isJson ? storeInputQueue : null,
     });
-    if (isJson && isLargeBody(body)) await storeInputQueue.run(parseLargeBody(body));
+    if (isJson && isLargeBody(body))
+      await storeInputQueue.run(call.caller, parseLargeBody(body), body.length);
     return body;
   } catch (error) {
     drainRequestBody(request);

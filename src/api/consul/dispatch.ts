@@ -33,7 +33,7 @@ export async function dispatchApiRequest(
       const limits = route.body.limit(context.config);
       if (checkDeclaredBodySize(request, route.body, limits)) {
         call.source.sendContinue();
-        call.body = await bufferRequestBody(request, route.body, limits);
+        call.body = await bufferRequestBody(request, route.body, limits, call);
       }
     } else if (route.body.kind === "stream") {
       return await runStreamed(route, call, request, context);

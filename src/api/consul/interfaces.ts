@@ -246,9 +246,9 @@ export interface AgentApi {
 export interface BackupStore {
   create(): Promise<void>;
   /** Returns the backups, oldest first. */
-  list(): Promise<readonly StoredBackup[]>;
+  list(caller: string): Promise<readonly StoredBackup[]>;
   /** Returns the archive of the backup with an ID or ID prefix. */
-  read(id: string): Promise<AsyncIterable<Uint8Array>>;
+  read(id: string, caller: string): Promise<AsyncIterable<Uint8Array>>;
 }
 
 /** Limits per client address. 0 means unlimited. */

@@ -152,8 +152,3 @@ export const MAX_UI_LIST_ROWS = 1_000;
 export const IGNORED_OPTION_LOG_INTERVAL_MS = 60_000;
 /** Interval at which a request that exports or imports a volume asks the leader for its state. */
 export const TRANSFER_POLL_INTERVAL_MS = 100;
-
-/** Writes up to this size, such as locks and most registrations, bypass the `WriteQueue`. */
-export const MAX_UNQUEUED_WRITE_BYTES = 8 * 1024;
-/** Maximum wait in the `WriteQueue`. It equals the default RPC timeout. */
-export const WRITE_QUEUE_TIMEOUT_MS = 30_000;

@@ -83,6 +83,11 @@ export class HttpApiRequest {
     return scheme.toLowerCase() === "bearer" ? bearer : "";
   }
 
+  /** Identifies the client in a `FairQueue`. */
+  get caller(): string {
+    return this.token || (this.source.remoteAddress ?? "");
+  }
+
   /** The request body, for routes that stream it. Stopping early does not close the connection. */
   get stream(): AsyncIterable<Uint8Array> {
     return this.source.stream;

@@ -9,6 +9,7 @@ import {
 import { checkJsonValueCount } from "../../lib/util/encoding/json-size.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
+import { getEngineCaller } from "./host-access.ts";
 import { MAX_BODY_BYTES } from "./limits.ts";
 
 /** Reads the whole request body. Rejects with code `too-large` if it exceeds the limit. */
@@ -46,13 +47,16 @@ export function parseJsonBody(bytes: Buffer): JsonValue | undefined {
 }
 
 /** Like `parseJsonBody`, but parses a large body in time slices. */
-export async function parseJsonBodyInSlices(bytes: Buffer): Promise<JsonValue | undefined> {
+export async function parseJsonBodyInSlices(
+  request: IncomingMessage,
+  bytes: Buffer,
+): Promise<JsonValue | undefined> {
   if (!isLargeBody(bytes)) return parseJsonBody(bytes);
   checkJsonValueCount(bytes);
   const text = bytes.toString("utf8");
   if (text.trim() === "") return undefined;
   try {
-    return await inputQueue.run(parseJsonInSteps(text));
+    return await inputQueue.run(getEngineCaller(request), parseJsonInSteps(text), bytes.length);
   } catch (error) {
     throw toRequestError(error);
   }

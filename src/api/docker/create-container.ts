@@ -30,7 +30,7 @@ export async function readBodyAndInjectDnsServers(
   request: IncomingMessage,
 ): Promise<Buffer> {
   const bytes = await readRequestBody(request);
-  const body = await parseJsonBodyInSlices(bytes);
+  const body = await parseJsonBodyInSlices(request, bytes);
   const host = isJsonObject(body) ? body["HostConfig"] : undefined;
   if (!isJsonObject(body) || !isJsonObject(host) || !isMissing(host["Dns"])) return bytes;
   const config = body["NetworkingConfig"];

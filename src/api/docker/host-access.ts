@@ -139,3 +139,8 @@ function isReadOnly(method: string, path: string): boolean {
     return false; // The engine rejects an invalid path anyway.
   }
 }
+
+/** Identifies the client in a `FairQueue`. */
+export function getEngineCaller({ headers, socket }: IncomingMessage): string {
+  return String(headers[TOKEN_HEADER] || (socket.remoteAddress ?? ""));
+}

@@ -143,7 +143,7 @@ async function create(
   call: DockerNetworkRequest,
 ): Promise<EngineResponse | undefined> {
   const bytes = await readRequestBody(call.request);
-  const body = await parseJsonBodyInSlices(bytes);
+  const body = await parseJsonBodyInSlices(call.request, bytes);
   const { Driver, Scope, Ingress, Name } = asJsonObject(body);
   if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true)
     return forwardToEngine(context, call, bytes);

@@ -29,6 +29,7 @@ import {
   authorizeEventSources,
   authorizeHostAccess,
   closeWhenDenied,
+  getEngineCaller,
   restrictEngineAccessByToken,
   restrictEventSourcesByToken,
   withRequestToken,
@@ -241,7 +242,7 @@ async function handleInAgent(
       path,
       query,
       version,
-      body: await parseJsonBodyInSlices(body),
+      body: await parseJsonBodyInSlices(request, body),
       ...(method === "GET" && { acceptsBytes: true }),
       node: context.port.state().nodeId,
       registryAuth: String(request.headers["x-registry-auth"] ?? ""),
@@ -254,7 +255,8 @@ async function handleInAgent(
   };
   if (method === "GET") return forward();
   const [, kind = ""] = path.split("/");
-  return context.writes.run({ kind, bodyBytes: body.length, onGone }, forward);
+  const caller = getEngineCaller(request);
+  return context.writes.run({ caller, kind, bytes: body.length, onCancel: onGone }, forward);
 }
 
 /** Returns an error response if the client's API version is unsupported, otherwise `undefined`. */

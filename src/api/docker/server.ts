@@ -3,10 +3,10 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { validateDockerHost } from "../../lib/docker-client/index.ts";
 import {
+  ApiWriteQueue,
   type Clock,
   enableTcpKeepAlive,
   type Platform,
-  RequestQueue,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { EventLog } from "./events/log.ts";
@@ -72,7 +72,7 @@ export async function startEngineApiServer({
       : new LocalDockerEngine(host, platform);
   const events = new EventLog(platform.clock);
   port.onEvent((event) => events.add(event));
-  const writes = new RequestQueue(platform.clock);
+  const writes = new ApiWriteQueue(platform.clock);
   const context: EngineApiContext = { engine, port, platform, logger, events, writes };
   const server = createServer(
     SETTINGS,

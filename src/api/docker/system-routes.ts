@@ -1,4 +1,4 @@
-import type { Logger, Platform, RequestQueue } from "../../lib/platform/index.ts";
+import type { ApiWriteQueue, Logger, Platform } from "../../lib/platform/index.ts";
 import type { KvorumError } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/workload/index.ts";
 import type { EventLog } from "./events/log.ts";
@@ -17,7 +17,7 @@ export interface EngineApiContext {
   readonly port: SwarmNodeApi;
   /** Cluster events observed while this node is a manager. */
   readonly events: EventLog;
-  readonly writes: RequestQueue;
+  readonly writes: ApiWriteQueue;
   readonly platform: Platform;
   readonly logger: Logger;
 }

@@ -90,7 +90,7 @@ export async function serveAccessApi(
   if (namespaced !== (attributes.namespace !== "")) throw createPathNotFoundError();
   if (http.method !== "POST") throw createMethodNotAllowedError();
   const type = getSchemaForKind(apiVersion, kind);
-  const input = decodeObject(await readObjectBody(http, type), type).value;
+  const input = decodeObject(await readObjectBody({ http, client }, type), type).value;
   await catchUp(options, client.token);
   requireAccess(options, admitted);
   const result = handle({ ...options, caller, attributes, spec: toObjectOrEmpty(input["spec"]) });

@@ -1,5 +1,5 @@
 import Koa, { type Context } from "koa";
-import { onClientGone, RequestQueue } from "../../lib/platform/index.ts";
+import { ApiWriteQueue, onClientGone } from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
@@ -14,7 +14,7 @@ import { deleteCollection, deleteObject, evictPod } from "./delete.ts";
 import { findDiscoveryDocument } from "./discovery.ts";
 import { explainNotFound } from "./foreign-services.ts";
 import type { KubernetesApiOptions } from "./interfaces.ts";
-import { BODY_COST_FACTOR, MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
+import { MAX_WARNING_LENGTH, MAX_WARNINGS } from "./limits.ts";
 import { isMetricsPath, readMetrics } from "./metrics.ts";
 import { isNodeProxyPath, proxyToNode } from "./node-proxy.ts";
 import { findOpenApiDocument } from "./openapi.ts";
@@ -57,7 +57,7 @@ export function createApp(options: KubernetesApiOptions): Koa {
   const { logger } = options;
   const watches = new WatchServer(logger);
   const metrics = new ServerMetrics();
-  const writes = new RequestQueue(options.clock);
+  const writes = new ApiWriteQueue(options.clock);
   const app = new Koa();
   app.on("error", (error) => logger.debug("Connection failed", { error: getErrorMessage(error) }));
   return app.use(async (http) => {
@@ -99,7 +99,7 @@ function setBody(http: Context, body: unknown): void {
 interface HandlerDeps {
   readonly options: KubernetesApiOptions;
   readonly watches: WatchServer;
-  readonly writes: RequestQueue;
+  readonly writes: ApiWriteQueue;
   readonly metrics: ServerMetrics;
   readonly audit: RequestAudit;
   readonly warnings: string[];
@@ -161,18 +161,18 @@ async function handle(
  * objects does not delay the renewal of a lease.
  */
 async function queueWrite(
-  writes: RequestQueue,
+  writes: ApiWriteQueue,
   request: ApiRequest,
   handler: Handler,
 ): Promise<object | undefined> {
-  const { http, target, getLocalRows } = request;
+  const { http, client, target, getLocalRows } = request;
   const body = await readBytes(http);
   const stored = getResource(getLocalRows(), target.kind, target.namespace, target.name);
   const queued = {
+    caller: client.token,
     kind: `${http.method} ${target.kind}`,
-    bodyBytes: body.length,
-    costBytes: Math.max(body.length * BODY_COST_FACTOR, estimateSizeBySampling(stored)),
-    onGone: (cancel: () => void) => onClientGone(http.res, cancel),
+    bytes: Math.max(body.length, estimateSizeBySampling(stored)),
+    onCancel: (cancel: () => void) => onClientGone(http.res, cancel),
   };
   return writes.run(queued, () => handler(request));
 }

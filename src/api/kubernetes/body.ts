@@ -17,6 +17,11 @@ import { decodeProtobuf } from "./protobuf.ts";
 const PROTOBUF = "application/vnd.kubernetes.protobuf";
 const OBJECT_TYPES = ["application/json", "application/yaml", PROTOBUF];
 
+interface BodySource {
+  readonly http: Context;
+  readonly client: { readonly token: string };
+}
+
 /** Returns the request's media type. Throws 415 unless it is one of `accepted`. */
 export function getMediaType<T extends string>(http: Context, accepted: readonly T[]): T {
   const sent = http.request.type.trim().toLowerCase() || "application/json";
@@ -27,16 +32,23 @@ export function getMediaType<T extends string>(http: Context, accepted: readonly
 }
 
 /** Reads an object in JSON, YAML or protobuf. An empty body is an empty object. */
-export async function readObjectBody(http: Context, type: StructType): Promise<unknown> {
+export async function readObjectBody(
+  { http, client }: BodySource,
+  type: StructType,
+): Promise<unknown> {
   const bytes = await readBytes(http);
   if (bytes.length === 0) return {};
   const mediaType = getMediaType(http, OBJECT_TYPES);
-  if (mediaType === PROTOBUF) return inputQueue.run(parseProtobuf(bytes, type));
-  return parseDocument(bytes, mediaType);
+  if (mediaType === PROTOBUF)
+    return inputQueue.run(client.token, parseProtobuf(bytes, type), bytes.length);
+  return parseDocument(client.token, bytes, mediaType);
 }
 
-export async function readPatchBody(http: Context, mediaType: string): Promise<unknown> {
-  return parseDocument(await readBytes(http), mediaType);
+export async function readPatchBody(
+  { http, client }: BodySource,
+  mediaType: string,
+): Promise<unknown> {
+  return parseDocument(client.token, await readBytes(http), mediaType);
 }
 
 /**
@@ -64,8 +76,7 @@ export function readBytes({ req, request }: Context): Promise<Buffer> {
   const createError = (): StatusError => createRequestTooLargeError(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
   const body =
-    bodies.get(req) ??
-    readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError, queue: null });
+    bodies.get(req) ?? readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError });
   bodies.set(req, body);
   return body;
 }
@@ -76,12 +87,12 @@ function* parseProtobuf(bytes: Buffer, type: StructType): Generator<void, unknow
   return checkDepthAndListLimits(value);
 }
 
-async function parseDocument(bytes: Buffer, mediaType: string): Promise<unknown> {
-  const json = await inputQueue.run(parseAsJson(bytes, mediaType));
+async function parseDocument(caller: string, bytes: Buffer, mediaType: string): Promise<unknown> {
+  const json = await inputQueue.run(caller, parseAsJson(bytes, mediaType), bytes.length);
   if (json !== undefined) return json;
   const { parseYamlBody } = await import("./yaml.ts");
   return checkDepthAndListLimits(
-    await inputQueue.run(parseYamlBody(decodeText(bytes, "the body"))),
+    await inputQueue.run(caller, parseYamlBody(decodeText(bytes, "the body")), bytes.length),
   );
 }
 

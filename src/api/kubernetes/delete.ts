@@ -102,7 +102,7 @@ function getName({ metadata }: VersionedObject): string {
 export async function evictPod(request: ApiRequest): Promise<object> {
   const { client, target, http, query } = request;
   const type = getSchemaForKind("policy/v1", "Eviction");
-  const eviction = decodeObject(await readObjectBody(http, type), type).value;
+  const eviction = decodeObject(await readObjectBody(request, type), type).value;
   if (getNestedField(eviction, "metadata.name") !== target.name)
     throw createBadRequestError("name in URL does not match name in Eviction object");
   const options = parseDeletion(toObjectOrEmpty(eviction["deleteOptions"]), query);
@@ -111,9 +111,12 @@ export async function evictPod(request: ApiRequest): Promise<object> {
   return buildSuccessStatus({ code: 201 });
 }
 
-async function readDeletion({ http, query }: ApiRequest): Promise<Deletion> {
+async function readDeletion(request: ApiRequest): Promise<Deletion> {
   const type = getStructType(DELETE_OPTIONS);
-  return parseDeletion(decodeObject(await readObjectBody(http, type), type).value, query);
+  return parseDeletion(
+    decodeObject(await readObjectBody(request, type), type).value,
+    request.query,
+  );
 }
 
 /** Combines the options in the body with those in the query. */

@@ -56,9 +56,13 @@ export async function editObject(client: ResourceClient, edit: ObjectEdit): Prom
   const { target, base, dryRun } = edit;
   for (let attempt = 1; ; attempt++) {
     const live = await client.get(target);
-    if (!(await inputQueue.call(() => isDeepStrictEqual(selectEditableFields(live), base))))
+    if (
+      !(await inputQueue.call(client.token, () =>
+        isDeepStrictEqual(selectEditableFields(live), base),
+      ))
+    )
       throw createConflictError(target);
-    const object = await inputQueue.run(applyEdit(live, edit));
+    const object = await inputQueue.run(client.token, applyEdit(live, edit));
     const seen = Number(live.metadata.resourceVersion);
     const warnings: string[] = [];
     client.onWarning = (warning) => warnings.push(warning);

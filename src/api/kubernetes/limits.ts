@@ -71,8 +71,3 @@ export const CATCH_UP_POLL_MS = 10;
 /** How long a stopping server waits for the writes in flight. */
 export const SHUTDOWN_GRACE_PERIOD_MS = 1_000;
 export const SHUTDOWN_POLL_MS = 10;
-/**
- * Weight of a body in the write queue. Unlike a KV value, an object is decoded field by field on
- * every server, and later writes wait for that.
- */
-export const BODY_COST_FACTOR = 4;

@@ -51,7 +51,7 @@ export async function findOpenApiDocument(
   const resources = served.filter(({ view }) => V3 + getApiPath(view.apiVersion) === path);
   if (resources.length === 0) return undefined;
   http.type = "json";
-  return inputQueue.run(encodeDocument(resources));
+  return inputQueue.run("openapi", encodeDocument(resources));
 }
 
 /** Encodes one schema per step, because the definitions of one group can take megabytes. */

@@ -64,7 +64,10 @@ export async function createObject(request: ApiRequest): Promise<object> {
   const name = String(getNestedField(input, "metadata.name") ?? generateName(request, input));
   request.audit.object = name;
   const named = { ...input, metadata: { ...toObjectOrEmpty(input["metadata"]), name } };
-  const object = await inputQueue.run(convertInput(request, named, undefined));
+  const object = await inputQueue.run(
+    request.client.token,
+    convertInput(request, named, undefined),
+  );
   return store({ ...request, target: { ...target, name } }, object, undefined);
 }
 
@@ -82,7 +85,7 @@ export async function replaceObject(request: ApiRequest): Promise<object> {
 export async function patchObject(request: ApiRequest): Promise<object> {
   const { http, view, target, query } = request;
   const mediaType = getMediaType(http, listPatchTypes(request.resource));
-  const patch = await readPatchBody(http, mediaType);
+  const patch = await readPatchBody(request, mediaType);
   if (mediaType === APPLY_PATCH_MEDIA_TYPE) return applyObject(request, patch);
   if (query.has("force"))
     throw createBadRequestError("force may not be specified for non-apply patch");
@@ -102,13 +105,16 @@ async function applyObject(request: ApiRequest, patch: unknown): Promise<object>
   const { view, target, query, subresource } = request;
   if (!query.get("fieldManager"))
     throw createBadRequestError("fieldManager is required for apply patch");
-  const input = await inputQueue.call(() => decodeInput(request, patch, true));
+  const input = await inputQueue.call(request.client.token, () =>
+    decodeInput(request, patch, true),
+  );
   if (input["apiVersion"] === undefined || input["kind"] === undefined)
     throw createBadRequestError("apiVersion and kind must be set in an apply configuration");
   if (getNestedField(input, "metadata.managedFields") !== undefined)
     throw createBadRequestError("metadata.managedFields must be nil");
   const manager = getManager(request);
   const configuration = await inputQueue.call(
+    request.client.token,
     () => decodeObject(view.store(input, undefined), manager.type, true).value,
   );
   return updateObject(request, function* (live) {
@@ -133,7 +139,7 @@ async function updateObject(
 ): Promise<object> {
   for (let attempt = 1; ; attempt++) {
     const live = await request.client.find(request.target);
-    const object = await inputQueue.run(transform(live));
+    const object = await inputQueue.run(request.client.token, transform(live));
     try {
       return await store(request, object, live);
     } catch (error) {
@@ -165,8 +171,8 @@ function* convertInput(
 }
 
 async function readInput(request: ApiRequest): Promise<UnstructuredObject> {
-  const body = await readObjectBody(request.http, request.view.type);
-  return inputQueue.call(() => decodeInput(request, body));
+  const body = await readObjectBody(request, request.view.type);
+  return inputQueue.call(request.client.token, () => decodeInput(request, body));
 }
 
 async function store(

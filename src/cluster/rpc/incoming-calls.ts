@@ -13,6 +13,7 @@ import {
   type PagedMethodName,
   RPC_METHODS,
   type RpcBackend,
+  SENDING_AGENT,
   type StreamingRpcMethods,
 } from "../../model/index.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
@@ -32,7 +33,7 @@ export interface IncomingCallsOptions {
   readonly clock: Clock;
   readonly metrics: RpcMetrics;
   readonly logger: Logger;
-  /** The peer's address, for logging. */
+  /** The peer's address. */
   readonly remote: string;
   /** Returns the backend that handles calls, or `undefined` while the server is starting. */
   readonly handler: () => RpcBackend | undefined;
@@ -111,15 +112,18 @@ export class IncomingCalls {
     this.#cancels.set(id, noop);
     const onCancel = this.#createCancelRegistrar(id);
     if (isPagedMethod(method)) {
-      const { options } = decoded as { readonly options: { acceptsPages?: boolean } };
+      const { options } = decoded as {
+        readonly options: { acceptsPages?: boolean; [SENDING_AGENT]?: string };
+      };
       // The decoded request belongs to this call, so it need not be copied.
       options.acceptsPages = true;
+      options[SENDING_AGENT] = this.#options.remote;
     }
     asPromise(() => handler.call(method, decoded, onCancel)).then(
       (value) => {
         markActivity("rpc", method);
         const more = getMorePages(value);
-        if (more === undefined && this.#pacer.tryHold(id, value, isPagedMethod(method))) return;
+        if (more === undefined && this.#pacer.tryHold(id, method, decoded, value)) return;
         if (!isPagedMethod(method)) this.#respond(id, value);
         else if (more === undefined) this.#respondWithList(id, value);
         else if (!this.#cancels.has(id)) more[Symbol.dispose]();

@@ -53,11 +53,6 @@ export const MAX_RAFT_MESSAGES_WHILE_DIALING = 64;
 export const STREAM_WINDOW_BYTES = 1024 * 1024;
 /** Pages of a large response that may be in flight before the sender must wait for the reader. */
 export const PAGE_WINDOW = 3;
-/**
- * How long a received page waits behind those of older lists. A busy leader ends a list that is not
- * read for 5 s, and the waits of a follower and a client agent can add up.
- */
-export const MAX_PAGE_DECODE_WAIT_MS = 1_500;
 /** Size of a connection's send queue above which pages wait instead of joining the queue. */
 export const MAX_PAGE_BACKLOG_BYTES = 256 * 1024;
 /**
@@ -91,11 +86,6 @@ export const MAX_DEADLINES_PER_TICK = 256;
 export const MIN_DEFERRED_REPLY_BYTES = 16 * 1024;
 /** Size of a connection's send queue at which large read responses wait before being encoded. */
 export const REPLY_WINDOW_BYTES = 1024 * 1024;
-/**
- * Maximum estimated size of the distinct results that wait unencoded on one connection. Further
- * ones are encoded, which moves them off the heap and under `MAX_QUEUED_REPLY_BYTES`.
- */
-export const MAX_HELD_REPLY_BYTES = 64 * 1024 * 1024;
 /**
  * Maximum size of a reply whose decoded value is reused. It covers any list that is not streamed.
  * The encoder caches only one frame, because a server has a connection from every client agent.

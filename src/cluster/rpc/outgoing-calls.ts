@@ -1,7 +1,12 @@
 import { type Clock, deferListStep } from "../../lib/platform/index.ts";
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import { CancelledError, KvorumError } from "../../lib/util/errors.ts";
-import { isPagedMethod, type MethodName, type StreamingRpcMethods } from "../../model/index.ts";
+import {
+  getCaller,
+  isPagedMethod,
+  type MethodName,
+  type StreamingRpcMethods,
+} from "../../model/index.ts";
 import type { Deadline, DeadlineScheduler } from "./deadlines.ts";
 import { encodeDataFrame, encodeMessage, FRAME_KIND } from "./frames.ts";
 import * as limits from "./limits.ts";
@@ -15,6 +20,7 @@ import { IncomingStream, OutgoingStream } from "./stream.ts";
 
 interface PendingCall {
   readonly method: string;
+  readonly caller?: string;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
   deadline: Deadline | undefined;
@@ -37,7 +43,7 @@ export class OutgoingCalls {
   readonly #deadlines: DeadlineScheduler;
   readonly #clock: Clock;
   readonly #pages = new Map<number, IncomingPages>();
-  readonly #turnsByMethod = new Map<string, PageTurns>();
+  readonly #turns: PageTurns;
   readonly #calls = new Map<number, PendingCall>();
   readonly #downloads = new Map<number, Download>();
   readonly #uploads = new Map<number, OutgoingStream>();
@@ -46,6 +52,7 @@ export class OutgoingCalls {
 
   constructor(outbox: RpcSendQueue, deadlines: DeadlineScheduler, clock: Clock) {
     this.#clock = clock;
+    this.#turns = new PageTurns(clock);
     this.#outbox = outbox;
     this.#deadlines = deadlines;
   }
@@ -65,13 +72,15 @@ export class OutgoingCalls {
   ): Promise<unknown> {
     const id = this.#newId();
     return new Promise((resolve, reject) => {
+      const isPaged = isPagedMethod(method);
       // The fourth field tells the server that it may reply in pages. Older servers ignore it.
-      const fields = isPagedMethod(method) ? [id, method, request, true] : [id, method, request];
+      const fields = isPaged ? [id, method, request, true] : [id, method, request];
       const body = encodeMessage(fields, "Request");
       const deadline = this.#deadlines.add(options.timeoutMs, () =>
         this.#abort(id, new KvorumError("timeout", "rpc call timed out")),
       );
-      this.#calls.set(id, { method, resolve, reject, deadline });
+      const caller = isPaged ? getCaller(request as object) : "";
+      this.#calls.set(id, { method, caller, resolve, reject, deadline });
       options.onCancel?.(() => this.#abort(id, new CancelledError()));
       if (this.#calls.has(id)) this.#outbox.bulk(FRAME_KIND.call, body);
     });
@@ -206,14 +215,15 @@ export class OutgoingCalls {
     this.#uploads.clear();
   }
 
-  #expectPages(id: number, { method }: PendingCall): IncomingPages {
-    const turns =
-      this.#turnsByMethod.get(method) ?? new PageTurns(this.#clock, limits.MAX_PAGE_DECODE_WAIT_MS);
-    this.#turnsByMethod.set(method, turns);
-    const pages = new IncomingPages(this.#clock, turns.createTicket(), {
-      grant: () => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, 1])),
-      abandon: () => this.#cancel(id),
-    });
+  #expectPages(id: number, { method, caller = "" }: PendingCall): IncomingPages {
+    const pages = new IncomingPages(
+      this.#clock,
+      this.#turns.createRunner({ caller, kind: method }),
+      {
+        grant: () => this.#outbox.urgent(FRAME_KIND.creditDown, encodeMsgpack([id, 1])),
+        abandon: () => this.#cancel(id),
+      },
+    );
     this.#pages.set(id, pages);
     return pages;
   }

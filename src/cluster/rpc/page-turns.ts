@@ -1,102 +1,39 @@
-import type { Clock } from "../../lib/platform/index.ts";
+import { type Clock, FairQueue, type QueuedRequest } from "../../lib/platform/index.ts";
 
-/** Number of large reads of one method that produce a page at once. */
-const MAX_PAGE_PRODUCERS = 4;
-/** Number of initial pages that bypass the page queue, so that a response starts immediately. */
+/** Number of initial pages that bypass the queue, so that a response starts immediately. */
 const UNQUEUED_PAGES = 2;
 /** Number of pages after which a read moves behind the others, so that huge ones take turns. */
 const PAGES_PER_RANK = 64;
+/** A turn ends after this time, because a filtered page can take long. */
+const MAX_TURN_MS = 1_000;
 
-/** A large read's request for its next page. */
-interface PageRequest {
-  /** Requests with lower ranks go first. */
-  readonly rank: number;
-  readonly since: number;
-}
-
-/** One read's place in the order. Disposing it ends the wait for a turn. */
-export interface PageTicket extends Disposable {
-  /** Calls `produce` when it is the read's turn. */
-  run<Page>(produce: () => Promise<Page>): Promise<Page>;
-}
+/** Calls `produce` when it is the turn of one read's next page. */
+export type PageRunner = <Page>(produce: () => Promise<Page>) => Promise<Page>;
 
 /**
- * Lets a few large reads produce a page at once, so that a burst finishes one read after another
- * instead of all at the end. A read holds no turn while its client consumes a page, so slow clients
- * delay no others. Each running read has at most one request here.
+ * Ranks the pages of large reads by age, so that a burst finishes one read after another instead of
+ * all at the end. A read holds no turn while its client consumes a page.
  */
 export class PageTurns {
-  readonly #clock: Pick<Clock, "now">;
-  readonly #maxWaitMs: number;
-  readonly #producing = new Set<PageRequest>();
-  /** The waiting requests, in arrival order. */
-  readonly #waiting = new Map<PageRequest, () => void>();
+  readonly #clock: Clock;
+  readonly #queue: FairQueue;
   #nextRank = 0;
 
-  /** `maxWaitMs` prevents starvation: a read that has waited that long bypasses the queue. */
-  constructor(clock: Pick<Clock, "now">, maxWaitMs: number) {
+  constructor(clock: Clock) {
     this.#clock = clock;
-    this.#maxWaitMs = maxWaitMs;
+    this.#queue = new FairQueue("pages", clock);
   }
 
-  /** Places a new read behind the running ones. */
-  createTicket(): PageTicket {
+  /** Places a new read behind the running ones of its caller and kind. */
+  createRunner({ caller, kind = "" }: QueuedRequest): PageRunner {
     let count = 0;
     let rank = this.#nextRank++;
-    let request: PageRequest | undefined;
-    return {
-      run: async (produce) => {
-        if (++count <= UNQUEUED_PAGES) return produce();
-        if (count % PAGES_PER_RANK === 0) rank = this.#nextRank++;
-        request = { rank, since: this.#clock.now() };
-        try {
-          await this.#acquire(request);
-          return await produce();
-        } finally {
-          this.#release(request);
-        }
-      },
-      [Symbol.dispose]: () => {
-        if (request !== undefined) this.#release(request);
-      },
+    return async (produce) => {
+      if (++count <= UNQUEUED_PAGES) return produce();
+      if (count % PAGES_PER_RANK === 0) rank = this.#nextRank++;
+      using permit = await this.#queue.acquire({ caller, kind, rank });
+      using _timer = this.#clock.after(MAX_TURN_MS, () => permit[Symbol.dispose]());
+      return await produce();
     };
-  }
-
-  /** Ends the current turns, since a filtered page can take long. */
-  expire(): void {
-    this.#producing.clear();
-    this.#grant();
-  }
-
-  /** Resolves when it is the request's turn, or when the request is released. */
-  #acquire(request: PageRequest): Promise<void> {
-    return new Promise((resolve) => {
-      this.#waiting.set(request, resolve);
-      this.#grant();
-    });
-  }
-
-  #release(request: PageRequest): void {
-    this.#wake(request);
-    this.#producing.delete(request);
-    this.#grant();
-  }
-
-  #grant(): void {
-    const now = this.#clock.now();
-    for (const request of this.#waiting.keys()) {
-      if (now - request.since < this.#maxWaitMs) break;
-      this.#wake(request);
-    }
-    while (this.#producing.size < MAX_PAGE_PRODUCERS && this.#waiting.size > 0) {
-      const first = [...this.#waiting.keys()].reduce((a, b) => (b.rank < a.rank ? b : a));
-      this.#producing.add(first);
-      this.#wake(first);
-    }
-  }
-
-  #wake(request: PageRequest): void {
-    this.#waiting.get(request)?.();
-    this.#waiting.delete(request);
   }
 }

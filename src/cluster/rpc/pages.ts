@@ -10,13 +10,13 @@ import {
 } from "../../model/index.ts";
 import { encodeMessage, FRAME_KIND } from "./frames.ts";
 import { MAX_RPC_MESSAGE_BYTES, PAGE_WINDOW } from "./limits.ts";
-import type { PageTicket } from "./page-turns.ts";
+import type { PageRunner } from "./page-turns.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
 
 /** The pages that follow a reply. A page is decoded, and replaced, only when the caller asks. */
 export class IncomingPages implements PageStream<unknown> {
   readonly #clock: Clock;
-  readonly #ticket: PageTicket;
+  readonly #runInTurn: PageRunner;
   readonly #peer: { readonly grant: () => void; readonly abandon: () => void };
   readonly #encoded: Uint8Array[] = [];
   #ended = false;
@@ -25,11 +25,11 @@ export class IncomingPages implements PageStream<unknown> {
 
   constructor(
     clock: Clock,
-    ticket: PageTicket,
+    runInTurn: PageRunner,
     peer: { readonly grant: () => void; readonly abandon: () => void },
   ) {
     this.#clock = clock;
-    this.#ticket = ticket;
+    this.#runInTurn = runInTurn;
     this.#peer = peer;
   }
 
@@ -58,12 +58,11 @@ export class IncomingPages implements PageStream<unknown> {
     if (!this.#ended) this.#peer.grant();
     // Prioritize older lists here too, because pages queue up on this agent if it decodes them more
     // slowly than the server sends them.
-    return this.#ticket.run(() => runPageStep(this.#clock, () => decodeMsgpack(page)));
+    return this.#runInTurn(() => runPageStep(this.#clock, () => decodeMsgpack(page)));
   }
 
   [Symbol.dispose](): void {
     if (!this.#ended) this.#peer.abandon();
-    this.#ticket[Symbol.dispose]();
     this.end(new CancelledError());
   }
 }

@@ -1,16 +1,16 @@
-import { type Clock, getListBudget } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  deferListStep,
+  FairQueue,
+  getListBudget,
+  type QueuedRequest,
+} from "../../lib/platform/index.ts";
 import { markActivity } from "../../lib/util/activity.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
-import { MAX_HELD_REPLY_BYTES, MIN_DEFERRED_REPLY_BYTES, REPLY_WINDOW_BYTES } from "./limits.ts";
+import { getCaller, isPagedMethod } from "../../model/index.ts";
+import { MIN_DEFERRED_REPLY_BYTES, REPLY_WINDOW_BYTES } from "./limits.ts";
 import { isStateRead } from "./replies.ts";
 import type { RpcSendQueue } from "./send-queue.ts";
-
-/** The waiting replies that share one result. */
-interface ReplyGroup {
-  readonly estimatedBytes: number;
-  /** The responses by call ID, oldest first. */
-  readonly responses: Map<number, unknown>;
-}
 
 /**
  * Encodes the large read responses of one connection only as fast as the peer receives them, and
@@ -21,8 +21,9 @@ export class ReplyPacer {
   readonly #outbox: RpcSendQueue;
   readonly #clock: Clock;
   readonly #respond: (id: number, response: unknown) => void;
-  readonly #groups = new Map<unknown, ReplyGroup>();
-  #heldBytes = 0;
+  readonly #queue: FairQueue;
+  /** The waiting responses that share each result, by call ID and oldest first. */
+  readonly #groups = new Map<unknown, Map<number, unknown>>();
 
   /** `respond` encodes and queues a reply. It must ignore calls that have been canceled. */
   constructor(
@@ -32,25 +33,24 @@ export class ReplyPacer {
   ) {
     this.#outbox = outbox;
     this.#clock = clock;
+    this.#queue = new FairQueue("replies", clock);
     this.#respond = respond;
   }
 
   /** Queues a large response under back pressure. Returns false if the caller must send it now. */
-  tryHold(id: number, response: unknown, isList: boolean): boolean {
+  tryHold(id: number, method: string, request: object, response: unknown): boolean {
     if (!isStateRead(response)) return false;
     const group = this.#groups.get(response.value);
     if (group !== undefined) {
-      group.responses.set(id, response);
+      group.set(id, response);
       return true;
     }
     // Estimating a list is not free, so skip that while nothing has to wait.
-    if (isList && this.#canSend()) return false;
-    const estimatedBytes = estimateSizeBySampling(response.value);
-    if (estimatedBytes < MIN_DEFERRED_REPLY_BYTES || this.#canSend()) return false;
-    if (this.#heldBytes + estimatedBytes > MAX_HELD_REPLY_BYTES) return false;
-    this.#heldBytes += estimatedBytes;
-    this.#groups.set(response.value, { estimatedBytes, responses: new Map([[id, response]]) });
-    if (this.#groups.size === 1) this.#scheduleTurn();
+    if (isPagedMethod(method) && this.#canSend()) return false;
+    const bytes = estimateSizeBySampling(response.value);
+    if (bytes < MIN_DEFERRED_REPLY_BYTES || this.#canSend()) return false;
+    const queued = { caller: getCaller(request), kind: method, bytes };
+    void this.#sendGroup(response.value, new Map([[id, response]]), queued);
     return true;
   }
 
@@ -58,24 +58,27 @@ export class ReplyPacer {
     return this.#outbox.bulkBytes < REPLY_WINDOW_BYTES && getListBudget(this.#clock).hasTime();
   }
 
-  #scheduleTurn(): void {
-    this.#outbox.whenNotBacklogged(() => getListBudget(this.#clock).defer(() => this.#runTurn()));
-  }
-
-  /** Sends at least one reply. Groups take turns, so that a popular key does not delay others. */
-  #runTurn(): void {
-    markActivity("job", "large replies");
-    for (const [result, group] of this.#groups) {
-      for (const [id, response] of group.responses) {
-        group.responses.delete(id);
-        this.#respond(id, response);
-        if (!this.#canSend()) break;
+  /** Sends at least one reply in each turn, so that a popular key does not delay other results. */
+  async #sendGroup(
+    result: unknown,
+    group: Map<number, unknown>,
+    request: QueuedRequest,
+  ): Promise<void> {
+    this.#groups.set(result, group);
+    while (group.size > 0) {
+      using permit = await this.#queue.acquire(request);
+      // If the queue is full, encoding moves the replies under the limit of the send queue.
+      const mustWait = (): boolean => !permit.isOutOfTurn && !this.#canSend();
+      if (mustWait()) {
+        if (this.#outbox.isBacklogged) await this.#outbox.waitForProgress();
+        await deferListStep(this.#clock, () => markActivity("job", "large replies"));
       }
-      this.#groups.delete(result);
-      if (group.responses.size > 0) this.#groups.set(result, group);
-      else this.#heldBytes -= group.estimatedBytes;
-      if (!this.#canSend()) break;
+      for (const [id, response] of group) {
+        group.delete(id);
+        this.#respond(id, response);
+        if (mustWait()) break;
+      }
     }
-    if (this.#groups.size > 0) this.#scheduleTurn();
+    this.#groups.delete(result);
   }
 }

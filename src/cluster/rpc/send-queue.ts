@@ -64,12 +64,6 @@ export class RpcSendQueue {
     return new Promise((resolve) => this.#progressWaiters.push(resolve));
   }
 
-  /** Calls `run` as soon as the queue is not backlogged, which may be immediately. */
-  whenNotBacklogged(run: () => void): void {
-    if (this.isBacklogged) this.#progressWaiters.push(run);
-    else run();
-  }
-
   urgent(kind: number, body: Uint8Array): void {
     if (fitsInFrame(body.byteLength)) this.#pushUrgent(encodeFrame(kind, body));
     else {

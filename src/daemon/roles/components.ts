@@ -52,7 +52,11 @@ export async function startAgentComponents(
   const backend = backends.api;
   const local = await startLocalAgent(agent, backends.own, options, scope);
   const backups = config.backup.repository === "" ? undefined : await import("./repository.ts");
-  const store = backups?.createBackupStore(backups.openRepository(config, platform), scope.signal);
+  const store = backups?.createBackupStore(
+    backups.openRepository(config, platform),
+    platform.clock,
+    scope.signal,
+  );
   const agentApi = createAgentApi(agent, options, {
     local,
     backups: store,

@@ -93,5 +93,3 @@ export const BACKUP_PRUNE_INTERVAL_MS = 86_400_000;
 export const ABANDONED_LOCK_AGE_MS = 420_000;
 /** Bounds the length of restic's command line. */
 export const MAX_EXPIRED_BACKUPS_PER_RUN = 1_000;
-/** Maximum number of HTTP requests that wait for a listing of the repository. */
-export const MAX_QUEUED_BACKUP_LISTINGS = 16;

@@ -3,10 +3,14 @@
 import { type BackupRepository, findBackup, listExpiredBackups } from "../../agent/backup/index.ts";
 import type { BackupStore } from "../../api/consul/index.ts";
 import { encryptBackup } from "../../cluster/storage/index.ts";
-import { type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  FairQueue,
+  type Logger,
+  sleepUnlessAborted,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { createChildAbortController } from "../../lib/util/async/abort.ts";
-import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { explain } from "../../model/index.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
@@ -19,19 +23,23 @@ import {
   BACKUP_RETRY_MS,
   BACKUP_VERIFY_INTERVAL_MS,
   MAX_EXPIRED_BACKUPS_PER_RUN,
-  MAX_QUEUED_BACKUP_LISTINGS,
 } from "./limits.ts";
 
 export { openRepository } from "../../agent/backup/index.ts";
 
 /** Adapts a repository to the HTTP API. Callers take turns, because each listing starts restic. */
-export function createBackupStore(repository: BackupRepository, signal: AbortSignal): BackupStore {
-  const queue = new SerialQueue(MAX_QUEUED_BACKUP_LISTINGS);
-  const list = (): Promise<StoredBackup[]> => queue.run(() => repository.list(signal));
+export function createBackupStore(
+  repository: BackupRepository,
+  clock: Clock,
+  signal: AbortSignal,
+): BackupStore {
+  const queue = new FairQueue("backups", clock);
+  const list = (caller: string): Promise<StoredBackup[]> =>
+    queue.run({ caller }, () => repository.list(signal));
   return {
     create: () => repository.create(signal),
     list,
-    read: async (id) => repository.read(findBackup(await list(), id), signal),
+    read: async (id, caller) => repository.read(findBackup(await list(caller), id), signal),
   };
 }
 

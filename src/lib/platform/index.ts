@@ -19,8 +19,10 @@ export {
   TimeSlicer,
   waitForTimeSlice,
 } from "./event-loop/time-slicer.ts";
-export { onClientGone, RequestQueue } from "./flow/api-write-queue.ts";
+export { ApiWriteQueue, onClientGone } from "./flow/api-write-queue.ts";
+export { FairQueue, type Permit, type QueuedRequest } from "./flow/fair-queue.ts";
 export { InputQueue, inputQueue } from "./flow/input-queue.ts";
+export { CONTENDED_IDLE_MS, SMALL_REQUEST_BYTES } from "./flow/levels.ts";
 export { isLargeBody, readBoundedBody } from "./flow/request-bodies.ts";
 export { CURRENT_VERSION_LINK } from "./fs/atomic-directory.ts";
 export { runAsDirectoryOwner } from "./fs/directory-owner.ts";
@@ -51,7 +53,6 @@ export {
   MAX_LOG_COMPACTION_BYTES,
   METRICS_INTERVAL_MS,
   TIME_SLICE_MS,
-  WRITE_WINDOW_BYTES,
 } from "./limits.ts";
 export { formatLogJson, formatLogLine } from "./logging/log-format.ts";
 export type { MetricFilterRules } from "./metrics/metric-filter.ts";

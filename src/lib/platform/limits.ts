@@ -194,12 +194,3 @@ export const MAX_INPUT_PAUSE_MS = 1_000;
  * deletes them. The input is at most twelve memtables and the 10 MiB of level 1, plus some overrun.
  */
 export const MAX_LOG_COMPACTION_BYTES = 64 * 1024 * 1024;
-
-/** Bytes in flight at which further writes of a kind wait. This fills two Raft log batches. */
-export const WRITE_WINDOW_BYTES = 4 * 1024 * 1024;
-/** A smaller write counts as this size, so that at most 128 of a kind are in flight. */
-export const MIN_WRITE_COST_BYTES = 32 * 1024;
-/** Maximum waiting bytes of one kind. It allows 256 writes of the largest default KV value. */
-export const MAX_QUEUED_WRITE_BYTES = 128 * 1024 * 1024;
-/** A waiting write counts as at least this size, which bounds the number of those without a body. */
-export const MIN_WAITING_WRITE_BYTES = 8 * 1024;

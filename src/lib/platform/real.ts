@@ -3,6 +3,7 @@ import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { Scope } from "../util/scope.ts";
 import { EventLoopLagProbe } from "./event-loop/loop-lag.ts";
+import { registerQueueMetrics } from "./flow/queue-metrics.ts";
 import { LocalFileSystem } from "./fs/files.ts";
 import { LocalPrivateFileWriter } from "./fs/private-files.ts";
 import { OsHostInfoProvider } from "./host-info.ts";
@@ -125,6 +126,7 @@ export function createRealPlatform(scope: Scope, options: RealPlatformOptions): 
   });
   if (options.metrics?.rules !== undefined) metrics.filter(new MetricFilter(options.metrics.rules));
   scope.use(registerRuntimeMetrics(metrics));
+  registerQueueMetrics(scope, metrics);
   const network = new RealNetwork();
   const loopLag = scope.use(new EventLoopLagProbe(metrics));
   const { targets } = options.metrics ?? {};

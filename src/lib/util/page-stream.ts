@@ -1,3 +1,5 @@
+import { crashOnBug } from "./assert.ts";
+import { CancelledError } from "./errors.ts";
 /**
  * A large result that its consumer pulls one page at a time. The producer works only when asked, so
  * a slow consumer slows the producer down.
@@ -60,4 +62,35 @@ export async function collectPages<Page>(stream: PageStream<Page>): Promise<Page
 /** Yields consecutive slices of at most `size` rows. */
 export function* splitRows<Row>(rows: readonly Row[], size: number): Generator<readonly Row[]> {
   for (let at = 0; at < rows.length; at += size) yield rows.slice(at, at + size);
+}
+
+/** Adapts an iterable. Disposing of the stream closes it and lets its memory be collected. */
+export function toPageStream<Page>(pages: AsyncIterable<Page>): PageStream<Page> {
+  let iterator: AsyncIterator<Page> | undefined = pages[Symbol.asyncIterator]();
+  return {
+    async next() {
+      if (iterator === undefined) throw new CancelledError();
+      const step = await iterator.next();
+      return step.done === true ? undefined : step.value;
+    },
+    [Symbol.dispose]() {
+      iterator?.return?.().catch(crashOnBug);
+      iterator = undefined;
+    },
+  };
+}
+
+/** Adapts a stream. Unlike a generator, the result disposes of it even if it is closed unread. */
+export function toAsyncIterable<Page>(stream: PageStream<Page>): AsyncIterable<Page> {
+  const iterator: AsyncIterator<Page> = {
+    async next() {
+      const value = await stream.next();
+      return value === undefined ? { done: true, value } : { value };
+    },
+    async return() {
+      stream[Symbol.dispose]();
+      return { done: true, value: undefined };
+    },
+  };
+  return { [Symbol.asyncIterator]: () => iterator };
 }

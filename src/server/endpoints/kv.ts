@@ -1,9 +1,11 @@
-import { streamPages } from "../../lib/platform/index.ts";
+import { runPageStep, streamPages } from "../../lib/platform/index.ts";
 import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
+import type { PageStream } from "../../lib/util/page-stream.ts";
 import {
   acceptsPages,
+  getCaller,
   type KvWriteOp,
   type MethodRequest,
   type TxnError,
@@ -100,7 +102,7 @@ function needsBarrier({ raft, state }: ServerContext, locks: readonly KvWriteOp[
 }
 
 /**
- * Applies a transaction once the limiter admits the stream of its results. An error with code
+ * Applies a transaction once it has a permit for the stream of its results. An error with code
  * `too-many-requests` or `too-large` therefore means that nothing was written.
  */
 async function applyLargeTxn(
@@ -108,34 +110,17 @@ async function applyLargeTxn(
   streams: ReadStreamLimiter,
   request: MethodRequest<"Txn.Apply">,
 ): Promise<TxnResponse> {
-  let results: readonly TxnResult[] = [];
-  let isStreaming = false;
-  function* produce(): Generator<readonly TxnResult[] | undefined> {
-    try {
-      checkTxnReadSize(context.state, request.ops);
-      // The empty first page signals admission. The transaction commits before the next is read.
-      yield [];
-      yield* splitBySize(results);
-    } finally {
-      // A stalled connection still references the stream after the limiter has ended it.
-      results = [];
-    }
-  }
-  const more = streams.open(
-    "Txn.Apply",
-    produce,
-    () => false,
-    () => !isStreaming,
-  );
+  const { clock } = context.platform;
+  const permit = await context.largeTransactions.acquire({ caller: getCaller(request) });
+  let more: PageStream<readonly TxnResult[]> | undefined;
   try {
-    await more.next();
+    await runPageStep(clock, () => checkTxnReadSize(context.state, request.ops));
     const response = await commitTxn(context, request);
     if (response.errors.length > 0 || !acceptsPages(request)) return response;
-    results = response.results;
-    isStreaming = true;
+    more = streams.hold(permit, streamPages(clock, splitBySize(response.results)));
     return { ...response, results: [], more };
   } finally {
-    if (!isStreaming) more[Symbol.dispose]();
+    if (more === undefined) permit[Symbol.dispose]();
   }
 }
 
@@ -172,8 +157,14 @@ async function commitTxn(
   );
   const labels = normalized.ops.map((op) => labelTxnOp(context, op, options.token));
   const response = await (removes
-    ? propose(context, "txn.remove", { ops: normalized.ops, at: clock.wall() }, labels)
-    : propose(context, "txn", { ops: normalized.ops }, labels));
+    ? propose(
+        context,
+        "txn.remove",
+        { ops: normalized.ops, at: clock.wall() },
+        labels,
+        options.token,
+      )
+    : propose(context, "txn", { ops: normalized.ops }, labels, options.token));
   context.metrics.txnApply.observe(clock.now() - startedAt);
   return response;
 }

@@ -1,6 +1,7 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   acceptsPages,
+  getCaller,
   getPageFormat,
   isPagedMethod,
   type MethodRequest,
@@ -36,15 +37,22 @@ export async function callOrchestrator<M extends OrchestratorMethod>(
     throw createUpgradeRequiredError("the orchestrator");
   if (!isPagedMethod(method) || !acceptsPages(request))
     return orchestrator.handle(method, request, { access });
+  const caller = getCaller(request);
   const response = await orchestrator.handle<M>(method, request, {
     access,
-    openChunks: (produce) => streams.open(method, produce, watchRetainedMemory(state)),
+    openChunks: (produce) =>
+      streams.open({ caller, kind: method }, produce, watchRetainedMemory(state)),
   });
   // The casts are safe because a page has the type of the whole result.
-  return paginate(streams, method, response as object) as MethodResponse<M>;
+  return paginate(streams, caller, method, response as object) as MethodResponse<M>;
 }
 
-function paginate(streams: ReadStreamLimiter, method: PagedMethodName, response: object): object {
+function paginate(
+  streams: ReadStreamLimiter,
+  caller: string,
+  method: PagedMethodName,
+  response: object,
+): object {
   const { countRows, slice } = getPageFormat(method);
   if (slice === undefined || !("value" in response)) return response;
   const rowCount = countRows(response.value);
@@ -54,5 +62,5 @@ function paginate(streams: ReadStreamLimiter, method: PagedMethodName, response:
     for (let start = ROWS_PER_PAGE; start < rowCount; start += ROWS_PER_PAGE) yield getPage(start);
   }
   // The rows are summaries, so the stream holds no old version of the store.
-  return { value: getPage(0), more: streams.open(method, produce, () => false) };
+  return { value: getPage(0), more: streams.open({ caller, kind: method }, produce, () => false) };
 }

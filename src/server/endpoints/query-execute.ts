@@ -1,9 +1,10 @@
-import { runPageSteps, streamPages } from "../../lib/platform/index.ts";
+import { type QueuedRequest, runPageSteps, streamPages } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { mapPages } from "../../lib/util/page-stream.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
+  getCaller,
   type InstanceWithChecks,
   MAX_SMALL_LOOKUP_ROWS,
   type MethodRequest,
@@ -82,14 +83,16 @@ export class PreparedQueryExecutor {
 
   /** Runs `orderQueryResults`, in time slices if there are many instances. */
   #order(
-    onCancel: CancelCallbackRegistrar,
+    queued: QueuedRequest,
     ...[instances, options]: Parameters<typeof orderQueryResults>
   ): readonly InstanceWithChecks[] | Promise<readonly InstanceWithChecks[]> {
     const { computedReads, platform } = this.#context;
     const steps = orderQueryResults(instances, options);
     return instances.length <= MAX_WHOLE_QUERY_INSTANCES
       ? runAllSteps(steps)
-      : computedReads.run("Query.Execute", onCancel, () => runPageSteps(platform.clock, steps));
+      : computedReads.run({ ...queued, kind: "prepared query" }, () =>
+          runPageSteps(platform.clock, steps),
+        );
   }
 
   /**
@@ -122,7 +125,8 @@ export class PreparedQueryExecutor {
     const { state, platform, settings } = this.#context;
     const { random } = platform;
     const { datacenter } = settings;
-    const instances = await this.#order(onCancel, value.instances, {
+    const queued = { caller: getCaller(request), onCancel };
+    const instances = await this.#order(queued, value.instances, {
       state,
       random,
       query: value.query,
@@ -209,7 +213,8 @@ export class PreparedQueryExecutor {
           .call("Query.Instances", { query, connect: request.connect, options });
         if (remoteResult === undefined) continue;
         // Not canceled, because an error here would count as a failure of the datacenter.
-        const instances = await this.#order(undefined, remoteResult.value.instances, {
+        const queued = { caller: getCaller(request) };
+        const instances = await this.#order(queued, remoteResult.value.instances, {
           state: this.#context.state,
           random: this.#context.platform.random,
           query: { ...query, service: { ...query.service, near: "" } },

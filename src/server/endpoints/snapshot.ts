@@ -1,27 +1,24 @@
 import {
   type Clock,
   DiskSpaceGuard,
+  FairQueue,
   MAX_LOG_COMPACTION_BYTES,
   TimeSlicer,
   waitForTimeSlice,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm } from "../../lib/util/ids.ts";
-import type { StreamingRpcMethods } from "../../model/index.ts";
+import { toAsyncIterable, toPageStream } from "../../lib/util/page-stream.ts";
+import { getCaller, type StreamingRpcMethods } from "../../model/index.ts";
 import { type CallCancellation, createCancelledError } from "../cancel.ts";
 import type { ConsulStateConverter } from "../consul-snapshot/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
-import {
-  MAX_PENDING_SNAPSHOT_RESTORES,
-  MAX_PENDING_SNAPSHOT_SAVES,
-  MAX_RESTORE_CHUNKS_IN_FLIGHT,
-  RESTORE_CHUNK_BYTES,
-} from "../limits.ts";
+import { MAX_RESTORE_CHUNKS_IN_FLIGHT, RESTORE_CHUNK_BYTES } from "../limits.ts";
 import { createDiskShortageError } from "../quota/messages.ts";
+import type { ReadStreamLimiter } from "../reads/read-streams.ts";
 import type { ReadRouter } from "../reads/reads.ts";
 import {
   type ArchiveHeader,
@@ -30,7 +27,6 @@ import {
   type SnapshotArchive,
   writeArchive,
 } from "../snapshot-archive/index.ts";
-import { SnapshotDownloads } from "../snapshot-downloads.ts";
 import {
   measureSnapshot,
   PRESERVE_MEMBERSHIP_LOG_VERSION,
@@ -40,6 +36,12 @@ import { generateUuid } from "../uuid.ts";
 import { describeRestoreLosses } from "./restore-losses.ts";
 import { checkSnapshotRestorable } from "./restore-version.ts";
 
+interface SnapshotDeps {
+  readonly context: ServerContext;
+  readonly leaderTasks: LeaderTaskRunner;
+  readonly streams: ReadStreamLimiter;
+}
+
 /** Saves and restores snapshots of the entire state. */
 export class SnapshotEndpoint {
   readonly #context: ServerContext;
@@ -47,24 +49,23 @@ export class SnapshotEndpoint {
   readonly #reads: ReadRouter;
   readonly #spoolDirectory: string;
   /** Runs restores one at a time, because the start of one aborts the previous one. */
-  readonly #restores = new SerialQueue(MAX_PENDING_SNAPSHOT_RESTORES);
-  readonly #downloads: SnapshotDownloads;
-  #pendingSaves = 0;
-  /** Resolves when the latest client's save has been measured or has failed. */
-  #lastSave: Promise<void> = Promise.resolve();
+  readonly #restores: FairQueue;
+  readonly #saves: FairQueue;
+  readonly #downloads: FairQueue;
+  readonly #streams: ReadStreamLimiter;
 
   constructor(
-    {
-      context,
-      leaderTasks,
-    }: { readonly context: ServerContext; readonly leaderTasks: LeaderTaskRunner },
+    { context, leaderTasks, streams }: SnapshotDeps,
     reads: ReadRouter,
     spoolDirectory: string,
   ) {
     this.#context = context;
     this.#duties = leaderTasks;
     this.#reads = reads;
-    this.#downloads = new SnapshotDownloads(context.platform.clock);
+    this.#streams = streams;
+    this.#restores = new FairQueue("backups", context.platform.clock);
+    this.#saves = new FairQueue("backups", context.platform.clock);
+    this.#downloads = new FairQueue("downloads", context.platform.clock);
     this.#spoolDirectory = spoolDirectory;
   }
 
@@ -78,19 +79,19 @@ export class SnapshotEndpoint {
     cancel: CallCancellation,
   ): Promise<StreamingRpcMethods["Snapshot.Save"]["response"]> {
     this.#context.access.checkSnapshots(options.token);
-    if (this.#pendingSaves >= MAX_PENDING_SNAPSHOT_SAVES)
-      throw new KvorumError("too-many-requests", "Too many snapshots are being saved. Retry later");
-    this.#pendingSaves += 1;
-    const saving = this.#lastSave.then(async () => {
-      await this.#downloads.waitForRoom(cancel);
-      const { meta, chunks } = await this.saveUnchecked(options.consistency === "stale", cancel);
-      return { meta, chunks: this.#downloads.track(chunks, cancel) };
-    });
-    const finish = (): void => {
-      this.#pendingSaves -= 1;
-    };
-    this.#lastSave = saving.then(finish, finish);
-    return saving;
+    const request = { caller: getCaller({ options }), onCancel: cancel.onCancel };
+    const permit = await this.#downloads.acquire(request);
+    try {
+      const { meta, chunks } = await this.#saves.run(request, () =>
+        this.saveUnchecked(options.consistency === "stale", cancel),
+      );
+      const download = this.#streams.hold(permit, toPageStream(chunks));
+      cancel.onCancel(() => download[Symbol.dispose]());
+      return { meta, chunks: toAsyncIterable(download) };
+    } catch (error) {
+      permit[Symbol.dispose]();
+      throw error;
+    }
   }
 
   /** Like `save`, without an ACL check or a queue, for the server's own backups. */
@@ -152,7 +153,8 @@ export class SnapshotEndpoint {
       spoolPath: `${this.#spoolDirectory}/restore-${id}`,
     });
     checkStateFormat(archive.header);
-    return await this.#restores.run(async () => {
+    const request = { caller: getCaller({ options }), onCancel: cancel.onCancel };
+    return await this.#restores.run(request, async () => {
       if (cancel.fired) throw createCancelledError();
       // An earlier restore may have replaced the tokens.
       access.checkSnapshots(options.token);

@@ -8,6 +8,7 @@ import {
   type ClusterOverview,
   type ClusterProblem,
   explain,
+  getCaller,
   getProblemId,
   isMaintenanceCheck,
   type MethodRequest,
@@ -84,9 +85,10 @@ export async function readClusterOverview(
   };
   const summary = workloads && canReadOperator ? await orchestrator?.summarize() : undefined;
   const isTenant = !canReadOperator && authorizer && canReadSomeNamespace({ authorizer, state });
+  const queued = { caller: getCaller({ options }), kind: "overview", onCancel: cancel.onCancel };
   const tenant =
     workloads && isTenant
-      ? await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
+      ? await context.computedReads.run(queued, () =>
           summarizeForTenant(context, orchestrator, authorizer),
         )
       : NO_WORKLOADS;
@@ -102,7 +104,7 @@ export async function readClusterOverview(
     ...tenant.problems,
     ...(authorizer ? filterLeaderProblems(authorizer, leaderProblems) : leaderProblems),
   ];
-  const found = await context.computedReads.run("Internal.Overview", cancel.onCancel, () =>
+  const found = await context.computedReads.run(queued, () =>
     inspectCluster(context, summary, otherProblems, { canRead, canReadOperator }),
   );
   const problems =

@@ -23,9 +23,6 @@ export const INHERITED_GROWTH_RATIO = 1.5;
 /** The fractions of the heap and of the memory that such a store and a restore may fill together. */
 export const MAX_INHERITED_SHARES = { heap: 0.8, memory: 0.5 } as const;
 
-/** How long a transaction waits for its turn at a full quota. It is below the timeout of an RPC. */
-export const NON_GROWING_WRITE_WAIT_MS = 5000;
-
 /**
  * Size of the reserve above a limit, as a fraction of the limit. Two states with full reserves take
  * 2.4 of the `HEAP_BYTES_PER_STATE_BYTE`.

@@ -133,10 +133,14 @@ export class StoreQuota implements Disposable {
   }
 
   /** Returns the result of a command for which `reserve` returned `undefined`. */
-  proposeByNetGrowth<T extends CommandType>(type: T, body: CommandBodies[T]): Promise<unknown> {
+  proposeByNetGrowth<T extends CommandType>(
+    type: T,
+    body: CommandBodies[T],
+    caller: string,
+  ): Promise<unknown> {
     const { raft, logVersions } = this.#options;
     return this.#nonGrowing.run({
-      body,
+      caller,
       decide: () => this.#decideByNetGrowth(body as ConditionalBody),
       commit: async (reservation) => {
         this.#freeingOps = "ops" in body ? body.ops : [];

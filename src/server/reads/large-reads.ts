@@ -2,6 +2,7 @@ import { prependPages } from "../../lib/util/page-stream.ts";
 import {
   acceptsPages,
   gatherPages,
+  getCaller,
   getPageFormat,
   type MethodRequest,
   type ReadResponse,
@@ -43,7 +44,7 @@ export async function readLargeList<T>(
 ): Promise<ReadResponse<T>> {
   const head: Head<T> = { filteredByAcls: false };
   const pages = limiter.open(
-    call.method,
+    { caller: getCaller(call.request), kind: call.method },
     () => producePages(call, state, head),
     () => head.retainsTooMuch?.() === true,
   );

@@ -1,6 +1,6 @@
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { RpcTransport } from "../../cluster/rpc/index.ts";
-import { type Clock, getListBudget } from "../../lib/platform/index.ts";
+import { type Clock, deferListStep, FairQueue, getListBudget } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { type MaybeAsync, SyncFuture } from "../../lib/util/async/maybe-async.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -8,6 +8,7 @@ import { asLogIndex } from "../../lib/util/ids.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import { FilterCache } from "../../model/filter/index.ts";
 import {
+  getCaller,
   isPagedMethod,
   type MethodRequest,
   type MethodResponse,
@@ -36,7 +37,6 @@ import {
 import type { BlockingQueryManager, BlockingQueryRequirement } from "./blocking.ts";
 import { CatalogReadCache } from "./catalog-read-cache.ts";
 import { type LargeRead, readLargeList } from "./large-reads.ts";
-import { ListQueue } from "./list-queue.ts";
 import { createUnknownIndexError, ReadFloor } from "./read-floor.ts";
 import type { ReadStreamLimiter } from "./read-streams.ts";
 
@@ -65,7 +65,7 @@ export class ReadRouter {
   readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
   readonly #shared: CatalogReadCache;
-  readonly #lists: ListQueue;
+  readonly #lists: FairQueue;
   readonly #floor: ReadFloor;
   #lastResponse: ReadResponse<unknown> | undefined;
   /** The end of the log at startup, or 0 once that has been applied. */
@@ -75,7 +75,7 @@ export class ReadRouter {
   constructor(options: ReadRouterOptions) {
     this.#deps = options;
     this.#shared = new CatalogReadCache(options.state);
-    this.#lists = new ListQueue(options.clock);
+    this.#lists = new FairQueue("lists", options.clock);
     this.#floor = new ReadFloor(options.rpc.self.datacenter);
     this.#replayEndIndex = options.raft.status().lastLogIndex;
   }
@@ -302,13 +302,27 @@ export class ReadRouter {
     return RPC_METHODS[method].flow === "list" && !getListBudget(this.#deps.clock).hasTime();
   }
 
+  /** Resolves in a later tick. Only reads with a permit wait in the budget, which is not fair. */
+  #waitForListTurn(
+    { method, request }: { readonly method: string; readonly request: object },
+    onCancel: CancelCallbackRegistrar,
+  ): Promise<void> {
+    // Each method is a flow, so that a burst over many prefixes does not delay health queries.
+    const queued = {
+      caller: `${method} ${getCaller(request)}`,
+      kind: getSubject(request),
+      onCancel,
+    };
+    return this.#lists.run(queued, () => deferListStep(this.#deps.clock, () => undefined));
+  }
+
   /** Routes a read in a later tick. A blocking query that is canceled meanwhile does not wait. */
   async #routeLater<M extends ReadMethodName>(
     call: RoutedRead<M>,
   ): Promise<ReadResponse<ReadMethodValue<M>>> {
     const { fire, onCancel } = new CallCancellation();
     call.onCancel?.(fire);
-    await this.#lists.waitForTurn(call.method, call.request);
+    await this.#waitForListTurn(call, onCancel);
     return this.#route({ ...call, onCancel });
   }
 
@@ -415,7 +429,7 @@ export class ReadRouter {
     await this.confirmLeadership(consistent || this.isBehind(call.method, minAppliedIndex));
     if (!this.#hasApplied(minAppliedIndex)) throw createUnknownIndexError(minAppliedIndex);
     // Reads that were forwarded or confirmed together all continue here in one tick.
-    if (this.#mustDefer(call.method)) await this.#lists.waitForTurn(call.method, call.request);
+    if (this.#mustDefer(call.method)) await this.#waitForListTurn(call, onCancel);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
     if (result === undefined) {
       result = await this.#wait(call, options, onCancel, "leadership").promise();
@@ -513,6 +527,11 @@ function getWaitBasis({
 }: ReadOptions): BlockingQueryRequirement | undefined {
   if (consistency !== "stale") return "leadership";
   return maxStaleMs === undefined ? undefined : "contact";
+}
+
+/** Returns the top-level key prefix or the service that a read names, or "" if it names neither. */
+function getSubject(request: { readonly prefix?: string; readonly service?: string }): string {
+  return request.prefix?.split("/", 1)[0] ?? request.service ?? "";
 }
 
 function settleFuture<T>(future: SyncFuture<T>, outcome: T | Promise<T>): void {

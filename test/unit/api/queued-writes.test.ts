@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer, get } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
-import { onClientGone, RequestQueue, realClock } from "../../../src/lib/platform/index.ts";
-import { MIN_WRITE_COST_BYTES, WRITE_WINDOW_BYTES } from "../../../src/lib/platform/limits.ts";
+import { FLOW_LEVELS, SMALL_REQUEST_BYTES } from "../../../src/lib/platform/flow/levels.ts";
+import { ApiWriteQueue, onClientGone, realClock } from "../../../src/lib/platform/index.ts";
 import { CancelledError } from "../../../src/lib/util/errors.ts";
 import { createOrchestrator } from "../../../src/orchestrator/index.ts";
 import { CORE, TestApi } from "../../support/kubernetes-api.ts";
@@ -13,15 +13,15 @@ import { TestCluster } from "../server/cluster.ts";
 import { start } from "./consul/started.ts";
 import { Door } from "./docker/support.ts";
 
-const SLOTS = WRITE_WINDOW_BYTES / MIN_WRITE_COST_BYTES;
+const SLOTS = FLOW_LEVELS["api-writes"].capacity / 2 / SMALL_REQUEST_BYTES;
 
 /** Fills the window of the next write, and checks that `disconnect` drops that write. */
 async function expectDropped(t: TestContext, send: () => unknown, disconnect: () => unknown) {
-  const { run } = RequestQueue.prototype;
+  const { run } = ApiWriteQueue.prototype;
   const { mock } = t.mock.method(
-    RequestQueue.prototype,
+    ApiWriteQueue.prototype,
     "run",
-    function (this: RequestQueue, ...[request, write]: Parameters<typeof run>) {
+    function (this: ApiWriteQueue, ...[request, write]: Parameters<typeof run>) {
       for (let slot = 0; slot < SLOTS; slot++)
         void run.call(this, request, () => new Promise(() => undefined));
       return run.call(this, request, write);
@@ -35,8 +35,8 @@ async function expectDropped(t: TestContext, send: () => unknown, disconnect: ()
 
 describe("queued writes", () => {
   it("finish a burst in order, without delaying other kinds", async () => {
-    const queue = new RequestQueue(realClock);
-    const request = { kind: "a", bodyBytes: 100, onGone: () => undefined };
+    const queue = new ApiWriteQueue(realClock);
+    const request = { caller: "", kind: "a", bytes: 100 };
     let started = 0;
     const burst = Array.from({ length: 10_000 }, () => queue.run(request, () => started++));
     assert.equal(await queue.run({ ...request, kind: "b" }, () => started), SLOTS);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SerialQueue } from "../../../src/lib/util/async/serial-queue.ts";
+import { FairQueue } from "../../../src/lib/platform/index.ts";
 import type { NodeAdmissionRequest } from "../../../src/model/workload/index.ts";
 import { NodeAdmissionQueue } from "../../../src/orchestrator/admissions.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
@@ -24,7 +24,7 @@ describe("concurrent admissions", () => {
   it("admits all valid agents in one write and rejects the invalid one", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
-    const admissions = new NodeAdmissionQueue(swarm.context, new SerialQueue(10));
+    const admissions = new NodeAdmissionQueue(swarm.context, new FairQueue("commits", swarm.clock));
     const before = swarm.view.index;
     const rejected = admissions.submit(joinRequest("stranger", { secret: "guessed" }));
     const joining = Array.from({ length: 50 }, (_, at) =>
@@ -51,16 +51,17 @@ describe("concurrent admissions", () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
     swarm.setMemberStatus("member", "alive");
-    const { nodeId } = await new NodeAdmissionQueue(swarm.context, new SerialQueue(10)).submit(
-      joinRequest("member", { secret: "", agentName: "another" }),
-    );
+    const { nodeId } = await new NodeAdmissionQueue(
+      swarm.context,
+      new FairQueue("commits", swarm.clock),
+    ).submit(joinRequest("member", { secret: "", agentName: "another" }));
     assert.equal(swarm.view.nodes.get(nodeId)?.agentName, "member");
   });
 
   it("keeps only one node when the same agent joins twice", async () => {
     await using swarm = new FakeSwarm();
     swarm.addCluster();
-    const admissions = new NodeAdmissionQueue(swarm.context, new SerialQueue(10));
+    const admissions = new NodeAdmissionQueue(swarm.context, new FairQueue("commits", swarm.clock));
     const [first, second] = await Promise.all([
       admissions.submit(joinRequest("agent")),
       admissions.submit(joinRequest("agent")),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
-import { realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
+import { FairQueue, realClock, TimeSlicer } from "../../../src/lib/platform/index.ts";
 import type { Authorizer } from "../../../src/model/acl/index.ts";
 import type { ClusterOverview, ClusterProblem } from "../../../src/model/index.ts";
 import { filterLeaderProblems } from "../../../src/server/access/leader-problems.ts";
@@ -12,7 +12,6 @@ import type { OrchestratorService } from "../../../src/server/orchestrator-servi
 import { listLeaderProblems } from "../../../src/server/overview/leader-problems.ts";
 import { listClusterProblems, readClusterOverview } from "../../../src/server/overview/overview.ts";
 import { ProblemStartTracker } from "../../../src/server/overview/problem-starts.ts";
-import { ComputedReadLimiter } from "../../../src/server/reads/computed-reads.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import { until } from "../../support/until.ts";
 import { TestCluster, WRITE } from "./cluster.ts";
@@ -62,7 +61,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       platform: { clock: realClock },
       backupFailures: new Map(),
       problemStarts: new ProblemStartTracker(),
-      computedReads: new ComputedReadLimiter(realClock),
+      computedReads: new FairQueue("computed", realClock),
       quota: {
         memory: { getStatus: () => ({ level: "ok" }) },
         tenants: { findFullTenant: () => undefined },
@@ -110,7 +109,7 @@ describe("the leader's problems", () => {
       ...createLeaderContext(new StateStore({ pause: async () => undefined })),
       access: { settings: { enabled: false } },
       settings: {},
-      computedReads: { run: (_method: string, _onCancel: unknown, read: () => unknown) => read() },
+      computedReads: new FairQueue("computed", realClock),
     } as unknown as ServerContext;
     const request = { service: "", workloads: false, options: WRITE };
     const isPartial = async () => (await readClusterOverview(context, request, undefined)).Partial;

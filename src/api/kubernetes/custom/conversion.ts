@@ -29,7 +29,7 @@ export function convertCustomObjects(
     // queue they would delay the parsing of request bodies.
     return objects.length > OBJECTS_PER_CHANGE
       ? new TimeSlicer(clock).drive(steps, "custom objects")
-      : inputQueue.run(steps);
+      : inputQueue.run(client.token, steps);
   };
 }
 

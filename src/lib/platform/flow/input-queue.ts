@@ -8,42 +8,36 @@ import {
   TIME_SLICE_MS,
 } from "../limits.ts";
 import { realClock } from "../time/clock.ts";
+import { FairQueue } from "./fair-queue.ts";
 
 /**
- * Runs the parsing and merging of request bodies one job at a time, in FIFO order and in time
- * slices. Only one half-parsed document is therefore in memory. A step that cannot be split is
- * followed by a pause in proportion to its duration, so that a stream of expensive requests leaves
- * most of the time to other work. Each waiting job belongs to an open request, which bounds the
- * queue.
+ * Parses and merges request bodies one job at a time, in time slices, so that only one half-parsed
+ * document is in memory. A step that cannot be split is followed by a pause in proportion to its
+ * duration, so that a stream of expensive requests leaves most of the time to other work.
  */
 export class InputQueue {
   readonly #clock: Pick<Clock, "now" | "after">;
   readonly #budget: Pick<TickBudget, "defer"> | undefined;
-  readonly #waiting: (() => void)[] = [];
-  #isBusy = false;
+  readonly #queue: FairQueue;
 
   /** With `budget`, the queue waits for its turn there after each full time slice. */
   constructor(clock: Pick<Clock, "now" | "after">, budget?: Pick<TickBudget, "defer">) {
     this.#budget = budget;
     this.#clock = clock;
-  }
-
-  /** Resolves after all earlier jobs. What the caller does in that tick counts as one step. */
-  async waitForTurn(): Promise<void> {
-    if (this.#isBusy) await this.#enqueue();
-    this.#isBusy = true;
-    this.#pauseAfterTick(this.#clock.now(), this.#startNext);
+    this.#queue = new FairQueue("parsing", clock);
   }
 
   /**
    * Runs a generator to completion. If the queue is idle, a job that is shorter than one time slice
-   * runs at once and delays no other job.
+   * runs at once and delays no other job. `bytes` is the size of the input that waits with it.
    */
-  async run<T>(work: Iterator<void, T>): Promise<T> {
+  async run<T>(caller: string, work: Iterator<void, T>, bytes = 0): Promise<T> {
     const { kind, name } = getCurrentActivity();
-    const hasWaited = this.#isBusy;
-    if (hasWaited) await this.#enqueue();
-    this.#isBusy = true;
+    const turn = this.#queue.acquire({ caller, bytes });
+    const hasWaited = turn instanceof Promise;
+    const permit = hasWaited ? await turn : turn;
+    const release = (): void => permit[Symbol.dispose]();
+    markActivity(kind, name);
     const startedAt = this.#clock.now();
     let resumedAt = startedAt;
     try {
@@ -56,27 +50,15 @@ export class InputQueue {
         resumedAt = this.#clock.now();
       }
     } finally {
-      if (!hasWaited && this.#clock.now() - startedAt < TIME_SLICE_MS) this.#startNext();
-      else this.#pauseAfterTick(resumedAt, this.#startNext);
+      if (!hasWaited && this.#clock.now() - startedAt < TIME_SLICE_MS) release();
+      else this.#pauseAfterTick(resumedAt, release);
     }
   }
 
   /** Runs a function that cannot be split as a job of one step. */
-  call<T>(step: () => T): Promise<T> {
-    return this.run({ next: () => ({ done: true, value: step() }) });
+  call<T>(caller: string, step: () => T): Promise<T> {
+    return this.run(caller, { next: () => ({ done: true, value: step() }) });
   }
-
-  async #enqueue(): Promise<void> {
-    const { kind, name } = getCurrentActivity();
-    await new Promise<void>((start) => this.#waiting.push(start));
-    markActivity(kind, name);
-  }
-
-  readonly #startNext = (): void => {
-    const start = this.#waiting.shift();
-    this.#isBusy = start !== undefined;
-    start?.();
-  };
 
   /** Measures in the next tick, so that the caller's use of a job's result is also counted. */
   #pauseAfterTick(startedAt: number, run: () => void): void {

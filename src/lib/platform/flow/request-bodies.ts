@@ -5,7 +5,6 @@ import { KvorumError } from "../../util/errors.ts";
 import { waitForTimeSlice } from "../event-loop/time-slicer.ts";
 import { MAX_BUFFERED_BODY_BYTES, SMALL_BODY_BYTES } from "../limits.ts";
 import { realClock } from "../time/clock.ts";
-import { type InputQueue, inputQueue } from "./input-queue.ts";
 
 /** Bytes of large request bodies that all HTTP listeners of the process are buffering. */
 let bufferedBytes = 0;
@@ -14,8 +13,6 @@ export interface BodyLimit {
   readonly maxBytes: number;
   /** Creates the error for a body that has reached `bytes`, which exceeds `maxBytes`. */
   readonly tooLarge: (bytes: number) => Error;
-  /** The queue in which a large body waits, or `null` if the caller does not parse the body. */
-  readonly queue?: InputQueue | null;
 }
 
 /** Returns whether a body is large enough to be parsed in the input queue. */
@@ -28,12 +25,12 @@ export function isLargeBody(body: Uint8Array): boolean {
  * buffering too many large bodies, and `bad-request` if the connection ends. After a rejection, the
  * rest of the body is discarded as it arrives.
  *
- * A large body waits for its turn in the input queue, because the caller parses it next. Many
+ * A large body waits for the shared time slice, because the caller processes it next. Many
  * bodies that arrive together therefore do not add up to a stall.
  */
 export function readBoundedBody(
   request: Readable,
-  { maxBytes, tooLarge, queue = inputQueue }: BodyLimit,
+  { maxBytes, tooLarge }: BodyLimit,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const body = new ByteCollector();
@@ -65,8 +62,7 @@ export function readBoundedBody(
     const end = (): void => {
       request.off("close", abort);
       if (chargedBytes === 0) return resolve(release());
-      const turn = queue?.waitForTurn() ?? waitForTimeSlice(realClock);
-      void turn.then(() => resolve(release()));
+      void waitForTimeSlice(realClock).then(() => resolve(release()));
     };
     if (request.readableEnded) end();
     else if (request.destroyed) abort();

@@ -87,7 +87,7 @@ export async function writeCustomObject(
       return planUpdate(converted, seen, row);
     });
   const result = await (isLargeObject(converted)
-    ? enqueueLargeWrite(context.platform.clock, commit)
+    ? enqueueLargeWrite(context.platform.clock, request, commit)
     : commit());
   return result.kind === "failed" ? result : { ...result, object };
 }

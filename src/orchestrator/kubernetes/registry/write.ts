@@ -70,7 +70,7 @@ export async function writeBuiltInObject(
     );
   if (!isLargeObject(request.object)) return commit(decodeInput(request.object, request.target));
   const { clock } = context.platform;
-  return enqueueLargeWrite(clock, async () => {
+  return enqueueLargeWrite(clock, request, async () => {
     const input = decodeInput(request.object, request.target);
     await waitForTimeSlice(clock);
     return commit(input);

@@ -103,7 +103,7 @@ export class Admission {
     const patch = review?.response["patch"];
     if (typeof patch !== "string" || patch === "") return review && object;
     try {
-      const patched = await inputQueue.call(() =>
+      const patched = await inputQueue.call("webhooks", () =>
         applyJsonPatch(review?.shown, JSON.parse(Buffer.from(patch, "base64").toString()) ?? []),
       );
       return await this.#request.codec.restore(patched, object, matched.apiVersion);
@@ -211,7 +211,7 @@ async function matchesConditions(
   if (matchConditions === undefined) return true;
   const { compileCel, evaluateCel, toCelValue } = await import("../registry/schemas/cel.ts");
   const { object, oldObject, ...attributes } = request;
-  const variables = await inputQueue.call(() => ({
+  const variables = await inputQueue.call("webhooks", () => ({
     object: toCelValue(object),
     oldObject: toCelValue(oldObject),
     request: toCelValue(attributes),
@@ -220,7 +220,7 @@ async function matchesConditions(
   for (const { name, expression } of matchConditions) {
     const program = compileCel(expression);
     if (typeof program === "string") continue;
-    const result = await inputQueue.call(() => evaluateCel(program, variables));
+    const result = await inputQueue.call("webhooks", () => evaluateCel(program, variables));
     if (result.kind === "value" && result.value === false) return false;
     if (result.kind === "error") failure ??= `match condition "${name}": ${result.message}`;
   }

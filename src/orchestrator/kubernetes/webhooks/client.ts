@@ -79,7 +79,7 @@ class WebhookClient extends Agent {
         this.#post(config, JSON.stringify(review), signal),
         once(signal, "abort").then(() => Promise.reject(signal.reason)),
       ]);
-      return await inputQueue.call(() => parseResponse(bytes));
+      return await inputQueue.call("webhooks", () => parseResponse(bytes));
     } catch (error) {
       crashOnBug(error);
       const cause = signal.aborted

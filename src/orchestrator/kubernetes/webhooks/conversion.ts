@@ -42,7 +42,9 @@ export async function convertObjects(
   const converted: AnyKubeObject[] = [];
   for (const object of objects) {
     const result = results.get(object) ?? object;
-    converted.push(await inputQueue.call(() => convertWithoutWebhook(result, definition, version)));
+    converted.push(
+      await inputQueue.call("webhooks", () => convertWithoutWebhook(result, definition, version)),
+    );
   }
   return converted;
 }

@@ -18,9 +18,10 @@ import { rejectAclRequest, writeAclRow } from "./write.ts";
 export async function writeLegacyToken(
   context: ServerContext,
   { id, name, type, rules }: LegacyTokenInput,
+  caller: string,
 ): Promise<AclQueryResult> {
   if (type !== "client" && type !== "management") rejectAclRequest("Invalid ACL Type");
-  await validateRules(context.platform.clock, rules);
+  await validateRules(context.platform.clock, caller, rules);
   const found = id === "" ? undefined : context.state.acl.getByName("aclTokens", id).value;
   if (id === "anonymous" && found === undefined)
     throw new BadRequestError("The anonymous token does not exist yet");

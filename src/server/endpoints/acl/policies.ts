@@ -24,6 +24,7 @@ const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
 export async function writePolicy(
   context: ServerContext,
   policy: RowInput<AclPolicyRow>,
+  caller: string,
 ): Promise<AclQueryResult> {
   const { acl } = context.state;
   validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
@@ -39,7 +40,7 @@ export async function writePolicy(
       );
   } else if (policy.name.startsWith(RESERVED_PREFIX))
     rejectAclRequest(`Invalid Policy: names that start with "${RESERVED_PREFIX}" are reserved`);
-  await validateRules(context.platform.clock, policy.rules);
+  await validateRules(context.platform.clock, caller, policy.rules);
   // Another write may have changed the policy or taken its name in the meantime.
   const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
   const id = found?.id ?? generateUuid(context.platform.random);

@@ -14,7 +14,7 @@ const MAX_INLINE_RULE_CHARS = 1024;
 
 export async function writeAcl(
   context: ServerContext,
-  { input }: MethodRequest<"Acl.Write">,
+  { input, options }: MethodRequest<"Acl.Write">,
 ): Promise<AclQueryResult> {
   switch (input.kind) {
     case "token":
@@ -23,7 +23,7 @@ export async function writeAcl(
       return cloneToken(context, input.accessorId, input.description);
     case "policy":
       await waitToParse(context, input.policy.rules);
-      return writePolicy(context, input.policy);
+      return writePolicy(context, input.policy, options.token);
     case "role":
       return writeRole(context, input.role);
     case "method":
@@ -32,7 +32,7 @@ export async function writeAcl(
       return writeBindingRule(context, input.rule);
     case "legacy":
       await waitToParse(context, input.token.rules);
-      return writeLegacyToken(context, input.token);
+      return writeLegacyToken(context, input.token, options.token);
     case "legacy-clone":
       return cloneLegacyToken(context, input.secretId);
     default:

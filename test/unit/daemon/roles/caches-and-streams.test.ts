@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { describe, it } from "node:test";
+import { FLOW_LEVELS } from "../../../../src/lib/platform/flow/levels.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
-import { MAX_LARGE_TXNS } from "../../../../src/server/limits.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, TestCluster } from "../../server/cluster.ts";
 
@@ -202,7 +202,9 @@ describe("large results on a server", { timeout: 120_000 }, () => {
         options,
       });
     const fill = (verb: "delete" | "get") =>
-      Promise.all(Array.from({ length: MAX_LARGE_TXNS }, () => apply(verb, "missing")));
+      Promise.all(
+        Array.from({ length: FLOW_LEVELS.transactions.capacity / 2 }, () => apply(verb, "missing")),
+      );
     for (const failed of await fill("get")) assert.equal(failed.errors.length, 1);
     const unread = await fill("delete");
     const waiting = apply("delete", "tree/0");

@@ -32,7 +32,7 @@ function createQueue(budget?: { defer(run: () => void): void }) {
 describe("InputQueue", () => {
   it("runs short jobs without waiting for a timer", async () => {
     const { queue } = createQueue();
-    assert.deepEqual([await queue.call(() => 1), await queue.call(() => 2)], [1, 2]);
+    assert.deepEqual([await queue.call("", () => 1), await queue.call("", () => 2)], [1, 2]);
   });
 
   it("yields between the slices of a job, and finishes it before the next", async () => {
@@ -45,7 +45,7 @@ describe("InputQueue", () => {
         yield;
       }
     }
-    const jobs = Promise.all([queue.run(work("a")), queue.run(work("b"))]);
+    const jobs = Promise.all([queue.run("", work("a")), queue.run("", work("b"))]);
     assert.deepEqual(steps, ["a1"]);
     await runTimers();
     await jobs;
@@ -56,8 +56,8 @@ describe("InputQueue", () => {
     const deferred: (() => void)[] = [];
     const { queue, time, runTimers } = createQueue({ defer: (run) => deferred.push(run) });
     const order: string[] = [];
-    await queue.call(() => (time.now += TIME_SLICE_MS));
-    const next = queue.call(() => order.push("job"));
+    await queue.call("", () => (time.now += TIME_SLICE_MS));
+    const next = queue.call("", () => order.push("job"));
     await runTimers();
     order.push("turn");
     deferred.shift()?.();
@@ -68,13 +68,13 @@ describe("InputQueue", () => {
   it("pauses after a long step in proportion to its duration, even if it throws", async () => {
     const { queue, time, runTimers } = createQueue();
     const failure = assert.rejects(
-      queue.call(() => {
+      queue.call("", () => {
         time.now += 100;
         throw new Error("invalid");
       }),
       /invalid/,
     );
-    const startedAt = queue.call(() => time.now);
+    const startedAt = queue.call("", () => time.now);
     await runTimers();
     await failure;
     assert.equal(await startedAt, 100 + 100 * INPUT_PAUSE_FACTOR);

@@ -64,22 +64,25 @@ export const keyName = (at: number): string => `k/${String(at).padStart(5, "0")}
  * written through the API, and its copies are put into the leader's tables directly.
  */
 export class LargeCluster implements AsyncDisposable {
-  readonly counter = new RowCounter();
+  readonly counter: RowCounter;
   readonly log = new TestLog();
   readonly ports = { leader: 0, follower: 0 };
   readonly servers: TestCluster;
   readonly #scope = new Scope();
 
-  private constructor(servers: TestCluster) {
-    this.#scope.use(this.counter);
+  private constructor(servers: TestCluster, counter: RowCounter) {
+    this.counter = this.#scope.use(counter);
     this.servers = this.#scope.use(servers);
   }
 
-  static async start(): Promise<LargeCluster> {
+  static async start(
+    counter = new RowCounter(),
+    more?: Parameters<typeof TestCluster.start>[2],
+  ): Promise<LargeCluster> {
     const defaults = createServerConfig(1).access;
     const tokens = { ...defaults.tokens, master: ROOT, agent: ROOT };
     const access = { ...defaults, enabled: true, tokens };
-    const cluster = new LargeCluster(await TestCluster.start(2, { access }));
+    const cluster = new LargeCluster(await TestCluster.start(2, { access }, more), counter);
     await cluster.#startHttpServers();
     await cluster.#writeFirstRows();
     cluster.#copyRows();

@@ -10,7 +10,7 @@ import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { collectPages } from "../../../../src/lib/util/page-stream.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { buildResourceId, getMorePages, type MethodRequest } from "../../../../src/model/index.ts";
+import { getMorePages, type MethodRequest } from "../../../../src/model/index.ts";
 import { getNestedField, toArrayOrEmpty } from "../../../../src/model/kubernetes/schema/index.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { ObjectProblems } from "../../../../src/orchestrator/overview/object-problems.ts";
@@ -19,14 +19,12 @@ import { readNamespace } from "../../../../src/server/endpoints/namespace.ts";
 import { CORE, TestApi } from "../../../support/kubernetes-api.ts";
 import { until } from "../../../support/until.ts";
 import { testOptions } from "../../api/consul/scripted-backend.ts";
-import { FakeSwarm } from "../../orchestrator/support/fake-swarm.ts";
 import { READ, TestCluster, WRITE } from "../cluster.ts";
 import { WORKLOAD_METHODS } from "./classes.ts";
 import { RowCounter } from "./large-cluster.ts";
+import { copyWorkloadRows, pad, ROWS } from "./workload-rows.ts";
 
-const ROWS = 1_500;
 const KEYS = 12_000;
-const pad = (at: number): string => String(at).padStart(5, "0");
 
 /** A request to each UI list, and the total that it reports. */
 const UI_SAMPLES: Readonly<Record<string, readonly [query: string, total: number]>> = {
@@ -97,7 +95,8 @@ describe("a large list of workloads, read through a follower", () => {
     address = scope.use(await startHttpServer(options)).addresses[0] ?? "";
     await api.create(`${CORE}/configmaps`, { metadata: { name: "first" } });
     await fetch(`http://${address}/v1/kv/k/00000`, { method: "PUT" });
-    await copyRows(cluster.leader, counter);
+    await copyWorkloadRows(cluster.leader, counter);
+    copyKeys(cluster.leader, counter);
   });
   after(() => scope[Symbol.asyncDispose]());
 
@@ -194,39 +193,8 @@ describe("a large list of workloads, read through a follower", () => {
     });
 });
 
-/** Fills the leader's tables directly with copies of one row of each. */
-async function copyRows({ state }: RunningServer, counter: RowCounter): Promise<void> {
-  await using swarm = new FakeSwarm();
-  swarm.addNode("n1");
-  swarm.addService("web", { Namespace: "shop" });
-  await swarm.run(500);
-  const { objects, kv } = state.tables;
-  const service = swarm.service("web");
-  const task = swarm.tasks("web")[0] ?? assert.fail("no task");
-  const node = swarm.view.nodes.get("n1") ?? assert.fail("no node");
-  const [map = assert.fail("no object")] = objects.rows.resources.valuesUnder("ConfigMap/");
-  for (let at = 0; at < ROWS; at++) {
-    const id = `c${pad(at)}`;
-    const spec = { Name: id, Labels: { filler: "x".repeat(200) }, Namespace: "shop" };
-    const object = { ...map.object, metadata: { ...map.object.metadata, name: id } };
-    const rows = {
-      services: { ...service, id, spec: { ...service.spec, Name: `web${at}` } },
-      tasks: { ...task, id, serviceId: `c${pad(at % 3)}` },
-      nodes: { ...node, id },
-      secrets: { ...map, id, spec },
-      configs: { ...map, id, spec },
-      networks: {
-        ...map,
-        id,
-        spec: { ...spec, Driver: "overlay", Options: {} },
-        driverOptions: {},
-        ipam: { Config: [], Options: {} },
-      },
-      resources: { ...map, id: buildResourceId("ConfigMap", "default", id), object },
-    };
-    for (const [table, row] of Object.entries(rows))
-      objects.put(table as keyof typeof rows, counter.observe(row, "createdAt") as never);
-  }
+function copyKeys({ state }: RunningServer, counter: RowCounter): void {
+  const { kv } = state.tables;
   const entry = kv.rows.get("k/00000") ?? assert.fail("no key");
   for (let at = 0; at < KEYS; at++)
     kv.put(counter.observe({ ...entry, key: `k/${pad(at)}` as ByteString }, "key"));

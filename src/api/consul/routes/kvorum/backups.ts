@@ -44,12 +44,12 @@ export const backupRoutes: readonly Route[] = [
     responses: { 200: "The backups, oldest first" },
     async handle(call, context) {
       if (call.query.get("volume") === "")
-        return toResponse(await (await openWholeRepository(call, context)).list());
+        return toResponse(await (await openWholeRepository(call, context)).list(call.caller));
       const request = { target: call.query.get("volume"), options: getOptions(call) };
       const [volume] = unwrapControlResult(
         await context.backend.call("Backup.Status", request, call.onGone),
       );
-      const backups = await requireRepository(context).list();
+      const backups = await requireRepository(context).list(call.caller);
       return toResponse(volume === undefined ? [] : listVolumeBackups(backups, volume));
     },
   },
@@ -61,7 +61,7 @@ export const backupRoutes: readonly Route[] = [
     body: NO_BODY,
     responses: { 200: "A cluster snapshot, or a tar archive of a volume" },
     async handle(call, context) {
-      const chunks = await (await openWholeRepository(call, context)).read(call.name);
+      const chunks = await (await openWholeRepository(call, context)).read(call.name, call.caller);
       return bytesResponse("application/octet-stream", { chunks });
     },
   },

@@ -99,7 +99,9 @@ async function handleComposeRequest(
   const compose = await import("../../../compose/index.ts");
   const cluster = createClusterClient(call, context);
   try {
-    const workload = await compose.translateUploadedProject(request, inputQueue);
+    const workload = await compose.translateUploadedProject(request, {
+      run: (work) => inputQueue.run(call.caller, work),
+    });
     const plan = await compose.planComposeDeployment(
       cluster,
       workload,

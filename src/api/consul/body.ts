@@ -117,6 +117,7 @@ export async function bufferRequestBody(
   const isJson = rule.type === "application/json";
   try {
     const body = await readBoundedBody(request, {
+      caller: call.caller,
       maxBytes: isAnnounced ? limits.announced : limits.collected,
       tooLarge: (size) => new KvorumError("too-large", rule.tooLarge(size, limits.collected)),
     });

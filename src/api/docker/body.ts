@@ -16,6 +16,7 @@ import { MAX_BODY_BYTES } from "./limits.ts";
 export async function readRequestBody(request: IncomingMessage): Promise<Buffer> {
   try {
     return await readBoundedBody(request, {
+      caller: getEngineCaller(request),
       maxBytes: MAX_BODY_BYTES,
       tooLarge: (size) =>
         new KvorumError(

@@ -75,8 +75,10 @@ const bodies = new WeakMap<object, Promise<Buffer>>();
 export function readBytes({ req, request }: Context): Promise<Buffer> {
   const createError = (): StatusError => createRequestTooLargeError(`limit is ${MAX_BODY_BYTES}`);
   if (request.length > MAX_BODY_BYTES) throw createError();
+  const caller = req.headers.authorization ?? req.socket.remoteAddress ?? "";
   const body =
-    bodies.get(req) ?? readBoundedBody(req, { maxBytes: MAX_BODY_BYTES, tooLarge: createError });
+    bodies.get(req) ??
+    readBoundedBody(req, { caller, maxBytes: MAX_BODY_BYTES, tooLarge: createError });
   bodies.set(req, body);
   return body;
 }

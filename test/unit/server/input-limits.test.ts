@@ -51,8 +51,20 @@ describe("a JSON body", () => {
 });
 
 describe("concurrent request bodies", () => {
+  it("are passed on in turns, so that another caller overtakes a burst", async () => {
+    const bytes = Buffer.alloc(SMALL_BODY_BYTES + 1);
+    const order: string[] = [];
+    const send = async (caller: string): Promise<void> => {
+      const limit = { caller, maxBytes: bytes.length, tooLarge: () => new Error() };
+      await readBoundedBody(new PassThrough().end(bytes), limit);
+      order.push(caller);
+    };
+    await Promise.all([...`${"a".repeat(60)}b`].map(send));
+    assert.ok(order.indexOf("b") < 20, order.join(""));
+  });
+
   it("are refused above the total limit unless they are small, until others end", async () => {
-    const limit = { maxBytes: Number.POSITIVE_INFINITY, tooLarge: () => new Error() };
+    const limit = { caller: "", maxBytes: Number.POSITIVE_INFINITY, tooLarge: () => new Error() };
     const send = (bytes: number): Promise<Buffer> =>
       readBoundedBody(new PassThrough().end(Buffer.alloc(bytes)), limit);
     const stalled = new PassThrough();

@@ -38,6 +38,13 @@ const WRITES_ERROR =
   "Too many large writes are waiting on this agent, so this one was not applied. Retry later";
 
 const LEVELS = {
+  bodies: {
+    description: "Request bodies above 64 KiB, once they have arrived",
+    unit: "requests",
+    capacity: 16,
+    // The limit on buffered bodies applies first.
+    maxWaiting: MAX_WAITING_REQUESTS,
+  },
   "store-writes": {
     description: "KV writes, transactions and catalog registrations above 8 KiB",
     unit: "bytes",

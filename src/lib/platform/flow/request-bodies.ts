@@ -5,11 +5,15 @@ import { KvorumError } from "../../util/errors.ts";
 import { waitForTimeSlice } from "../event-loop/time-slicer.ts";
 import { MAX_BUFFERED_BODY_BYTES, SMALL_BODY_BYTES } from "../limits.ts";
 import { realClock } from "../time/clock.ts";
+import { FairQueue } from "./fair-queue.ts";
 
 /** Bytes of large request bodies that all HTTP listeners of the process are buffering. */
 let bufferedBytes = 0;
+const arrivedBodies = new FairQueue("bodies", realClock);
 
 export interface BodyLimit {
+  /** As in `QueuedRequest`. */
+  readonly caller: string;
   readonly maxBytes: number;
   /** Creates the error for a body that has reached `bytes`, which exceeds `maxBytes`. */
   readonly tooLarge: (bytes: number) => Error;
@@ -30,7 +34,7 @@ export function isLargeBody(body: Uint8Array): boolean {
  */
 export function readBoundedBody(
   request: Readable,
-  { maxBytes, tooLarge }: BodyLimit,
+  { caller, maxBytes, tooLarge }: BodyLimit,
 ): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const body = new ByteCollector();
@@ -62,7 +66,8 @@ export function readBoundedBody(
     const end = (): void => {
       request.off("close", abort);
       if (chargedBytes === 0) return resolve(release());
-      void waitForTimeSlice(realClock).then(() => resolve(release()));
+      const turn = arrivedBodies.run({ caller }, () => waitForTimeSlice(realClock));
+      void turn.then(() => resolve(release()));
     };
     if (request.readableEnded) end();
     else if (request.destroyed) abort();

@@ -124,7 +124,8 @@ class WebhookClient extends Agent {
     try {
       if (response.statusCode !== 200) throw new Error(`the status is ${response.statusCode}`);
       const tooLarge = () => new Error(`the response exceeds ${MAX_RESPONSE_BYTES} bytes`);
-      return await readBoundedBody(response, { maxBytes: MAX_RESPONSE_BYTES, tooLarge });
+      const limit = { caller: "webhooks", maxBytes: MAX_RESPONSE_BYTES, tooLarge };
+      return await readBoundedBody(response, limit);
     } catch (error) {
       outgoing.destroy();
       throw error;

@@ -6,11 +6,11 @@ import { becomeFollower } from "./roles.ts";
 import type { RaftCoreState } from "./state.ts";
 import { VoteTracker } from "./votes.ts";
 
-/** Returns the number of ticks until a non-leader may start an election. */
+/** Returns the number of ticks until a non-leader may start an election or forgets its leader. */
 export function getTicksUntilElection(state: RaftCoreState): number {
-  if (!state.mayCampaign) return Number.POSITIVE_INFINITY;
-  if (state.soleVoter) return 1;
   const remaining = state.electionTimeout - state.electionElapsed;
+  if (!state.mayCampaign) return state.leader === undefined ? Number.POSITIVE_INFINITY : remaining;
+  if (state.soleVoter) return 1;
   return state.role === "follower" && state.disconnectTimeout !== undefined
     ? Math.min(remaining, state.disconnectTimeout - state.ticksSinceLeaderContact)
     : remaining;
@@ -20,8 +20,9 @@ export function getTicksUntilElection(state: RaftCoreState): number {
 export function tickElection(state: RaftCoreState, counted: number): void {
   state.ticksSinceLeaderContact += counted;
   state.electionElapsed += counted;
-  if (!state.mayCampaign) return;
-  if (state.soleVoter) {
+  if (!state.mayCampaign) {
+    if (state.electionElapsed >= state.electionTimeout) state.leader = undefined;
+  } else if (state.soleVoter) {
     if (state.role !== "candidate" && !state.withholding) campaign(state, false);
   } else if (state.electionElapsed >= state.electionTimeout) preCampaign(state);
   else if (

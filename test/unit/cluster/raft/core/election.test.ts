@@ -183,3 +183,23 @@ describe("RaftCore, leader election (Raft paper §5.2)", () => {
     assert.equal(countVoteRequests(), 4);
   });
 });
+
+describe("RaftCore, a server without a vote", () => {
+  it("forgets a leader that is silent for an election timeout, and does not campaign", () => {
+    const d = new Server("d", buildDisk([1], ["a", "b", "c"]), {});
+    const wait = (ticks: number) => {
+      for (let tick = 0; tick < ticks; tick++) d.step({ kind: "tick", elapsed: 1 });
+    };
+    receive(d, "a", {
+      kind: "heartbeat",
+      term: asTerm(1),
+      commit: asLogIndex(0),
+      sent: 1,
+      read: 0,
+    });
+    wait(electionTicks - 1);
+    assert.equal(d.core.leader, "a");
+    wait(electionTicks + 1);
+    assert.deepEqual([d.core.role, d.core.term, d.core.leader], ["follower", 1, undefined]);
+  });
+});

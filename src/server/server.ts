@@ -111,7 +111,7 @@ export function createServer(options: ServerOptions): Server {
     clock: platform.clock,
     random: platform.random,
     waiting: context.metrics.blocking,
-    generation: () => context.state.generation,
+    state: context.state,
     defaultWaitMs: settings.defaultQueryTimeMs,
     maxWaitMs: settings.maxQueryTimeMs,
   });

@@ -57,6 +57,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   usedAt: number;
   response: MethodResponse<M> | undefined;
   index = 0;
+  /** The highest index that a restore has since lowered. */
+  #discardedIndex = 0;
   /** Time at which the response arrived. */
   fetchedAt = 0;
   /** The time at which queries started to fail, or `undefined` if the last query succeeded. */
@@ -138,8 +140,14 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     }
   }
 
+  /** Reports whether the response differs from the one that a client got with `minIndex`. */
+  hasChangedSince(minIndex: number): boolean {
+    if (minIndex === 0 || this.index > minIndex) return true;
+    return this.index < minIndex && minIndex <= this.#discardedIndex;
+  }
+
   /**
-   * Waits for a response with an index above `minIndex`, or for the next response if `minIndex` is
+   * Waits for a response that has changed since `minIndex`, or for the next response if `minIndex` is
    * 0. If a response is already cached, a wait with a nonzero `minIndex` ends after `waitMs`. A
    * failed query rejects the promise only if nothing is cached or `minIndex` is 0.
    */
@@ -242,8 +250,8 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     const { clock } = this.#options;
     const index = getResponseIndex(response);
     const same = index === this.index;
-    // If the index went backward, as it can after a snapshot restore, reset it to 0.
-    this.index = index < this.index ? 0 : index;
+    if (index < this.index) this.#discardedIndex = Math.max(this.#discardedIndex, this.index);
+    this.index = index;
     this.response = response;
     this.fetchedAt = clock.now();
     this.#authorizedAt = this.fetchedAt;
@@ -252,7 +260,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
     this.#failures = 0;
     this.#fetching = false;
     for (const { minIndex, settle } of [...this.#waiters])
-      if (minIndex === 0 || index > minIndex) settle(undefined);
+      if (this.hasChangedSince(minIndex)) settle(undefined);
     if (this.refreshed)
       this.#scheduleFetch(
         same && clock.now() - began < CACHE_MIN_BLOCKING_TIME_MS ? CACHE_REFRESH_THROTTLE_MS : 0,

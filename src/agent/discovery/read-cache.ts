@@ -65,7 +65,7 @@ export class ReadCache implements Disposable {
     }
     if (
       entry.response !== undefined &&
-      (minIndex === 0 || entry.index > minIndex) &&
+      entry.hasChangedSince(minIndex) &&
       !isTooOld(entry, freshness)
     )
       return toCacheResult(entry, true);

@@ -16,7 +16,7 @@ import {
   WATCH_NOTIFY_ROWS_PER_SLICE,
 } from "../limits.ts";
 import type { FairLockNotifier, LockWaiter } from "../locks/lock-handover.ts";
-import { type IndexedResult, WatchSet } from "../state/index.ts";
+import { type IndexedResult, isIndexDiscarded, type StateStore, WatchSet } from "../state/index.ts";
 
 export interface BlockingQueryManagerOptions {
   readonly deadlines: DeadlineScheduler;
@@ -24,11 +24,8 @@ export interface BlockingQueryManagerOptions {
   readonly clock: Clock;
   readonly random: RandomSource;
   readonly waiting: Gauge;
-  /**
-   * Increases when the state is restored from a snapshot. Every waiting query then returns,
-   * regardless of its index.
-   */
-  readonly generation: () => number;
+  /** When the generation increases, every waiting query returns, regardless of its index. */
+  readonly state: Pick<StateStore, "generation" | "tables">;
   readonly defaultWaitMs: number;
   readonly maxWaitMs: number;
 }
@@ -117,7 +114,7 @@ export class BlockingQueryManager {
   ): IndexedResult<T> | undefined {
     if (minIndex === 0) return read();
     const result = read();
-    return isNewer(result, minIndex) ? result : undefined;
+    return this.#hasChanged(result, minIndex) ? result : undefined;
   }
 
   /**
@@ -135,7 +132,7 @@ export class BlockingQueryManager {
     const result = new SyncFuture<IndexedResult<T>>();
     const watch = new WatchSet();
     const first = query.read(watch);
-    if (isNewer(first, query.minIndex)) {
+    if (this.#hasChanged(first, query.minIndex)) {
       result.settle(first);
       return result;
     }
@@ -145,7 +142,7 @@ export class BlockingQueryManager {
       minIndex,
       result,
       requirement,
-      generation: this.#options.generation(),
+      generation: this.#options.state.generation,
       startIndex: first.index,
       lock: this.#options.locks.begin(first.value),
     });
@@ -176,6 +173,12 @@ export class BlockingQueryManager {
     this.#closed = true;
     for (const waiter of [...this.#waiters])
       this.#settle(waiter, new KvorumError("unavailable", "Server is closing"));
+  }
+
+  #hasChanged(found: IndexedResult<unknown>, minIndex: number): boolean {
+    return (
+      isNewer(found, minIndex) || isIndexDiscarded(this.#options.state.tables, minIndex, found)
+    );
   }
 
   #arm<T>(waiter: Waiter<T>, watch: WatchSet): void {
@@ -215,7 +218,7 @@ export class BlockingQueryManager {
     const result = tryRead(() => waiter.read(watch));
     if (result instanceof KvorumError) return this.#settle(waiter, result);
     const isReplaced =
-      result.index < waiter.startIndex || waiter.generation !== this.#options.generation();
+      result.index < waiter.startIndex || waiter.generation !== this.#options.state.generation;
     const isDeferred =
       !isReplaced &&
       waiter.lock !== undefined &&

@@ -11,6 +11,7 @@ export { LOG_VERSION } from "./log-version.ts";
 export { findRowNamespace } from "./objects/namespaces.ts";
 export { isTaskAssigned, listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
+export { isIndexDiscarded } from "./restore/discarded-indexes.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore/step.ts";
 export { measureKvEntry, measureValue } from "./size.ts";
 export {

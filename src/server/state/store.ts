@@ -24,6 +24,7 @@ import {
   toRejectedOutcome,
 } from "./outcome.ts";
 import type { TableReadContext } from "./read-context.ts";
+import { RESTORE_RECORD_LOG_VERSION, recordRestore } from "./restore/discarded-indexes.ts";
 import { wouldInvalidateCredentials } from "./restore/membership.ts";
 import { applyRestoreRules } from "./restore/rules.ts";
 import type { RestoreStep } from "./restore/step.ts";
@@ -413,6 +414,8 @@ export class StateStore implements TableReadContext {
       callerTokenId: keep?.tokenId,
       logVersion: this.clusterVersion,
     });
+    if (this.clusterVersion >= RESTORE_RECORD_LOG_VERSION)
+      recordRestore(tables, snapshotIndex, index);
     const lostLocks = yield* listLocksLostInRestore(this.#tables, tables);
     this.#indexOffset += index - commandIndex;
     this.#advanceTo(index, "restore");

@@ -30,7 +30,7 @@ function countAnswersPerTurn(cost: { readonly ms: number; readonly rows: number 
     clock,
     random: { int: () => 0, bytes: (count) => new Uint8Array(count) },
     waiting: { set: () => undefined },
-    generation: () => 0,
+    state: state.store,
     defaultWaitMs: 60_000,
     maxWaitMs: 60_000,
   });

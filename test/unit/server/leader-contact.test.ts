@@ -61,7 +61,7 @@ describe("loss of leader contact", () => {
       clock,
       random: { int: () => 0, bytes: () => new Uint8Array() },
       waiting: { set: () => undefined } as never,
-      generation: () => 0,
+      state,
       defaultWaitMs: 1_000,
       maxWaitMs: 1_000,
     });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
 import type { RunningServer } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
@@ -79,6 +80,26 @@ describe("a single server", () => {
     assert.equal(await lock("free lock", waiter), true);
     await node.backend.restoreSnapshot({ options: WRITE, body: Readable.from(backup) });
     assert.equal(await lock("lost lock", waiter), false, "a second restore keeps the delay");
+  });
+
+  it("answers a watcher at once if a restore discarded its index between two queries", async () => {
+    await put("rewound", "good");
+    const backup = await buffer((await node.backend.saveSnapshot({ options: READ })).chunks);
+    await put("rewound", "bad");
+    await put("added", "bad");
+    const [changed, added] = [await get("rewound"), await get("added")];
+    await node.backend.restoreSnapshot({ options: WRITE, body: Readable.from([backup]) });
+    await put("unrelated", "raises the index of missing keys");
+
+    const watchUntilWrite = async (name: string, minIndex: number) => {
+      const watch = get(name, { minIndex, consistency: "stale" });
+      await put(name, "later");
+      return (await watch).value?.value;
+    };
+    assert.equal(await watchUntilWrite("added", added.meta.index), undefined);
+    const { value, meta } = await get("rewound", { minIndex: changed.meta.index });
+    assert.equal(value?.value, "good");
+    assert.equal(await watchUntilWrite("rewound", meta.index), "later");
   });
 
   it("reads its own writes in every consistency mode", async () => {

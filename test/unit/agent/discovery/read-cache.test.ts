@@ -131,6 +131,21 @@ describe("ReadCache", () => {
     assert.deepEqual([hit, response.meta.index], [true, 9]);
   });
 
+  it("answers waiting and returning clients when a restore lowers the index", async () => {
+    const { backend, clock, services } = createFixture();
+    await Promise.all([services(), backend.response(tagsAt(9))]);
+    clock.advanceTo(1);
+    const answers: number[] = [];
+    const watch = (minIndex: number) =>
+      void services({ minIndex }).then(({ response }) => answers.push(response.meta.index));
+    watch(9);
+    await backend.response(tagsAt(5));
+    watch(9);
+    watch(5);
+    await turn();
+    assert.deepEqual(answers, [5, 5]);
+  });
+
   it("blocks a client that already has the latest index until the index changes or the wait time expires", async () => {
     const { backend, clock, services } = createFixture();
     const first = services();

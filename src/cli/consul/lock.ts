@@ -52,7 +52,8 @@ const FLAGS: readonly FlagSpec[] = [
 export const lockCommand: Command = {
   usage: "lock [options] prefix child...",
   help: `Runs a command while holding a lock under the prefix, or one of -n slots of a semaphore. If the lock is lost, the command
-gets SIGTERM, and SIGKILL if it still runs five seconds later.
+gets SIGTERM, and SIGKILL if it still runs five seconds later. Waiting for the lock fails if the agent or the servers
+become unavailable, so run a permanent job under a supervisor that restarts it.
 
     $ kvorum lock jobs/cleanup ./cleanup.sh`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
@@ -157,6 +158,8 @@ class LockRun {
       waitForAbort(lock.lost).then(() => "Lock lost"),
       waitForAbort(this.#stop.signal).then(() => "Shutdown triggered"),
     ]);
+    if (lock.lost.aborted)
+      this.#terminal.error("The lock was lost, so the command is being stopped");
     if (typeof first === "string") this.#printVerbose(`${first}, killing child`);
     // Leave the children of a successful command running, because it may have started a daemon.
     else if (first.kind === "done") return false;

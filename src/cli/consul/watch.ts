@@ -11,6 +11,7 @@ import {
   WatchStateMachine,
 } from "../../agent/watch/index.ts";
 import { runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
+import { createChildAbortController } from "../../lib/util/async/abort.ts";
 import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
 import { indentJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
@@ -175,7 +176,8 @@ async function runHandler(
     env: { ...terminal.env, CONSUL_INDEX: index, KVORUM_INDEX: index },
     input: Buffer.from(`${text}\n`),
   });
-  const end = await Promise.race([child.ended, waitForAbort(signal)]);
+  using running = createChildAbortController(signal);
+  const end = await Promise.race([child.ended, waitForAbort(running.signal)]);
   if (end === undefined) child.kill("SIGTERM");
   if (end === undefined || end.kind === "done") return undefined;
   return `Error ${end.kind === "failed" ? "executing" : "starting"} handler: ${end.reason}`;

@@ -192,7 +192,8 @@ describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
       (await api.request("GET", "/v1/kv/l/lost/.lock")).body.toString(),
     ) as readonly { readonly Session: string }[];
     await api.request("PUT", `/v1/session/destroy/${entry?.Session}`);
-    const { out } = await run.ended;
+    const { out, err } = await run.ended;
+    assert.match(err, /^The lock was lost/);
     assert.match(out, /Lock lost, killing child\ntold\n/);
   });
 

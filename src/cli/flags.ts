@@ -1,4 +1,5 @@
 import { DurationError, parseDuration } from "../lib/util/duration.ts";
+import { parseGoBool } from "../lib/util/encoding/go-quote.ts";
 
 /**
  * The type of a flag's value.
@@ -44,8 +45,6 @@ export class HelpRequest extends Error {
   override readonly name = "HelpRequest";
 }
 
-const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
-const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 const INT64_MAX = (1n << 63n) - 1n;
 const UINT64_MAX = (1n << 64n) - 1n;
 
@@ -81,13 +80,6 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
     store(values, spec, text);
   }
   return { values, rest: args.slice(at) };
-}
-
-/**
- * Parses a boolean as Go does (`1`, `t`, `true` and so on). Returns `undefined` if it is invalid.
- */
-export function parseFlagBoolean(text: string): boolean | undefined {
-  return TRUE.has(text) ? true : FALSE.has(text) ? false : undefined;
 }
 
 function store(values: Map<string, FlagValue>, spec: FlagSpec, text: string): void {
@@ -136,7 +128,7 @@ function parseValue(spec: FlagSpec, text: string): FlagValue {
 }
 
 function requireBoolean(spec: FlagSpec, text: string): boolean {
-  const value = parseFlagBoolean(text);
+  const value = parseGoBool(text);
   if (value !== undefined) return value;
   throw new FlagError(
     `invalid boolean value ${JSON.stringify(text)} for -${spec.name}: ${formatParseError(spec, "ParseBool", text, "invalid syntax")}`,

@@ -57,6 +57,7 @@ export {
   formatErrorList,
   getCatalogNodeError,
   getMeshServiceErrors,
+  getMetaPairError,
   getServiceInstanceError,
   getServiceMetaError,
   getUuidError,

@@ -5,7 +5,7 @@ import { FILE_SET_ROOT, readFileSet } from "../../lib/archive/index.ts";
 import type { DockerClient } from "../../lib/docker-client/index.ts";
 import type { FileSystem } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import { asJsonObjects, type JsonObject } from "../../lib/util/json.ts";
 import {
   type ContainerSpec,
   DELIVERED_FILES_PREFIX,
@@ -78,7 +78,7 @@ export class DeliveredFileStore implements DeliveryStore {
     const query = new URLSearchParams({ filters });
     const listed = await this.#engine?.object({ method: "GET", path: `/volumes?${query}` });
     const volumes = listed?.["Volumes"];
-    for (const { Name } of isJsonArray(volumes) ? volumes.filter(isJsonObject) : []) {
+    for (const { Name } of asJsonObjects(volumes)) {
       const response = await this.#engine?.call({ method: "DELETE", path: `/volumes/${Name}` });
       if (response?.status === 409) return;
     }

@@ -3,7 +3,13 @@ import type { FileSystem, Logger } from "../../lib/platform/index.ts";
 import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
+import {
+  asString,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  writeJson,
+} from "../../lib/util/json.ts";
 import {
   type CheckDefinition,
   decodeCheckDefinition,
@@ -256,8 +262,4 @@ export class RegistrationFileStore {
 
 function toTimestamp(value: unknown): number {
   return typeof value === "number" && Number.isSafeInteger(value) && value > 0 ? value : 0;
-}
-
-function asString(value: unknown): string {
-  return typeof value === "string" ? value : "";
 }

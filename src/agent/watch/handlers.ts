@@ -1,8 +1,8 @@
-import type {
-  Logger,
-  OutboundHttpClient,
-  OutputTail,
-  ProcessRunner,
+import {
+  formatCommandOutput,
+  type Logger,
+  type OutboundHttpClient,
+  type ProcessRunner,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { WatchHandler } from "./definition.ts";
@@ -56,7 +56,10 @@ async function runProgram(
     if (timedOut) failed("it timed out and was killed");
     else if (exitCode !== 0 && !signal.aborted)
       failed(exitCode === undefined ? "it was terminated by a signal" : `exit status ${exitCode}`);
-    logger.debug("Watch handler output", { watch_handler: name, output: formatOutput(output) });
+    logger.debug("Watch handler output", {
+      watch_handler: name,
+      output: formatCommandOutput(output),
+    });
   } catch (error) {
     failed(getErrorMessage(error));
   }
@@ -94,7 +97,11 @@ async function callHttpHandler(
       keepBytes: HANDLER_OUTPUT_MAX_BYTES,
       signal,
     });
-    const fields = { watch: url, status: response.status, output: formatOutput(response.body) };
+    const fields = {
+      watch: url,
+      status: response.status,
+      output: formatCommandOutput(response.body),
+    };
     if (response.status >= 200 && response.status < 300)
       logger.trace("HTTP watch handler succeeded", fields);
     else logger.error("HTTP watch handler failed with output", fields);
@@ -105,12 +112,4 @@ async function callHttpHandler(
         error: getErrorMessage(error),
       });
   }
-}
-
-/** Formats the captured end of the output, noting any truncation. */
-function formatOutput({ retained, totalBytes }: OutputTail): string {
-  const text = retained.toString("utf8");
-  return totalBytes > retained.length
-    ? `Captured ${retained.length} of ${totalBytes} bytes\n...\n${text}`
-    : text;
 }

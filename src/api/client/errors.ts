@@ -5,7 +5,7 @@ import {
   getRootCause,
   getSystemErrorCode,
 } from "../../lib/platform/dial/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { isTimeout, KvorumError } from "../../lib/util/errors.ts";
 import type { Endpoint } from "./address.ts";
 
 /** The agent responded with an unexpected status. The message matches Consul's client. */
@@ -40,10 +40,6 @@ export function isTransient(error: unknown): boolean {
 
 export function isRateLimited(error: unknown): boolean {
   return error instanceof StatusError && error.status === 429;
-}
-
-export function isTimeout(error: unknown): boolean {
-  return error instanceof KvorumError && error.code === "timeout";
 }
 
 /** Reports whether a request failed because no process listens at the agent's address. */

@@ -1,6 +1,6 @@
 import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { asString, isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { buildKvUrlPath } from "../../lib/util/net/kv-url-path.ts";
 import { warnOfUnknownFields } from "./arguments.ts";
 import {
@@ -208,18 +208,14 @@ export function parseKvResponse(response: Answer): Indexed<readonly JsonValue[]>
 export function decodeKvPair(value: JsonValue): KvPair {
   const from = isJsonObject(value) ? value : {};
   return {
-    key: text(from["Key"]),
-    value: Buffer.from(text(from["Value"]), "base64"),
+    key: asString(from["Key"]),
+    value: Buffer.from(asString(from["Value"]), "base64"),
     flags: BigInt(
       typeof from["Flags"] === "number" || typeof from["Flags"] === "bigint" ? from["Flags"] : 0,
     ),
-    session: text(from["Session"]),
+    session: asString(from["Session"]),
     lockIndex: Number(from["LockIndex"] ?? 0),
     createIndex: Number(from["CreateIndex"] ?? 0),
     modifyIndex: Number(from["ModifyIndex"] ?? 0),
   };
-}
-
-function text(value: JsonValue | undefined): string {
-  return typeof value === "string" ? value : "";
 }

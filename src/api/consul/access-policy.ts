@@ -42,11 +42,6 @@ export class RequestAccessPolicy {
   }
 }
 
-/** Converts an IPv4-mapped IPv6 address to IPv4. Other addresses are returned unchanged. */
-export function unmapIpv4Address(address: string): string {
-  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
-}
-
 function parseWriterNetwork(cidr: string): Subnet {
   const subnet = parseCidr(cidr);
   if (subnet === undefined)

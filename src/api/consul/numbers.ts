@@ -1,5 +1,5 @@
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
-import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
+import { parseGoBool, quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 
 const UINT64_MAX = (1n << 64n) - 1n;
 
@@ -26,13 +26,7 @@ export function parseInteger(text: string): number | string {
     : `strconv.Atoi: parsing ${quoteGoString(text)}: value out of range`;
 }
 
-const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
-const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
-
 /** Parses a boolean like Go's `strconv.ParseBool`. Returns Go's error message for invalid input. */
 export function parseBool(text: string): boolean | string {
-  if (TRUE.has(text)) return true;
-  return FALSE.has(text)
-    ? false
-    : `strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`;
+  return parseGoBool(text) ?? `strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`;
 }

@@ -1,4 +1,4 @@
-import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import { asJsonObjects, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import type {
   EngineRequest,
   EngineResponse,
@@ -15,7 +15,7 @@ export function withDataPlaneState(
   { addresses, virtualIps }: KernelNetworkState,
   ownAddress: string,
 ): JsonObject {
-  const known = isJsonArray(network["Peers"]) ? network["Peers"].filter(isJsonObject) : [];
+  const known = asJsonObjects(network["Peers"]);
   const nodes = [...new Set([ownAddress, ...Object.values(addresses)])];
   const Peers = nodes.map((node) => ({
     Name: known.find(({ IP }) => IP === node)?.["Name"] ?? "",

@@ -4,6 +4,7 @@ import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
+  asJsonObjects,
   isJsonArray,
   isJsonObject,
   type JsonObject,
@@ -88,10 +89,10 @@ async function list(
     callEngine(context, call),
   ]);
   if (local !== undefined && local.status !== 200) return local;
-  const locals = toObjectList(local?.body as JsonValue);
+  const locals = asJsonObjects(local?.body as JsonValue);
   if (cluster === undefined) return createEngineApiResponse(200, locals.map(asSwarmNetwork));
   if (cluster.status !== 200) return cluster;
-  const shown = toObjectList(cluster.body as JsonValue);
+  const shown = asJsonObjects(cluster.body as JsonValue);
   return createEngineApiResponse(200, [
     ...(await filterVisible(context, shown)),
     ...locals.filter((network) => getSwarmNetworkId(network) === undefined),
@@ -130,7 +131,7 @@ async function filterVisible(
     method: "GET",
     path: `/networks?filters=${encodeURIComponent(JSON.stringify({ label: [LABEL_NETWORK] }))}`,
   });
-  const localIds = new Set(toObjectList(localNetworks).map(getSwarmNetworkId));
+  const localIds = new Set(asJsonObjects(localNetworks).map(getSwarmNetworkId));
   return networks.filter(({ Id, Ingress }) => Ingress === true || localIds.has(String(Id)));
 }
 
@@ -279,7 +280,7 @@ function withEndpoints(services: JsonObject, containers: readonly JsonObject[]):
     Object.entries(services).map(([name, service]) => [
       name,
       isJsonObject(service)
-        ? { ...service, Tasks: toObjectList(service["Tasks"]).map(known) }
+        ? { ...service, Tasks: asJsonObjects(service["Tasks"]).map(known) }
         : service,
     ]),
   );
@@ -351,8 +352,4 @@ async function callEngine(
 function getBodyObject(response: EngineResponse | undefined): JsonObject {
   const body = response?.body as JsonValue | undefined;
   return asJsonObject(body);
-}
-
-function toObjectList(value: JsonValue | undefined): readonly JsonObject[] {
-  return isJsonArray(value) ? value.filter(isJsonObject) : [];
 }

@@ -1,4 +1,11 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import {
+  asJsonObjects,
+  asString,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { withApiClient } from "../command-helpers.ts";
@@ -67,11 +74,7 @@ export const catalogNodesCommand: Command = {
           printJson(response, terminal);
           return 0;
         }
-        printNodes(
-          (isJsonArray(response) ? response : []).filter(isJsonObject),
-          flags.bool("detailed"),
-          terminal,
-        );
+        printNodes(asJsonObjects(response), flags.bool("detailed"), terminal);
         if (isJsonArray(response) && response.length === 0)
           await explainEmptyList(client, terminal);
         return 0;
@@ -97,12 +100,12 @@ function printNodes(nodes: readonly JsonObject[], detailed: boolean, terminal: T
       Meta: meta,
       NodeMeta: ofInstance,
     }) => {
-      const shownId = detailed ? toText(id) : (toText(id).split("-")[0] ?? "");
+      const shownId = detailed ? asString(id) : (asString(id).split("-")[0] ?? "");
       return [
-        toText(node),
+        asString(node),
         shownId,
-        toText(address),
-        toText(datacenter),
+        asString(address),
+        asString(datacenter),
         ...(detailed ? [formatPairs(tagged), formatPairs(ofInstance ?? meta)] : []),
       ];
     },
@@ -113,11 +116,7 @@ function printNodes(nodes: readonly JsonObject[], detailed: boolean, terminal: T
 function formatPairs(map: JsonValue | undefined): string {
   if (!isJsonObject(map)) return "";
   return Object.entries(map)
-    .map(([key, value]) => `${key}=${toText(value)}`)
+    .map(([key, value]) => `${key}=${asString(value)}`)
     .sort()
     .join(", ");
-}
-
-function toText(value: JsonValue | undefined): string {
-  return typeof value === "string" ? value : "";
 }

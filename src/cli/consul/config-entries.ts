@@ -1,13 +1,19 @@
 import { parseHcl } from "../../lib/hcl/index.ts";
 import { parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
-import { isJsonArray, isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
+import {
+  asJsonObjects,
+  isJsonArray,
+  isJsonObject,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
 import type { FlagSet, FlagSpec } from "../flags.ts";
 import { readStdinText, readTextFile } from "../input.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
-import { printJson, toDisplayText, toObjectList } from "./acl/format.ts";
+import { printJson, toDisplayText } from "./acl/format.ts";
 
 const API_FLAGS = [...CLIENT_FLAGS, ...SERVER_FLAGS];
 const KIND: FlagSpec = { name: "kind", kind: "string", help: "Kind of the config entry." };
@@ -80,7 +86,7 @@ export const configEntryListCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error listing config entries" },
       async (client) => {
-        const entries = toObjectList(
+        const entries = asJsonObjects(
           await client.json("GET", `/v1/config/${encodeURIComponent(kind)}`),
         );
         if (wantsJson(flags)) {

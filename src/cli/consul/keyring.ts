@@ -1,6 +1,6 @@
 import type { Client } from "../../api/client/index.ts";
 import {
-  isJsonArray,
+  asJsonObjects,
   isJsonObject,
   type JsonObject,
   type JsonValue,
@@ -132,7 +132,7 @@ async function perform(
     return [];
   }
   const pools: JsonValue = await client.json(method, PATH, { query });
-  return isJsonArray(pools) ? pools.filter(isJsonObject) : [];
+  return asJsonObjects(pools);
 }
 
 function formatPool(pool: JsonObject, outputField: "Keys" | "PrimaryKeys"): string {

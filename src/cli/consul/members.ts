@@ -1,4 +1,4 @@
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import { asString, isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
@@ -80,8 +80,8 @@ function parseMember(item: JsonObject, segment: string): Member {
     ]),
   );
   return {
-    name: toText(item["Name"]),
-    address: hostPort(toText(item["Addr"]), Number(item["Port"] ?? 0)),
+    name: asString(item["Name"]),
+    address: hostPort(asString(item["Addr"]), Number(item["Port"] ?? 0)),
     status: STATUSES[Number(item["Status"] ?? 0)] ?? "unknown",
     tags,
     segment:
@@ -127,10 +127,6 @@ function formatDetailedTable(list: readonly Member[]): string {
 function bySegmentAndName(a: Member, b: Member): number {
   if (a.segment !== b.segment) return a.segment < b.segment ? -1 : 1;
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
-}
-
-function toText(value: JsonValue | undefined): string {
-  return typeof value === "string" ? value : "";
 }
 
 function hostPort(host: string, port: number): string {

@@ -1,5 +1,11 @@
 import type { Client } from "../../api/client/index.ts";
-import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
+import {
+  asJsonObjects,
+  isJsonArray,
+  isJsonObject,
+  type JsonObject,
+  type JsonValue,
+} from "../../lib/util/json.ts";
 import { type Coordinate, estimateRttSeconds } from "../../lib/util/net/network-coordinate.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
@@ -68,7 +74,7 @@ async function fetchLanCoordinates(client: Client): Promise<ReadonlyMap<string, 
 }
 
 async function fetchWanCoordinates(client: Client): Promise<ReadonlyMap<string, Coordinate>> {
-  const datacenters = toObjects(await client.json("GET", "/v1/coordinate/datacenters"));
+  const datacenters = asJsonObjects(await client.json("GET", "/v1/coordinate/datacenters"));
   return new Map(
     datacenters.flatMap(({ Datacenter: name, Coordinates: list }) =>
       parseNodeCoordinates(list ?? null).map(([node, coordinate]): [string, Coordinate] => [
@@ -80,7 +86,7 @@ async function fetchWanCoordinates(client: Client): Promise<ReadonlyMap<string, 
 }
 
 function parseNodeCoordinates(list: JsonValue): [string, Coordinate][] {
-  return toObjects(list).flatMap(({ Node: node, Segment: segment, Coord: coord }) =>
+  return asJsonObjects(list).flatMap(({ Node: node, Segment: segment, Coord: coord }) =>
     isJsonObject(coord) && (segment ?? "") === "" ? [[String(node), parseCoordinate(coord)]] : [],
   );
 }
@@ -93,8 +99,4 @@ function parseCoordinate(coord: JsonObject): Coordinate {
     adjustment: Number(coord["Adjustment"] ?? 0),
     height: Number(coord["Height"] ?? 0),
   };
-}
-
-function toObjects(list: JsonValue): readonly JsonObject[] {
-  return isJsonArray(list) ? list.filter(isJsonObject) : [];
 }

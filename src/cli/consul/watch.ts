@@ -13,12 +13,13 @@ import {
 import { runBlockingQuery, sleepUnlessAborted } from "../../api/client/index.ts";
 import { createChildAbortController } from "../../lib/util/async/abort.ts";
 import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
+import { parseGoBool } from "../../lib/util/encoding/go-quote.ts";
 import { indentJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
 import { startChildProcess } from "../child.ts";
 import { type Command, formatCommandHelp, type Terminal } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
-import { type FlagSet, type FlagSpec, parseFlagBoolean } from "../flags.ts";
+import type { FlagSet, FlagSpec } from "../flags.ts";
 
 const FLAGS: readonly FlagSpec[] = [
   {
@@ -124,7 +125,7 @@ current state once.
 /** Builds the watch plan from flags. Returns an error message if they are invalid. */
 function buildWatchPlan(flags: FlagSet): WatchPlan | string {
   const passing = flags.string("passingonly");
-  const passingOnly = passing === "" ? undefined : parseFlagBoolean(passing);
+  const passingOnly = passing === "" ? undefined : parseGoBool(passing);
   if (passing !== "" && passingOnly === undefined)
     return `Failed to parse passingonly flag: strconv.ParseBool: parsing ${JSON.stringify(passing)}: invalid syntax`;
   const getOptional = (name: string): string | undefined => flags.string(name) || undefined;

@@ -1,12 +1,11 @@
 import { DurationError, parseDuration } from "../../lib/util/duration.ts";
-import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
+import { parseGoBool, quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import {
   FlagError,
   type FlagSpec,
   type FlagValue,
   HelpRequest,
   type ParsedFlags,
-  parseFlagBoolean,
 } from "../flags.ts";
 
 /** A Docker-style flag, with a long name and an optional one-letter shorthand. */
@@ -125,7 +124,7 @@ function parseValue(spec: DockerFlag, text: string): FlagValue {
   switch (spec.kind) {
     case "bool":
     case "boolValue": {
-      const truth = parseFlagBoolean(text);
+      const truth = parseGoBool(text);
       if (truth === undefined)
         throw createInvalidFlagError(
           spec,

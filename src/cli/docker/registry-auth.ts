@@ -9,7 +9,7 @@ import {
   parseSingleJsonValue,
 } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
+import { asString, isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
 import type { ServiceSpec } from "../../model/workload/index.ts";
 import { readTextFile } from "../input.ts";
 import type { DockerCommandContext } from "./command.ts";
@@ -103,10 +103,10 @@ function findCredentials(
       ([address]) => getRegistryHost(address) === getRegistryHost(registry),
     ) ?? [];
   if (!isJsonObject(login)) return undefined;
-  const [username, password = ""] = Buffer.from(toText(login["auth"]), "base64")
+  const [username, password = ""] = Buffer.from(asString(login["auth"]), "base64")
     .toString("utf8")
     .split(/:(.*)/s);
-  const identitytoken = toText(login["identitytoken"]);
+  const identitytoken = asString(login["identitytoken"]);
   if (identitytoken !== "") return { identitytoken };
   return username === undefined || username === "" ? undefined : { username, password };
 }
@@ -146,10 +146,6 @@ function queryCredentialHelper(
   }
   const response = parseSingleJsonValue(stdout);
   if (!isJsonObject(response)) return undefined;
-  const [username, secret] = [toText(response["Username"]), toText(response["Secret"])];
+  const [username, secret] = [asString(response["Username"]), asString(response["Secret"])];
   return username === TOKEN_USER ? { identitytoken: secret } : { username, password: secret };
-}
-
-function toText(value: unknown): string {
-  return typeof value === "string" ? value : "";
 }

@@ -1,7 +1,6 @@
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { JsonValue } from "../../lib/util/json.ts";
-import { isJsonObject } from "../../lib/util/json.ts";
+import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { translateKeyAliases } from "./key-aliases.ts";
 import type { ConfigObjectSchema, SettingKind } from "./schema/kinds.ts";
 import { ROOT_CONFIG_SCHEMA } from "./schema/root.ts";
@@ -214,7 +213,7 @@ function opaque(value: JsonValue): SettingValue | undefined {
   if (value === null) return undefined;
   if (typeof value === "bigint") return Number(value);
   if (typeof value !== "object") return value;
-  if (isList(value)) return value.map(opaque).filter((item) => item !== undefined);
+  if (isJsonArray(value)) return value.map(opaque).filter((item) => item !== undefined);
   const out: [string, SettingValue][] = [];
   for (const [key, item] of Object.entries(value)) {
     const decoded = item === undefined ? undefined : opaque(item);
@@ -225,12 +224,8 @@ function opaque(value: JsonValue): SettingValue | undefined {
 
 function unwrapSingleton(value: JsonValue): JsonValue | undefined {
   let inner: JsonValue | undefined = value;
-  while (inner !== undefined && isList(inner) && inner.length === 1) inner = inner[0];
+  while (inner !== undefined && isJsonArray(inner) && inner.length === 1) inner = inner[0];
   return inner;
-}
-
-function isList(value: JsonValue): value is readonly JsonValue[] {
-  return Array.isArray(value);
 }
 
 function addTypeError(text: string, context: DecodeContext): undefined {
@@ -244,7 +239,7 @@ function join(path: string, key: string): string {
 
 function goType(value: JsonValue, context: DecodeContext): string {
   if (typeof value === "object")
-    return isList(value) ? "[]interface {}" : "map[string]interface {}";
+    return isJsonArray(value) ? "[]interface {}" : "map[string]interface {}";
   return shortType(value, context);
 }
 
@@ -253,11 +248,11 @@ function shortType(value: JsonValue, context: DecodeContext): string {
     return Number.isInteger(Number(value)) ? context.numberName : "float64";
   if (typeof value === "boolean") return "bool";
   if (typeof value === "string") return "string";
-  return isList(value) ? "slice" : "map";
+  return isJsonArray(value) ? "slice" : "map";
 }
 
 function jsonName(value: JsonValue): string {
   if (value === null) return "null";
-  if (isList(value)) return "array";
+  if (isJsonArray(value)) return "array";
   return typeof value === "boolean" ? "bool" : typeof value === "string" ? "string" : "number";
 }

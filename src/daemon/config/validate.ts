@@ -1,5 +1,6 @@
 import { parseCidr } from "../../lib/util/net/subnet.ts";
-import { MAX_META_KEY_LENGTH, MAX_META_PAIRS, MAX_META_VALUE_LENGTH } from "../../model/index.ts";
+import { isUuid } from "../../lib/util/uuid.ts";
+import { getMetaPairError, MAX_META_PAIRS } from "../../model/index.ts";
 import type { AgentAddresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
 import { validateServiceAndCheckDefinitions } from "./definition-rules.ts";
@@ -10,7 +11,6 @@ import { validateConfigSections, validateSettingCombinations } from "./section-r
 
 const DATACENTER = /^[a-z0-9_-]+$/;
 const NODE_NAME = /^[a-zA-Z0-9-]+$/;
-const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
 /**
  * File descriptors that an agent needs in addition to client connections. Matches Consul's
  * estimate.
@@ -53,7 +53,7 @@ export function validateSettings(
   checkNumbers(reader);
   checkNodeMeta(reader);
   const id = reader.string("node_id");
-  if (id !== "" && !UUID.test(id))
+  if (id !== "" && !isUuid(id))
     throw new ConfigError(`node_id ${JSON.stringify(id)} is not a UUID`);
   for (const cidr of reader.strings("http_config.allow_admin_from")) {
     if (parseCidr(cidr) === undefined)
@@ -141,26 +141,13 @@ function checkNodeMeta(reader: ConfigReader): void {
       `node_meta invalid: Node metadata cannot contain more than ${MAX_META_PAIRS} key/value pairs`,
     );
   for (const [key, value] of pairs) {
-    const why = getNodeMetaError(key, value);
+    const why = getMetaPairError(key, value, "");
     if (why !== undefined)
       throw new ConfigError(
         `node_meta invalid: Couldn't load metadata pair ('${key}', '${value}'): ${why}`,
       );
   }
 }
-
-function getNodeMetaError(key: string, value: string): string | undefined {
-  if (key === "") return "Key cannot be blank";
-  if (!NODE_META_KEY.test(key)) return "Key contains invalid characters";
-  if (key.length > MAX_META_KEY_LENGTH)
-    return `Key is too long (limit: ${MAX_META_KEY_LENGTH} characters)`;
-  if (key.startsWith("consul-")) return "Key prefix 'consul-' is reserved for internal use";
-  return value.length > MAX_META_VALUE_LENGTH
-    ? `Value is too long (limit: ${MAX_META_VALUE_LENGTH} characters)`
-    : undefined;
-}
-
-const NODE_META_KEY = /^[a-zA-Z0-9_-]+$/;
 
 /** Throws `ConfigError`, with Consul's message, if two listeners share an address. */
 export function checkDistinctAddresses({

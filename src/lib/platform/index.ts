@@ -99,7 +99,7 @@ export { getCurrentProcessInfo } from "./process/process-info.ts";
 export { withoutAdminCapabilities } from "./process/process-launch.ts";
 export { sendSignal } from "./process/process-table.ts";
 export { signalGroup, startProcess } from "./process/processes.ts";
-export { TailBuffer } from "./process/tail-buffer.ts";
+export { formatCommandOutput, TailBuffer } from "./process/tail-buffer.ts";
 export { SystemRandom } from "./random.ts";
 export { createRealPlatform, type RealPlatform, type RealPlatformOptions } from "./real.ts";
 export { realClock } from "./time/clock.ts";

@@ -111,3 +111,12 @@ export function getErrorMessage(error: unknown): string {
 export function isQuotaError(error: unknown): boolean {
   return error instanceof KvorumError && error.code === "quota";
 }
+
+export function isTimeout(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === "timeout";
+}
+
+/** Discards an operational error and rethrows any other. For use with `Promise.catch`. */
+export function ignoreOperationalError(error: unknown): undefined {
+  if (!(error instanceof KvorumError)) throw error;
+}

@@ -201,3 +201,13 @@ function runeLength(bytes: string, at: number): number {
     if ((bytes.charCodeAt(at + more) & 0xc0) !== 0x80) return 0;
   return length;
 }
+
+/** Returns the objects in an array, or an empty list if the value is not an array. */
+export function asJsonObjects(value: JsonValue | undefined): readonly JsonObject[] {
+  return isJsonArray(value) ? value.filter(isJsonObject) : [];
+}
+
+/** Returns the value if it is a string, and an empty string otherwise. */
+export function asString(value: unknown): string {
+  return typeof value === "string" ? value : "";
+}

@@ -1,5 +1,5 @@
 import { parseSaturatingBigInt } from "../../lib/util/digits.ts";
-import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
+import { parseGoBool, quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { FilterBudget } from "./budget.ts";
@@ -8,8 +8,6 @@ import type { FilterComparison, FilterOperator } from "./expression.ts";
 import { PATTERN_BASE_STEPS } from "./limits.ts";
 
 const INT64_MAX = (1n << 63n) - 1n;
-const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
-const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
 
 /** Tests whether a value satisfies a comparison. */
 export type FilterPredicate<T> = (value: T) => boolean;
@@ -219,8 +217,9 @@ function parseFilterInteger(text: string): number | { readonly error: string } {
 
 /** Parses a boolean like Go's `strconv.ParseBool`. */
 function parseFilterBoolean(text: string): boolean | { readonly error: string } {
-  if (TRUE.has(text)) return true;
-  return FALSE.has(text)
-    ? false
-    : { error: `strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax` };
+  return (
+    parseGoBool(text) ?? {
+      error: `strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`,
+    }
+  );
 }

@@ -3,18 +3,18 @@ import {
   parseDockerHost,
   stripFrameHeaders,
 } from "../../../lib/docker-client/index.ts";
-import type {
-  HttpClientRequest,
-  HttpClientResponse,
-  OutboundHttpClient,
-  OutputTail,
+import {
+  formatCommandOutput,
+  type HttpClientRequest,
+  type HttpClientResponse,
+  type OutboundHttpClient,
+  type OutputTail,
 } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { asJsonObject, isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { DOCKER_STREAM_MAX_BYTES, SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { formatCommandOutput } from "./output.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";
 import { exitCodeToStatus } from "./script.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";

@@ -1,5 +1,3 @@
-import type { OutputTail } from "../../../lib/platform/index.ts";
-
 /** Truncates TTL check output to `maxBytes` and appends a truncation notice in Consul's format. */
 export function truncateCheckOutput(text: string, maxBytes: number): string {
   const bytes = Buffer.byteLength(text);
@@ -23,12 +21,4 @@ function decodeTruncatedUtf8(bytes: Buffer): string {
 
 function isContinuation(byte: number): boolean {
   return (byte & 0xc0) === 0x80;
-}
-
-/** Formats the retained tail of a command's output in Consul's format. */
-export function formatCommandOutput({ retained, totalBytes }: OutputTail): string {
-  const text = retained.toString("utf8");
-  return totalBytes > retained.length
-    ? `Captured ${retained.length} of ${totalBytes} bytes\n...\n${text}`
-    : text;
 }

@@ -1,7 +1,7 @@
+import { formatCommandOutput } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
-import { formatCommandOutput } from "./output.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 

@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
 import { TLSSocket } from "node:tls";
+import { unmapIpv4Address } from "../../../lib/util/net/ip.ts";
 import { matchesAnySubnet, type Subnet } from "../../../lib/util/net/subnet.ts";
 import type { HttpExchange } from "./exchange.ts";
 
@@ -22,7 +23,7 @@ export function identifyClient(
   { socket, headers }: HttpExchange,
   trustedProxies: readonly Subnet[],
 ): Client {
-  const peer = normalizeAddress(socket.remoteAddress ?? "");
+  const peer = unmapIpv4Address(socket.remoteAddress ?? "");
   const usesTls = socket instanceof TLSSocket;
   if (trustedProxies.length === 0 || !matchesAnySubnet(trustedProxies, peer))
     return { address: peer, peer, isProxied: false, usesTls };
@@ -45,9 +46,5 @@ function splitList(header: string | readonly string[] | undefined): readonly str
 function parseHop(entry: string): string {
   const [, ipv6, ipv4] = /^\[(.+)\](?::\d+)?$|^([\d.]+):\d+$/.exec(entry) ?? [];
   const address = ipv6 ?? ipv4 ?? entry;
-  return isIP(address) === 0 ? "" : normalizeAddress(address);
-}
-
-function normalizeAddress(address: string): string {
-  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
+  return isIP(address) === 0 ? "" : unmapIpv4Address(address);
 }

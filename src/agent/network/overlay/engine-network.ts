@@ -1,6 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
   asJsonObject,
+  asJsonObjects,
   isJsonArray,
   isJsonObject,
   type JsonObject,
@@ -94,9 +95,7 @@ export function parseEngineNetwork(request: JsonObject): EngineNetwork {
       "bad-request",
       "this driver supports only cluster networks; run docker network create -d overlay against Kvorum's Engine API socket",
     );
-  const pools = [request["IPv4Data"], request["IPv6Data"]].flatMap((data) =>
-    isJsonArray(data) ? data.filter(isJsonObject) : [],
-  );
+  const pools = [request["IPv4Data"], request["IPv6Data"]].flatMap((data) => asJsonObjects(data));
   return {
     id: text("id"),
     vxlanId: Number(text("vxlan")),

@@ -4,10 +4,10 @@ import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import {
   asJsonObject,
+  asJsonObjects,
   isJsonArray,
   isJsonObject,
   type JsonObject,
-  type JsonValue,
 } from "../../../lib/util/json.ts";
 import { Firewall, ignoreCommandFailure, runNetworkCommand } from "../host/index.ts";
 import type { ForwardingEntry, ForwardingTable } from "./forwarding-table.ts";
@@ -212,7 +212,7 @@ export class KernelNetworkClient {
     const text = (await this.run(tool, "-j", ...args)).trim();
     try {
       // Some versions print nothing instead of an empty list.
-      return text === "" ? [] : filterObjects(parseJson(text));
+      return text === "" ? [] : asJsonObjects(parseJson(text));
     } catch (error) {
       throw new KvorumError(
         "unavailable",
@@ -238,7 +238,7 @@ function decodeLink({
   addr_info,
 }: JsonObject): NetworkLink {
   const { info_kind, info_slave_data } = asJsonObject(linkinfo);
-  const addresses = filterObjects(addr_info).filter(({ scope }) => scope !== "link");
+  const addresses = asJsonObjects(addr_info).filter(({ scope }) => scope !== "link");
   return {
     name: String(ifname),
     kind: String(info_kind ?? ""),
@@ -250,8 +250,4 @@ function decodeLink({
     hairpin: isJsonObject(info_slave_data) && info_slave_data["hairpin"] === true,
     addresses: addresses.map(({ local, prefixlen }) => `${local}/${prefixlen}`),
   };
-}
-
-function filterObjects(value: JsonValue | undefined): readonly JsonObject[] {
-  return isJsonArray(value) ? value.filter(isJsonObject) : [];
 }

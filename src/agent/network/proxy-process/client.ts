@@ -16,7 +16,7 @@ import {
 import { assert, crashOnBug } from "../../../lib/util/assert.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
-import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
+import { getErrorMessage, isTimeout } from "../../../lib/util/errors.ts";
 import {
   createTrafficMetrics,
   type ProxyState,
@@ -276,8 +276,4 @@ export class ProxyProcessClient implements TrafficProxy {
 
 function killIfHung({ pid }: Connection, error: unknown): void {
   if (isTimeout(error)) sendSignal(pid, "SIGKILL");
-}
-
-function isTimeout(error: unknown): boolean {
-  return error instanceof KvorumError && error.code === "timeout";
 }

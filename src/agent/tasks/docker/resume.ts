@@ -4,7 +4,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Logger } from "../../../lib/platform/index.ts";
 import { parseJson } from "../../../lib/util/encoding/json-parse.ts";
-import { isJsonArray, isJsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, isJsonArray } from "../../../lib/util/json.ts";
 import { getContainerName, getTaskView } from "../../../model/workload/index.ts";
 import type { TaskAssignment } from "../interfaces.ts";
 import { LABEL_CONTAINER, LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
@@ -76,8 +76,7 @@ export async function listResumedTaskIds(
     (await wrapDockerErrors(() => engine.call({ method: "GET", path }))) ?? {};
   const images = status === 200 ? parseJson(String(body)) : [];
   const prefix = getResumedImageName("");
-  return (isJsonArray(images) ? images : [])
-    .filter(isJsonObject)
+  return asJsonObjects(images)
     .flatMap(({ RepoTags }) => (isJsonArray(RepoTags) ? RepoTags.map(String) : []))
     .filter((tag) => tag.startsWith(prefix))
     .map((tag) => tag.slice(prefix.length));

@@ -3,7 +3,7 @@ import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   ENGINE_VOLUME_LABELS,
@@ -248,7 +248,7 @@ export class VolumeInventoryReporter {
       ignoredStatuses: [403, 404, 501],
     });
     const volumes = response?.["Volumes"];
-    return response && (isJsonArray(volumes) ? volumes.filter(isJsonObject) : []);
+    return response && asJsonObjects(volumes);
   }
 
   async #searchPaths(searchedPaths: readonly string[]): Promise<Pick<VolumeInventory, "paths">> {

@@ -3,7 +3,7 @@ import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
   generateSwarmId,
@@ -151,7 +151,7 @@ export class VolumeKeeper {
     if (names.length === 0) return names;
     const call = { method: "GET", path: "/volumes", signal: this.#signal };
     const volumes = (await this.#options.engine.object(call))["Volumes"];
-    const listed = isJsonArray(volumes) ? volumes.filter(isJsonObject) : [];
+    const listed = asJsonObjects(volumes);
     // An external volume may refer to a device or a server, although its row does not say so.
     const local = listed.filter(
       (one) => one["Driver"] === "local" && !("device" in getObjectField(one, "Options")),

@@ -1,4 +1,4 @@
-import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import {
   type EngineVolume,
   isComposeTask,
@@ -107,7 +107,7 @@ export function listForeignWriters(
 }
 
 export function listContainerMounts({ Mounts }: JsonObject): readonly JsonObject[] {
-  return isJsonArray(Mounts) ? Mounts.filter(isJsonObject) : [];
+  return asJsonObjects(Mounts);
 }
 
 function findComposeReplica(container: JsonObject): VolumeOrigin | undefined {

@@ -1,5 +1,5 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
-import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, type JsonObject } from "../../../lib/util/json.ts";
 import {
   buildEngineVolumeLabels,
   buildNfsDriverOptions,
@@ -149,6 +149,6 @@ export class DockerVolumeManager {
       ignoredStatuses: [403],
     });
     const volumes = listed?.["Volumes"];
-    return isJsonArray(volumes) ? volumes.filter(isJsonObject) : [];
+    return asJsonObjects(volumes);
   }
 }

@@ -1,7 +1,9 @@
 // A session can end at any moment, but its lock then stays closed for the lock delay. A request that
 // finds the lock held therefore proves that it cannot pass on within one lock delay of being sent.
 // The holder divides that time into its lease, the time to stop its work, and a margin.
-import { isRateLimited, isTimeout } from "../errors.ts";
+
+import { isTimeout } from "../../../lib/util/errors.ts";
+import { isRateLimited } from "../errors.ts";
 import { validateKey } from "../kv.ts";
 import { type Claim, getRetryTimeMs, HeldLock, releaseClaim } from "./held-lock.ts";
 import { LockApi, type LockEnvironment } from "./lock-api.ts";

@@ -1,13 +1,7 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { ignoreOperationalError, KvorumError } from "../../../lib/util/errors.ts";
 import { isRateLimited } from "../errors.ts";
 import { type DistributedLock, LockConflictError } from "./distributed-lock.ts";
-import {
-  type Blocking,
-  ignoreRequestError,
-  LockApi,
-  type LockEnvironment,
-  RETRY_DELAY_MS,
-} from "./lock-api.ts";
+import { type Blocking, LockApi, type LockEnvironment, RETRY_DELAY_MS } from "./lock-api.ts";
 import type { RenewingSession } from "./renewing-session.ts";
 
 /** A blocking read confirms the lock only as of its start, so it must be short. */
@@ -144,6 +138,6 @@ export async function releaseClaim({ environment, lock, session }: Claim): Promi
     if (!(error instanceof KvorumError)) throw error;
     return { failedStep: step, error };
   } finally {
-    await api.retry(() => session.destroy(api)).catch(ignoreRequestError);
+    await api.retry(() => session.destroy(api)).catch(ignoreOperationalError);
   }
 }

@@ -128,8 +128,3 @@ export class LockApi {
     }
   }
 }
-
-/** Rethrows bugs, and ignores the failure of a request. */
-export function ignoreRequestError(error: unknown): void {
-  if (!(error instanceof KvorumError)) throw error;
-}

@@ -1,7 +1,8 @@
 import { parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
+import { ignoreOperationalError } from "../../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { StatusError } from "../errors.ts";
-import { ignoreRequestError, LockApi, type LockEnvironment } from "./lock-api.ts";
+import { LockApi, type LockEnvironment } from "./lock-api.ts";
 
 /** TTL of lock sessions. Matches Consul. */
 const TTL_MS = 15_000;
@@ -56,7 +57,7 @@ export class RenewingSession implements AsyncDisposable {
       await api.send("PUT", `/v1/session/renew/${this.id}`);
       return "renewed";
     } catch (error) {
-      ignoreRequestError(error);
+      ignoreOperationalError(error);
       return error instanceof StatusError && error.status === 404 ? "ended" : "unknown";
     }
   }
@@ -72,7 +73,7 @@ export class RenewingSession implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return this.destroy(new LockApi(this.#environment)).catch(ignoreRequestError);
+    return this.destroy(new LockApi(this.#environment)).catch(ignoreOperationalError);
   }
 
   async #keepRenewing(): Promise<void> {

@@ -2,7 +2,7 @@ import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Clock, Counter, Gauge, Metrics } from "../../../lib/platform/index.ts";
 import { TokenBucket } from "../../../lib/util/async/token-bucket.ts";
-import { unmapIpv4Address } from "../access-policy.ts";
+import { unmapIpv4Address } from "../../../lib/util/net/ip.ts";
 import { ClientLimitError } from "../errors.ts";
 import type { ClientLimitSettings } from "../interfaces.ts";
 import { CLIENT_PRUNE_INTERVAL_MS, TRAFFIC_ACCOUNTING_INTERVAL_MS } from "../limits.ts";

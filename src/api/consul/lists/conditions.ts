@@ -1,4 +1,4 @@
-import { KvorumError } from "../../../lib/util/errors.ts";
+import { ignoreOperationalError } from "../../../lib/util/errors.ts";
 import type { ClusterOverview, ReadOptions } from "../../../model/index.ts";
 import type { NodeCondition, ServiceCondition } from "../../../model/workload/index.ts";
 import { parseWriteOptions } from "../reads.ts";
@@ -35,11 +35,6 @@ export async function readConditions(
     services: new Map(Services.map(({ Name, Condition }) => [Name, Condition])),
     nodes: new Map(Nodes.map(({ Name, Condition }) => [Name, Condition])),
   };
-}
-
-export function ignoreOperationalError(error: unknown): undefined {
-  if (error instanceof KvorumError) return undefined;
-  throw error;
 }
 
 /** Shortens the wait of a blocking query whose rows show conditions. */

@@ -1,4 +1,4 @@
-import { BadRequestError } from "../../../lib/util/errors.ts";
+import { BadRequestError, ignoreOperationalError } from "../../../lib/util/errors.ts";
 import type { ResourceRow, ResourceTarget } from "../../../model/index.ts";
 import {
   asDefinition,
@@ -12,7 +12,6 @@ import { parseReadOptions, readFromBackend, readListFromBackend } from "../reads
 import type { HttpApiRequest } from "../request.ts";
 import { selectListRows } from "../responses/list-response.ts";
 import type { RouteContext } from "../route.ts";
-import { ignoreOperationalError } from "./conditions.ts";
 import { readSummaries, readWorkloadsActive } from "./objects.ts";
 import { forEachRow, type UiListHandler } from "./row.ts";
 

@@ -1,3 +1,4 @@
+import { ignoreOperationalError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { ClusterProblem } from "../../../model/index.ts";
 import {
@@ -10,7 +11,7 @@ import { parseReadOptions, parseWriteOptions } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import type { RouteContext } from "../route.ts";
 import { readCatalogServiceRows } from "./catalog.ts";
-import { ignoreOperationalError, readConditions } from "./conditions.ts";
+import { readConditions } from "./conditions.ts";
 import {
   forEachRow,
   toJsonValue,

@@ -1,14 +1,6 @@
-import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
+import { parseGoBool, quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { createBadRequestError } from "../../../orchestrator/index.ts";
 import type { RoutedRequest } from "./request-context.ts";
-
-const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
-const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
-
-/** Parses a boolean like Go's `strconv.ParseBool`. Returns `undefined` for invalid input. */
-export function parseBool(text: string): boolean | undefined {
-  return TRUE.has(text) ? true : FALSE.has(text) ? false : undefined;
-}
 
 /**
  * Parses a lenient boolean parameter: any value except empty, `0`, `no`, `false` and `none` is
@@ -18,10 +10,10 @@ export function parseLenientBoolParam({ query }: RoutedRequest, name: string): b
   return !["", "0", "no", "false", "none"].includes((query.get(name) ?? "").trim().toLowerCase());
 }
 
-/** Parses a boolean parameter with `parseBool`. A missing parameter is false. */
+/** Parses a boolean parameter with `parseGoBool`. A missing parameter is false. */
 export function parseStrictBoolParam({ query }: RoutedRequest, name: string): boolean {
   const text = query.get(name) ?? "";
-  const value = text === "" ? false : parseBool(text);
+  const value = text === "" ? false : parseGoBool(text);
   if (value === undefined)
     throw createBadRequestError(
       `invalid value for ${name}: ${text}: strconv.ParseBool: parsing ${quoteGoString(text)}: invalid syntax`,

@@ -1,4 +1,5 @@
 import { formatJoinToken, parseCaInfo } from "../../../lib/pki/index.ts";
+import { parseGoBool } from "../../../lib/util/encoding/go-quote.ts";
 import type { ClusterRow, EngineSwarm, EngineTlsInfo } from "../../../model/workload/index.ts";
 import {
   createBadRequestError,
@@ -8,7 +9,7 @@ import {
   requireCluster,
 } from "../../../orchestrator/index.ts";
 import { serializeObjectMeta } from "./json/common.ts";
-import { parseBool, parseVersionParam } from "./query.ts";
+import { parseVersionParam } from "./query.ts";
 import type { SwarmWriteContext, SwarmWriteHandler } from "./request-context.ts";
 import {
   buildResponse,
@@ -70,7 +71,7 @@ export const updateSwarm: SwarmWriteHandler = async (call) => {
 /** Handles `POST /swarm/restrict?enabled=BOOL`, which turns restricted administration on or off. */
 export const setRestrictedAdminMode: SwarmWriteHandler = async ({ query, control }) => {
   const text = query.get("enabled") ?? "true";
-  const enabled = parseBool(text);
+  const enabled = parseGoBool(text);
   if (enabled === undefined) throw createBadRequestError(`invalid value for enabled: ${text}`);
   await control("Cluster.Restrict", { enabled });
   return EMPTY_OK_RESPONSE;
@@ -98,7 +99,7 @@ export const getUnlockKey: SwarmReadHandler = ({ view }) => {
 
 function parseFlag({ query }: SwarmWriteContext, name: string): boolean {
   const text = query.get(name) ?? "";
-  const value = text === "" ? false : parseBool(text);
+  const value = text === "" ? false : parseGoBool(text);
   if (value === undefined) throw createBadRequestError(`invalid value for ${name}: ${text}`);
   return value;
 }

@@ -1,4 +1,5 @@
 import {
+  asJsonObjects,
   indentJson,
   isJsonArray,
   isJsonObject,
@@ -110,10 +111,6 @@ export function toDisplayText(value: JsonValue | undefined): string {
       : String(value);
 }
 
-export function toObjectList(value: JsonValue | undefined): readonly JsonObject[] {
-  return value !== undefined && isJsonArray(value) ? value.filter(isJsonObject) : [];
-}
-
 const hex = (row: JsonObject): string =>
   Buffer.from(toDisplayText(row["Hash"]), "base64").toString("hex");
 export function formatAclMetadataLines(row: JsonObject, enabled: boolean): readonly AclFieldLine[] {
@@ -129,17 +126,17 @@ export function formatAclMetadataLines(row: JsonObject, enabled: boolean): reado
 /** Formats the policies, roles and identities attached to a token or role. */
 export function formatAclGrantLines(row: JsonObject): readonly AclFieldLine[] {
   const links = (name: string): readonly string[] =>
-    toObjectList(row[name]).map(
+    asJsonObjects(row[name]).map(
       (link) => `${toDisplayText(link["ID"])} - ${toDisplayText(link["Name"])}`,
     );
-  const services = toObjectList(row["ServiceIdentities"]).map((one) => {
+  const services = asJsonObjects(row["ServiceIdentities"]).map((one) => {
     const datacenters = one["Datacenters"];
     return `${toDisplayText(one["ServiceName"])} (Datacenters: ${datacenters !== undefined && isJsonArray(datacenters) && datacenters.length > 0 ? datacenters.map(toDisplayText).join(", ") : "all"})`;
   });
-  const nodes = toObjectList(row["NodeIdentities"]).map(
+  const nodes = asJsonObjects(row["NodeIdentities"]).map(
     (one) => `${toDisplayText(one["NodeName"])} (Datacenter: ${toDisplayText(one["Datacenter"])})`,
   );
-  const templated = toObjectList(row["TemplatedPolicies"]).map(
+  const templated = asJsonObjects(row["TemplatedPolicies"]).map(
     ({ TemplateName, TemplateVariables }) =>
       isJsonObject(TemplateVariables)
         ? `${toDisplayText(TemplateName)} (Name: ${toDisplayText(TemplateVariables["name"])})`

@@ -1,6 +1,7 @@
 import { type Client, StatusError } from "../../../api/client/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import {
+  asJsonObjects,
   isJsonObject,
   type JsonObject,
   type JsonValue,
@@ -18,7 +19,6 @@ import {
   printAclResource,
   printAclResourceList,
   toDisplayText,
-  toObjectList,
 } from "./format.ts";
 
 export const ACL_API_FLAGS: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
@@ -81,7 +81,7 @@ async function resolveAclResourceKey(
   if (id.length === 36) return id;
   const builtIn = BUILT_IN[`${kind.name} ${id}`];
   if (builtIn !== undefined) return builtIn;
-  const rows = toObjectList(await client.json("GET", kind.listPath));
+  const rows = asJsonObjects(await client.json("GET", kind.listPath));
   const withResourceKey = rows.filter((row) =>
     id === "" ? toDisplayText(row["Name"]) === name : toDisplayText(row[kind.key]).startsWith(id),
   );
@@ -111,7 +111,7 @@ export function createAclListCommand(
       withApiClient(
         { flags, terminal, errorPrefix: `Failed to retrieve the ${kind.name} list` },
         async (client) => {
-          printAll(toObjectList(await client.json("GET", kind.listPath)), { flags, terminal });
+          printAll(asJsonObjects(await client.json("GET", kind.listPath)), { flags, terminal });
           return 0;
         },
       ),

@@ -1,5 +1,5 @@
 import { parseJsonTime } from "../../../lib/platform/index.ts";
-import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
@@ -14,7 +14,6 @@ import {
   printAclResource,
   printJson,
   toDisplayText,
-  toObjectList,
 } from "./format.ts";
 import {
   ACL_GRANT_FLAGS,
@@ -75,7 +74,7 @@ export const TOKEN_RESOURCE_KIND: AclResourceKind = {
         ...(listed ? [["Legacy", String(row["Legacy"] === true)] as const] : []),
         ...formatAclMetadataLines(row, meta),
         ...formatAclGrantLines(row),
-        ["Expanded Policies", toObjectList(row["ExpandedPolicies"]).flatMap(formatPolicyRules)],
+        ["Expanded Policies", asJsonObjects(row["ExpandedPolicies"]).flatMap(formatPolicyRules)],
         ...(listed ? [] : optionalLine("Rules", "Rules")),
       ];
     },
@@ -197,10 +196,10 @@ function buildUpdatedGrants(before: JsonObject, flags: FlagSet): JsonObject {
   const lists = Object.entries(MERGE_FLAGS)
     .filter(([field]) => field in specified || field in appended)
     .map(([field, mergeFlag]) => {
-      const replacements = toObjectList(specified[field]);
+      const replacements = asJsonObjects(specified[field]);
       const keepsExisting = flags.bool(mergeFlag) || (isAppending && replacements.length === 0);
-      const existing = keepsExisting ? toObjectList(before[field]) : [];
-      return [field, [...existing, ...replacements, ...toObjectList(appended[field])]];
+      const existing = keepsExisting ? asJsonObjects(before[field]) : [];
+      return [field, [...existing, ...replacements, ...asJsonObjects(appended[field])]];
     });
   return Object.fromEntries(lists);
 }

@@ -1,6 +1,6 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
+import { parseGoBool } from "../../../lib/util/encoding/go-quote.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { parseFlagBoolean } from "../../flags.ts";
 import { parseCsvFields, splitAtFirstSeparator } from "./values.ts";
 
 const VALUELESS_OPTIONS: Readonly<Record<string, true>> = {
@@ -31,7 +31,7 @@ export function parseMountFlag(text: string): JsonObject {
   if (type === "") throw new Error("type is required");
   if (target === undefined || target === "") throw new Error("target is required");
   const getBoolean = (name: string): boolean =>
-    parseFlagBoolean(options.get(name) ?? "false") ?? invalid(name, options.get(name) ?? "");
+    parseGoBool(options.get(name) ?? "false") ?? invalid(name, options.get(name) ?? "");
   const own = {
     bind: given({
       Propagation: options.get("bind-propagation"),

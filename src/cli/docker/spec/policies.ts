@@ -1,17 +1,12 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
+import type { JsonObject } from "../../../lib/util/json.ts";
+import { omitUndefined } from "../../../lib/util/objects.ts";
 import type { FlagSet } from "../../flags.ts";
 
 /** Returns a duration flag in nanoseconds, as a JSON number. */
 export function getDurationFlagNs(flags: FlagSet, name: string): number | undefined {
   const value = flags.big(name);
   return value === undefined ? undefined : Number(value);
-}
-
-function omitUndefined(all: Readonly<Record<string, JsonValue | undefined>>): JsonObject {
-  return Object.fromEntries(
-    Object.entries(all).filter((entry): entry is [string, JsonValue] => entry[1] !== undefined),
-  );
 }
 
 /**

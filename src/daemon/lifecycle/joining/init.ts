@@ -1,4 +1,5 @@
 import { isJsonObject } from "../../../lib/util/json.ts";
+import { isUuid } from "../../../lib/util/uuid.ts";
 import type { EngineRequest, EngineResponse } from "../../../model/workload/index.ts";
 import { assertCanListen, checkDataPathAddress, resolveManagerAddresses } from "../addresses.ts";
 import { SwarmRequestError } from "../errors.ts";
@@ -8,8 +9,6 @@ import type { SwarmNode } from "../swarm-node.ts";
 import { logUnknownFields } from "../unknown-fields.ts";
 import { createBootstrapMembership } from "./bootstrap-membership.ts";
 import { parseInitSettings } from "./init-settings.ts";
-
-const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 /**
  * Handles `POST /swarm/init`: makes this agent the first server of a new cluster and responds with
@@ -29,7 +28,7 @@ export async function initSwarm(node: SwarmNode, request: EngineRequest): Promis
   checkDataPathAddress(body.text("DataPathAddr"), addresses.advertise, node.interfaces());
   const { options, availability } = parseInitSettings(body);
   const accessToken = body.text("AccessToken");
-  if (accessToken !== "" && !UUID.test(accessToken))
+  if (accessToken !== "" && !isUuid(accessToken))
     throw new SwarmRequestError(400, "AccessToken is not a UUID");
   if (body.flag("ForceNewCluster") && node.manager) {
     await node.forceNewCluster();

@@ -35,3 +35,11 @@ export class TailBuffer {
     };
   }
 }
+
+/** Formats the retained tail of a command's output in Consul's format. */
+export function formatCommandOutput({ retained, totalBytes }: OutputTail): string {
+  const text = retained.toString("utf8");
+  return totalBytes > retained.length
+    ? `Captured ${retained.length} of ${totalBytes} bytes\n...\n${text}`
+    : text;
+}

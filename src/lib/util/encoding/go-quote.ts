@@ -74,3 +74,11 @@ function isReplacement(buffer: Buffer, at: number): boolean {
 function hex(n: number, width: number): string {
   return n.toString(16).padStart(width, "0");
 }
+
+const TRUE = new Set(["1", "t", "T", "TRUE", "true", "True"]);
+const FALSE = new Set(["0", "f", "F", "FALSE", "false", "False"]);
+
+/** Parses a boolean like Go's `strconv.ParseBool`. Returns `undefined` for invalid input. */
+export function parseGoBool(text: string): boolean | undefined {
+  return TRUE.has(text) ? true : FALSE.has(text) ? false : undefined;
+}

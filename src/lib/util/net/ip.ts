@@ -95,3 +95,8 @@ function parseIpv6Bytes(text: string): Buffer | undefined {
     bytes.writeUInt16BE(Number.parseInt(group, 16), at * 2);
   return bytes;
 }
+
+/** Converts an IPv4-mapped IPv6 address to IPv4. Other addresses are returned unchanged. */
+export function unmapIpv4Address(address: string): string {
+  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
+}

@@ -5,12 +5,10 @@ import {
   decodeHealthCheckStatus,
   encodeHealthCheckRequest,
 } from "../../../../src/agent/discovery/checks/grpc.ts";
-import {
-  formatCommandOutput,
-  truncateCheckOutput,
-} from "../../../../src/agent/discovery/checks/output.ts";
+import { truncateCheckOutput } from "../../../../src/agent/discovery/checks/output.ts";
 import { CheckThresholds } from "../../../../src/agent/discovery/checks/thresholds.ts";
 import { parseDockerHost, stripFrameHeaders } from "../../../../src/lib/docker-client/index.ts";
+import { formatCommandOutput } from "../../../../src/lib/platform/index.ts";
 
 describe("DOCKER_HOST parsing", () => {
   it("parses socket and TCP addresses and defaults to the standard socket", () => {

@@ -1,3 +1,4 @@
+import { parseGoBool } from "../../../../lib/util/encoding/go-quote.ts";
 import {
   type EngineResponse,
   isPredefinedNetwork,
@@ -12,7 +13,7 @@ import {
 } from "../filters.ts";
 import { serializeNetwork } from "../json/network.ts";
 import { type ListRequest, respondWithList } from "../list.ts";
-import { parseBool, parseStrictBoolParam } from "../query.ts";
+import { parseStrictBoolParam } from "../query.ts";
 import { buildResponse, type RoutedRequest, type SwarmQueryHandler } from "../request-context.ts";
 
 type NetworkListRequest = ListRequest & Pick<RoutedRequest, "query">;
@@ -36,7 +37,7 @@ export function listNetworks(
     matchesFilter(filters, "driver", spec.Driver) &&
     matchesFilter(filters, "scope", "swarm") &&
     matchesFilter(filters, "type", "custom") &&
-    (filters.get("dangling") ?? []).every((text) => parseBool(text) !== false);
+    (filters.get("dangling") ?? []).every((text) => parseGoBool(text) !== false);
   return respondWithList(call, networks, (network) =>
     matches(network) ? serializeNetwork(network, call.request.version) : undefined,
   );

@@ -1,5 +1,6 @@
 import { deepEqual } from "../../../../lib/util/deep-equal.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
+import { isRecord } from "../../../../lib/util/objects.ts";
 import {
   type ContainerSpec,
   parseDeliveredImage,
@@ -62,7 +63,7 @@ function merge(stored: unknown, visible: unknown, edited: unknown): unknown {
   if (deepEqual(visible, edited)) return stored;
   if (Array.isArray(stored) && Array.isArray(visible) && Array.isArray(edited))
     return stored.length === visible.length ? mergeItems(stored, visible, edited) : edited;
-  if (!isFields(stored) || !isFields(visible) || !isFields(edited)) return edited;
+  if (!isRecord(stored) || !isRecord(visible) || !isRecord(edited)) return edited;
   const names = new Set([...Object.keys(edited), ...Object.keys(stored)]);
   const get = (fields: Fields, name: string): unknown =>
     Object.hasOwn(fields, name) ? fields[name] : undefined;
@@ -74,14 +75,10 @@ function merge(stored: unknown, visible: unknown, edited: unknown): unknown {
 
 /** Matches items by content, because clients reorder lists. */
 function mergeItems(stored: unknown[], visible: unknown[], edited: unknown[]): unknown[] {
-  if (!stored.some(isFields)) return edited;
+  if (!stored.some(isRecord)) return edited;
   const unmatched = visible.map((item, at) => ({ item, original: stored[at] }));
   return edited.map((wanted) => {
     const at = unmatched.findIndex(({ item }) => deepEqual(item, wanted));
     return at === -1 ? wanted : unmatched.splice(at, 1)[0]?.original;
   });
-}
-
-function isFields(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -69,3 +69,22 @@ export interface ReadResponse<T> {
    */
   readonly more?: PageStream<T>;
 }
+
+/**
+ * The client's `Cache-Control` directives. They do not apply to cache entries that are refreshed in
+ * the background.
+ */
+export interface CacheControl {
+  /** A cache entry that is older than this is fetched again. `undefined` means no limit. */
+  readonly maxAgeMs: number | undefined;
+  /** If refreshing a cache entry fails, the stale entry may still be served up to this age. */
+  readonly staleIfErrorMs: number;
+  readonly mustRevalidate: boolean;
+}
+
+export interface MaintenanceRequest {
+  readonly enable: boolean;
+  /** If empty, Consul's default text is used. */
+  readonly reason: string;
+  readonly token: string;
+}

@@ -22,6 +22,7 @@ import type { CatalogNode, CatalogRegistration, Check, ServiceInstance } from ".
 import type { NodeCoordinate } from "./coordinate.ts";
 import type { KvReadOp, KvWriteOp } from "./kv.ts";
 import type { AutopilotConfig, PreparedQuery } from "./operator.ts";
+import type { ReadOptions } from "./options.ts";
 import type { DeregistrationCutoffs, DeregistrationTombstone } from "./removals.ts";
 import type { Session, SessionRequest } from "./session.ts";
 import type { TxnOp } from "./txn.ts";
@@ -208,3 +209,14 @@ const ops: { readonly [K in TxnOp["kind"]]: Schema<Extract<TxnOp, { readonly kin
   refused: record({ kind: oneOf("refused"), what: stringSchema }),
 };
 export const txnOpSchema = discriminatedUnion<TxnOp>("kind", ops);
+
+/** The options of a non-blocking read from the local datacenter's leader, without a token. */
+export const DEFAULT_READ_OPTIONS: ReadOptions = {
+  datacenter: "",
+  token: "",
+  consistency: "default",
+  maxStaleMs: undefined,
+  minIndex: 0,
+  maxWaitMs: 0,
+  filter: "",
+};

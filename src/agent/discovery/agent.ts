@@ -20,6 +20,7 @@ import {
   decodeServiceDefinition,
   type LocalCheck,
   type LocalService,
+  type MaintenanceRequest,
   type ServiceDefinition,
   toApiDefinition,
 } from "../../model/index.ts";
@@ -34,7 +35,7 @@ import {
   SCRIPT_CHECK_CONCURRENCY,
 } from "./limits.ts";
 import { LocalState } from "./local-state.ts";
-import { MaintenanceManager, type MaintenanceRequest } from "./maintenance.ts";
+import { MaintenanceManager } from "./maintenance.ts";
 import type { LocalAgentOptions, ServiceAndCheckDefinitions } from "./options.ts";
 import { CriticalServiceReaper } from "./reaper.ts";
 import { ServiceRegistrar } from "./registrar.ts";

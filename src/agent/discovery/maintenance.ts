@@ -3,6 +3,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type LocalCheck,
   type LocalService,
+  type MaintenanceRequest,
   NODE_MAINTENANCE_ID,
   SERVICE_MAINTENANCE_PREFIX,
 } from "../../model/index.ts";
@@ -39,13 +40,6 @@ function buildMaintenanceCheck(
     type: "maintenance",
     definition: undefined,
   };
-}
-
-export interface MaintenanceRequest {
-  readonly enable: boolean;
-  /** If empty, Consul's default text is used. */
-  readonly reason: string;
-  readonly token: string;
 }
 
 export interface MaintenanceManagerDeps {

@@ -1,4 +1,5 @@
 import {
+  type CacheControl,
   type CachedMethod,
   DEFAULT_QUERY_WAIT_MS,
   type MethodRequest,
@@ -12,13 +13,6 @@ import {
   CACHE_SWEEP_INTERVAL_MS,
   CACHE_TTL_MS,
 } from "./limits.ts";
-
-/** A client's freshness requirements for entries that are not refreshed in the background. */
-interface Freshness {
-  readonly maxAgeMs: number | undefined;
-  readonly staleIfErrorMs: number;
-  readonly mustRevalidate: boolean;
-}
 
 interface CacheResult<T> {
   readonly response: T;
@@ -52,7 +46,7 @@ export class ReadCache implements Disposable {
   async get<M extends CachedMethod>(
     method: M,
     request: MethodRequest<M>,
-    freshness: Freshness,
+    freshness: CacheControl,
     onCancel: (cancel: () => void) => void,
   ): Promise<CacheResult<MethodResponse<M>>> {
     const { minIndex, waitMs } = getBlockingOptions(request);
@@ -161,7 +155,7 @@ export class ReadCache implements Disposable {
  */
 function isTooOld(
   entry: CacheEntry<CachedMethod>,
-  { maxAgeMs, mustRevalidate }: Freshness,
+  { maxAgeMs, mustRevalidate }: CacheControl,
 ): boolean {
   return !entry.refreshed && (mustRevalidate || (maxAgeMs !== undefined && entry.ageMs > maxAgeMs));
 }

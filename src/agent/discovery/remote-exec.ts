@@ -5,7 +5,7 @@ import { parseSingleJsonValue } from "../../lib/util/encoding/json-parse.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { ConsistencyMode, RpcBackend } from "../../model/index.ts";
+import { type ConsistencyMode, DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
 import {
   REMOTE_EXEC_CONCURRENCY,
   REMOTE_EXEC_START_FAILED_CODE,
@@ -105,15 +105,7 @@ export class RemoteExec implements AsyncDisposable {
   async #readJob(location: JobLocation): Promise<Job | undefined> {
     const key = utf8ToByteString(posix.join(location.prefix, location.session, "job"));
     for (const consistency of ["stale", "default"] satisfies ConsistencyMode[]) {
-      const options = {
-        datacenter: "",
-        token: "",
-        consistency,
-        maxStaleMs: undefined,
-        minIndex: 0,
-        maxWaitMs: 0,
-        filter: "",
-      };
+      const options = { ...DEFAULT_READ_OPTIONS, consistency };
       const { value } = await this.#options.backend.call("KV.Get", { key, options });
       if (value !== undefined) return parseJob(byteStringToUtf8(value.value));
     }

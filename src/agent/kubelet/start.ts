@@ -7,7 +7,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
 import type { TaskRunner } from "../tasks/index.ts";
 import type { UsageMonitor } from "../usage/index.ts";
 import { LISTEN_RETRY_MS } from "./limits.ts";
@@ -18,14 +18,6 @@ import { StatsReader } from "./stats.ts";
 
 const LOG_ROOT = "/var/log";
 const CALL = { datacenter: "", token: "" } as const;
-const READ = {
-  ...CALL,
-  consistency: "default",
-  maxStaleMs: undefined,
-  minIndex: 0,
-  maxWaitMs: 0,
-  filter: "",
-} as const;
 
 export interface KubeletOptions {
   readonly nodeId: string;
@@ -55,7 +47,8 @@ export function startKubelet(scope: Scope, options: KubeletOptions): Kubelet {
   const pods = new LocalPodLister({
     clock,
     listTasks: runner.listTasks,
-    fetchPods: async () => (await backend.call("Kubelet.Pods", { nodeId, options: READ })).value,
+    fetchPods: async () =>
+      (await backend.call("Kubelet.Pods", { nodeId, options: DEFAULT_READ_OPTIONS })).value,
   });
   if (options.listen.port >= 0)
     scope.spawn("kubelet port", (signal) => serveMetrics(options, pods, signal));

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { CacheControl } from "./interfaces.ts";
+import type { CacheControl } from "../../model/index.ts";
 import type { HttpApiRequest } from "./request.ts";
 
 /**

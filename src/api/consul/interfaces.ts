@@ -8,12 +8,14 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type {
   AgentMember,
+  CacheControl,
   CachedMethod,
   CheckDefinition,
   CheckTransition,
   KubernetesEndpoint,
   LocalCheck,
   LocalService,
+  MaintenanceRequest,
   MethodRequest,
   MethodResponse,
   RpcBackend,
@@ -82,18 +84,6 @@ interface JoinOutcome {
   }[];
 }
 
-/**
- * The client's `Cache-Control` directives. They do not apply to cache entries that are refreshed in
- * the background.
- */
-export interface CacheControl {
-  /** A cache entry that is older than this is fetched again. `undefined` means no limit. */
-  readonly maxAgeMs: number | undefined;
-  /** If refreshing a cache entry fails, the stale entry may still be served up to this age. */
-  readonly staleIfErrorMs: number;
-  readonly mustRevalidate: boolean;
-}
-
 /** The agent's read cache. Implemented by `agent/discovery`. */
 export interface AgentReadCache {
   /**
@@ -110,14 +100,6 @@ export interface AgentReadCache {
     readonly hit: boolean;
     readonly ageMs: number;
   }>;
-}
-
-/** A request to enable or disable maintenance mode for a service or the node. */
-export interface MaintenanceRequest {
-  readonly enable: boolean;
-  /** Empty for the default reason. */
-  readonly reason: string;
-  readonly token: string;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { WriteOptions } from "../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type WriteOptions } from "../../model/index.ts";
 import type { RouteResponse } from "./responses/route-response.ts";
 import type { RouteContext } from "./route.ts";
 
@@ -45,15 +45,7 @@ async function hasLiveAgent(
   nodes: Iterable<string>,
   { datacenter, token }: WriteOptions,
 ): Promise<boolean> {
-  const options = {
-    datacenter,
-    token,
-    consistency: "stale",
-    maxStaleMs: undefined,
-    minIndex: 0,
-    maxWaitMs: 0,
-    filter: "",
-  } as const;
+  const options = { ...DEFAULT_READ_OPTIONS, datacenter, token, consistency: "stale" } as const;
   const isLive = async (node: string): Promise<boolean> => {
     const { value } = await context.backend.call("Health.Node", { node, options });
     return value.some(

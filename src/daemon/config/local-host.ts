@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { hostname, networkInterfaces } from "node:os";
 import { toFileError } from "../../lib/util/file-error.ts";
@@ -6,7 +5,7 @@ import { LAST_ADVERTISE_ADDRESS_FILE } from "./addresses.ts";
 import type { HostInfo } from "./build.ts";
 import type { NetInterface } from "./interfaces.ts";
 import type { ConfigFileSystem } from "./load.ts";
-import { findNoCarrierAddresses, readProcNetTables } from "./no-carrier-interfaces.ts";
+import { findNoCarrierAddresses, readProcNetTables, tryReadFile } from "./no-carrier-interfaces.ts";
 
 /** Host information for the local machine. */
 export const localHostInfo: HostInfo = {
@@ -120,18 +119,6 @@ function interfaceNames(): readonly string[] {
   return [...(tryReadFile("/proc/net/dev") ?? "").matchAll(/^\s*([^:\s]+):/gm)].flatMap(
     ([, name]) => name ?? [],
   );
-}
-
-/**
- * Reads a `/proc` or `/sys` file. Returns `undefined` on other systems, or if the file has
- * disappeared.
- */
-function tryReadFile(path: string): string | undefined {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return undefined; // The caller handles a missing file.
-  }
 }
 
 /**

@@ -103,18 +103,10 @@ function parseIpv6Table(table: string): readonly NoCarrierAddress[] {
 /** Reads the network tables from `/proc`. They are empty on systems other than Linux. */
 export function readProcNetTables(): ProcNetTables {
   return {
-    routes: readFileOrEmpty("/proc/net/route"),
-    trie: readFileOrEmpty("/proc/net/fib_trie"),
-    ipv6: readFileOrEmpty("/proc/net/if_inet6"),
+    routes: tryReadFile("/proc/net/route") ?? "",
+    trie: tryReadFile("/proc/net/fib_trie") ?? "",
+    ipv6: tryReadFile("/proc/net/if_inet6") ?? "",
   };
-}
-
-function readFileOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return ""; // Not Linux, or the file is unreadable.
-  }
 }
 
 /**
@@ -131,4 +123,16 @@ function fromDotted(address: string): number {
 
 function countMaskBits(mask: number): number {
   return mask.toString(2).replaceAll("0", "").length;
+}
+
+/**
+ * Reads a `/proc` or `/sys` file. Returns `undefined` on other systems, or if the file has
+ * disappeared.
+ */
+export function tryReadFile(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return undefined; // The caller handles a missing file.
+  }
 }

@@ -7,6 +7,7 @@ import {
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
+import { DEFAULT_READ_OPTIONS } from "../../model/index.ts";
 import { localHostInfo } from "../config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../lifecycle/index.ts";
 import { buildMetricsOptions, type RunningAgent } from "../roles/index.ts";
@@ -91,15 +92,7 @@ async function waitForCatalogRegistration(
   { ownBackend, name }: RunningAgent,
   clock: Clock,
 ): Promise<void> {
-  const options = {
-    datacenter: "",
-    token: "",
-    consistency: "stale",
-    maxStaleMs: undefined,
-    minIndex: 0,
-    maxWaitMs: 0,
-    filter: "",
-  } as const;
+  const options = { ...DEFAULT_READ_OPTIONS, consistency: "stale" } as const;
   for (const until = clock.now() + CATALOG_WAIT_MS; clock.now() < until; ) {
     const checks = await asPromise(() =>
       ownBackend.call("Health.Node", { node: name, options }),

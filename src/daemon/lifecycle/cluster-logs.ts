@@ -1,5 +1,9 @@
 import type { Clock, RandomSource } from "../../lib/platform/index.ts";
-import { type RpcBackend, TASK_LOG_REQUEST_EVENT } from "../../model/index.ts";
+import {
+  DEFAULT_READ_OPTIONS,
+  type RpcBackend,
+  TASK_LOG_REQUEST_EVENT,
+} from "../../model/index.ts";
 import {
   generateSwarmId,
   isTaskAwaitingHealth,
@@ -20,14 +24,6 @@ export interface ClusterLogStreamOptions {
 }
 
 const WRITE = { datacenter: "", token: "" } as const;
-const READ = {
-  ...WRITE,
-  consistency: "default",
-  maxStaleMs: undefined,
-  minIndex: 0,
-  maxWaitMs: 0,
-  filter: "",
-} as const;
 /** Each request is a gossip event, so more new tasks than this share one request. */
 const MAX_TASK_REQUESTS = 16;
 /** A returning node can miss a gossip event, but never responds for a task that it has deleted. */
@@ -69,7 +65,7 @@ export async function* streamClusterTaskLogs(
     const tasks = first || logOptions.follow ? await listTasksWithOutput(backend, source) : [];
     const started = logOptions.follow ? tasks.filter((task) => !isAboutToStart(task)) : tasks;
     const initial = { session, of: source, logOptions };
-    const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
+    const { value: nodes } = await backend.call("Swarm.Nodes", { options: DEFAULT_READ_OPTIONS });
     const requests = [
       ...planRequests(initial, pending.add(started), first),
       ...(logOptions.follow ? pending.planResumption(initial, nodes, clock.now()) : []),
@@ -259,7 +255,7 @@ async function listTasksWithOutput(
   backend: RpcBackend,
   source: LogSource,
 ): Promise<readonly TaskRow[]> {
-  const { value } = await backend.call("Swarm.Tasks", { options: READ });
+  const { value } = await backend.call("Swarm.Tasks", { options: DEFAULT_READ_OPTIONS });
   return value.filter(
     (task) =>
       ("taskId" in source ? task.id === source.taskId : task.serviceId === source.serviceId) &&

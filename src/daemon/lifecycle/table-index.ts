@@ -1,4 +1,4 @@
-import type { RpcBackend } from "../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../model/index.ts";
 
 const METHODS = { services: "Swarm.Services", tasks: "Swarm.Tasks", nodes: "Swarm.Nodes" } as const;
 
@@ -17,15 +17,7 @@ export async function waitForTableIndex(
   table: keyof typeof METHODS,
   { minIndex, maxWaitMs, signal }: IndexWaitOptions,
 ): Promise<number> {
-  const options = {
-    datacenter: "",
-    token: "",
-    consistency: "default",
-    maxStaleMs: undefined,
-    filter: "",
-    minIndex,
-    maxWaitMs,
-  } as const;
+  const options = { ...DEFAULT_READ_OPTIONS, minIndex, maxWaitMs } as const;
   const { meta } = await backend.call(METHODS[table], { indexOnly: true, options }, (cancel) => {
     if (signal.aborted) cancel();
     else signal.addEventListener("abort", cancel, { once: true });

@@ -16,6 +16,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { AgentMember } from "../../model/index.ts";
 import { buildDebugConfig, type RuntimeConfig } from "../config/index.ts";
+import { awaitForceLeave } from "./membership/member-source.ts";
 import type { NodeOptions, RunningClient, RunningServer } from "./options.ts";
 import { buildAgentStats } from "./stats.ts";
 import { CONSUL_VERSION } from "./version.ts";
@@ -114,21 +115,6 @@ function toWanName(name: string, datacenter: string): string {
 
 function toLanName(name: string, datacenter: string): string {
   return name.endsWith(`.${datacenter}`) ? name.slice(0, -datacenter.length - 1) : name;
-}
-
-/**
- * Waits for a force-leave operation to finish. Resolves to false if the pool or the member does not
- * exist.
- */
-async function awaitForceLeave(leaving: Promise<void> | undefined): Promise<boolean> {
-  if (leaving === undefined) return false;
-  try {
-    await leaving;
-    return true;
-  } catch (error) {
-    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-    return false;
-  }
 }
 
 function listMembers(

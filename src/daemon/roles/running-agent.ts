@@ -5,14 +5,10 @@ import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { QuotaSettings } from "../../server/index.ts";
-import type { AgentTlsManager } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { isHttpsEnabled, loadHttpsCredentials } from "./https.ts";
 import type { NodeOptions, RunningAgent } from "./options.ts";
-import { reloadAgentConfig } from "./reload.ts";
-import type { ReloadableSettings } from "./reloadable-settings.ts";
-import type { RequestLimiter } from "./request-limits.ts";
+import { type ReloadableComponents, reloadAgentConfig } from "./reload.ts";
 import { ShutdownController } from "./shutdown.ts";
 
 /** Creates the scope that owns an agent's resources, and the controller that closes it. */
@@ -28,12 +24,8 @@ export function createAgentScope(
   return { scope, stopping };
 }
 
-interface AgentHandleDeps {
+interface AgentHandleDeps extends Omit<ReloadableComponents, "interfaces"> {
   readonly id: NodeId;
-  readonly live: ReloadableSettings;
-  readonly security: AgentTlsManager;
-  readonly requestLimiter?: RequestLimiter | undefined;
-  readonly setStoreQuota?: ((settings: QuotaSettings) => void) | undefined;
   readonly stopping: ShutdownController;
   /** Leaves the cluster without stopping the agent. */
   readonly depart: () => Promise<void>;

@@ -1,4 +1,4 @@
-import type { LocalCheck, ReadOptions } from "../../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type LocalCheck, type ReadOptions } from "../../../model/index.ts";
 import { ALIAS_CHECK_RETRY_DELAY_MS } from "../limits.ts";
 import type { CheckDependencies, CheckJob, CheckResult, CheckRunner } from "./types.ts";
 
@@ -68,13 +68,11 @@ function watchRemote(job: CheckJob, dependencies: CheckDependencies): CheckRunne
   };
   const query = async (minIndex: number): Promise<number> => {
     const options: ReadOptions = {
-      datacenter: "",
+      ...DEFAULT_READ_OPTIONS,
       token,
       consistency: "stale",
-      maxStaleMs: undefined,
       minIndex,
       maxWaitMs: 60_000,
-      filter: "",
     };
     const { value, meta } = await dependencies.backend.call(
       "Health.Node",

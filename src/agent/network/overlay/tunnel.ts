@@ -134,18 +134,7 @@ export class WireGuardTunnel {
     if (this.#endpoint !== undefined) return;
     await this.check();
     await this.#ensureDevice(endpoint);
-    const known = (
-      await this.#kernel.run(
-        "ip",
-        "netns",
-        "exec",
-        TUNNEL_NAMESPACE,
-        "wg",
-        "show",
-        TUNNEL_DEVICE,
-        "private-key",
-      )
-    ).trim();
+    const known = (await this.#show("private-key")).trim();
     await this.#useKey(known === "(none)" || known === "" ? await this.#newKey() : known);
     this.#endpoint = endpoint;
   }
@@ -176,18 +165,15 @@ export class WireGuardTunnel {
     return true;
   }
 
+  /** Returns the output of `wg show` for the tunnel device. */
+  #show(field: string): Promise<string> {
+    const command = ["wg", "show", TUNNEL_DEVICE, field];
+    return this.#kernel.run("ip", "netns", "exec", TUNNEL_NAMESPACE, ...command);
+  }
+
   async #isConfigured({ port }: TunnelEndpoint, peers: readonly TunnelPeer[]): Promise<boolean> {
     // The first line describes the interface, and each further line starts with a peer's key.
-    const dump = await this.#kernel.run(
-      "ip",
-      "netns",
-      "exec",
-      TUNNEL_NAMESPACE,
-      "wg",
-      "show",
-      TUNNEL_DEVICE,
-      "dump",
-    );
+    const dump = await this.#show("dump");
     const [own = "", ...others] = dump.trim().split("\n");
     const [, publicKey, listenPort] = own.split("\t");
     const keys = new Set(others.map((line) => line.split("\t")[0]));

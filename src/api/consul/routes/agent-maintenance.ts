@@ -1,6 +1,6 @@
 import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import type { MaintenanceRequest } from "../interfaces.ts";
+import type { MaintenanceRequest } from "../../../model/index.ts";
 import { parseBool } from "../numbers.ts";
 import type { HttpApiRequest } from "../request.ts";
 

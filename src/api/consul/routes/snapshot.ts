@@ -1,6 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { writeJson } from "../../../lib/util/json.ts";
-import type { ReadOptions } from "../../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type ReadOptions } from "../../../model/index.ts";
 import { getTargetDatacenter, parseWriteOptions } from "../reads.ts";
 import type { HttpApiRequest } from "../request.ts";
 import {
@@ -68,12 +68,9 @@ export const snapshotRoutes: readonly Route[] = [
  */
 function snapshotOptions(call: HttpApiRequest, context: RouteContext): ReadOptions {
   return {
+    ...DEFAULT_READ_OPTIONS,
     datacenter: getTargetDatacenter(call, context),
     token: call.token,
     consistency: call.query.has("stale") ? "stale" : "default",
-    maxStaleMs: undefined,
-    minIndex: 0,
-    maxWaitMs: 0,
-    filter: "",
   };
 }

@@ -1,16 +1,6 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { RpcBackend } from "../../../model/index.ts";
+import { DEFAULT_READ_OPTIONS, type RpcBackend } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
-
-const READ = {
-  datacenter: "",
-  token: "",
-  consistency: "default",
-  maxStaleMs: undefined,
-  minIndex: 0,
-  maxWaitMs: 0,
-  filter: "",
-} as const;
 
 /** Returns whether ACLs reject every request that no policy allows. */
 export function isAclDefaultDeny({ access }: Pick<RuntimeConfig, "access">): boolean {
@@ -24,7 +14,7 @@ export function isAclDefaultDeny({ access }: Pick<RuntimeConfig, "access">): boo
  */
 export async function fetchRestrictedModeStatus(backend: RpcBackend): Promise<boolean | undefined> {
   try {
-    return (await backend.call("Swarm.Restricted", { options: READ })).value;
+    return (await backend.call("Swarm.Restricted", { options: DEFAULT_READ_OPTIONS })).value;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
     // A leader that lacks this RPC method runs a version that cannot limit requests to

@@ -122,8 +122,8 @@ export class GossipMemberSource implements MemberSource {
   async forceLeave(name: string): Promise<void> {
     const { lan, wan } = this.#pools;
     await Promise.all([
-      ignoreNotFound(lan.forceLeave(name)),
-      ignoreNotFound(wan?.forceLeave(formatWanNodeName(name, this.#datacenter))),
+      awaitForceLeave(lan.forceLeave(name)),
+      awaitForceLeave(wan?.forceLeave(formatWanNodeName(name, this.#datacenter))),
     ]);
   }
 
@@ -162,10 +162,17 @@ export function toLanPoolMember(
   };
 }
 
-async function ignoreNotFound(leaving: Promise<void> | undefined): Promise<void> {
+/**
+ * Waits for a force-leave operation to finish. Resolves to false if the pool or the member does not
+ * exist.
+ */
+export async function awaitForceLeave(leaving: Promise<void> | undefined): Promise<boolean> {
+  if (leaving === undefined) return false;
   try {
     await leaving;
+    return true;
   } catch (error) {
     if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+    return false;
   }
 }

@@ -51,7 +51,7 @@ export const WRITE_PARAMETERS: readonly RouteParameter[] = [
  * The query metadata of a failed read: index 1 and no known leader. Consul reports these values on
  * all endpoints except KV.
  */
-const FAILED_READ: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
+export const FAILED_READ: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
 const NONE = "";
 
 /** Parses the options of a read. Throws `BadRequestError` with Consul's messages. */

@@ -28,7 +28,7 @@ export const monitorCommand: Command = {
       if (message.statusCode !== 200)
         throw createStatusError({
           status: message.statusCode ?? 0,
-          body: Buffer.concat(await readChunks(message)),
+          body: Buffer.concat(await message.toArray()),
         });
       try {
         for await (const line of createInterface({ input: message })) terminal.print(line);
@@ -43,12 +43,6 @@ export const monitorCommand: Command = {
       );
     }),
 };
-
-async function readChunks(message: AsyncIterable<Buffer>): Promise<readonly Buffer[]> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of message) chunks.push(chunk);
-  return chunks;
-}
 
 /** Reports whether the error indicates a dropped connection. */
 function isConnectionError(error: unknown): boolean {

@@ -62,7 +62,7 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
   if (message.statusCode !== 200)
     throw createStatusError({
       status: message.statusCode ?? 0,
-      body: Buffer.concat(await readChunks(message)),
+      body: Buffer.concat(await message.toArray()),
     });
   const unverified = `${path}.unverified.tmp${process.pid}`;
   try {
@@ -167,10 +167,4 @@ async function writeSynced(from: AsyncIterable<Buffer>, path: string): Promise<v
     }
   }
   await pipeline(claimSpace(), file);
-}
-
-async function readChunks(message: AsyncIterable<Buffer>): Promise<readonly Buffer[]> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of message) chunks.push(chunk);
-  return chunks;
 }

@@ -8,8 +8,16 @@ import { realClock } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toFileError } from "../../lib/util/file-error.ts";
 import type { Command, Terminal } from "../command.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { FlagSet } from "../flags.ts";
 import { readTextFile } from "../input.ts";
+
+const DOMAIN_FLAG = {
+  name: "domain",
+  kind: "string",
+  value: "name",
+  help: "Domain of the cluster. Defaults to consul.",
+} as const;
 
 const CA_VALIDITY_DAYS = 5 * 365;
 const CERTIFICATE_DAYS = 365;
@@ -30,12 +38,7 @@ export const caCreateCommand: Command = {
       value: "number",
       help: "Validity period of the CA in days. Defaults to 1825.",
     },
-    {
-      name: "domain",
-      kind: "string",
-      value: "name",
-      help: "Domain of the cluster. Defaults to consul.",
-    },
+    DOMAIN_FLAG,
     {
       name: "name-constraint",
       kind: "bool",
@@ -46,7 +49,7 @@ export const caCreateCommand: Command = {
     const domain = flags.string("domain", "consul");
     const [certFile, keyFile] = [`${domain}-agent-ca.pem`, `${domain}-agent-ca-key.pem`];
     for (const file of [certFile, keyFile]) {
-      if (await fileExists(file)) return fail(terminal, `${file} already exists.`);
+      if (await fileExists(file)) return failCommand(terminal, `${file} already exists.`);
     }
     const permittedDomains = flags.bool("name-constraint")
       ? [domain, "localhost", ...flags.strings("additional-name-constraint")]
@@ -105,12 +108,7 @@ export const certCreateCommand: Command = {
       help: "Validity period of the certificate in days. Defaults to 365.",
     },
     { name: "dc", kind: "string", value: "name", help: "Datacenter. Defaults to dc1." },
-    {
-      name: "domain",
-      kind: "string",
-      value: "name",
-      help: "Domain of the cluster. Defaults to consul.",
-    },
+    DOMAIN_FLAG,
     {
       name: "key",
       kind: "string",
@@ -129,9 +127,9 @@ export const certCreateCommand: Command = {
     const kinds = (["server", "client", "cli"] as const).filter((kind) => flags.bool(kind));
     const [kind] = kinds;
     if (kind === undefined || kinds.length > 1)
-      return fail(terminal, "Please provide either -server, -client, or -cli");
+      return failCommand(terminal, "Please provide either -server, -client, or -cli");
     if (flags.string("node") !== "" && kind !== "server")
-      return fail(terminal, "-node requires -server");
+      return failCommand(terminal, "-node requires -server");
     const domain = flags.string("domain", "consul");
     const datacenterDomain = `${flags.string("dc", "dc1")}.${domain}`;
     const name = await findUnusedName(`${flags.string("dc", "dc1")}-${kind}-${domain}`);
@@ -164,7 +162,7 @@ export const certCreateCommand: Command = {
       await save(terminal, `${name}-key.pem`, key, 0o600);
       return 0;
     } catch (error) {
-      return fail(terminal, `Error ${step}: ${getErrorMessage(error)}`);
+      return failCommand(terminal, `Error ${step}: ${getErrorMessage(error)}`);
     }
   },
 };
@@ -201,9 +199,4 @@ async function save(
     throw toFileError(error, "open", file);
   }
   terminal.print(`==> Saved ${file}`);
-}
-
-function fail(terminal: Terminal, message: string): number {
-  terminal.error(message);
-  return 1;
 }

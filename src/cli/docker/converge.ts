@@ -6,6 +6,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { Terminal } from "../command.ts";
 import { escapeToSingleLine } from "../escape.ts";
+import type { DockerCommandContext } from "./command.ts";
 import type { EngineApiClient } from "./engine-api.ts";
 import { TaskErrorReporter } from "./task-errors.ts";
 import { checkUpdateStopped } from "./update-outcome.ts";
@@ -170,4 +171,15 @@ function newestBySlot(tasks: readonly EngineTask[]): readonly EngineTask[] {
 
 function isBlocked({ Status }: EngineTask): boolean {
   return Status.State === "pending" && Boolean(Status.Err);
+}
+
+/** Waits for a service to converge, as the `--detach` and `--quiet` flags direct. */
+export async function waitUnlessDetached(
+  { api, flags, terminal }: Pick<DockerCommandContext, "api" | "flags" | "terminal">,
+  id: string,
+  options?: AwaitOptions,
+): Promise<number> {
+  if (flags.bool("detach")) return 0;
+  const progress = flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal;
+  return waitForServiceConvergence(api, id, progress, options);
 }

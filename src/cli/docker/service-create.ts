@@ -1,5 +1,5 @@
 import type { DockerCommand } from "./command.ts";
-import { waitForServiceConvergence } from "./converge.ts";
+import { waitUnlessDetached } from "./converge.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
 import { SERVICE_CREATE_FLAGS } from "./service-flags.ts";
 import { buildServiceSpec } from "./service-spec.ts";
@@ -19,12 +19,6 @@ export const serviceCreateCommand: DockerCommand = {
     for (const warning of created.Warnings ?? []) terminal.error(warning);
     const id = created.ID ?? "";
     terminal.print(id);
-    return flags.bool("detach")
-      ? 0
-      : waitForServiceConvergence(
-          api,
-          id,
-          flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,
-        );
+    return waitUnlessDetached({ api, flags, terminal }, id);
   },
 };

@@ -1,3 +1,4 @@
+import { capitalize } from "./display.ts";
 import type { DockerFlag } from "./flags.ts";
 
 type Row = readonly [
@@ -179,8 +180,4 @@ export const SERVICE_UPDATE_FLAGS: readonly DockerFlag[] = sortByName([
 
 function sortByName(flags: readonly DockerFlag[]): readonly DockerFlag[] {
   return [...flags].sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
-function capitalize(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -2,7 +2,7 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { EngineService, ServiceSpec } from "../../model/workload/index.ts";
 import { FlagError } from "../flags.ts";
 import type { DockerCommand, DockerCommandContext } from "./command.ts";
-import { waitForServiceConvergence } from "./converge.ts";
+import { waitUnlessDetached } from "./converge.ts";
 import { buildRegistryAuthHeaders } from "./registry-auth.ts";
 import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
 import { applyUpdateFlags } from "./service-update-spec.ts";
@@ -112,12 +112,5 @@ async function changeService(
   for (const warning of updated.Warnings ?? []) terminal.error(warning);
   terminal.print(name);
   const previousRun = service.JobStatus?.JobIteration?.Index ?? 0;
-  return flags.bool("detach")
-    ? 0
-    : waitForServiceConvergence(
-        api,
-        id,
-        flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,
-        { isRollback, previousRun },
-      );
+  return waitUnlessDetached({ api, flags, terminal }, id, { isRollback, previousRun });
 }

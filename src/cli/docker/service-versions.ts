@@ -2,7 +2,7 @@ import { type JsonValue, writeJson } from "../../lib/util/json.ts";
 import type { RebalancePlan } from "../../model/workload/index.ts";
 import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
 import type { DockerCommand } from "./command.ts";
-import { waitForServiceConvergence } from "./converge.ts";
+import { waitUnlessDetached } from "./converge.ts";
 import { formatHumanDuration } from "./display.ts";
 import { getSwarmObject, SWARM_OBJECT_KINDS } from "./objects.ts";
 import { SERVICE_UPDATE_FLAGS } from "./service-flags.ts";
@@ -41,13 +41,7 @@ export const servicePromoteCommand: DockerCommand = {
     const { ID: id } = await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name);
     await api.request("POST", `/services/${id}/promote`);
     terminal.print(name);
-    return flags.bool("detach")
-      ? 0
-      : waitForServiceConvergence(
-          api,
-          id,
-          flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal,
-        );
+    return waitUnlessDetached({ api, flags, terminal }, id);
   },
 };
 

@@ -20,6 +20,12 @@ import { editSpecMap, type FieldPath, setValueAtPath } from "./spec/edit.ts";
 import { getDurationFlagNs } from "./spec/policies.ts";
 import { withNewUnlockKey } from "./unlock-key.ts";
 
+const CERT_EXPIRY_FLAG = {
+  name: "cert-expiry",
+  kind: "duration",
+  help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)",
+} as const;
+
 /** Polling interval while waiting for an agent to restart in a new role. */
 const POLL_INTERVAL_MS = 200;
 const MAX_MEMBERSHIP_POLLS = 150;
@@ -51,11 +57,7 @@ export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
 
 const SETTINGS: readonly DockerFlag[] = [
   { name: "autolock", kind: "bool", help: "Change manager autolocking setting (true|false)" },
-  {
-    name: "cert-expiry",
-    kind: "duration",
-    help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)",
-  },
+  CERT_EXPIRY_FLAG,
   {
     name: "dispatcher-heartbeat",
     kind: "duration",
@@ -257,11 +259,7 @@ export const swarmCaCommand: DockerCommand = {
   usage: "swarm ca [OPTIONS]",
   help: "Display and rotate the root CA",
   flags: [
-    {
-      name: "cert-expiry",
-      kind: "duration",
-      help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)",
-    },
+    CERT_EXPIRY_FLAG,
     {
       name: "detach",
       short: "d",

@@ -66,13 +66,13 @@ import { readFilteredServices, type ServiceTagsEntry } from "./catalog-filter.ts
 
 const NODE = pathParam("node", "The node's name or id");
 const SERVICE = pathParam("service", "The service's name");
-const META = queryParam(
+export const META = queryParam(
   "node-meta",
   "text",
   "Filter by node metadata, as name:value. Can be repeated",
 );
-const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
-const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
+export const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
+export const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 const TAG = queryParam("tag", "text", "Filter instances by tag. Can be repeated");
 
 /** Returns the error message for invalid read options instead of throwing it. */

@@ -34,19 +34,14 @@ import {
 } from "../route.ts";
 import { translateInstanceAddresses, translateRowsIfRemote } from "../translate-addresses.ts";
 import {
+  FILTER,
   getNearParam,
   getTagParams,
+  META,
+  NEAR,
   requirePathParam,
   SERVICE_INSTANCE_PARAMETERS,
 } from "./catalog.ts";
-
-const META = queryParam(
-  "node-meta",
-  "text",
-  "Filter by node metadata, as name:value. Can be repeated",
-);
-const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
-const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 
 const CHECKS_FORMAT: ListFormat<Check> = {
   writeRow: writeCheck,

@@ -5,6 +5,7 @@ import { type ReadMeta, WAIT_JITTER_DIVISOR } from "../../../model/index.ts";
 import { createBadRequestError } from "../errors.ts";
 import {
   buildConsistencyHeaders,
+  FAILED_READ,
   parseReadOptions,
   READ_PARAMETERS,
   rejectNamespaceParam,
@@ -32,8 +33,6 @@ const CONNECT_DISABLED = "Connect must be enabled in order to use this endpoint"
 const MESH_UNSUPPORTED = "Kvorum has no service mesh: intentions are not supported";
 /** Metadata for data that was never written. The index is 1, as in Consul. */
 const EMPTY_META: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: true };
-/** The metadata that Consul reports for a failed read when Connect is disabled. */
-const FAILED_META: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
 const NAME = pathParam("name", "The name to look up");
 const ID = pathParam("id", "An intention's id");
 
@@ -45,11 +44,11 @@ const ID = pathParam("id", "An intention's id");
 export const meshRoutes: readonly Route[] = [
   createCaRootsRoute("/v1/agent/connect/ca/roots", []),
   createDisabledRoute("GET", "/v1/agent/connect/ca/leaf/*name", []),
-  createCaRootsRoute("/v1/connect/ca/roots", buildQueryMetaHeaders(FAILED_META)),
+  createCaRootsRoute("/v1/connect/ca/roots", buildQueryMetaHeaders(FAILED_READ)),
   createDisabledRoute("GET", "/v1/connect/ca/configuration", []),
   createDisabledRoute("PUT", "/v1/connect/ca/configuration", []),
-  createDisabledRoute("GET", "/v1/discovery-chain/*name", buildQueryMetaHeaders(FAILED_META)),
-  createDisabledRoute("POST", "/v1/discovery-chain/*name", buildQueryMetaHeaders(FAILED_META)),
+  createDisabledRoute("GET", "/v1/discovery-chain/*name", buildQueryMetaHeaders(FAILED_READ)),
+  createDisabledRoute("POST", "/v1/discovery-chain/*name", buildQueryMetaHeaders(FAILED_READ)),
   createMeshRoute(
     "POST",
     "/v1/agent/connect/authorize",

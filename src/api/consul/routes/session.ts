@@ -1,4 +1,3 @@
-import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import {
   decodeSessionBody,
@@ -18,7 +17,6 @@ import {
   WRITE_PARAMETERS,
   withReadErrorHeaders,
 } from "../reads.ts";
-import type { HttpApiRequest } from "../request.ts";
 import { respondWithList } from "../responses/list-response.ts";
 import {
   buildQueryMetaHeaders,
@@ -27,6 +25,7 @@ import {
   textResponse,
 } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, type Route } from "../route.ts";
+import { requirePathParam } from "./catalog.ts";
 
 const SESSION = pathParam("session", "The session's id");
 const NODE_CHECK = "serfHealth";
@@ -72,7 +71,7 @@ export const sessionRoutes: readonly Route[] = [
     async handle(call, context) {
       rejectNamespaceParam(call);
       await context.backend.call("Session.Destroy", {
-        id: requirePathParam(call, "Missing session"),
+        id: requirePathParam(call, "session"),
         options: parseWriteOptions(call, context),
       });
       return TRUE_RESPONSE;
@@ -88,7 +87,7 @@ export const sessionRoutes: readonly Route[] = [
     async handle(call, context) {
       parseReadOptions(call, context); // Invalid read options are rejected on writes too.
       rejectNamespaceParam(call);
-      const id = requirePathParam(call, "Missing session");
+      const id = requirePathParam(call, "session");
       const session = await context.backend.call("Session.Renew", {
         id,
         options: parseWriteOptions(call, context),
@@ -108,7 +107,7 @@ export const sessionRoutes: readonly Route[] = [
     handle(call, context) {
       const options = parseReadOptions(call, context);
       rejectNamespaceParam(call);
-      const id = requirePathParam(call, "Missing session");
+      const id = requirePathParam(call, "session");
       return withReadErrorHeaders(async () => {
         const { value, meta } = await readFromBackend(call, context, "Session.Get", {
           id,
@@ -131,7 +130,7 @@ export const sessionRoutes: readonly Route[] = [
     handle(call, context) {
       const options = parseReadOptions(call, context);
       rejectNamespaceParam(call);
-      const node = requirePathParam(call, "Missing node name");
+      const node = requirePathParam(call, "node name");
       return withReadErrorHeaders(async () => {
         const read = await readListFromBackend(call, context, "Session.Node", {
           node,
@@ -168,11 +167,6 @@ export const sessionRoutes: readonly Route[] = [
     },
   },
 ];
-
-function requirePathParam(call: HttpApiRequest, errorMessage: string): string {
-  if (call.rest === "") throw new BadRequestError(errorMessage);
-  return call.name;
-}
 
 /**
  * Builds a session request. Omitted fields get Consul's defaults, but empty or `null` fields do

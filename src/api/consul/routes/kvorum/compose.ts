@@ -1,6 +1,5 @@
 import { inputQueue } from "../../../../lib/platform/index.ts";
 import { findInvalidBase64Offset } from "../../../../lib/util/encoding/base64.ts";
-import { BadRequestError } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
   booleanSchema,
@@ -8,7 +7,6 @@ import {
   optional,
   record,
   type Schema,
-  SchemaError,
   stringSchema,
   throwSchemaError,
 } from "../../../../lib/util/schema.ts";
@@ -25,7 +23,7 @@ import {
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse, type RouteResponse } from "../../responses/route-response.ts";
 import type { Route, RouteContext } from "../../route.ts";
-import { decodeApplyRequest } from "./workload.ts";
+import { decodeApplyRequest, decodeRequest } from "./workload.ts";
 
 interface ComposeRequest extends UploadedProject {
   readonly removeOrphans?: boolean;
@@ -95,7 +93,11 @@ async function handleComposeRequest(
     const authorizer = await context.access.authorizer(call.token);
     requirePermission(authorizer, authorizer.allowsGlobal("operator", "write"));
   }
-  const request = decodeBody(call.body, decodeComposeRequest, "invalid JSON: ");
+  const request = decodeBody(
+    call.body,
+    (body) => decodeRequest(composeRequestSchema, body),
+    "invalid JSON: ",
+  );
   const compose = await import("../../../compose/index.ts");
   const cluster = createClusterClient(call, context);
   try {
@@ -116,14 +118,6 @@ async function handleComposeRequest(
   } catch (error) {
     if (!(error instanceof compose.ComposeError)) throw error;
     return respond({ message: error.message, diagnostics: error.diagnostics }, 400);
-  }
-}
-
-function decodeComposeRequest(body: JsonValue): ComposeRequest {
-  try {
-    return composeRequestSchema(body, "request");
-  } catch (error) {
-    throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
   }
 }
 

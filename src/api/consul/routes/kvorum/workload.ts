@@ -161,7 +161,7 @@ export function decodeApplyRequest(body: unknown): ApplyRequest {
   return decodeRequest(applyRequestSchema, body);
 }
 
-function decodeRequest<T>(schema: Schema<T>, body: unknown): T {
+export function decodeRequest<T>(schema: Schema<T>, body: unknown): T {
   try {
     return schema(body, "request");
   } catch (error) {

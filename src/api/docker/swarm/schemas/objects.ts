@@ -14,8 +14,11 @@ import {
 
 /** Request body schemas for all objects except services, matching Docker API 1.52. */
 const labels = goMap(goString());
-const annotations = { Name: omitEmpty(goString()), Labels: alwaysEncodedField(labels) } as const;
-const driver = goStruct("swarm.Driver", {
+export const annotations = {
+  Name: omitEmpty(goString()),
+  Labels: alwaysEncodedField(labels),
+} as const;
+export const driver = goStruct("swarm.Driver", {
   Name: omitEmpty(goString()),
   Options: omitEmpty(labels),
 });

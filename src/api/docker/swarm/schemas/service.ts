@@ -14,6 +14,7 @@ import {
   omitEmpty,
   optionalField,
 } from "./go-schema.ts";
+import { annotations, driver } from "./objects.ts";
 
 /**
  * Request body schemas for services, matching the fields, types and `omitempty` tags of Docker API
@@ -21,15 +22,6 @@ import {
  */
 const strings = goSlice(goString());
 const labels = goMap(goString());
-const annotationFields = {
-  Name: omitEmpty(goString()),
-  Labels: alwaysEncodedField(labels),
-} as const;
-
-const driver = goStruct("swarm.Driver", {
-  Name: omitEmpty(goString()),
-  Options: omitEmpty(labels),
-});
 
 const healthcheck = goStruct("container.HealthConfig", {
   Test: omitEmpty(strings),
@@ -305,7 +297,7 @@ const mode = goStruct("swarm.ServiceMode", {
 });
 
 export const serviceSpecGoSchema = goStruct("swarm.ServiceSpec", {
-  ...annotationFields,
+  ...annotations,
   TaskTemplate: alwaysEncodedField(taskSpecGoSchema),
   Mode: alwaysEncodedField(mode),
   UpdateConfig: optionalField(updateConfig),

@@ -1,3 +1,4 @@
+import { groupBy } from "../../lib/util/collections/maps.ts";
 import type { StoredBackup } from "../../model/workload/index.ts";
 import { MAX_CLOCK_SKEW_MS } from "./limits.ts";
 
@@ -28,15 +29,9 @@ export function chooseSeries(
  * backups fail, keeps what it has.
  */
 export function listExpiredBackups(backups: readonly StoredBackup[], now: number): StoredBackup[] {
-  const bySeries = new Map<string, StoredBackup[]>();
   // A backup from a clock that ran ahead must not push out those that were saved after it.
   const past = backups.filter(({ time }) => time < now + MAX_CLOCK_SKEW_MS);
-  for (const backup of past) {
-    const key = getSeriesKey(backup);
-    const series = bySeries.get(key) ?? [];
-    series.push(backup);
-    bySeries.set(key, series);
-  }
+  const bySeries = groupBy(past, getSeriesKey);
   const matching = findLastMatchingBackups(past);
   return [...bySeries.values()].flatMap((series) => {
     const retain = series.at(-1)?.retain ?? 0;

@@ -1,6 +1,7 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
+import { groupBy } from "../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../../lib/util/errors.ts";
 import type { LocalCheck, ReadOptions, RemovedCatalogIds, RpcBackend } from "../../model/index.ts";
@@ -522,19 +523,6 @@ interface WriteBatch {
   readonly service: ServiceEntry | undefined;
   readonly checks: readonly CheckEntry[];
   readonly token: string;
-}
-
-function groupBy<T>(
-  items: readonly T[],
-  getKey: (item: T) => string,
-): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(getKey(item));
-    if (group === undefined) groups.set(getKey(item), [item]);
-    else group.push(item);
-  }
-  return groups;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { Clock, HostCounters, UsageCounters } from "../../lib/platform/index.ts";
 import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
+import { groupBy } from "../../lib/util/collections/maps.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import {
@@ -109,10 +110,7 @@ export class StatsReader {
 export function groupByPod(
   containers: readonly ContainerStats[],
 ): ReadonlyMap<LocalPod, readonly ContainerStats[]> {
-  const groups = new Map<LocalPod, ContainerStats[]>();
-  for (const container of containers)
-    groups.set(container.pod, [...(groups.get(container.pod) ?? []), container]);
-  return groups;
+  return groupBy(containers, ({ pod }) => pod);
 }
 
 /** Returns a memory counter, which has different names in the two versions of cgroups. */

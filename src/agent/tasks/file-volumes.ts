@@ -7,6 +7,7 @@ import {
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { coalesceConcurrentCalls } from "../../lib/util/async/coalesce-runs.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import {
   getTaskView,
   listContainers,
@@ -322,15 +323,10 @@ function listMountPoints(spec: TaskSpec, name: string): readonly string[] {
   });
 }
 
-const targetCache = new WeakMap<readonly Mount[], readonly string[]>();
-
 /** Returns the normalized targets. They are cached, because each is compared with all others. */
-function listTargets(mounts: readonly Mount[]): readonly string[] {
-  const targets =
-    targetCache.get(mounts) ?? mounts.map(({ Target = "/" }) => posix.resolve("/", Target));
-  targetCache.set(mounts, targets);
-  return targets;
-}
+const listTargets = memoizeByObject((mounts: readonly Mount[]): readonly string[] =>
+  mounts.map(({ Target = "/" }) => posix.resolve("/", Target)),
+);
 
 function isMountOf({ Type, Source }: Mount, name: string): boolean {
   return Type === "task" && Source === name;

@@ -1,4 +1,5 @@
 import { deriveUid } from "../../lib/platform/index.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { explain } from "../../model/index.ts";
 import {
@@ -89,11 +90,7 @@ function resolveMetadata({ Metadata, Key }: ValueSource, task: TaskRow): string 
   return Key === undefined ? formatMetadataFile(entries) : (getOwnEntry(entries, Key) ?? "");
 }
 
-const entryCache = new WeakMap<Labels, readonly (readonly [string, string])[]>();
-
 /** Lists the entries of a secret or config. All tasks that use it share the result. */
-function listEntries(entries: Labels): readonly (readonly [string, string])[] {
-  const list = entryCache.get(entries) ?? Object.entries(entries);
-  entryCache.set(entries, list);
-  return list;
-}
+const listEntries = memoizeByObject((entries: Labels): readonly (readonly [string, string])[] =>
+  Object.entries(entries),
+);

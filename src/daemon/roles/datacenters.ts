@@ -4,6 +4,7 @@ import {
   type ServerInfo,
 } from "../../cluster/gossip/index.ts";
 import { formatAddress } from "../../lib/platform/index.ts";
+import { appendToGroup } from "../../lib/util/collections/maps.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { DatacenterCoordinates, RpcBackend } from "../../model/index.ts";
 import type { DatacenterRouter } from "../../server/index.ts";
@@ -56,8 +57,7 @@ export class WanDatacenterRouter implements DatacenterRouter {
         own === undefined || there === undefined
           ? Number.POSITIVE_INFINITY
           : estimateRttSeconds(own, there);
-      if (server.datacenter !== datacenter)
-        distances.set(server.datacenter, [...(distances.get(server.datacenter) ?? []), distance]);
+      if (server.datacenter !== datacenter) appendToGroup(distances, server.datacenter, distance);
     }
     const ordered = [...distances].map(([name, all]) => ({ name, distance: median(all) }));
     return ordered

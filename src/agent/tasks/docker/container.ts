@@ -1,3 +1,4 @@
+import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import { omitUndefined } from "../../../lib/util/objects.ts";
 import {
@@ -231,8 +232,7 @@ export function buildGenericResourceEnv({ genericResources }: TaskRow): readonly
   const byKind = new Map<string, string[]>();
   for (const { NamedResourceSpec: named, DiscreteResourceSpec: discrete } of genericResources) {
     const one = named ?? discrete;
-    if (one !== undefined)
-      byKind.set(one.Kind, [...(byKind.get(one.Kind) ?? []), String(one.Value)]);
+    if (one !== undefined) appendToGroup(byKind, one.Kind, String(one.Value));
   }
   return [...byKind].map(
     ([kind, values]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${values.join(",")}`,

@@ -1,4 +1,5 @@
 import { TimeSlicer } from "../../../lib/platform/index.ts";
+import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import { bracketIpv6Host } from "../../../lib/util/net/bracket-ipv6.ts";
 import type {
   CatalogNodeDetails,
@@ -29,9 +30,7 @@ export async function readCatalogServiceRows(
   const byName = new Map<string, InstanceWithChecks[]>();
   await forEachRow(context, all, (instance) => {
     const { service } = instance.service;
-    const known = byName.get(service);
-    if (known === undefined) byName.set(service, [instance]);
-    else known.push(instance);
+    appendToGroup(byName, service, instance);
   });
   const slices = new TimeSlicer(context.platform.clock);
   for (const [name, instances] of byName) {

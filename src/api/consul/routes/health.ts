@@ -1,5 +1,6 @@
 import type { MaybeAsync } from "../../../lib/util/async/maybe-async.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import {
   type Check,
   type InstanceWithChecks,
@@ -215,15 +216,10 @@ export function parsePassingParam(call: HttpApiRequest): boolean {
 }
 
 /** Caches filtered lists, so that blocking queries woken by the same change share one result. */
-const passingCache = new WeakMap<readonly InstanceWithChecks[], readonly InstanceWithChecks[]>();
-
-function filterPassing(instances: readonly InstanceWithChecks[]): readonly InstanceWithChecks[] {
-  const known = passingCache.get(instances);
-  if (known !== undefined) return known;
-  const found = instances.filter(allPass);
-  passingCache.set(instances, found);
-  return found;
-}
+const filterPassing = memoizeByObject(
+  (instances: readonly InstanceWithChecks[]): readonly InstanceWithChecks[] =>
+    instances.filter(allPass),
+);
 
 function allPass(instance: InstanceWithChecks): boolean {
   return instance.checks.every((check) => check.status === "passing");

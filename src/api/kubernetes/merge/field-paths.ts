@@ -1,3 +1,4 @@
+import { groupBy } from "../../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   getChildType,
@@ -156,13 +157,7 @@ function* buildTree(
   paths: readonly (readonly string[])[],
   depth: number,
 ): Generator<void, UnstructuredObject> {
-  const groups = new Map<string, (readonly string[])[]>();
-  for (const path of paths) {
-    const step = path[depth] ?? ".";
-    const group = groups.get(step);
-    if (group === undefined) groups.set(step, [path]);
-    else group.push(path);
-  }
+  const groups = groupBy(paths, (path) => path[depth] ?? ".");
   const subtrees: [string, UnstructuredObject][] = [];
   for (const [step, group] of groups) {
     const isLeaf = group.every((path) => path.length <= depth + 1);

@@ -1,18 +1,19 @@
 // Runs the tests. See test/README.md.
 //
-//   npm test         [-- [--name PATTERN] [WORD …]]
-//   npm run test:e2e [-- [--name PATTERN] [WORD …]]
-import { appendFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
-import { dirname } from "node:path";
+//   npm test         [-- [--name PATTERN] [--slowest N] [WORD …]]
+//   npm run test:e2e [-- [--name PATTERN] [--slowest N] [WORD …]]
+import { appendFileSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
-import { findTestFiles, getSuite, type Job, planJobs } from "./test/jobs.ts";
-import { type JobResult, runJob, type TestResult } from "./test/run-job.ts";
+import { writeBundles } from "./test/bundle.ts";
+import { findTestFiles, isE2eFile, type Job, planJobs } from "./test/jobs.ts";
+import { type JobResult, type RunOptions, runJob, type TestResult } from "./test/run-job.ts";
 
 const ROOT = dirname(import.meta.dirname);
 
 const { values: options, positionals: words } = parseArgs({
-  options: { e2e: { type: "boolean" }, name: { type: "string" }, jobs: { type: "string" } },
+  options: { e2e: { type: "boolean" }, name: { type: "string" }, jobs: { type: "string" }, slowest: { type: "string" } },
   allowPositionals: true,
 });
 const suite = options.e2e ? "e2e" : "unit";
@@ -20,8 +21,9 @@ const suite = options.e2e ? "e2e" : "unit";
 // other processes.
 const concurrency = Number(options.jobs ?? Math.min(availableParallelism() + 1, 8));
 
+// The e2e suite loads the unit test files too, for their slow tests.
 const files = findTestFiles(ROOT).filter(
-  (file) => getSuite(file) === suite && words.every((word) => file.includes(word)),
+  (file) => (suite === "e2e" || !isE2eFile(file)) && words.every((word) => file.includes(word)),
 );
 if (files.length === 0 || !(concurrency >= 1)) {
   const problem = `No ${suite} test file has all of these in its path: ${words.join(" ")}`;
@@ -30,9 +32,20 @@ if (files.length === 0 || !(concurrency >= 1)) {
 }
 
 const started = performance.now();
-const results = await runJobs(planJobs(files), concurrency);
+const plannedJobs = planJobs(files);
+console.log(`Running ${files.length} test files in ${plannedJobs.length} jobs`);
+
+const bundleDirectory = realpathSync(mkdtempSync(join(tmpdir(), "kvorum-bundles-")));
+process.on("exit", () => rmSync(bundleDirectory, { recursive: true }));
+process.on("SIGINT", () => process.exit(130));
+const bundledJobs = plannedJobs.filter(({ isBundled }) => isBundled);
+await writeBundles(ROOT, bundledJobs, bundleDirectory);
+
+const runOptions: RunOptions = { root: ROOT, suite, bundleDirectory, namePattern: options.name };
+const results = await runJobs(plannedJobs, concurrency);
 const flaky: string[] = [];
 if (suite === "e2e" && process.env["CI"] === "true") await retryFailedJobs();
+if (options.slowest !== undefined) printSlowestTests(Number(options.slowest));
 process.exitCode = printSummary() ? 0 : 1;
 
 async function runJobs(jobs: readonly Job[], limit: number): Promise<JobResult[]> {
@@ -40,9 +53,9 @@ async function runJobs(jobs: readonly Job[], limit: number): Promise<JobResult[]
   const queue = jobs.values();
   const work = async (): Promise<void> => {
     for (const job of queue) {
-      const result = await runJob(ROOT, job, options.name);
-      printJob(result);
+      const result = await runJob(job, runOptions);
       finished.push(result);
+      printJob(result, `[${finished.length}/${jobs.length}]`);
     }
   };
   await Promise.all(Array.from({ length: limit }, work));
@@ -67,15 +80,26 @@ async function retryFailedJobs(): Promise<void> {
   }
 }
 
-function printJob(result: JobResult): void {
+function printJob(result: JobResult, progress: string): void {
   const { job, tests, output, seconds } = result;
   const failures = select([result], "failed");
   const status = failures.length === 0 ? "ok  " : "FAIL";
-  console.log(`${status} ${job.name} (${tests.length} tests, ${seconds.toFixed(1)} s)`);
+  console.log(`${status} ${progress} ${job.name} (${tests.length} tests, ${seconds.toFixed(1)} s)`);
   for (const { name, detail } of failures) {
     console.log(`\n  FAILED: ${name}\n${detail.replace(/^/gm, "    ")}\n`);
   }
-  if (output !== "") console.log(output.trimEnd().replace(/^/gm, "  | "));
+  // Agents log the faults that unit tests provoke, which matters only if a test fails.
+  const showsOutput = failures.length > 0 || !job.isBundled;
+  if (showsOutput && output !== "") console.log(output.trimEnd().replace(/^/gm, "  | "));
+}
+
+function printSlowestTests(count: number): void {
+  const all = results.flatMap(({ job, tests }) => tests.map((test) => ({ job, ...test })));
+  all.sort((a, b) => b.durationMs - a.durationMs);
+  console.log("\nSlowest tests:");
+  for (const { job, name, durationMs } of all.slice(0, count)) {
+    console.log(`${durationMs.toFixed(0).padStart(7)} ms  ${job.name}: ${name}`);
+  }
 }
 
 /** Returns whether the run succeeded. */

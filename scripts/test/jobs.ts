@@ -6,7 +6,8 @@ export type Suite = "unit" | "e2e";
 
 export interface Job {
   readonly name: string;
-  readonly suite: Suite;
+  /** Whether the job consists of unit test files, which run from a bundle. */
+  readonly isBundled: boolean;
   /** Paths relative to the repository. */
   readonly files: readonly string[];
 }
@@ -15,9 +16,9 @@ const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
 
 /**
  * Maximum number of test files per process. The unit tests of a layer share a process because
- * loading the source takes seconds.
+ * each process must compile and optimize the same code again.
  */
-const MAX_FILES_PER_JOB = 30;
+const MAX_FILES_PER_JOB = 50;
 
 /** The longest jobs start first, so that none of them runs alone at the end. */
 const START_FIRST = ["test/conformance/", "test/e2e/docker/", "test/sim", "test/unit/orchestrator"];
@@ -29,8 +30,8 @@ export function findTestFiles(root: string): string[] {
     .sort();
 }
 
-export function getSuite(file: string): Suite {
-  return E2E_DIRECTORIES.some((directory) => file.startsWith(directory)) ? "e2e" : "unit";
+export function isE2eFile(file: string): boolean {
+  return E2E_DIRECTORIES.some((directory) => file.startsWith(directory));
 }
 
 export function planJobs(files: readonly string[]): Job[] {
@@ -38,14 +39,14 @@ export function planJobs(files: readonly string[]): Job[] {
   for (const file of files) {
     const directories = file.split("/").slice(0, -1);
     const depth = file.startsWith("test/unit/") ? 3 : 2;
-    const name = getSuite(file) === "unit" ? directories.slice(0, depth).join("/") : file;
+    const name = isE2eFile(file) ? file : directories.slice(0, depth).join("/");
     groups.set(name, [...(groups.get(name) ?? []), file]);
   }
   const jobs = [...groups].flatMap(([name, members]) => {
     const count = Math.ceil(members.length / MAX_FILES_PER_JOB);
     return Array.from({ length: count }, (_, part) => ({
-      name,
-      suite: getSuite(name),
+      name: count === 1 ? name : `${name}-${part + 1}`,
+      isBundled: !isE2eFile(name),
       files: members.filter((_file, at) => Math.floor((at * count) / members.length) === part),
     }));
   });

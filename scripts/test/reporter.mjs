@@ -6,17 +6,19 @@ export default async function* report(events) {
   for await (const { type, data } of events) {
     if (type !== "test:pass" && type !== "test:fail") continue;
     const { name, details, skip } = data;
+    const format = (status, detail) =>
+      `${JSON.stringify({ name, status, detail, durationMs: details.duration_ms })}\n`;
     if (type === "test:fail") {
       // The failed subtest has been reported already.
       if (details.error?.failureType === "subtestsFailed") continue;
       const error = details.error?.cause ?? details.error;
       const detail = typeof error === "string" ? error : inspect(error, { depth: 4 });
-      yield `${JSON.stringify({ name, status: "failed", detail })}\n`;
+      yield format("failed", detail);
     } else if (skip !== undefined) {
       if (String(skip).includes("does not match pattern")) continue;
-      yield `${JSON.stringify({ name, status: "skipped", detail: String(skip) })}\n`;
+      yield format("skipped", String(skip));
     } else if (details.type !== "suite") {
-      yield `${JSON.stringify({ name, status: "passed", detail: "" })}\n`;
+      yield format("passed", "");
     }
   }
 }

@@ -3,7 +3,8 @@ import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Job } from "./jobs.ts";
+import { getBundlePath, mapLocations } from "./bundle.ts";
+import type { Job, Suite } from "./jobs.ts";
 
 /**
  * The timeout after which a job is considered hung. It is much longer than any job needs, even on a
@@ -13,11 +14,27 @@ const JOB_TIMEOUT_MS = 20 * 60_000;
 /** Time for the exit handlers of a timed-out job to stop the programs that it started. */
 const KILL_DELAY_MS = 30_000;
 
+/** A large young generation and no helper threads reduce the CPU time of garbage collection. */
+const UNIT_TEST_FLAGS = [
+  "--min-semi-space-size=32",
+  "--max-semi-space-size=32",
+  "--single-threaded-gc",
+  "--disable-warning=ExperimentalWarning",
+];
+
+export interface RunOptions {
+  readonly root: string;
+  readonly suite: Suite;
+  readonly bundleDirectory: string;
+  readonly namePattern: string | undefined;
+}
+
 export interface TestResult {
   readonly name: string;
   readonly status: "passed" | "failed" | "skipped";
   /** The error, or the reason for skipping. */
   readonly detail: string;
+  readonly durationMs: number;
 }
 
 export interface JobResult {
@@ -28,25 +45,28 @@ export interface JobResult {
   readonly seconds: number;
 }
 
-/** Runs the files of a job through tsx. A crash or a timeout is reported as a failed test. */
-export async function runJob(root: string, job: Job, namePattern?: string): Promise<JobResult> {
+/** Runs the files of a job. A crash or a timeout is reported as a failed test. */
+export async function runJob(job: Job, options: RunOptions): Promise<JobResult> {
+  const { root, suite, bundleDirectory, namePattern } = options;
   const started = performance.now();
   const directory = mkdtempSync(join(tmpdir(), "kvorum-test-"));
   const [resultsFile, outputFile] = [join(directory, "results"), join(directory, "output")];
   writeFileSync(resultsFile, "");
+  const loader = join(import.meta.dirname, "load.mjs");
+  const program = job.isBundled
+    ? [...UNIT_TEST_FLAGS, loader, getBundlePath(bundleDirectory, job)]
+    : ["--import=tsx", ...job.files];
   const args = [
-    "--import=tsx",
     `--test-reporter=${join(import.meta.dirname, "reporter.mjs")}`,
     `--test-reporter-destination=${resultsFile}`,
     ...(namePattern === undefined ? [] : [`--test-name-pattern=${namePattern}`]),
-    join(import.meta.dirname, "load.ts"),
-    ...job.files,
+    ...program,
   ];
   const outputFd = openSync(outputFile, "a");
   const child = spawn(process.execPath, args, {
     cwd: root,
     stdio: ["ignore", outputFd, outputFd],
-    env: { ...process.env, NODE_OPTIONS: "" },
+    env: { ...process.env, NODE_OPTIONS: "", KVORUM_TEST_SUITE: suite },
     timeout: JOB_TIMEOUT_MS,
   });
   closeSync(outputFd);
@@ -54,13 +74,13 @@ export async function runJob(root: string, job: Job, namePattern?: string): Prom
   const [code, signal] = await once(child, "exit");
   clearTimeout(killTimer);
 
-  const completeLines = readFileSync(resultsFile, "utf8").split("\n").slice(0, -1);
+  const completeLines = mapLocations(readFileSync(resultsFile, "utf8")).split("\n").slice(0, -1);
   const tests = completeLines.map((line): TestResult => JSON.parse(line));
-  const output = readFileSync(outputFile, "utf8");
+  const output = mapLocations(readFileSync(outputFile, "utf8"));
   rmSync(directory, { recursive: true });
   if (child.killed || (code !== 0 && !tests.some(({ status }) => status === "failed"))) {
     const detail = child.killed ? "timed out" : `exited with ${signal ?? `status ${code}`}`;
-    tests.push({ name: job.name, status: "failed", detail });
+    tests.push({ name: job.name, status: "failed", detail, durationMs: 0 });
   }
   return { job, tests, output, seconds: (performance.now() - started) / 1000 };
 }

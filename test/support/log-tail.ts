@@ -29,9 +29,9 @@ export function captureLogTail(key: string): void {
   if (source !== undefined) source.last = source.tail();
 }
 
-// Register the hook only under the test runner. Benchmarks also import this module, and registering
+// Register the hook only in a test process. Benchmarks also import this module, and registering
 // a hook there would start the test runner.
-if (process.env["NODE_TEST_CONTEXT"] !== undefined) {
+if (process.argv[1]?.endsWith(".test.ts")) {
   afterEach((t) => {
     if ("passed" in t && !t.passed)
       for (const { name, tail, last } of logSources.values())

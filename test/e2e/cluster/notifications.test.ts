@@ -97,7 +97,13 @@ describe("notifications in a cluster without workloads", { timeout: 400_000 }, (
     const watch = { type: "problems", args: ["sh", "-c", `cat >> ${join(directory, "watched")}`] };
     cluster = await Cluster.form({
       servers: 3,
-      config: { log_level: "debug", watches: [watch], autopilot: { cleanup_dead_servers: false } },
+      config: {
+        log_level: "debug",
+        watches: [watch],
+        autopilot: { cleanup_dead_servers: false },
+        // The tests count notifications, which an election after a short stall could repeat.
+        performance: { raft_multiplier: 3 },
+      },
     });
   });
   after(async () => {

@@ -94,6 +94,15 @@ describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () 
       "the new server has caught up",
       async () => (await fresh.api.get("before", "stale")) === "joined",
     );
+    // The leader lists a voter before the promotion is committed. If it died then, the other two
+    // could not elect a leader. A later write proves that both have the new configuration.
+    await leader.api.put("promoted", "yes");
+    for (const server of [fresh, stays]) {
+      await until(
+        `${server.name} has the new configuration`,
+        async () => (await server.api.get("promoted", "stale")) === "yes",
+      );
+    }
     await leader.kill();
     const next = await until("a remaining server is the leader", async () => {
       const name = await fresh.api.leader();

@@ -13,7 +13,12 @@ import { type JobResult, type RunOptions, runJob, type TestResult } from "./test
 const ROOT = dirname(import.meta.dirname);
 
 const { values: options, positionals: words } = parseArgs({
-  options: { e2e: { type: "boolean" }, name: { type: "string" }, jobs: { type: "string" }, slowest: { type: "string" } },
+  options: {
+    e2e: { type: "boolean" },
+    name: { type: "string" },
+    jobs: { type: "string" },
+    slowest: { type: "string" },
+  },
   allowPositionals: true,
 });
 const suite = options.e2e ? "e2e" : "unit";

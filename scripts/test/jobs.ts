@@ -21,7 +21,17 @@ const E2E_DIRECTORIES = ["test/e2e/", "test/conformance/"];
 const MAX_FILES_PER_JOB = 50;
 
 /** The longest jobs start first, so that none of them runs alone at the end. */
-const START_FIRST = ["test/conformance/", "test/e2e/docker/", "test/sim", "test/unit/orchestrator"];
+const START_FIRST = [
+  "test/conformance/",
+  "test/e2e/docker/",
+  "test/e2e/cluster/mixed-versions",
+  "test/e2e/",
+  "test/unit/server",
+  "test/unit/api",
+  "test/unit/orchestrator",
+  "test/sim",
+  "test/unit/daemon",
+];
 
 export function findTestFiles(root: string): string[] {
   return readdirSync(join(root, "test"), { recursive: true, encoding: "utf8" })

@@ -14,11 +14,20 @@ const JOB_TIMEOUT_MS = 20 * 60_000;
 /** Time for the exit handlers of a timed-out job to stop the programs that it started. */
 const KILL_DELAY_MS = 30_000;
 
-/** A large young generation and no helper threads reduce the CPU time of garbage collection. */
+/**
+ * Flags for short processes that compete for cores: they collect garbage rarely, and optimize only
+ * very hot functions. Without the compiler flags, a third of the CPU time goes to optimization.
+ */
 const UNIT_TEST_FLAGS = [
   "--min-semi-space-size=32",
   "--max-semi-space-size=32",
+  "--initial-old-space-size=256",
   "--single-threaded-gc",
+  "--no-flush-bytecode",
+  "--no-turbo-inlining",
+  process.versions.node.startsWith("20.")
+    ? "--interrupt-budget=1000000"
+    : "--invocation-count-for-turbofan=30000",
   "--disable-warning=ExperimentalWarning",
 ];
 

@@ -4,7 +4,7 @@ import { findCatchAllBranches } from "./catch-all.ts";
 import { listProjectFiles, readProjectFile } from "./files.ts";
 
 describe("branches on a discriminated union", () => {
-  it("have no catch-all branch, which would hide a new union member", () => {
+  it("have no catch-all branch, which would hide a new union member [slow]", () => {
     const sources = listProjectFiles().filter(
       (path) => path.startsWith("src/") && /\.tsx?$/.test(path),
     );

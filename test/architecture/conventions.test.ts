@@ -77,15 +77,16 @@ describe("the codebase", () => {
       .filter((path) => path.startsWith("src/") && !path.endsWith("/index.ts"))
       .map((path) => [path, readProjectFile(path)] as const);
     const limits = sources.filter(([path]) => path.endsWith("/limits.ts"));
+    const fileCounts = new Map<string, number>();
+    for (const [, source] of sources) {
+      for (const name of new Set(source.match(/\b[A-Z]\w+/g))) {
+        fileCounts.set(name, (fileCounts.get(name) ?? 0) + 1);
+      }
+    }
     const dead = limits.flatMap(([path, text]) =>
       [...text.matchAll(/^export const (\w+)/gm)]
         .map(([, name]) => `${name}`)
-        .filter(
-          (name) =>
-            !sources.some(
-              ([other, source]) => other !== path && new RegExp(`\\b${name}\\b`).test(source),
-            ),
-        )
+        .filter((name) => (fileCounts.get(name) ?? 0) < 2)
         .map((name) => `${path}: ${name}`),
     );
     assert.deepEqual(dead, []);

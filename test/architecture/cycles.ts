@@ -3,7 +3,7 @@ export function findCycles(
   imports: ReadonlyMap<string, readonly string[]>,
 ): readonly (readonly string[])[] {
   const reached = new Map(
-    [...imports.keys()].map((file) => [file, getTransitiveImports(file, imports)]),
+    listFilesThatReachCycles(imports).map((file) => [file, getTransitiveImports(file, imports)]),
   );
   const cycles = new Map<string, readonly string[]>();
   for (const [file, reachable] of reached) {
@@ -12,6 +12,19 @@ export function findCycles(
     cycles.set(cycle.join(" "), cycle);
   }
   return [...cycles.values()];
+}
+
+/** Repeatedly removes the files that import no remaining file, and returns the rest. */
+function listFilesThatReachCycles(imports: ReadonlyMap<string, readonly string[]>): string[] {
+  const remaining = new Map(imports);
+  let previousSize: number;
+  do {
+    previousSize = remaining.size;
+    for (const [file, imported] of remaining) {
+      if (!imported.some((other) => remaining.has(other))) remaining.delete(file);
+    }
+  } while (remaining.size < previousSize);
+  return [...remaining.keys()];
 }
 
 /**

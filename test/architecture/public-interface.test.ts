@@ -25,7 +25,9 @@ const CURRENT: Readonly<Record<string, () => readonly string[] | Promise<readonl
 
 describe("the public interface", () => {
   for (const [kind, list] of Object.entries(CURRENT)) {
-    it(`still includes every ${kind} that was public in an earlier release`, async () => {
+    // Listing the exports needs the type checker.
+    const tag = kind === "export" ? " [slow]" : "";
+    it(`still includes every ${kind} that was public in an earlier release${tag}`, async () => {
       const released = RELEASED.filter((line) => line.startsWith(`${kind} `));
       assert(released.length > 0);
       const current = new Set(await list());

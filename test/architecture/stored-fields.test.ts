@@ -40,7 +40,7 @@ function declaredVersion(path: string): number {
   );
 }
 
-describe("versions of stored commands and fields", () => {
+describe("versions of stored commands and fields [slow]", () => {
   let fields: readonly string[] = [];
   before(() => {
     fields = listStoredFields();

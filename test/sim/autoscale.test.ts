@@ -2,6 +2,7 @@
 // and their CPU samples drive the next scaling decision. The samples are noisy and delayed.
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { markSlowAfter } from "../support/slow.ts";
 import { until } from "../support/until.ts";
 import {
   buildSample,
@@ -135,12 +136,12 @@ class LoadSimulation implements AsyncDisposable {
 }
 
 /**
- * Defines a test that runs a scenario for several seeds. Each run starts with a service whose
+ * Defines a test of a scenario for each of several seeds. Each run starts with a service whose
  * replica count already matches its load.
  */
 function simulate(title: string, scenario: (sim: LoadSimulation) => Promise<void>): void {
-  it(title, async () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    it(`${title}, seed ${seed}${markSlowAfter(1, seed)}`, async () => {
       await using sim = new LoadSimulation(seed);
       try {
         assert.deepEqual(await sim.run(30), []);
@@ -148,8 +149,8 @@ function simulate(title: string, scenario: (sim: LoadSimulation) => Promise<void
       } catch (cause) {
         throw new Error(`Failed with seed ${seed}: ${sim.summary}`, { cause });
       }
-    }
-  });
+    });
+  }
 }
 
 function assertDirection(changes: readonly number[], sign: 1 | -1): void {

@@ -1,7 +1,7 @@
 // Runs random sequences of administrative steps against real agents. For more than the default:
 //
 //   export KVORUM_TEST_STEPS=30
-//   for seed in $(seq 2 50); do KVORUM_TEST_SEED=$seed npm test -- cluster/lockout; done
+//   for seed in $(seq 2 50); do KVORUM_TEST_SEED=$seed npm run test:e2e -- cluster/lockout; done
 import { describe, it } from "node:test";
 import { SimRandom } from "../../sim/engine/random.ts";
 import { freeLoopback } from "../../support/addresses.ts";

@@ -46,7 +46,7 @@ async function runIdleSeed(seed: number): Promise<number> {
 }
 
 describe("a mostly idle cluster with the default multiplier, under random faults", () => {
-  it(`maintains its invariants, seeds 1 to ${SEEDS}`, async () => {
+  it(`maintains its invariants, seeds 1 to ${SEEDS} [slow]`, async () => {
     let idleSamples = 0;
     for (let seed = 1; seed <= SEEDS; seed++)
       idleSamples += await runIdleSeed(seed).catch((error: unknown) =>

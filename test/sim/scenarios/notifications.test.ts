@@ -72,7 +72,7 @@ async function replaceLeader(world: World): Promise<void> {
   );
 }
 
-it("a new leader repeats only the notification in flight, with the same ID", () =>
+it("a new leader repeats only the notification in flight, with the same ID [slow]", () =>
   runWithWebhook(async ({ world, api, web }) => {
     web.state = "mute";
     await setCheck(api, "critical");
@@ -88,7 +88,7 @@ it("a new leader repeats only the notification in flight, with the same ID", () 
     assert.equal(web.list(NO_LEADER), "");
   }));
 
-it("a restore keeps the receiver, which learns that the problem is gone", () =>
+it("a restore keeps the receiver, which learns that the problem is gone [slow]", () =>
   runWithWebhook(async ({ world, api, web, archive }) => {
     await setCheck(api, "critical");
     await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "+");
@@ -96,7 +96,7 @@ it("a restore keeps the receiver, which learns that the problem is gone", () =>
     await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "+-");
   }));
 
-it("a new leader delivers a problem that ended while the receiver was down", () =>
+it("a new leader delivers a problem that ended while the receiver was down [slow]", () =>
   runWithWebhook(async ({ world, api, web }) => {
     web.state = "down";
     await setCheck(api, "critical");
@@ -113,7 +113,7 @@ it("a new leader delivers a problem that ended while the receiver was down", () 
     await expectWithin(world, WITHIN_MS, () => web.list(CHECK) === "-");
   }));
 
-it("a survivor reports a lost quorum once, and its end after a restart", () =>
+it("a survivor reports a lost quorum once, and its end after a restart [slow]", () =>
   runWithWebhook(async ({ world, web }) => {
     await world.scheduler.sleep(DELAY_MS);
     const [first, second, survivor] = world.agents;

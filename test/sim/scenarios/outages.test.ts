@@ -29,7 +29,7 @@ describe("a failed node that returns", () => {
   }
 
   for (const seed of SEEDS)
-    it(`passes as soon as its checks are synced, and not before, seed ${seed}`, () =>
+    it(`passes as soon as its checks are synced, and not before, seed ${seed} [slow]`, () =>
       runScenario({ seed }, async (world) => {
         const { agent, getStatus, untilAlive } = await failNode(world);
         await agent.http("PUT", "/v1/agent/check/fail/service:web");
@@ -39,7 +39,7 @@ describe("a failed node that returns", () => {
         assert.equal(getStatus("service:web"), "critical");
       }));
 
-  it("passes after a timeout if its agent reports no sync", () =>
+  it("passes after a timeout if its agent reports no sync [slow]", () =>
     runScenario({ seed: 1 }, async (world) => {
       const { agent, getStatus, untilAlive } = await failNode(world);
       agent.running?.local?.stopSync();
@@ -50,7 +50,7 @@ describe("a failed node that returns", () => {
 
 describe("a server that loses power", () => {
   for (const at of [0, 1, 2])
-    it(`causes blocking queries to fail over before the connection times out, server ${at + 1}`, () =>
+    it(`causes blocking queries to fail over before the connection times out, server ${at + 1} [slow]`, () =>
       runScenario({ seed: 1 }, async (world, api) => {
         const lost = world.getAgent(at);
         const others = world.agents.filter((agent) => agent !== lost);
@@ -68,7 +68,7 @@ describe("a server that loses power", () => {
       }));
 
   for (const seed of SEEDS)
-    it(`yields its WAN name to a replacement at another address, seed ${seed}`, () =>
+    it(`yields its WAN name to a replacement at another address, seed ${seed} [slow]`, () =>
       runScenario({ seed, settings: () => ({ ports: { serf_wan: 8302 } }) }, async (world) => {
         const [lost = assert.fail(), ...others] = world.servers;
         await world.scheduler.sleep(3_000);
@@ -90,7 +90,7 @@ describe("a new leader that briefly loses its only follower", () => {
   const settings = () => ({ performance: { raft_multiplier: 1 } });
 
   for (const seed of SEEDS)
-    it(`runs services after it has succeeded itself, seed ${seed}`, () =>
+    it(`runs services after it has succeeded itself, seed ${seed} [slow]`, () =>
       runScenario({ seed, featureNames, settings }, async (world, api) => {
         const getTerm = (): number => world.leader()?.server?.raft.status().term ?? 0;
         const killed = world.leader();

@@ -51,7 +51,7 @@ describe("an agent under a service manager", { timeout: 120_000 }, () => {
     };
   }
 
-  it("stops on a SIGTERM that arrives before the node has begun to start", async () => {
+  it("stops on a SIGTERM that arrives before the node has begun to start [slow]", async () => {
     const { data, start } = await prepare("early");
     // Replace the file with a FIFO, so that the agent blocks early in startup until the test closes
     // the FIFO.

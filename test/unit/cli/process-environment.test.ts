@@ -8,7 +8,7 @@ import { createTempDirectory, RunningProgram, removeDirectory } from "../../supp
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-describe("a hostile process environment", { timeout: 120_000 }, () => {
+describe("a hostile process environment [slow]", { timeout: 120_000 }, () => {
   let directory = "";
   before(() => {
     directory = createTempDirectory("surroundings");

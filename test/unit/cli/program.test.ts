@@ -12,7 +12,7 @@ describe("bin/kvorum", () => {
   const getOutput = (command: string, args: readonly string[]): string =>
     execFileSync(command, args, { encoding: "utf8", timeout: 60_000 });
 
-  it("runs directly, through a symlink, and as an argument to Node", () => {
+  it("runs directly, through a symlink, and as an argument to Node [slow]", () => {
     const link = join(directory, "consul with a blank");
     symlinkSync(PROGRAM, link);
     const expected = getOutput(PROGRAM, ["version"]);

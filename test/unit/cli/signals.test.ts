@@ -13,7 +13,7 @@ import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
-describe("signals", { timeout: 120_000 }, () => {
+describe("signals [slow]", { timeout: 120_000 }, () => {
   const directory = createTempDirectory("signals-of-commands");
   let agent: ServerProcess;
 

@@ -7,7 +7,7 @@ import { after, describe, it } from "node:test";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 
-describe("tls", () => {
+describe("tls [slow]", () => {
   const directory = createTempDirectory("tls");
   after(() => removeDirectory(directory));
   const run = (...args: readonly string[]) =>

@@ -90,7 +90,7 @@ describe("the size of expanded templates", () => {
   };
   const context = { ...CONTEXT, service: { ...CONTEXT.service, labels: { a: "1", b: "2" } } };
   for (const [name, templates] of Object.entries(oversized)) {
-    it(`is limited for ${name}`, () => {
+    it(`is limited for ${name} [slow]`, () => {
       const expected = { code: "bad-request", message: /exceeds the limit/ };
       assert.throws(
         () => expandContainerSpec({ Env: templates.map((template) => `A=${template}`) }, context),

@@ -299,7 +299,7 @@ describe("ACME certificates", () => {
       assert.match(site.problems.find((text) => text.includes(` ${host}: `)) ?? "", reason);
   });
 
-  it("leave orders for others when namespaces ask for too many", async () => {
+  it("leave orders for others when namespaces ask for too many [slow]", async () => {
     await using site = new Site();
     site.failure = (host) => (host.endsWith(".net") ? new AcmeError("dns", "none") : undefined);
     const count = (domain: string) =>
@@ -320,7 +320,7 @@ describe("ACME certificates", () => {
     assert.deepEqual([count(".net"), count(".com")], [149, 2]);
   });
 
-  it("limit a namespace's share of a registered domain for a week", async () => {
+  it("limit a namespace's share of a registered domain for a week [slow]", async () => {
     await using site = new Site();
     site.setIngress("greedy", listHosts(21, "example.co.uk"));
     site.elect();

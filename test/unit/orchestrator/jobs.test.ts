@@ -91,7 +91,7 @@ describe("a scheduled job", () => {
     return swarm;
   }
 
-  it("runs on schedule and retains the most recent runs", async () => {
+  it("runs on schedule and retains the most recent runs [slow]", async () => {
     await using swarm = await runs("", 1_000, 8);
     assert.equal(swarm.service("cron").job?.iteration, 8);
     assert.deepEqual(
@@ -118,7 +118,7 @@ describe("a scheduled job", () => {
     assert.equal(swarm.service("cron").job?.iteration, 1);
   });
 
-  it("skips, overlaps or replaces an active run according to the overlap policy", async () => {
+  it("skips, overlaps or replaces an active run according to the overlap policy [slow]", async () => {
     const active = (swarm: FakeSwarm): number =>
       swarm.tasks("cron").filter(({ status }) => status.state === "running").length;
     await using forbidden = await runs("forbid", 90_000, 4);

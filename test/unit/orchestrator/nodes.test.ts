@@ -35,7 +35,7 @@ describe("node lifecycle", () => {
     assert.equal(swarm.tasks("web").length, 3);
   });
 
-  it("replaces hundreds of tasks on lost nodes and marks the old tasks for shutdown", async () => {
+  it("replaces hundreds of tasks on lost nodes and marks the old tasks for shutdown [slow]", async () => {
     const names = Array.from({ length: 12 }, (_, at) => `n${at}`);
     await using swarm = await withNodes(names);
     swarm.addService("web", { Mode: replicas(720) });

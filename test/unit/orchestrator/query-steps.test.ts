@@ -103,7 +103,7 @@ function copyRows(swarm: KubeSwarm): void {
   }
 }
 
-describe("with many objects and problems", () => {
+describe("with many objects and problems [slow]", () => {
   let context: OrchestratorContext;
   let objectProblems: ObjectProblems;
   const step = { reads: 0, problems: new Set<object>() };

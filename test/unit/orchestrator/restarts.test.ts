@@ -85,7 +85,7 @@ describe("task restarts", () => {
     assert.ok((await tasksWithin(1)) > 10);
   });
 
-  it("restarts a task immediately after its first failure or a stable run, and backs off after repeated failures", async () => {
+  it("restarts a task immediately after its first failure or a stable run, and backs off after repeated failures [slow]", async () => {
     await using worked = await createExitingSwarm("failed", undefined, { afterMs: 6_000 });
     await worked.run(6_900);
     assert.equal(worked.running("web").length, 1);
@@ -116,7 +116,7 @@ describe("task history", () => {
     return swarm.tasks("web").length;
   }
 
-  it("retains old tasks up to the cluster's history limit, but retains every attempt if MaxAttempts is set", async () => {
+  it("retains old tasks up to the cluster's history limit, but retains every attempt if MaxAttempts is set [slow]", async () => {
     assert.equal(await countRetained(3, {}), 3);
     assert.equal(await countRetained(0, {}), 1);
     assert.ok((await countRetained(-1, {})) > 10);
@@ -125,7 +125,7 @@ describe("task history", () => {
 });
 
 describe("failover of lost nodes", () => {
-  it("limits concurrent replacements to protect the remaining nodes", async () => {
+  it("limits concurrent replacements to protect the remaining nodes [slow]", async () => {
     await using swarm = new FakeSwarm({ behaviour: { startMs: 1_000 } });
     for (const name of ["n1", "n2", "n3", "n4"]) swarm.addNode(name);
     for (const name of ["a", "b"])

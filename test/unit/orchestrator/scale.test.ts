@@ -91,7 +91,7 @@ const QUERIES: Readonly<Record<string, readonly string[]>> = {
   "GET /swarm/why": ["name=app1", "name=app1-pending", "name=n1", "port=10001"],
 };
 
-describe("the orchestrator with many applications", () => {
+describe("the orchestrator with many applications [slow]", () => {
   let few: MeteredSwarm;
   let many: MeteredSwarm;
   before(async () => {
@@ -163,7 +163,7 @@ describe("the orchestrator with many applications", () => {
     assertYields("the summary", () => many.leader.summarize()));
 });
 
-describe("a large plan", () => {
+describe("a large plan [slow]", () => {
   it("is written in entries of limited size", async () => {
     const sizes: number[] = [];
     await using swarm = new FakeSwarm({

@@ -19,7 +19,7 @@ function listDataStates({ view }: VolumeSwarm): readonly unknown[] {
 }
 
 describe("a volume whose task starts in a full store", () => {
-  it("is recorded in the reserve, while a large service waits for room", async () => {
+  it("is recorded in the reserve, while a large service waits for room [slow]", async () => {
     await using swarm = await createStartingSwarm();
     await using _quota = exhaustQuota(swarm, 1.06);
     swarm.addService("large", { Mode: { Replicated: { Replicas: 500 } } });

@@ -9,7 +9,7 @@ import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 describe("concurrent restores", () => {
-  it("all succeed, except one whose client disconnects from a follower after the upload", async (t) => {
+  it("all succeed, except one whose client disconnects from a follower after the upload [slow]", async (t) => {
     await using cluster = await TestCluster.start(2);
     const { backend } = cluster.followers[0] ?? assert.fail();
     const archive = await buffer((await backend.saveSnapshot({ options: READ })).chunks);

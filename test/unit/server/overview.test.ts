@@ -21,7 +21,7 @@ async function readOverview({ backend }: RunningServer): Promise<ClusterOverview
 }
 
 describe("the overview of a cluster without the orchestrator", () => {
-  it("shows the quorum, and still responds when the leader is lost", async () => {
+  it("shows the quorum, and still responds when the leader is lost [slow]", async () => {
     await using cluster = await TestCluster.start(2);
     const { leader, followers } = cluster;
     await until(

@@ -188,7 +188,7 @@ describe("a single server", () => {
     await rejected;
   });
 
-  it("keeps ten thousand blocking queries waiting and wakes them all with one write", async () => {
+  it("keeps ten thousand blocking queries waiting and wakes them all with one write [slow]", async () => {
     await put("herd", "1");
     const { meta } = await get("herd");
     const waiting = Array.from({ length: 10_000 }, () =>
@@ -257,7 +257,7 @@ describe("a single server", () => {
     });
   });
 
-  it("keeps a renewed session alive, then expires it and releases its lock", async () => {
+  it("keeps a renewed session alive, then expires it and releases its lock [slow]", async () => {
     const ttlMs = 1_000;
     const id = await session({ ttl: `${ttlMs}ms` });
     assert.equal(await lock("ttl", id), true);

@@ -252,7 +252,7 @@ describe("a three-server cluster", () => {
 });
 
 describe("operator Raft commands", () => {
-  it("removes a server from Raft and the catalog, and adds it again", async () => {
+  it("removes a server from Raft and the catalog, and adds it again [slow]", async () => {
     await using cluster = await TestCluster.start(3);
     const victim = cluster.followers[0];
     assert.ok(victim !== undefined);

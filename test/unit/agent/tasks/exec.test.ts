@@ -10,7 +10,7 @@ import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { MockEngine } from "./mock-engine.ts";
 
-it("keeps only the end of a probe's output, however long it is", async (t) => {
+it("keeps only the end of a probe's output, however long it is [slow]", async (t) => {
   const directory = createTempDirectory("exec");
   t.after(() => removeDirectory(directory));
   await using engine = await MockEngine.start(directory);

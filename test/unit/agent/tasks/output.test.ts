@@ -48,7 +48,7 @@ describe("process log files", () => {
     assert(from === 0 || all[from - 1] === LINE_END, "starts at a line boundary");
   };
 
-  it("loses no output from a program that writes continuously", async (t) => {
+  it("loses no output from a program that writes continuously [slow]", async (t) => {
     if (!canCollapse)
       return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE, and the package koffi");
     const file = new RotatingStreamLog(

@@ -35,7 +35,7 @@ describe("the task runner", () => {
   after(() => removeDirectory(directory));
 
   for (const [number, [name, replace]] of Object.entries(SUCCESSIONS).entries()) {
-    it(`waits for the previous task to exit when that task ${name}`, async () => {
+    it(`waits for the previous task to exit when that task ${name} [slow]`, async () => {
       const log = join(directory, `log${number}`);
       const readLog = (): string[] =>
         existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : [];
@@ -63,7 +63,7 @@ describe("the task runner", () => {
     });
   }
 
-  it("announces a task's ports from its start until its end, without new assignments", async () => {
+  it("announces a task's ports from its start until its end, without new assignments [slow]", async () => {
     const servers = new FakeServers();
     await using node = new TestNode(servers, {
       engine: undefined,

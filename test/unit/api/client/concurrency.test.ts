@@ -15,7 +15,7 @@ async function connectToMock(t: TestContext, respond: RequestListener): Promise<
 }
 
 describe("a client with many requests", () => {
-  it("completes more writes and blocking reads than the agent allows connections", async () => {
+  it("completes more writes and blocking reads than the agent allows connections [slow]", async () => {
     await using agent = await startAgent();
     using client = agent.client();
     for (const key of ["quiet", "changing"]) await client.kv.put(key, "old");

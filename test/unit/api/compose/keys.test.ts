@@ -74,7 +74,7 @@ for (const read of [readCompose, readStack])
     const load = (document: object) =>
       read({ "compose.yaml": JSON.stringify(document), ...FILES }, { V: "v" });
 
-    it("are never silently ignored, and are applied or rejected if they are security restrictions", async () => {
+    it("are never silently ignored, and are applied or rejected if they are security restrictions [slow]", async () => {
       const problems: string[] = [];
       const baselines = new Map<string, string>();
       for (const [path, sample, context = {}] of SPECIFICATION_KEYS) {

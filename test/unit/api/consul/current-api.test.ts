@@ -104,7 +104,7 @@ describe("the API of current Consul", () => {
     assert.deepEqual(await json("GET catalog/services?filter=ServiceName==mq"), { mq: ["a"] });
   });
 
-  it("rejects other scopes on every read route", async () => {
+  it("rejects other scopes on every read route [slow]", async () => {
     const reads = HTTP_API_ROUTES.filter(
       ({ method, path }) => method === "GET" && /^\/v1\/(?!engine)/.test(path),
     );
@@ -117,7 +117,7 @@ describe("the API of current Consul", () => {
     }
   });
 
-  it("ignores query options that a read route does not support", async () => {
+  it("ignores query options that a read route does not support [slow]", async () => {
     const streams = /engine|watch|monitor|snapshot|trace/;
     const reads = HTTP_API_ROUTES.filter(
       ({ method, path }) => method === "GET" && path.startsWith("/v1/") && !streams.test(path),

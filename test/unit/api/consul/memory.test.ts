@@ -104,7 +104,7 @@ async function startBusy(): Promise<{ port: number; reads: () => number }> {
 for (const encoding of ENCODINGS) {
   describe(`streams with ${encoding} encoding`, { timeout: 120_000 }, () => {
     for (const path of ["/v1/watch?on=kv/big", "/v1/agent/journal?follow&key=big&values"]) {
-      it(`${path} closes the stream with an error message when the client stops reading`, async () => {
+      it(`${path} closes the stream with an error message when the client stops reading [slow]`, async () => {
         const { port, reads } = await startBusy();
         const response = await open(port, path, encoding);
         await untilSteady(reads);
@@ -120,7 +120,7 @@ for (const encoding of ENCODINGS) {
       });
     }
 
-    it("/v1/agent/monitor reports how many lines it dropped", async () => {
+    it("/v1/agent/monitor reports how many lines it dropped [slow]", async () => {
       const { port, log } = await start();
       const response = await open(port, "/v1/agent/monitor?logjson", encoding);
       const before = liveBytes();
@@ -143,7 +143,7 @@ for (const encoding of ENCODINGS) {
       await until("the listener is removed", () => log.listening === 0);
     });
 
-    it("/v1/watch does not disconnect a client when a single event exceeds the backlog limit", async () => {
+    it("/v1/watch does not disconnect a client when a single event exceeds the backlog limit [slow]", async () => {
       const value = randomValue(2 * MIB);
       const { port } = await start({
         "KV.Get": ({ key, options: { minIndex } }) =>
@@ -194,7 +194,7 @@ async function untilSteady(count: () => number): Promise<void> {
 }
 
 describe("request bodies", { timeout: 120_000 }, () => {
-  it("every route that buffers its body rejects one that exceeds its limit", async () => {
+  it("every route that buffers its body rejects one that exceeds its limit [slow]", async () => {
     const { port } = await start();
     const { config } = testOptions(new ScriptedBackend());
     for (const { method, path, body } of HTTP_API_ROUTES) {

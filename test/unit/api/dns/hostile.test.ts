@@ -23,7 +23,7 @@ async function isServing(dns: TestDns, how = ""): Promise<boolean> {
 }
 
 describe("DNS under hostile input", () => {
-  it("keeps serving after thousands of malformed messages and counts them", async () => {
+  it("keeps serving after thousands of malformed messages and counts them [slow]", async () => {
     await using dns = await TestDns.start(WEB);
     const next = createSeededRandom(7);
     const socket = dgram.createSocket("udp4");
@@ -106,7 +106,7 @@ describe("DNS under hostile input", () => {
     socket.destroy();
   });
 
-  it("keeps serving other clients when one does not read its responses", async () => {
+  it("keeps serving other clients when one does not read its responses [slow]", async () => {
     await using dns = await TestDns.start({ ...WEB, many: buildInstances("many", 1_500) });
     const question = encodeTestQuery("SRV many.service.consul");
     const length = Buffer.alloc(2);
@@ -118,7 +118,7 @@ describe("DNS under hostile input", () => {
     greedy.destroy();
   });
 
-  it("truncates a large response to a random subset that fits 64 KiB over TCP or the client's UDP buffer", async () => {
+  it("truncates a large response to a random subset that fits 64 KiB over TCP or the client's UDP buffer [slow]", async () => {
     await using dns = await TestDns.start({ many: buildInstances("many", 5_000) });
     const first = new Set<string>();
     for (let round = 0; round < 3; round++) {

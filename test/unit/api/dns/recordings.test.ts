@@ -18,7 +18,7 @@ const SILENT_ON_LONG_META = /longmeta/;
 
 describe("DNS compatibility with recorded Consul 1.8.7 responses", () => {
   for (const group of GROUPS) {
-    it(`matches Consul with the "${group.name}" configuration`, async () => {
+    it(`matches Consul with the "${group.name}" configuration [slow]`, async () => {
       const recorded = JSON.parse(
         readFileSync(join(RECORDINGS, `${group.name}.json`), "utf8"),
       ) as Answers;

@@ -99,7 +99,7 @@ describe("DNS backed by server state", () => {
     );
   });
 
-  it("keeps the reverse index of a large catalog until an address changes", async (t) => {
+  it("keeps the reverse index of a large catalog until an address changes [slow]", async (t) => {
     await using cluster = await TestCluster.start(1, { dns: DNS });
     const node = cluster.nodes[0] ?? assert.fail();
     const numbers = Array.from({ length: MAX_SMALL_LOOKUP_ROWS + 1 }, (_, at) => at);
@@ -117,7 +117,7 @@ describe("DNS backed by server state", () => {
     assert.notEqual(await lookUp("2.0.0.10"), "n2.node.dc1.consul");
   });
 
-  it("serves stale local state when there is no leader", async () => {
+  it("serves stale local state when there is no leader [slow]", async () => {
     await using cluster = await TestCluster.start(3, { dns: DNS, rpcHoldTimeoutMs: 300 });
     const [first, second, third] = cluster.nodes;
     assert(first !== undefined && second !== undefined && third !== undefined);
@@ -133,7 +133,7 @@ describe("DNS backed by server state", () => {
       assert.equal((await query(third, `A ${name}`))?.answer.length, 1);
   });
 
-  it("queries the leader when allow_stale is off, and returns SERVFAIL without SOA if there is none", async () => {
+  it("queries the leader when allow_stale is off, and returns SERVFAIL without SOA if there is none [slow]", async () => {
     await using cluster = await TestCluster.start(2, {
       dns: { ...DNS, allowStale: false },
       rpcHoldTimeoutMs: 300,

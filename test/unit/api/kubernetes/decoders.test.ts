@@ -76,7 +76,7 @@ describe("Kubernetes decoders", () => {
     }
   });
 
-  it("accept a corrupted protobuf body or reject it with 400", () => {
+  it("accept a corrupted protobuf body or reject it with 400 [slow]", () => {
     for (let seed = 1; seed <= 1_000; seed++) {
       const random = createSeededRandom(seed);
       const sample = RECORDED[random(RECORDED.length)];
@@ -95,7 +95,7 @@ describe("Kubernetes decoders", () => {
     }
   });
 
-  it("normalize any well-typed object idempotently into a form that can be validated and displayed", () => {
+  it("normalize any well-typed object idempotently into a form that can be validated and displayed [slow]", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const random = createSeededRandom(seed);
       for (const kind of KIND_NAMES) {

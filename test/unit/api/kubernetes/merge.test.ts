@@ -134,7 +134,7 @@ describe("server-side apply", () => {
     assert.deepEqual(apply(edited, buildPod({}), "helm", true), live);
   });
 
-  it("keeps only the list items that at least one manager still applies, and is idempotent", () => {
+  it("keeps only the list items that at least one manager still applies, and is idempotent [slow]", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const random = createSeededRandom(seed);
       const applied = new Map<string, readonly string[]>();

@@ -19,7 +19,7 @@ async function readEvents(api: TestApi, path: string, version: unknown, count: n
 }
 
 describe("a watch that resumes from an event's version", () => {
-  it("gets all later events on any server, also of objects that were written together", async () => {
+  it("gets all later events on any server, also of objects that were written together [slow]", async () => {
     const contexts: OrchestratorContext[] = [];
     await using cluster = await TestCluster.start(2, undefined, {
       orchestrator: (context) => {

@@ -139,7 +139,7 @@ describe("a gossip member under hostile input", () => {
       assert.equal(us.gossip.member(name), undefined);
   });
 
-  it("reports each kind of bad input in metrics and logs", async (t) => {
+  it("reports each kind of bad input in metrics and logs [slow]", async (t) => {
     const loop = await freeLoopback();
     const [key, other] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
     await using sealed = await startTestMember({
@@ -268,7 +268,7 @@ describe("a gossip member under hostile input", () => {
     assert.equal(plain.gossip.localMember().status, "alive");
   });
 
-  it("withstands malformed streams, decompression bombs, idle peers and excess connections", async () => {
+  it("withstands malformed streams, decompression bombs, idle peers and excess connections [slow]", async () => {
     const loop = await freeLoopback();
     await using us = await startTestMember({
       name: "us",

@@ -43,7 +43,7 @@ describe("two clusters of one datacenter", () => {
     ["equal keys", KEY, KEY],
     ["different keys", KEY, randomBytes(32)],
   ] as const)
-    it(`stay separate with ${keys}, regardless of join direction`, async () => {
+    it(`stay separate with ${keys}, regardless of join direction [slow]`, async () => {
       const net = await freeLoopback();
       await using a = await agent("server-a", `${net}.1`, {
         cluster: "a",

@@ -8,7 +8,7 @@ import { createFakeBackend, READ, startRpc, testNodeId } from "./helpers.ts";
 const WATCHERS = 400;
 const ROW = { value: "x".repeat(400_000) };
 
-describe("large replies to many blocking queries", () => {
+describe("large replies to many blocking queries [slow]", () => {
   for (const method of ["KV.Get", "KV.List"] as const)
     it(`encodes ${method} as the peer reads, and lets another result overtake`, async () => {
       await using scope = new Scope();

@@ -15,7 +15,7 @@ import { assertEntries, commands, createSeededRandom, StorageFixture } from "./f
 
 const ROUNDS = 4;
 
-describe("storage after kill -9", () => {
+describe("storage after kill -9 [slow]", () => {
   it(`keeps every acknowledged entry across ${ROUNDS} kills`, async () => {
     await using bench = await StorageFixture.create();
     const random = createSeededRandom(7);
@@ -70,7 +70,7 @@ describe("storage after kill -9", () => {
   });
 });
 
-describe("toggling encryption during re-encryption", () => {
+describe("toggling encryption during re-encryption [slow]", () => {
   it("retains a key while log records still use it, even if encryption was enabled only briefly", async () => {
     await using bench = await StorageFixture.create();
     const { platform, directory } = bench;

@@ -43,7 +43,7 @@ describe("the configuration keys of current Consul", () => {
     for (const { key, values } of ALL_KEYS) assert.doesNotThrow(() => parse(key, values[0]), key);
   });
 
-  it("either take effect or are reported in a warning or error", async () => {
+  it("either take effect or are reported in a warning or error [slow]", async () => {
     for (const { key, values } of ALL_KEYS.filter(
       ({ key }) => ![...ALWAYS_ON, INVALID_IF_SET].includes(key),
     )) {

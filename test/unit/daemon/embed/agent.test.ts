@@ -52,7 +52,7 @@ describe("embedded agent", () => {
     );
   });
 
-  it("runs orchestrated services like a standalone agent", async () => {
+  it("runs orchestrated services like a standalone agent [slow]", async () => {
     await using agent = await startAgent();
     const body = JSON.stringify({
       Name: "idle",

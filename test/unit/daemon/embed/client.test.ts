@@ -149,7 +149,7 @@ describe("the typed client", () => {
   });
 
   for (const limit of [1, 2])
-    it(`replaces a session that ends while it waits for a lock with limit ${limit}`, async () => {
+    it(`replaces a session that ends while it waits for a lock with limit ${limit} [slow]`, async () => {
       const key = `waited-${limit}`;
       const first = await client.lock(key, { limit });
       await using _second = limit === 2 ? await client.lock(key, { limit }) : undefined;

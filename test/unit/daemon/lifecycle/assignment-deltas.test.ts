@@ -69,7 +69,7 @@ function summary({ tasks, secrets }: NodeAssignments): readonly string[] {
 }
 
 describe("assignment deltas", () => {
-  it("include the secrets that tasks reference by name, and the volumes that are bound to the node", async () => {
+  it("include the secrets that tasks reference by name, and the volumes that are bound to the node [slow]", async () => {
     const { fixture, read } = createFixture();
     const next = createSeededRandom(11);
     const toVersions = ({ secrets, volumes = [] }: NodeAssignments): readonly string[] =>

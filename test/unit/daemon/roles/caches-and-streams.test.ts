@@ -84,7 +84,7 @@ async function startServer({ tokenTtlMs = 3_600_000, dnsUsesCache = false } = {}
 
 describe("caches with ACLs", { timeout: 120_000 }, () => {
   for (const dnsUsesCache of [false, true]) {
-    it(`apply a change of the default token immediately when dns_config.use_cache is ${dnsUsesCache}`, async () => {
+    it(`apply a change of the default token immediately when dns_config.use_cache is ${dnsUsesCache} [slow]`, async () => {
       await using server = await startServer({ dnsUsesCache });
       const resolver = new Resolver();
       resolver.setServers([...server.node.dnsAddresses]);
@@ -168,7 +168,7 @@ describe("large results on a server", { timeout: 120_000 }, () => {
     );
   });
 
-  it("a transaction returns 150,000 keys without overflowing the call stack", async () => {
+  it("a transaction returns 150,000 keys without overflowing the call stack [slow]", async () => {
     await using server = await startServer();
     const options = { datacenter: "", token: ROOT };
     const set = (name: string) =>

@@ -105,7 +105,7 @@ describe("startServerAgent", () => {
       );
     }));
 
-  it("stops on SIGTERM, and leaves the cluster only if leave_on_terminate is set", async () => {
+  it("stops on SIGTERM, and leaves the cluster only if leave_on_terminate is set [slow]", async () => {
     for (const leaveOnTerminate of [false, true]) {
       await using cluster = await TestCluster.start(2);
       await using scope = new Scope();
@@ -134,7 +134,7 @@ describe("startServerAgent", () => {
     }
   });
 
-  it("plans and performs a single-server recovery after quorum loss", () =>
+  it("plans and performs a single-server recovery after quorum loss [slow]", () =>
     withTempDir(async (directory) => {
       await using cluster = await TestCluster.start(2);
       const config = createServerConfig(3, { dataDir: directory });
@@ -208,7 +208,7 @@ describe("startServerAgent", () => {
 });
 
 describe("servers whose addresses have all changed", () => {
-  it("reconnect through announced addresses and update the Raft configuration", async () => {
+  it("reconnect through announced addresses and update the Raft configuration [slow]", async () => {
     const directories = await Promise.all(
       [1, 2, 3].map(() => mkdtemp(join(tmpdir(), "kvorum-move-"))),
     );

@@ -93,7 +93,7 @@ describe("an archive of a tree", () => {
 });
 
 describe("extraction", () => {
-  it("reads every format of GNU tar", async () => {
+  it("reads every format of GNU tar [slow]", async () => {
     using scratch = new Scratch();
     const source = scratch.createSample();
     const expected = describeTree(source, "%Ts");

@@ -17,7 +17,7 @@ before(async () => {
 after(() => rm(directory, { recursive: true }));
 
 describe("directory lock", () => {
-  it("is taken over from a killed holder, but not from a live one", async (t) => {
+  it("is taken over from a killed holder, but not from a live one [slow]", async (t) => {
     const script = `
       import { LocalFileSystem } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/fs/files.ts"))};
       await new LocalFileSystem().lock(${JSON.stringify(directory)});
@@ -79,7 +79,7 @@ describe("directory lock", () => {
     await lock[Symbol.asyncDispose]();
   });
 
-  it("works on a file system without hard links", async (t) => {
+  it("works on a file system without hard links [slow]", async (t) => {
     const library = join(directory, "nolink.so");
     const source = `#include <errno.h>
       int link(const char *from, const char *to) { (void)from; (void)to; errno = EPERM; return -1; }`;

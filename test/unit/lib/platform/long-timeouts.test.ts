@@ -53,7 +53,8 @@ describe("a timeout of a month", () => {
   });
 
   it("is never passed to Node's built-in timers, because all direct timer calls use constant delays", () => {
-    const allowed = /^src\/(ui\/|lib\/platform\/(dial\/timer|loop-lag|runtime-metrics)\.ts)/;
+    const allowed =
+      /^src\/(ui\/|lib\/platform\/(dial\/timer|event-loop\/loop-lag|runtime-metrics)\.ts)/;
     const calls = listProjectFiles()
       .filter((path) => /^src\/.*\.ts$/.test(path) && !allowed.test(path))
       .flatMap((path) =>

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import dgram from "node:dgram";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { after, before, describe, it } from "node:test";
+import { before, describe, it } from "node:test";
 import { enableTcpKeepAlive } from "../../../../src/lib/platform/net/keep-alive.ts";
 import { RealNetwork } from "../../../../src/lib/platform/net/network.ts";
 import { loadSystemCalls, type SystemCalls } from "../../../../src/lib/platform/system-calls.ts";
@@ -32,7 +32,7 @@ describe("system calls", () => {
     it(`a UDP socket bound to ${wildcard} replies from ${destination} when the request was sent there (RFC 2181 §4)`, async (t) => {
       if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
       const client = dgram.createSocket(destination.includes(":") ? "udp6" : "udp4");
-      after(() => client.close());
+      t.after(() => client.close());
       client.bind(0, destination.includes(":") ? "::1" : "127.0.0.1");
       await once(client, "listening");
       const senders: string[] = [];
@@ -63,7 +63,7 @@ describe("system calls", () => {
   it("binding an address that is in use rejects with EADDRINUSE", async (t) => {
     if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
     const other = dgram.createSocket("udp4").bind(0, "127.0.0.1");
-    after(() => other.close());
+    t.after(() => other.close());
     await once(other, "listening");
     const handlers = { onMessage: () => undefined, onSendFailed: () => undefined };
     await assert.rejects(

@@ -23,7 +23,7 @@ describe("BugError", () => {
     "a call of another server",
     "a request of HTTP",
   ]) {
-    it(`stops the process and prints the error when thrown in ${context}`, async () => {
+    it(`stops the process and prints the error when thrown in ${context} [slow]`, async () => {
       const { code, out, errors } = await run(context);
       assert.equal(out, "");
       assert.match(errors, /BugError: Broken invariant: two and two are five/);

@@ -99,7 +99,7 @@ describe("Authorizer", () => {
     assert.equal(DENY_ALL.allowsGlobal("host", "read"), false);
   });
 
-  it("never grants more access when a deny rule is added", () => {
+  it("never grants more access when a deny rule is added [slow]", () => {
     const random = new SimRandom(7);
     const one = <T>(of: readonly T[]): T => of[random.int(of.length)] as T;
     const names = ["", "a", "a/", "a/b", "b"];

@@ -160,5 +160,5 @@ async function runScenario(seed: number): Promise<void> {
 
 describe("workloads in a full store", () => {
   for (let seed = FIRST; seed <= SEEDS; seed++)
-    it(`recover from random edits and failures with seed ${seed}`, () => runScenario(seed));
+    it(`recover from random edits and failures with seed ${seed} [slow]`, () => runScenario(seed));
 });

@@ -82,7 +82,9 @@ async function checkNewLeaderWritesNothing(swarm: KubeSwarm): Promise<void> {
 }
 
 describe("Kubernetes controllers under random operations", () => {
-  it("converge to a state that a new leader does not change", { timeout: 300_000 }, async () => {
+  it("converge to a state that a new leader does not change [slow]", {
+    timeout: 300_000,
+  }, async () => {
     for (let seed = FIRST; seed <= SEEDS; seed++) await runScenario(seed);
   });
 

@@ -146,7 +146,7 @@ async function runScenario(seed: number): Promise<void> {
 }
 
 describe("workloads of all front ends under random operations", () => {
-  it("never see storage without their last write, and all start in the end", {
+  it("never see storage without their last write, and all start in the end [slow]", {
     timeout: 900_000,
   }, async () => {
     for (let seed = FIRST; seed <= SEEDS; seed++) await runScenario(seed);

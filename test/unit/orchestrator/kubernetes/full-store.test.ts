@@ -25,7 +25,7 @@ describe("a store whose reserve is used up", () => {
     ["StatefulSet", { replicas: 2, volumeClaimTemplates }],
     ["DaemonSet", {}],
   ] as const)
-    it(`replaces deleted pods and survives an edit of a ${kind} (${Object.keys(spec)})`, async () => {
+    it(`replaces deleted pods and survives an edit of a ${kind} (${Object.keys(spec)}) [slow]`, async () => {
       await using swarm = await KubeSwarm.start();
       swarm.apply(kind, "web", buildWorkload("web:1", spec));
       await swarm.run(2000);
@@ -144,7 +144,7 @@ describe("a store whose reserve is used up", () => {
     assert.deepEqual(listImages(swarm), []);
   });
 
-  it("lists no dead address when too many Services select the same pods", async () => {
+  it("lists no dead address when too many Services select the same pods [slow]", async () => {
     await using swarm = await KubeSwarm.start();
     swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 4 }));
     const spec = { selector: { app: "web" }, clusterIP: "None", ports: [{ port: 80 }] };

@@ -123,7 +123,7 @@ async function checkLinear(
 }
 
 describe("the cost of the Kubernetes controllers", { timeout: 300_000 }, () => {
-  it("at most doubles for any one change when the namespace has ten times as many applications", async () => {
+  it("at most doubles for any one change when the namespace has ten times as many applications [slow]", async () => {
     const [small, large] = [await measureChanges(APPS), await measureChanges(APPS * SCALE)];
     for (const [name, { operations, writtenBytes }] of small) {
       const costs = `${name}: ${JSON.stringify([small.get(name), large.get(name)])}`;
@@ -133,7 +133,7 @@ describe("the cost of the Kubernetes controllers", { timeout: 300_000 }, () => {
     }
   });
 
-  it("is linear for a new leader that then deletes a whole namespace", () =>
+  it("is linear for a new leader that then deletes a whole namespace [slow]", () =>
     checkLinear(async (swarm, size, meter) => {
       swarm.apply("Namespace", "team", {});
       swarm.namespace = "team";
@@ -148,7 +148,7 @@ describe("the cost of the Kubernetes controllers", { timeout: 300_000 }, () => {
       assert.deepEqual([swarm.view.services.size, swarm.view.configs.size], [0, 0]);
     }));
 
-  it("is linear in the replicas of a StatefulSet with claims, a Service and a budget", () =>
+  it("is linear in the replicas of a StatefulSet with claims, a Service and a budget [slow]", () =>
     checkLinear(
       async (swarm, replicas) => {
         const volumeClaimTemplates = ["a", "b", "c"].map((name) => ({

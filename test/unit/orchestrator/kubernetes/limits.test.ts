@@ -31,7 +31,7 @@ describe("objects that ask for too much", () => {
       assert.match(listWarnings(swarm).join(), /^FailedCreate: .* are allowed/);
     });
 
-  it("reconciles another workload before it has bound the claims of a large StatefulSet", async () => {
+  it("reconciles another workload before it has bound the claims of a large StatefulSet [slow]", async () => {
     await using swarm = await KubeSwarm.start();
     const spec = { resources: { requests: { storage: "1Gi" } } };
     const buildSet = (app: string, replicas: number, claims: number) => ({

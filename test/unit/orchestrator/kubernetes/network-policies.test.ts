@@ -26,7 +26,7 @@ async function downgradeAgent(swarm: KubeSwarm, nodeId: string): Promise<void> {
 }
 
 describe("a NetworkPolicy", () => {
-  it("of an earlier version is reported, and reaches the nodes only once it is marked", async () => {
+  it("of an earlier version is reported, and reaches the nodes only once it is marked [slow]", async () => {
     await using swarm = await KubeSwarm.start();
     await using term = new Scope();
     const publisher = new NetworkPolicyPublisher(swarm.context, term);

@@ -185,7 +185,7 @@ describe("the planner's invariants", () => {
       assert.throws(() => makeMistake(draft), BugError);
     });
 
-  it("hold when the stored rows are inconsistent", () => {
+  it("hold when the stored rows are inconsistent [slow]", () => {
     let changes = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
       const draft = createRandomDraft(seed);

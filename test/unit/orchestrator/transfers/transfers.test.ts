@@ -195,7 +195,7 @@ describe("a move", () => {
     assert.equal(world.machine("n2").volumes.get("data")?.writes, 7);
   });
 
-  it("restarts the workload on the source while the target stays silent", async () => {
+  it("restarts the workload on the source while the target stays silent [slow]", async () => {
     await using world = await startDatabase();
     await world.transfers.start(MOVE);
     await reachPhase(world, "copying");
@@ -277,7 +277,7 @@ describe("an import", () => {
     assert.ok((machine.volumes.get("data")?.writes ?? 0) > IMPORTED);
   });
 
-  it("ends by itself if its client never connects", async () => {
+  it("ends by itself if its client never connects [slow]", async () => {
     await using world = await startDatabase();
     world.hasClient = false;
     await world.transfers.start(IMPORT);
@@ -287,7 +287,7 @@ describe("an import", () => {
 });
 
 describe("transfers with random failures", () => {
-  it("lose no write, leave one live copy, and restart the workload", async () => {
+  it("lose no write, leave one live copy, and restart the workload [slow]", async () => {
     const outcomes = new Set<string>();
     for (let seed = 1; seed <= SEEDS; seed++) {
       const random = seeded(seed);

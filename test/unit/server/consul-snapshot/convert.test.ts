@@ -158,7 +158,7 @@ describe("converting a Consul snapshot", () => {
     await assert.rejects(restore(state), { code: "corrupt", message: /policy "broken"/ });
   });
 
-  it("rejects truncated input and does not crash on corrupted input", async () => {
+  it("rejects truncated input and does not crash on corrupted input [slow]", async () => {
     const random = createSeededRandom(1);
     for (const name of ["acl", "catalog"]) {
       const bytes = await readFixtureState(name);

@@ -47,7 +47,7 @@ describe("Journal", () => {
     assert.equal(journal.read({ ...ALL, after: 4_000 }, everything).hasGap, false);
   });
 
-  it("evicts events when values exceed the byte limit", () => {
+  it("evicts events when values exceed the byte limit [slow]", () => {
     const journal = createJournal(
       ...[1, 2, 3].map((index) => keyWriteEvent("k", index, "x".repeat(7 * 1024 * 1024))),
     );

@@ -13,7 +13,7 @@ import { keyName, LargeCluster, ROOT, RowCounter } from "./large-cluster.ts";
 const LISTS = 24;
 const KEYS_PER_LIST = 100;
 
-describe("a burst of lists that are too small to be streamed", () => {
+describe("a burst of lists that are too small to be streamed [slow]", () => {
   let cluster: LargeCluster;
   before(async () => {
     cluster = await LargeCluster.start();

@@ -70,7 +70,7 @@ describe("the classification of reads", () => {
   });
 });
 
-describe("a large read", () => {
+describe("a large read [slow]", () => {
   let cluster: LargeCluster;
   before(async () => {
     cluster = await LargeCluster.start();

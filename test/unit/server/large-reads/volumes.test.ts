@@ -32,7 +32,7 @@ function buildClaim(at: number): VolumeRow {
   return { id: `id${at}`, createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0, spec };
 }
 
-describe("a long list of volumes, read through a follower", () => {
+describe("a long list of volumes, read through a follower [slow]", () => {
   const scope = new Scope();
   let cluster: TestCluster;
   let address = "";
@@ -107,7 +107,7 @@ describe("a long list of volumes, read through a follower", () => {
     });
 });
 
-describe("with many claims", () => {
+describe("with many claims [slow]", () => {
   const counter = new RowCounter();
   let swarm: VolumeSwarm;
   let transfers: VolumeTransferManager;

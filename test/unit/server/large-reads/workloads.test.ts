@@ -44,7 +44,7 @@ const UI_SAMPLES: Readonly<Record<string, readonly [query: string, total: number
  */
 const QUERIED_LISTS = "applications volumes routes secrets configs networks kinds".split(" ");
 
-describe("a large list of workloads, read through a follower", () => {
+describe("a large list of workloads, read through a follower [slow]", () => {
   const scope = new Scope();
   const counter = new RowCounter();
   let cluster: TestCluster;

@@ -188,7 +188,7 @@ describe("catalog removal records", () => {
     assert.equal(harness.store.catalog.nodeServices("n1").index, before);
   });
 
-  it("are bounded in number, evicting the oldest first", () => {
+  it("are bounded in number, evicting the oldest first [slow]", () => {
     const harness = setUp();
     for (let at = 1; at <= MAX_CATALOG_TOMBSTONES + 1; at++) {
       assertDone(

@@ -103,7 +103,7 @@ describe("indexes of keys", () => {
     }
   }
 
-  it("follows exactly the watched data through random writes, deletions and compactions", async () => {
+  it("follows exactly the watched data through random writes, deletions and compactions [slow]", async () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const [harness, random] = [createStore(), new SimRandom(seed)];
       for (let step = 0; step < STEPS; step++)
@@ -221,7 +221,7 @@ describe("indexes of the catalog and sessions", () => {
     assert.ok(returning.includes("health web {}"));
   });
 
-  it("raises the index of every result that a random change affects", () => {
+  it("raises the index of every result that a random change affects [slow]", () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const [harness, random] = [createStore(), new SimRandom(seed)];
       for (let step = 0; step < STEPS; step++)

@@ -96,7 +96,7 @@ function applyInParts(harness: StoreHarness, command: Command): { parts: number;
 describe("a command that changes many rows", () => {
   for (const [type, body] of Object.entries(LONG_BODIES)) {
     if (typeof body === "string") continue;
-    it(`${type} runs in parts and becomes visible at once`, () => {
+    it(`${type} runs in parts and becomes visible at once [slow]`, () => {
       const harness = createStore();
       const hash = harness.store.stateHash();
       const { parts } = applyInParts(harness, { type, body } as Command);

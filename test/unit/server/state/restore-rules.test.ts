@@ -21,13 +21,13 @@ function sortKeys(_key: string, value: unknown): unknown {
 
 describe("the rules of a restore", () => {
   for (const [version, digest] of RELEASED_RESULTS)
-    it(`give the released result at log version ${version}`, () => {
+    it(`give the released result at log version ${version} [slow]`, () => {
       const results = SEEDS.map((seed) => [...restoreRandomState(seed, version).restored]);
       const hash = createHash("sha256").update(JSON.stringify(results, sortKeys));
       assert.equal(hash.digest("hex").slice(0, 16), digest);
     });
 
-  it("take every table and field from its declared source", () => {
+  it("take every table and field from its declared source [slow]", () => {
     for (const seed of SEEDS) {
       const states = restoreRandomState(seed, 5);
       const violations = WORKLOAD_TABLES.flatMap((table) => listViolations(states, table));

@@ -11,6 +11,7 @@ import { SnapshotChunkWriter } from "../../../../src/server/state/snapshot-write
 import { StateTables } from "../../../../src/server/state/tables/tables.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 import { SAMPLE_AUTOPILOT } from "../../../support/samples.ts";
+import { markSlowAfter } from "../../../support/slow.ts";
 import { assertDone, bytes, check, key, node, StoreHarness, service, session } from "./harness.ts";
 
 /** Applies random writes and deletions to the tables. */
@@ -134,7 +135,7 @@ function reader(
 
 describe("state snapshots", () => {
   for (let seed = 1; seed <= 15; seed++) {
-    it(`restore the state as of the snapshot despite concurrent writes, seed=${seed}`, async () => {
+    it(`restore the state as of the snapshot despite concurrent writes, seed=${seed}${markSlowAfter(3, seed)}`, async () => {
       const randomInt = createSeededRandom(seed);
       const bench = new StoreHarness();
       scramble(bench, randomInt, 400);

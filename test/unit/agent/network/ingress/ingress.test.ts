@@ -17,6 +17,7 @@ import type {
 } from "../../../../../src/model/workload/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../../../support/processes.ts";
+import { reuseRsaKeys } from "../../../../support/rsa-keys.ts";
 import { CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../../support/tls.ts";
 import { until } from "../../../../support/until.ts";
 import {
@@ -32,6 +33,7 @@ const ROUTES: IngressProxyConfig["routes"] = [
 ];
 
 describe("the ingress proxy", () => {
+  reuseRsaKeys();
   let scope: Scope;
   let host: string;
   let node: TestRouter;
@@ -325,7 +327,7 @@ describe("the ingress proxy", () => {
     assert.deepEqual(node.lastRequest?.closed, {});
   });
 
-  it("takes its port from an endpoint while routes exist, and then releases the port to the oldest endpoint", async () => {
+  it("takes its port from an endpoint while routes exist, and then releases the port to the oldest endpoint [slow]", async () => {
     const published = [HTTP_PORT];
     const endpoints = [
       buildEndpoint("young", [(await startTask("young")).info], { published, createIndex: 2 }),

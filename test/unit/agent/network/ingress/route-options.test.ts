@@ -13,6 +13,7 @@ import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import { type RouteOptions, readPasswordFile } from "../../../../../src/model/workload/index.ts";
 import { freeLoopback } from "../../../../support/addresses.ts";
+import { reuseRsaKeys } from "../../../../support/rsa-keys.ts";
 import { TickingClock } from "../../../../support/ticking-clock.ts";
 import { SERVER_CERT, SERVER_KEY } from "../../../../support/tls.ts";
 import { until } from "../../../../support/until.ts";
@@ -119,6 +120,7 @@ function connectHttp2(scheme: "http" | "https"): http2.ClientHttp2Session {
 }
 
 function useProxyHost(): void {
+  reuseRsaKeys();
   beforeEach(async () => {
     scope = new Scope();
     host = `${await freeLoopback()}.1`;

@@ -96,7 +96,7 @@ class MeteredNode {
 }
 
 describe("the rules for network policies", () => {
-  it("change by a few lines per change, with 1,000 pods and 200 policies", (t) => {
+  it("change by a few lines per change, with 1,000 pods and 200 policies [slow]", (t) => {
     const node = new MeteredNode();
     const costs = {
       all: node.apply([

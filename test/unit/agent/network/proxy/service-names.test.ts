@@ -142,7 +142,7 @@ describe("ServiceNameResolver", () => {
       assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
   });
 
-  it("returns the same results after incremental updates as after a single full update", () => {
+  it("returns the same results after incremental updates as after a single full update [slow]", () => {
     const [a, b, c] = [
       task("a", ["front", "10.1.0.3", "www"]),
       task("b", ["front", "10.1.0.4", "www"]),

@@ -56,7 +56,7 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     assert.equal(await waiting, "alive:late");
   });
 
-  it("applies backpressure to the task and allows the task to half-close before the client", async () => {
+  it("applies backpressure to the task and allows the task to half-close before the client [slow]", async () => {
     await using web = await PublishedService.create();
     const total = 64 * 1024 * 1024;
     let sent = 0;
@@ -172,7 +172,7 @@ describe("a published TCP port", { timeout: 120_000 }, () => {
     assert.deepEqual(await Promise.all(names.map((name) => web.readMetric(name))), [3, 0, 18, 3]);
   });
 
-  it("opens once another program releases the port", async () => {
+  it("opens once another program releases the port [slow]", async () => {
     await using web = await PublishedService.create();
     const other = createServer().listen(8080, web.host);
     await once(other, "listening");

@@ -89,7 +89,7 @@ describe("a simulated gossip pool", () => {
     }
   });
 
-  it("declares no member dead at 25% UDP loss while TCP works", () => {
+  it("declares no member dead at 25% UDP loss while TCP works [slow]", () => {
     for (let seed = 1; seed <= 4; seed++) {
       const pool = createConvergedPool(10, seed, 0.25);
       pool.run(120_000);

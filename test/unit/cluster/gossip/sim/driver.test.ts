@@ -103,7 +103,7 @@ async function createConvergedWorld(seed: number, timing = LAN_TIMING): Promise<
 
 describe("gossip pools on a simulated platform", () => {
   for (const seed of [1, 2, 3]) {
-    it(`converge, tolerate a stall and readmit a killed member from its snapshot, seed=${seed}`, async () => {
+    it(`converge, tolerate a stall and readmit a killed member from its snapshot, seed=${seed} [slow]`, async () => {
       const world = await createConvergedWorld(seed);
       const failed: string[] = [];
       for (const pool of world.pools.values())
@@ -171,7 +171,7 @@ describe("gossip pools on a simulated platform", () => {
     ["LAN", LAN_TIMING, 2_000],
     ["WAN", WAN_TIMING, 3_500],
   ] as const)
-    it(`leave a ${name} pool of ${SIZE} within ${withinMs} ms and notify all members despite packet loss`, async () => {
+    it(`leave a ${name} pool of ${SIZE} within ${withinMs} ms and notify all members despite packet loss [slow]`, async () => {
       let known = 0;
       for (let seed = 1; seed <= 20; seed++) {
         const world = await createConvergedWorld(seed, timing);

@@ -26,7 +26,7 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
     assert.ok(firstMs >= 8_000 && allMs <= 30_000, `${firstMs} ms, ${allMs} ms`);
   });
 
-  it("has far fewer false positives than plain SWIM when members stall repeatedly (Lifeguard §V)", () => {
+  it("has far fewer false positives than plain SWIM when members stall repeatedly (Lifeguard §V) [slow]", () => {
     const base = {
       n: 64,
       stalled: 24,

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { DEFAULT_TIMING } from "../../../../../src/cluster/raft/core/index.ts";
 import type { RaftLogEntry } from "../../../../../src/cluster/raft/core/types.ts";
+import { markSlowAfter } from "../../../../support/slow.ts";
 import { bootstrapped, Cluster, emptyDisk, id, type Server, voters } from "./cluster.ts";
 
 /** Returns a seeded xorshift generator. */
@@ -221,7 +222,7 @@ describe("RaftCore in a random network (Raft paper, figure 3)", () => {
     seed < first + Number(RAFT_SEEDS ?? (RAFT_SEED === undefined ? 60 : 1));
     seed++
   ) {
-    it(`preserves the safety properties and the lease invariant, seed=${seed}`, () => {
+    it(`preserves the safety properties and the lease invariant, seed=${seed}${markSlowAfter(5, seed)}`, () => {
       const fuzzer = new Fuzzer(seed);
       for (let n = 0; n < 6000; n++) {
         fuzzer.act();

@@ -42,7 +42,7 @@ describe("connecting", () => {
     });
   });
 
-  it("keeps waiting for a slow first address even if the second address refuses the connection", async () => {
+  it("keeps waiting for a slow first address even if the second address refuses the connection [slow]", async () => {
     const script =
       "const s=require('net').createServer(c=>c.end()).listen({port:0,host:'127.0.0.1',backlog:1},()=>console.log(s.address().port))";
     const busy = spawn(process.execPath, ["-e", script], { stdio: ["ignore", "pipe", "inherit"] });

@@ -13,14 +13,15 @@ asyncHooks.createHook = (callbacks) => {
   hooks.push(hook);
   return hook;
 };
-const { beforeEach } = await import("node:test");
+const { beforeEach, describe } = await import("node:test");
 asyncHooks.createHook = createHook;
 
-let currentTest = "(loading)";
 const loading = import(pathToFileURL(process.argv.pop()).href);
-beforeEach(async ({ name }) => {
-  // Without this wait, the top-level `after` hooks could run while a file is still loading.
-  await loading;
+// Without this first suite, the top-level `after` hooks could run while a file is still loading.
+describe("loading the test files", () => loading);
+
+let currentTest = "(loading)";
+beforeEach(({ name }) => {
   currentTest = name;
 });
 for (const event of ["uncaughtException", "unhandledRejection"]) {

@@ -8,7 +8,6 @@ import { createCertificateSigner } from "../../src/daemon/roles/certificates/cer
 import { createCa, createCsr, isCertificateExpired } from "../../src/lib/pki/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import type { WorkloadStateView } from "../../src/server/state/index.ts";
-import { markSlowAfter } from "../support/slow.ts";
 import { SimProcess } from "./engine/process.ts";
 import { SimRandom } from "./engine/random.ts";
 import { Scheduler } from "./engine/scheduler.ts";
@@ -124,7 +123,7 @@ describe("certificates in virtual time", () => {
   });
 
   for (let seed = 1; seed <= 4; seed++)
-    it(`never expire while outages are shorter than half their lifetime, seed=${seed}${markSlowAfter(1, seed)}`, async () => {
+    it(`never expire while outages are shorter than half their lifetime, seed=${seed} [slow]`, async () => {
       const random = new SimRandom(seed);
       const world = await CertificateWorld.start(HOUR_MS);
       while (world.scheduler.now < 12 * HOUR_MS) {

@@ -29,7 +29,7 @@ function createBench(kvPrefixQuotaBytes: Record<string, number> = { "app/": PREF
 
 describe("the quota's rules", () => {
   for (let seed = 1; seed <= SEEDS; seed++)
-    it(`hold for random writes with seed ${seed}`, async () => {
+    it(`hold for random writes with seed ${seed} [slow]`, async () => {
       await using bench = createBench();
       const random = seeded(seed);
       const { rows } = bench.harness.store.tables.kv;

@@ -6,7 +6,7 @@ import { buildInstances, TestDns } from "./support.ts";
 /** The offset of the last byte of the first address, after the header and the question. */
 const FIRST_ADDRESS_END = 12 + 24 + 15;
 
-it("puts every instance first about equally often in a burst of cached DNS queries", async () => {
+it("puts every instance first about equally often in a burst of cached DNS queries [slow]", async () => {
   const instances = buildInstances("web", 30);
   const contact = { lastContactMs: 0, knownLeader: true };
   const local = {

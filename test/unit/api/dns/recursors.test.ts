@@ -84,7 +84,7 @@ describe("Recursors", () => {
     assert.deepEqual(heard?.additional, ["OPT 1232 0 0 0"]);
   });
 
-  it("ignores a response with a mismatched ID or question (RFC 5452)", async () => {
+  it("ignores a response with a mismatched ID or question (RFC 5452) [slow]", async () => {
     const other: RecursorHandler = (question) =>
       reply(question, ["192.0.2.66"], { id: ((question.id ?? 0) + 1) & 0xffff });
     const { heard } = await queryWithRecursors([other, GOOD], "A www.example.test");

@@ -307,7 +307,7 @@ describe("Kubernetes API", () => {
 });
 
 describe("Kubernetes watches in a cluster", () => {
-  it("survive a leader change, and expire after a snapshot restore", async () => {
+  it("survive a leader change, and expire after a snapshot restore [slow]", async () => {
     await using cluster = await TestCluster.start(3, undefined, {
       orchestrator: createWithoutControllers,
     });

@@ -103,7 +103,7 @@ describe("assignment deltas", () => {
   });
 
   for (const takesDeltas of [true, false]) {
-    it(`stay consistent with the store after random changes when the server ${takesDeltas ? "supports" : "does not support"} deltas`, async () => {
+    it(`stay consistent with the store after random changes when the server ${takesDeltas ? "supports" : "does not support"} deltas [slow]`, async () => {
       const { fixture, sent, read } = createFixture({ takesDeltas });
       const next = createSeededRandom(7);
       for (let step = 0; step < 1_500; step++) {

@@ -216,7 +216,7 @@ describe("large results on a server", { timeout: 120_000 }, () => {
     assert.equal((await collectPages(more)).flat().length, 3);
   });
 
-  it("a transaction that would write and read more than 64 MiB is rejected and writes nothing", async () => {
+  it("a transaction that would write and read more than 64 MiB is rejected and writes nothing [slow]", async () => {
     await using server = await startServer();
     for (let index = 0; index < 4; index++)
       await server.manage("PUT", `kv/tree/${index}`, "x".repeat(400_000));

@@ -20,7 +20,7 @@ function occupySlots(queue: FairQueue): () => void {
   return release;
 }
 
-describe("a computed read that is waiting", () => {
+describe("a computed read that is waiting [slow]", () => {
   let cluster: LargeCluster;
   before(async () => {
     cluster = await LargeCluster.start();

@@ -3,7 +3,7 @@ import { after, before, describe, it } from "node:test";
 import { until } from "../../../support/until.ts";
 import { LargeCluster } from "./large-cluster.ts";
 
-describe("snapshot saves", () => {
+describe("snapshot saves [slow]", () => {
   let cluster: LargeCluster;
   before(async () => {
     cluster = await LargeCluster.start();

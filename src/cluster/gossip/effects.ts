@@ -2,7 +2,6 @@ import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetworkCoordinateCache } from "./coordinates.ts";
 import {
-  type GossipAddress,
   type GossipEffect,
   type RelayMessage,
   type SerfEffect,
@@ -12,11 +11,7 @@ import {
 import type { GossipPoolDeps } from "./deps.ts";
 import type { GossipDriver, GossipDriverHooks } from "./driver.ts";
 import { EventFeed } from "./feed.ts";
-import {
-  handleInternalQuery,
-  INTERNAL_QUERY_PREFIX,
-  NAME_CONFLICT_QUERY_NAME,
-} from "./internal-queries.ts";
+import { handleInternalQuery, INTERNAL_QUERY_PREFIX } from "./internal-queries.ts";
 import { formatGossipAddress } from "./ip.ts";
 import type { PushPullManager } from "./join.ts";
 import { toPoolMember } from "./members.ts";
@@ -25,7 +20,6 @@ import type {
   GossipUserEvent,
   IncomingGossipQuery,
   MemberEvent,
-  NameConflict,
   SuspectedMemberInfo,
 } from "./types.ts";
 import { WireError } from "./wire/error.ts";
@@ -50,7 +44,6 @@ export interface GossipPoolComponents {
 export class GossipEffectExecutor implements GossipDriverHooks {
   readonly members: EventFeed<MemberEvent>;
   readonly events: EventFeed<GossipUserEvent>;
-  readonly conflicts: EventFeed<NameConflict>;
   readonly incomingQueries: EventFeed<IncomingGossipQuery>;
   readonly suspicions: EventFeed<Omit<SuspectedMemberInfo, "sinceMs">>;
   /** Callbacks to invoke when each stage of a graceful leave completes. */
@@ -59,9 +52,6 @@ export class GossipEffectExecutor implements GossipDriverHooks {
   readonly #coordinates: NetworkCoordinateCache;
   readonly #getInternals: () => GossipPoolComponents;
   #oldMessages = 0;
-  #resolvingConflict = false;
-  /** Set after losing a name conflict, which stops all gossip. */
-  lostName = false;
 
   constructor(
     deps: GossipPoolDeps,
@@ -72,23 +62,14 @@ export class GossipEffectExecutor implements GossipDriverHooks {
     this.#coordinates = coordinates;
     this.#getInternals = getInternals;
     const lost = (): void => deps.metrics.lostItems.add(1);
-    [this.members, this.events, this.conflicts, this.incomingQueries] = [
-      new EventFeed(lost),
-      new EventFeed(lost),
-      new EventFeed(lost),
-      new EventFeed(lost),
-    ];
+    this.members = new EventFeed(lost);
+    this.events = new EventFeed(lost);
+    this.incomingQueries = new EventFeed(lost);
     this.suspicions = new EventFeed(lost);
   }
 
   close(): void {
-    for (const feed of [
-      this.members,
-      this.events,
-      this.conflicts,
-      this.incomingQueries,
-      this.suspicions,
-    ])
+    for (const feed of [this.members, this.events, this.incomingQueries, this.suspicions])
       feed.close();
     for (const wake of this.waiting.values()) wake();
   }
@@ -328,7 +309,7 @@ export class GossipEffectExecutor implements GossipDriverHooks {
 
   #conflict({ existing, other }: GossipEffect & { kind: "conflict" }): void {
     const { rateLog, metrics, platform, settings } = this.#deps;
-    const own = existing.name === this.#deps.settings.name;
+    const own = existing.name === settings.name;
     const conflict = {
       name: existing.name,
       holder: formatGossipAddress(existing),
@@ -344,26 +325,6 @@ export class GossipEffectExecutor implements GossipDriverHooks {
       forSeconds: seconds,
       remedy,
     });
-    this.conflicts.push(conflict);
-    if (own && settings.resolveNameConflicts === true && !this.#resolvingConflict)
-      this.#deps.scope.spawn("name", () => this.#resolveNameConflict());
-  }
-
-  async #resolveNameConflict(): Promise<void> {
-    this.#resolvingConflict = true;
-    const won = await winsNameConflict(
-      this.#getInternals().queries,
-      this.#deps.settings.name,
-      this.#deps.address,
-    );
-    this.#resolvingConflict = false;
-    if (won || this.#deps.scope.closed) return;
-    this.#deps.log.error("Lost a node name conflict; stopping gossip", {
-      name: this.#deps.settings.name,
-    });
-    this.lostName = true;
-    // Stop gossiping. The code that owns the pool disposes it after seeing that `stopped` is true.
-    this.#getInternals().engine[Symbol.dispose]();
   }
 
   /**
@@ -375,38 +336,5 @@ export class GossipEffectExecutor implements GossipDriverHooks {
       if (!(error instanceof KvorumError)) throw error;
       if (!this.#deps.scope.closed) this.#deps.log.debug(message, { name, error: error.message });
     });
-  }
-}
-
-/**
- * Resolves a name conflict by querying the pool. Returns true if most of the responding members map
- * the name to this node's address, or if no member responds.
- */
-async function winsNameConflict(
-  queries: QueryManager,
-  name: string,
-  own: GossipAddress,
-): Promise<boolean> {
-  let responses = 0;
-  let matching = 0;
-  using run = queries.send({ name: NAME_CONFLICT_QUERY_NAME, payload: Buffer.from(name) });
-  for await (const { ack, payload } of run) {
-    if (ack) continue;
-    const seen = parseConflictAddress(payload);
-    if (seen === undefined) continue;
-    responses++;
-    if (seen.port === own.port && Buffer.from(seen.ip).equals(own.ip)) matching++;
-  }
-  return responses === 0 || matching >= Math.floor(responses / 2) + 1;
-}
-
-function parseConflictAddress(payload: Uint8Array): GossipAddress | undefined {
-  try {
-    const message = decodeSerfMessage(payload);
-    if (message.kind !== "conflict" || message.member === undefined) return undefined;
-    return { ip: message.member.addr ?? new Uint8Array(), port: message.member.port };
-  } catch (error) {
-    if (!(error instanceof WireError)) throw error;
-    return undefined;
   }
 }

@@ -14,10 +14,6 @@ export class EventFeed<T> {
     this.#onDrop = onDrop;
   }
 
-  get hasListeners(): boolean {
-    return this.#readers.size > 0;
-  }
-
   listen(listener: Listener<T>): Disposable {
     const reader = new Reader(listener, this.#onDrop);
     this.#readers.add(reader);

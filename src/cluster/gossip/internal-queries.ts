@@ -8,7 +8,7 @@ import { decodeSerfMessage, encodeSerfMessage } from "./wire/serf.ts";
 
 /** Prefix of Serf's internal queries, which are not delivered to listeners. */
 export const INTERNAL_QUERY_PREFIX = "_serf_";
-export const NAME_CONFLICT_QUERY_NAME = "_serf_conflict";
+const NAME_CONFLICT_QUERY_NAME = "_serf_conflict";
 export const KEYRING_QUERY_NAMES = {
   install: "_serf_install-key",
   use: "_serf_use-key",

@@ -38,7 +38,6 @@ import type {
   JoinResult,
   KeyringOperations,
   MemberEvent,
-  NameConflict,
   PoolMember,
   QueryOptions,
   RunningQuery,
@@ -129,7 +128,7 @@ export class GossipPool implements GossipService {
   }
 
   get stopped(): boolean {
-    return this.#stopped || this.#effects.lostName;
+    return this.#stopped;
   }
 
   start(): void {
@@ -252,10 +251,6 @@ export class GossipPool implements GossipService {
 
   onEvent(listener: (event: GossipUserEvent) => void | Promise<void>): Disposable {
     return this.#effects.events.listen(listener);
-  }
-
-  onConflict(listener: (conflict: NameConflict) => void | Promise<void>): Disposable {
-    return this.#effects.conflicts.listen(listener);
   }
 
   onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable {

@@ -55,19 +55,6 @@ export interface IncomingGossipQuery {
   respond(payload: Uint8Array): void;
 }
 
-/** Reported when a node claims a name that is already in use. */
-export interface NameConflict {
-  readonly name: string;
-  /**
-   * The `ip:port` of the member that already has the name. `claimant` is the `ip:port` of the node
-   * that is trying to use the same name.
-   */
-  readonly holder: string;
-  readonly claimant: string;
-  /** True if the contested name is this node's name. */
-  readonly own: boolean;
-}
-
 /** A node that a merge guard is asked to admit. */
 export interface MergeCandidate {
   readonly name: string;
@@ -141,11 +128,6 @@ export interface GossipSettings {
    * most 3 s.
    */
   readonly leavePropagateMs?: number;
-  /**
-   * Whether to resolve a name conflict by querying the pool. This node stops if most members map
-   * the name to the other node. Defaults to false, as in Consul.
-   */
-  readonly resolveNameConflicts?: boolean;
   /** Maximum size of an event's name plus payload. Defaults to 512; at most 9216. */
   readonly eventBytesMax?: number;
   /** Suffix of the logger name `gossip.<label>`, e.g. `lan`. */
@@ -302,10 +284,9 @@ export interface GossipService extends AsyncDisposable {
     listener: (suspicion: Omit<SuspectedMemberInfo, "sinceMs">) => void | Promise<void>,
   ): Disposable;
   onEvent(listener: (event: GossipUserEvent) => void | Promise<void>): Disposable;
-  onConflict(listener: (conflict: NameConflict) => void | Promise<void>): Disposable;
   onQuery(listener: (query: IncomingGossipQuery) => void | Promise<void>): Disposable;
   /** Returns statistics with Serf's key names, for `Stats.serf_lan` in `agent/self`. */
   stats(): Readonly<Record<string, string>>;
-  /** True after leaving, losing a name conflict or disposal. */
+  /** True after leaving or disposal. */
   readonly stopped: boolean;
 }

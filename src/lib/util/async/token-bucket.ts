@@ -39,11 +39,6 @@ export class TokenBucket {
     return true;
   }
 
-  /** Returns an unused token to the bucket. */
-  refund(): void {
-    this.#tokens = Math.min(this.#rate.burst, this.#tokens + 1);
-  }
-
   /**
    * Deducts tokens without checking that they are available, so the balance can become negative.
    */

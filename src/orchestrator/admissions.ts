@@ -1,5 +1,6 @@
 import { timingSafeEqual } from "node:crypto";
 import { FairQueue } from "../lib/platform/index.ts";
+import { appendToGroup } from "../lib/util/collections/maps.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import {
   type ClusterRow,
@@ -249,8 +250,7 @@ function groupNodesByAgent(
 ): ReadonlyMap<string, readonly NodeRow[]> {
   const found = new Map<string, NodeRow[]>();
   for (const [, node] of view.nodes.entries())
-    if (agentIds.has(node.agentId))
-      found.set(node.agentId, [...(found.get(node.agentId) ?? []), node]);
+    if (agentIds.has(node.agentId)) appendToGroup(found, node.agentId, node);
   return found;
 }
 

@@ -1,6 +1,5 @@
+import { SetMap } from "../lib/util/collections/set-map.ts";
 import type { Labels } from "../model/workload/index.ts";
-
-const NO_IDS: ReadonlySet<string> = new Set();
 
 /** A set of labels, or an equality selector, in a namespace. */
 export interface NamespacedLabels {
@@ -41,23 +40,19 @@ export class SelectorIndex {
 }
 
 class IdsByKey {
-  readonly #ids = new Map<string, Set<string>>();
+  readonly #ids = new SetMap<string, string>();
   readonly #keys = new Map<string, readonly string[]>();
 
   get(key: string): ReadonlySet<string> {
-    return this.#ids.get(key) ?? NO_IDS;
+    return this.#ids.get(key);
   }
 
   /** Replaces the keys under which an ID is stored. */
   set(id: string, keys: readonly string[]): void {
-    for (const key of this.#keys.get(id) ?? []) {
-      const ids = this.#ids.get(key);
-      ids?.delete(id);
-      if (ids?.size === 0) this.#ids.delete(key);
-    }
+    for (const key of this.#keys.get(id) ?? []) this.#ids.delete(key, id);
     if (keys.length === 0) this.#keys.delete(id);
     else this.#keys.set(id, keys);
-    for (const key of keys) this.#ids.set(key, (this.#ids.get(key) ?? new Set<string>()).add(id));
+    for (const key of keys) this.#ids.add(key, id);
   }
 
   /** Returns the selector's key with the fewest IDs. An empty selector has its namespace's key. */

@@ -1,7 +1,6 @@
+import { memoizeByObject } from "../lib/util/memoize.ts";
 import { listContainers, listDeliveries, type ServiceRow } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-
-const imagesCache = new WeakMap<ServiceRow, readonly string[]>();
 
 /**
  * Returns the image references and deliveries that no service uses, neither now nor in a version
@@ -19,13 +18,9 @@ export function* findUnusedImages(
   return [...unused];
 }
 
-function listImages(service: ServiceRow): readonly string[] {
-  const cached = imagesCache.get(service);
-  if (cached !== undefined) return cached;
+const listImages = memoizeByObject((service: ServiceRow): readonly string[] => {
   const specs = [service.spec, service.previousSpec, ...service.versions.map(({ spec }) => spec)];
   const containers = specs.flatMap((spec) => (spec ? listContainers(spec.TaskTemplate) : []));
   const deliveries = specs.flatMap((spec) => (spec ? listDeliveries(spec.TaskTemplate) : []));
-  const images = [...new Set([...containers.map(({ Image = "" }) => Image), ...deliveries])];
-  imagesCache.set(service, images);
-  return images;
-}
+  return [...new Set([...containers.map(({ Image = "" }) => Image), ...deliveries])];
+});

@@ -1,3 +1,4 @@
+import { SetMap } from "../../lib/util/collections/set-map.ts";
 import type { RpcConnection } from "./connection.ts";
 import type { ConnectionPurpose } from "./hello.ts";
 import * as limits from "./limits.ts";
@@ -8,7 +9,7 @@ import type { RpcMetrics } from "./metrics.ts";
  * limit.
  */
 class HostConnectionLimiter {
-  readonly #byHost = new Map<string, Set<RpcConnection>>();
+  readonly #byHost = new SetMap<string, RpcConnection>();
   #max: number;
 
   /** A `max` of 0 means no limit. */
@@ -23,16 +24,12 @@ class HostConnectionLimiter {
   /** Counts a connection until it is closed. Returns false if it exceeds the limit. */
   opened(link: RpcConnection): boolean {
     const host = getRemoteHost(link);
-    const open = this.#byHost.get(host) ?? new Set();
-    this.#byHost.set(host, open.add(link));
-    return this.#max === 0 || open.size <= this.#max;
+    this.#byHost.add(host, link);
+    return this.#max === 0 || this.#byHost.get(host).size <= this.#max;
   }
 
   closed(link: RpcConnection): void {
-    const host = getRemoteHost(link);
-    const open = this.#byHost.get(host);
-    open?.delete(link);
-    if (open?.size === 0) this.#byHost.delete(host);
+    this.#byHost.delete(getRemoteHost(link), link);
   }
 }
 

@@ -1,6 +1,7 @@
-import { readFile, statfs } from "node:fs/promises";
+import { statfs } from "node:fs/promises";
 import os from "node:os";
 import type { JsonObject } from "../util/json.ts";
+import { readTextOrEmpty } from "./fs/read-text.ts";
 import type { HostInfoProvider } from "./net/host-interfaces.ts";
 
 const KIB = 1024;
@@ -102,13 +103,4 @@ async function readDiskInfo(): Promise<JsonObject> {
     inodesUsed: files - ffree,
     inodesFree: ffree,
   };
-}
-
-/** Returns the file's content, or an empty string if it cannot be read. */
-async function readTextOrEmpty(path: string): Promise<string> {
-  try {
-    return await readFile(path, "utf8");
-  } catch {
-    return ""; // Not every OS provides this file.
-  }
 }

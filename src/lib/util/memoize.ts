@@ -2,7 +2,7 @@
  * Memoizes a function by the identity of its argument. Results are cached for the argument's
  * lifetime.
  */
-export function memoizeByObject<K extends object, V extends object>(
+export function memoizeByObject<K extends object, V extends NonNullable<unknown>>(
   compute: (key: K) => V,
 ): (key: K) => V {
   const cache = new WeakMap<K, V>();

@@ -1,4 +1,5 @@
 import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import type { Check } from "../catalog.ts";
 import {
   type DecodedValue,
@@ -13,7 +14,6 @@ import {
   goString,
   goStruct,
 } from "./go-struct.ts";
-import { memoizeEncoder } from "./memoize.ts";
 import { unimplementedField } from "./unsupported.ts";
 import { writeJsonList, writeStringList } from "./write.ts";
 
@@ -31,7 +31,7 @@ export function writeChecks(checks: readonly Check[]): string {
 }
 
 /** Memoized `writeChecks`, for responses that are sent to many clients. */
-export const writeCheckList = memoizeEncoder(writeChecks);
+export const writeCheckList = memoizeByObject(writeChecks);
 
 /**
  * Encodes a `Check.definition` value that the `definition` decoder produced. Returns `{}` if the

@@ -1,21 +1,4 @@
 /**
- * Memoizes an encoder by object identity. All watchers woken by one change share the same value, so
- * it is encoded only once.
- */
-export function memoizeEncoder<T extends object>(
-  write: (value: T) => string,
-): (value: T) => string {
-  const texts = new WeakMap<T, string>();
-  return (value) => {
-    const cached = texts.get(value);
-    if (cached !== undefined) return cached;
-    const text = write(value);
-    texts.set(value, text);
-    return text;
-  };
-}
-
-/**
  * Memoizes only the last result of an encoder, by object identity. Use it when there are too many
  * values to cache each one.
  */

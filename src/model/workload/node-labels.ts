@@ -1,4 +1,5 @@
 import { matchesLabelRequirements } from "../../lib/util/label-selector.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import type { NodeRow } from "./rows.ts";
 import type { Labels, Placement } from "./spec.ts";
 
@@ -7,23 +8,18 @@ const ARCHITECTURES: ReadonlyMap<string, string> = new Map([
   ["aarch64", "arm64"],
 ]);
 
-/**
- * Caches each node's labels, because the scheduler reads them for every placement. Rows are
- * immutable, so entries never become stale.
- */
-const labelCache = new WeakMap<NodeRow, Labels>();
-
 /** Converts the kernel's name of an architecture to the name that images use, such as `amd64`. */
 export function normalizeArchitecture(architecture: string): string {
   return ARCHITECTURES.get(architecture) ?? architecture;
 }
 
-/** Returns a node's own labels, plus the well-known ones for its host name, OS and architecture. */
-export function getNodeLabels(node: NodeRow): Labels {
-  const cached = labelCache.get(node);
-  if (cached !== undefined) return cached;
+/**
+ * Returns a node's own labels, plus the well-known ones for its host name, OS and architecture.
+ * The result is cached, because the scheduler reads it for every placement.
+ */
+export const getNodeLabels = memoizeByObject((node: NodeRow): Labels => {
   const platform = node.description?.Platform;
-  const labels = {
+  return {
     ...node.spec.Labels,
     "kubernetes.io/hostname": (node.description?.Hostname || node.agentName).toLowerCase(),
     ...(platform && {
@@ -31,9 +27,7 @@ export function getNodeLabels(node: NodeRow): Labels {
       "kubernetes.io/arch": normalizeArchitecture(platform.Architecture),
     }),
   };
-  labelCache.set(node, labels);
-  return labels;
-}
+});
 
 /**
  * Reports whether a node matches at least one node selector. If there are no selectors, every node

@@ -1,5 +1,6 @@
 import { deriveUid } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import {
   type KubeObject,
@@ -178,19 +179,14 @@ function createPod(
   return updatePod(pass, { ...header, spec }, task);
 }
 
-const podSpecCache = new WeakMap<PodSpec, PodSpec>();
-
 /**
  * Applies Pod defaults to a template's pod spec. Otherwise the API would apply the defaults on the
  * pod's first edit, and then reject the edit for changing the spec.
  */
-function applyPodDefaults(spec: PodSpec): PodSpec {
-  const cached = podSpecCache.get(spec);
-  if (cached !== undefined) return cached;
-  const defaulted = normalizeObject({ spec }, getSchemaForKind("v1", "Pod"))["spec"] as PodSpec;
-  podSpecCache.set(spec, defaulted);
-  return defaulted;
-}
+const applyPodDefaults = memoizeByObject(
+  (spec: PodSpec): PodSpec =>
+    normalizeObject({ spec }, getSchemaForKind("v1", "Pod"))["spec"] as PodSpec,
+);
 
 function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined): Pod {
   const nodeName = pass.getNodeName(task?.nodeId ?? "");

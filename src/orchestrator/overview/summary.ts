@@ -1,3 +1,4 @@
+import { appendToGroup } from "../../lib/util/collections/maps.ts";
 import { filterInSteps, mapInSteps } from "../../lib/util/steps.ts";
 import type {
   ClusterProblem,
@@ -67,9 +68,7 @@ export function* summarizeWorkloads(
     runningTasks += state.running.length;
     for (const task of state.tasks) {
       if (!isTaskScheduled(task) || isTaskTerminal(task)) continue;
-      const tasks = tasksByNode.get(task.nodeId) ?? [];
-      tasks.push(task);
-      tasksByNode.set(task.nodeId, tasks);
+      appendToGroup(tasksByNode, task.nodeId, task);
     }
     yield;
   }

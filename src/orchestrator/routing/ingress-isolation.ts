@@ -1,3 +1,4 @@
+import { appendToGroup } from "../../lib/util/collections/maps.ts";
 import {
   findCoveringWildcard,
   getRouteTenant,
@@ -120,9 +121,7 @@ export class IngressIsolation {
     this.#hosts.set(host, rules);
     const wildcard = findCoveringWildcard(host);
     if (wildcard === undefined) return rules;
-    const siblings = this.#covered.get(wildcard) ?? [];
-    siblings.push(host);
-    this.#covered.set(wildcard, siblings);
+    appendToGroup(this.#covered, wildcard, host);
     return rules;
   }
 }

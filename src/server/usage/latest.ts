@@ -1,4 +1,5 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
+import { compareStrings } from "../../lib/util/sort-steps.ts";
 import {
   getTaskDisplayName,
   NODE_METRICS,
@@ -125,13 +126,9 @@ function selectServices(
   return found
     .filter((row) => row !== undefined)
     .filter(({ spec }) => namespace === "" || spec.Namespace === namespace)
-    .sort((a, b) => compareText(a.spec.Name, b.spec.Name));
+    .sort((a, b) => compareStrings(a.spec.Name, b.spec.Name));
 }
 
 function compareByName(a: { readonly name: string }, b: { readonly name: string }): number {
-  return compareText(a.name, b.name);
-}
-
-function compareText(a: string, b: string): number {
-  return a < b ? -1 : Number(a > b);
+  return compareStrings(a.name, b.name);
 }

@@ -1,4 +1,5 @@
 import { assertNever } from "../../../lib/util/assert.ts";
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type {
   DatagramMessage,
   PushPullMessage,
@@ -240,18 +241,12 @@ function encodePushPull(message: PushPullMessage): Buffer {
   return out.bytes();
 }
 
-/** Cache of encoded nodes. In a large pool, each join resends thousands of unchanged members. */
-const encodedNodes = new WeakMap<PushPullNode, Uint8Array>();
-
-function encodeNode(node: PushPullNode): Uint8Array {
-  const cached = encodedNodes.get(node);
-  if (cached !== undefined) return cached;
+/** Encodes a node once. In a large pool, each join resends thousands of unchanged members. */
+const encodeNode = memoizeByObject((node: PushPullNode): Uint8Array => {
   const out = new GossipMsgpackWriter();
   pushPullNode.write(out, node);
-  const bytes = Uint8Array.from(out.bytes());
-  encodedNodes.set(node, bytes);
-  return bytes;
-}
+  return Uint8Array.from(out.bytes());
+});
 
 function tail(bytesIn: Uint8Array, at: number, length: number): Uint8Array {
   if (at + length > bytesIn.length) throw new TruncatedMessageError(at + length);

@@ -1,4 +1,4 @@
-import { link, open, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { link, open, rename, rm, stat, writeFile } from "node:fs/promises";
 import { createConnection, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -10,6 +10,7 @@ import {
   SOCKET_PATH_MAX_BYTES,
 } from "../limits.ts";
 import { getProcessIdentity, isProcessAlive } from "../process/process-identity.ts";
+import { tryReadText } from "./read-text.ts";
 
 const LOCK_NAME = "lock";
 /**
@@ -37,11 +38,11 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
   const directoryId = await getDirectoryId(directory);
   const own = await getProcessIdentity(process.pid);
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    let held = await readText(path);
+    let held = await tryReadText(path);
     if (held === "") {
       // The process that created the lock file may not have written its content yet.
       await sleep(LOCK_HOLDER_POLL_INTERVAL_MS);
-      held = await readText(path);
+      held = await tryReadText(path);
     }
     if (held === undefined) {
       await writeFile(join(directory, DIRECTORY_ID_NAME), directoryId);
@@ -49,7 +50,7 @@ export async function lockDataDirectory(directory: string): Promise<AsyncDisposa
       continue;
     }
     const isCopy =
-      ((await readText(join(directory, DIRECTORY_ID_NAME))) ?? directoryId) !== directoryId;
+      ((await tryReadText(join(directory, DIRECTORY_ID_NAME))) ?? directoryId) !== directoryId;
     if (!isCopy && (held === own || (await staysAlive(held)))) {
       throw new KvorumError(
         "disk",
@@ -75,7 +76,7 @@ async function hold(directory: string, path: string, own: string): Promise<Async
   return {
     async [Symbol.asyncDispose]() {
       server?.close();
-      if ((await readText(path)) === own)
+      if ((await tryReadText(path)) === own)
         for (const name of [SOCKET_NAME, DIRECTORY_ID_NAME, LOCK_NAME])
           await rm(join(directory, name), { force: true });
     },
@@ -132,7 +133,7 @@ async function removeStaleLock(path: string, stale: string): Promise<void> {
   } catch {
     return; // Another process moved the lock file first, so let the caller retry.
   }
-  const found = await readText(moved);
+  const found = await tryReadText(moved);
   // If the moved file was another process's valid lock, put it back. This fails if a third process
   // has created a lock in the meantime.
   if (found !== undefined && found !== stale) await tryCreate(path, found).catch(() => false);
@@ -194,13 +195,5 @@ async function withShortPath<T>(directory: string, use: (path: string) => Promis
     return await use(`/proc/self/fd/${handle.fd}/${SOCKET_NAME}`);
   } finally {
     await handle.close();
-  }
-}
-
-async function readText(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, "utf8");
-  } catch {
-    return undefined; // Missing or unreadable.
   }
 }

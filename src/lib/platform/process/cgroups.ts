@@ -1,8 +1,9 @@
-import { access, constants, mkdir, readdir, readFile, rmdir, writeFile } from "node:fs/promises";
+import { access, constants, mkdir, readdir, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { getErrorMessage, KvorumError } from "../../util/errors.ts";
 import { getSystemErrorCode } from "../dial/index.ts";
+import { readTextOrEmpty } from "../fs/read-text.ts";
 import { CGROUP_EMPTY_TIMEOUT_MS, CGROUP_POLL_INTERVAL_MS } from "../limits.ts";
 import type {
   CgroupManager,
@@ -92,7 +93,7 @@ export class LinuxCgroupManager implements CgroupManager {
       join(directory, "memory.events"),
       join(directory, "memory.oom_control"),
     ]);
-    const texts = await Promise.all(paths.map(readIfPresent));
+    const texts = await Promise.all(paths.map(readTextOrEmpty));
     return texts.some((text) => /^oom_kill [1-9]/m.test(text));
   }
 
@@ -110,7 +111,7 @@ export class LinuxCgroupManager implements CgroupManager {
    * common ancestor of the old and new cgroups.
    */
   async #checkMigration(target: string): Promise<void> {
-    const [, own = "/"] = /^0::(.*)$/m.exec(await readIfPresent("/proc/self/cgroup")) ?? [];
+    const [, own = "/"] = /^0::(.*)$/m.exec(await readTextOrEmpty("/proc/self/cgroup")) ?? [];
     let ancestor = join("/", target);
     while (ancestor !== "/" && !`${own}/`.startsWith(`${ancestor}/`)) ancestor = dirname(ancestor);
     await access(join(this.#root, ancestor, "cgroup.procs"), constants.W_OK);
@@ -228,7 +229,7 @@ async function destroyCgroup(directory: string): Promise<void> {
     }
     // cgroup.kill (Linux 5.14) is atomic, and also reaches processes of other users.
     await writeFile(join(directory, "cgroup.kill"), "1", { flag: "r+" }).catch(async () => {
-      for (const pid of (await readIfPresent(join(directory, "cgroup.procs"))).split("\n"))
+      for (const pid of (await readTextOrEmpty(join(directory, "cgroup.procs"))).split("\n"))
         sendSignal(Number(pid), "SIGKILL");
     });
     const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
@@ -250,10 +251,6 @@ async function createDirectory(path: string): Promise<void> {
   } catch (error) {
     if (getSystemErrorCode(error) !== "EEXIST") throw error;
   }
-}
-
-function readIfPresent(path: string): Promise<string> {
-  return readFile(path, "utf8").catch(() => "");
 }
 
 function exists(path: string): Promise<boolean> {

@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { tryReadText } from "../fs/read-text.ts";
 
 export const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 
@@ -7,7 +7,7 @@ export const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
  * clock ticks since boot and `boot` is the boot ID. Both are 0 on systems without /proc.
  */
 export async function getProcessIdentity(pid: number): Promise<string> {
-  const status = await readText(`/proc/${pid}/stat`);
+  const status = await tryReadText(`/proc/${pid}/stat`);
   const boot = await readBootId();
   // The second field is the command name in parentheses and can contain any character. The start
   // time is the 20th field after it.
@@ -17,7 +17,7 @@ export async function getProcessIdentity(pid: number): Promise<string> {
 
 /** Returns the ID of the current boot, or an empty string on systems without /proc. */
 async function readBootId(): Promise<string> {
-  return (await readText(BOOT_ID_PATH))?.trim() ?? "";
+  return (await tryReadText(BOOT_ID_PATH))?.trim() ?? "";
 }
 
 /** Reports whether the process with this identity is still running. */
@@ -36,15 +36,7 @@ export async function isProcessAlive(identity: string): Promise<boolean> {
  * Reports whether a process has exited but not yet been reaped. Such a process holds no resources.
  */
 async function isZombie(pid: number): Promise<boolean> {
-  const status = await readText(`/proc/${pid}/stat`);
+  const status = await tryReadText(`/proc/${pid}/stat`);
   const state = status?.slice(status.lastIndexOf(")") + 2)[0];
   return state === "Z" || state === "X";
-}
-
-async function readText(path: string): Promise<string | undefined> {
-  try {
-    return await readFile(path, "utf8");
-  } catch {
-    return undefined; // Missing or unreadable.
-  }
 }

@@ -1,3 +1,4 @@
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
 import type {
   AnyKubeObject,
@@ -29,23 +30,18 @@ const ANY_TYPE: ValueType = {
   },
 };
 
-const compiled = new WeakMap<DefinitionVersion, StructType>();
-const defaultedFields = new WeakMap<JsonSchema, readonly [string, JsonSchema][]>();
-
 export function getVersionSchema({ schema }: DefinitionVersion): JsonSchema {
   return schema?.openAPIV3Schema ?? ANY_SCHEMA;
 }
 
 /** Returns the type with which the objects of a custom resource are decoded and merged. */
-export function getCustomType(version: DefinitionVersion): StructType {
+export const getCustomType = memoizeByObject((version: DefinitionVersion): StructType => {
   const schema = getVersionSchema(version);
-  const type = compiled.get(version) ?? {
+  return {
     ...compileStruct(schema, true),
     decode: (input, partial) => decodeCustomObject(input, schema, partial),
   };
-  compiled.set(version, type);
-  return type;
-}
+});
 
 /** Gives a custom object the `apiVersion`, the defaults and only the fields of a version. */
 export function convertWithoutWebhook(
@@ -70,13 +66,9 @@ export function pruneDefault(schema: JsonSchema): unknown {
   return new Pruner(false).prune(schema.default, schema, "");
 }
 
-function listDefaultedFields(schema: JsonSchema): readonly [string, JsonSchema][] {
-  const fields =
-    defaultedFields.get(schema) ??
-    Object.entries(schema.properties ?? {}).filter(([, field]) => (field.default ?? null) !== null);
-  defaultedFields.set(schema, fields);
-  return fields;
-}
+const listDefaultedFields = memoizeByObject((schema: JsonSchema): readonly [string, JsonSchema][] =>
+  Object.entries(schema.properties ?? {}).filter(([, field]) => (field.default ?? null) !== null),
+);
 
 function compileType(schema: JsonSchema): ValueType {
   if (schema.type === "object")

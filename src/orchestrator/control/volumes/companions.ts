@@ -1,4 +1,5 @@
 // Keeps the volumes that a task mounts together on one node when a request gives one of them a node.
+import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import { runAllSteps } from "../../../lib/util/steps.ts";
 import {
   formatVolumeReference,
@@ -36,9 +37,7 @@ export function findCompanions(view: WorkloadStateView, row: VolumeRow): Compani
     for (const slot of new Set([claimSlot, ...boundSlots])) {
       const rows = listReplicaVolumes(view, service, slot);
       for (const { id } of rows) {
-        const users = replicas.get(id) ?? [];
-        users.push({ service, rows });
-        replicas.set(id, users);
+        appendToGroup(replicas, id, { service, rows });
       }
     }
   };
@@ -146,9 +145,7 @@ export function* indexMounts(
   const index = new Map<string, ServiceRow[]>();
   const add = (name: string, service: ServiceRow): void => {
     const key = name.includes("{{") ? ANY_NAME : name.toLowerCase();
-    const users = index.get(key) ?? [];
-    users.push(service);
-    index.set(key, users);
+    appendToGroup(index, key, service);
   };
   for (const [, service] of view.services.entries()) {
     for (const storage of getServiceView(service.spec).task.storage) {

@@ -1,4 +1,5 @@
 // The overview imports this module on sites without Kubernetes, so it must not import controllers.
+import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type { PodTemplateSpec } from "../../../model/kubernetes/index.ts";
 import type { TaskSpec } from "../../../model/workload/index.ts";
 import { hashValue } from "../objects.ts";
@@ -6,14 +7,10 @@ import { hashValue } from "../objects.ts";
 /** The container label that records which pod template a task was translated from. */
 export const REVISION_LABEL = "io.kvorum.revision";
 
-const revisionCache = new WeakMap<PodTemplateSpec, string>();
-
 /** Returns the digest that identifies a pod template. */
-export function getTemplateRevision(template: PodTemplateSpec): string {
-  const revision = revisionCache.get(template) ?? hashValue(template);
-  revisionCache.set(template, revision);
-  return revision;
-}
+export const getTemplateRevision = memoizeByObject((template: PodTemplateSpec): string =>
+  hashValue(template),
+);
 
 export function getTaskRevision({ ContainerSpec: container }: TaskSpec): string | undefined {
   return container?.Labels?.[REVISION_LABEL];

@@ -1,3 +1,4 @@
+import { SetMap } from "../../../lib/util/collections/set-map.ts";
 import type { PortConfig, ServiceRow } from "../../../model/workload/index.ts";
 import { DYNAMIC_PORT_RANGE_END, DYNAMIC_PORT_RANGE_START } from "../limits.ts";
 
@@ -30,22 +31,18 @@ function getListenAddress({ HostIp = "" }: PortConfig): string {
 /** Tracks which services own each ingress port, including plans that are not written yet. */
 export class IngressPortRegistry {
   /** Services can share a port number if they publish it on different addresses. */
-  readonly #owners = new Map<string, Set<string>>();
+  readonly #owners = new SetMap<string, string>();
 
   change(id: string, before: ServiceRow | undefined, after: ServiceRow | undefined): void {
-    for (const key of listIngressPortKeys(before)) {
-      const owners = this.#owners.get(key);
-      if (owners?.delete(id) === true && owners.size === 0) this.#owners.delete(key);
-    }
-    for (const key of listIngressPortKeys(after))
-      this.#owners.set(key, (this.#owners.get(key) ?? new Set<string>()).add(id));
+    for (const key of listIngressPortKeys(before)) this.#owners.delete(key, id);
+    for (const key of listIngressPortKeys(after)) this.#owners.add(key, id);
   }
 
   /** Returns an unused port number, or `undefined` if the automatic range is exhausted. */
   findFree(port: PortConfig, taken: ReadonlySet<string>): number | undefined {
     for (let number = DYNAMIC_PORT_RANGE_START; number <= DYNAMIC_PORT_RANGE_END; number++) {
       const key = getPublishedPortKey({ ...port, PublishedPort: number });
-      if (!this.#owners.has(key) && !taken.has(key)) return number;
+      if (this.#owners.get(key).size === 0 && !taken.has(key)) return number;
     }
     return undefined;
   }

@@ -1,3 +1,4 @@
+import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import {
   type Explanation,
   encodeError,
@@ -67,9 +68,7 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
         markPending(draft, task, {}, draft.unmetDependency);
         continue;
       }
-      const group = groups.get(task.specIndex);
-      if (group === undefined) groups.set(task.specIndex, [task]);
-      else group.push(task);
+      appendToGroup(groups, task.specIndex, task);
     }
   }
   if (groups.size === 0) return;

@@ -1,3 +1,4 @@
+import { SetMap } from "../../../lib/util/collections/set-map.ts";
 import {
   type EngineVolume,
   getVolumeLocalName,
@@ -17,7 +18,7 @@ const INDEXED_FIELDS = ["localName", "id", "name", "service"] as const;
 
 /** Indexes the volumes that the nodes have reported. */
 export class InventoryIndex {
-  readonly #byField = new Map<string, Set<ReportedVolume>>();
+  readonly #byField = new SetMap<string, ReportedVolume>();
   readonly #byNode = new Map<string, ReadonlyMap<string, ReportedVolume>>();
   readonly #unreported = new Map<string, NodeRow>();
 
@@ -28,10 +29,7 @@ export class InventoryIndex {
 
   put(nodeId: string, node: NodeRow | undefined): void {
     for (const reported of this.#byNode.get(nodeId)?.values() ?? [])
-      for (const key of listKeys(reported.volume)) {
-        const group = this.#byField.get(key);
-        if (group?.delete(reported) && group.size === 0) this.#byField.delete(key);
-      }
+      for (const key of listKeys(reported.volume)) this.#byField.delete(key, reported);
     this.#byNode.delete(nodeId);
     this.#unreported.delete(nodeId);
     if (node === undefined) return;
@@ -42,8 +40,7 @@ export class InventoryIndex {
     const all = node.inventory.volumes.map((volume) => ({ nodeId, volume }));
     this.#byNode.set(nodeId, new Map(all.map((one) => [one.volume.localName, one])));
     for (const reported of all)
-      for (const key of listKeys(reported.volume))
-        this.#byField.set(key, (this.#byField.get(key) ?? new Set()).add(reported));
+      for (const key of listKeys(reported.volume)) this.#byField.add(key, reported);
   }
 
   get(nodeId: string, localName: string): EngineVolume | undefined {
@@ -51,7 +48,7 @@ export class InventoryIndex {
   }
 
   list(field: (typeof INDEXED_FIELDS)[number], value: string): readonly ReportedVolume[] {
-    return [...(this.#byField.get(`${field} ${value}`) ?? [])];
+    return [...this.#byField.get(`${field} ${value}`)];
   }
 }
 

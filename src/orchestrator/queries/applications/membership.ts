@@ -1,4 +1,5 @@
 // Decides which applications an object belongs to.
+import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import { filterInSteps } from "../../../lib/util/steps.ts";
 import { type ClusterProblem, getResource } from "../../../model/index.ts";
 import { isResourceKind, type KubeObject } from "../../../model/kubernetes/index.ts";
@@ -47,9 +48,7 @@ export function* groupProblems(
     const member = volumes.get(problem.Volume ?? "") ?? findSubject(view, problem);
     if (member === undefined) continue;
     for (const id of listApplicationIds(view, member)) {
-      const group = groups.get(id) ?? [];
-      group.push({ ...problem, Namespace: member.Namespace ?? "" });
-      groups.set(id, group);
+      appendToGroup(groups, id, { ...problem, Namespace: member.Namespace ?? "" });
     }
   }
   return groups;

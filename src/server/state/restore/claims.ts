@@ -1,4 +1,5 @@
 // Keeps a restore from returning a claim to an empty volume.
+import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import {
   type EngineVolume,
   getVolumeLocalName,
@@ -27,7 +28,7 @@ export function* replaceEmptyClaimVolumes(restore: Restore): Steps {
   const { rows, groups } = restore.restored.objects;
   const empty = new Set<string>();
   /** The volumes with data that no restored row describes, by the name of their claim. */
-  const unowned = new Map<string, readonly ReportedCopy[]>();
+  const unowned = new Map<string, ReportedCopy[]>();
   for (const node of restore.current.objects.rows.nodes.valuesUnder(""))
     for (const volume of node.inventory?.volumes ?? []) {
       yield 1;
@@ -41,7 +42,7 @@ export function* replaceEmptyClaimVolumes(restore: Restore): Steps {
       );
       if (isEmpty === true) empty.add(`${node.id} ${localName}`);
       else if (name !== undefined && owners.length === 0)
-        unowned.set(name, [...(unowned.get(name) ?? []), { node, volume }]);
+        appendToGroup(unowned, name, { node, volume });
     }
   for (const [name, namesakes] of unowned) {
     yield 1;

@@ -1,4 +1,5 @@
 // Returns the slots of restored services to their data, even if it is newer than the backup.
+import { appendToGroup } from "../../../lib/util/collections/maps.ts";
 import {
   ENGINE_VOLUME_LABELS,
   getVolumeLocalName,
@@ -80,12 +81,12 @@ function* bindNewerVolumes(restore: Restore): Steps {
   for (const row of newerVolumes) {
     yield 1;
     addRow(kept, row);
-    append(keptByService, row.service, row);
+    appendToGroup(keptByService, row.service, row);
   }
   const tasks = new Map<string, TaskRow[]>();
   for (const task of restored.objects.rows.tasks.valuesUnder("")) {
     yield 1;
-    if (task.nodeId !== "" && task.slot !== 0) append(tasks, task.serviceId, task);
+    if (task.nodeId !== "" && task.slot !== 0) appendToGroup(tasks, task.serviceId, task);
   }
   for (const service of restored.objects.rows.services.valuesUnder("")) {
     yield 1;
@@ -129,7 +130,7 @@ function* rebindSlots(
   const slots = new Map<number, TaskRow[]>();
   for (const slot of Object.keys(service.volumeBindings ?? {})) slots.set(Number(slot), []);
   for (const task of tasks.toSorted((a, b) => b.createIndex - a.createIndex))
-    append(slots, task.slot, task);
+    appendToGroup(slots, task.slot, task);
   const rebound: Record<string, VolumeBinding> = {};
   for (const [slot, history] of slots) {
     yield 1;
@@ -214,11 +215,5 @@ function sharesNode(a: VolumeRow, b: VolumeRow): boolean {
 }
 
 function addRow(rows: VolumesByName, row: VolumeRow): void {
-  append(rows, getVolumeLocalName(row), row);
-}
-
-function append<K, V>(groups: Map<K, V[]>, key: K, value: V): void {
-  const group = groups.get(key);
-  if (group === undefined) groups.set(key, [value]);
-  else group.push(value);
+  appendToGroup(rows, getVolumeLocalName(row), row);
 }

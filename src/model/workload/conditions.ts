@@ -4,7 +4,7 @@
 import { type Explanation, explain, getTraits, joinExplanations } from "../explanations.ts";
 import { readError, readMessage } from "../stored-explanations.ts";
 import { isTaskReady } from "./instances.ts";
-import { TASK_STATES, type TaskRow } from "./rows.ts";
+import { isEndedState, type TaskRow } from "./rows.ts";
 
 export type ServiceCondition =
   | "running"
@@ -89,7 +89,7 @@ export function getTaskCondition(task: TaskRow, isUnreachable: boolean): TaskCon
   if (state === "complete") return "completed";
   if (state === "failed" || state === "rejected")
     return hasEndedWithNode(task) ? "stopped" : "failed";
-  if (TASK_STATES.indexOf(state) > TASK_STATES.indexOf("running")) return "stopped";
+  if (isEndedState(state)) return "stopped";
   const isPending = state === "new" || state === "pending";
   if (isUnreachable && !isPending) return "unreachable";
   if (desiredState === "shutdown" || desiredState === "remove") return "stopping";

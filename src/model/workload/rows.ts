@@ -352,6 +352,13 @@ export const TASK_STATES = [
 ] as const;
 export type TaskState = (typeof TASK_STATES)[number];
 
+const ENDED_STATES = new Set(TASK_STATES.slice(TASK_STATES.indexOf("running") + 1));
+
+/** Reports whether a state comes after `running` in the lifecycle. */
+export function isEndedState(state: TaskState): boolean {
+  return ENDED_STATES.has(state);
+}
+
 export interface TaskRow extends Row {
   readonly serviceId: string;
   /** Replica number, starting at 1. It is 0 for a task of a global service. */

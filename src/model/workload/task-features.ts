@@ -96,10 +96,17 @@ export function getContainerName({ Name }: ContainerSpec): string {
 /** Returns the secrets and configs that a task refers to by name, possibly with duplicates. */
 export function listSecretAndConfigRefs(spec: TaskSpec): readonly SecretOrConfigRef[] {
   if (!needsContainerSupervisor(spec)) return [];
-  const containers = listContainers(spec);
+  return listKeyValueReferences(spec);
+}
+
+/**
+ * Lists a task's references to key-value secrets and configs, which are those that have `Entries`.
+ */
+export function listKeyValueReferences(task: TaskSpec): readonly SecretOrConfigRef[] {
+  const containers = listContainers(task);
   const sources = [
     ...containers.flatMap(({ EnvSources = [] }) => EnvSources),
-    ...(spec.Volumes ?? []).flatMap(({ Files = [] }) => Files),
+    ...(task.Volumes ?? []).flatMap(({ Files = [] }) => Files),
   ];
   return [
     ...sources.flatMap(({ Data }) => Data ?? []),

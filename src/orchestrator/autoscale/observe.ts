@@ -7,7 +7,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { isRunning, isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
+import { isRunning, isTaskLive } from "../plan/index.ts";
 import type { ScalingInput } from "./decide.ts";
 import {
   MAX_ROLLOUT_SCALE_DOWN_DELAY_MS,
@@ -23,9 +23,7 @@ export function collectTaskObservations(
   serviceId: string,
   now: number,
 ): readonly TaskObservation[] {
-  const live = view
-    .tasksOfService(serviceId)
-    .filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
+  const live = view.tasksOfService(serviceId).filter(isTaskLive);
   return live.map((task) =>
     isTaskNodeUnreachable(task, view.nodes.get(task.nodeId))
       ? { state: "missing" }

@@ -13,6 +13,6 @@ export {
   listRows,
 } from "./references.ts";
 export { findSecretOrConfig } from "./secrets-configs.ts";
-export { listFileReferences, listKeyValueReferences } from "./services/dependencies.ts";
+export { listFileReferences } from "./services/dependencies.ts";
 export { DEFAULT_SWARM_SPEC, listIgnoredSwarmSettings } from "./swarm-spec.ts";
 export { iterateServiceVolumes } from "./volumes/references.ts";

@@ -4,6 +4,7 @@ import {
   ControlError,
   type ControlRequest,
   generateSwarmId,
+  listKeyValueReferences,
   type SecretSpec,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
@@ -12,7 +13,7 @@ import { MAX_CONFIG_BYTES, MAX_SECRET_BYTES } from "./limits.ts";
 import { validateSecretOrConfigName } from "./names.ts";
 import { checkOwner } from "./ownership.ts";
 import { listRows, resolveReference } from "./references.ts";
-import { listFileReferences, listKeyValueReferences } from "./services/dependencies.ts";
+import { listFileReferences } from "./services/dependencies.ts";
 import type { Transaction } from "./transaction.ts";
 
 export type SecretOrConfigKind = "secret" | "config";

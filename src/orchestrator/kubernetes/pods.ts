@@ -19,7 +19,13 @@ import {
   isTaskNodeUnreachable,
   type TaskRow,
 } from "../../model/workload/index.ts";
-import { evictTask, isTaskTerminal, omitStoreMetadata, shouldTaskRun } from "../plan/index.ts";
+import {
+  evictTask,
+  isTaskLive,
+  isTaskTerminal,
+  omitStoreMetadata,
+  shouldTaskRun,
+} from "../plan/index.ts";
 import { findAdmittedTemplate } from "./admitted-templates.ts";
 import { PROPAGATION_FINALIZERS } from "./garbage.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
@@ -73,7 +79,7 @@ export function* syncPods(
     yield;
     const name = getInstanceName(task) ?? task.id;
     let pod = pass.getSpec("Pod", name);
-    if (!isLive(task) && !isFinishedJobTask(task)) {
+    if (!isTaskLive(task) && !isFinishedJobTask(task)) {
       // A pod that the workload's status no longer counts must already be terminating.
       if (pod !== undefined && isRunBy(pod, task) && !pass.deferIfFull(tasks.length))
         reconcileDerivedPod(pass, pod);
@@ -95,7 +101,7 @@ export function* syncPods(
     const adopter = findController(pod) === undefined ? getOrigin(task).controller : undefined;
     if (adopter !== undefined && canOwnPods(pass, adopter) && !pass.deferIfFull(tasks.length))
       pass.put(withMetadata(pod, { ownerReferences: [toControllerReference(adopter)] }));
-    if (isLive(task)) live.push(task);
+    if (isTaskLive(task)) live.push(task);
   }
   return live;
 }
@@ -139,10 +145,6 @@ export function countPods(
 
 export function filterByRevision(tasks: readonly TaskRow[], revision: string): readonly TaskRow[] {
   return tasks.filter(({ spec }) => getTaskRevision(spec) === revision);
-}
-
-export function isLive(task: TaskRow): boolean {
-  return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
 /**
@@ -195,7 +197,7 @@ function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined):
   const updated = { ...pod, spec, status: buildPodStatus(pass, pod, task) };
   recordPodEvents(pass, pod, updated);
   pass.put(updated);
-  if (task !== undefined && isLive(task) && !isTerminating(pod)) {
+  if (task !== undefined && isTaskLive(task) && !isTerminating(pod)) {
     recordProbeFailures(pass, pod, task);
     syncTaskMetadata(pass, pod, task);
     reportMissingToken(pass, pod, task);
@@ -243,7 +245,7 @@ function reconcileDerivedPod(pass: ReconcileContext, stored: Pod): void {
   const task = findPodTask(pass, stored);
   const pod = task === undefined ? stored : updatePod(pass, stored, task);
   if (!isTerminating(pod)) {
-    if (task === undefined || !(isLive(task) || isFinishedJobTask(task))) pass.delete(pod);
+    if (task === undefined || !(isTaskLive(task) || isFinishedJobTask(task))) pass.delete(pod);
     return;
   }
   if (task !== undefined) stopTask(pass, pod, task);
@@ -256,7 +258,7 @@ function stopTask(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
   if (isForced(pod) && isTaskNodeUnreachable(task, pass.getNode(task.nodeId)))
     pass.write({ table: "tasks", seen, delete: task.id });
   else {
-    const evicted = isLive(task) || isFinishedJobTask(task) ? evictTask(task, pass.now) : task;
+    const evicted = isTaskLive(task) || isFinishedJobTask(task) ? evictTask(task, pass.now) : task;
     putTask(pass, task, withDeletionGrace(evicted, pod));
   }
 }
@@ -284,7 +286,7 @@ function putTask(pass: ReconcileContext, stored: TaskRow, changed: TaskRow): voi
  * task has stopped.
  */
 function removeIfStopped(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined): void {
-  if (task !== undefined && (isLive(task) || isFinishedJobTask(task))) return;
+  if (task !== undefined && (isTaskLive(task) || isFinishedJobTask(task))) return;
   const isStopped =
     task === undefined ||
     isTaskTerminal(task) ||
@@ -345,7 +347,9 @@ function stopStandalonePod(pass: ReconcileContext, stored: Pod): void {
       by: "policy",
       message: "the pod was deleted",
     } as const;
-    const stopped: TaskRow = isLive(task) ? { ...task, desiredState: "shutdown", reason } : task;
+    const stopped: TaskRow = isTaskLive(task)
+      ? { ...task, desiredState: "shutdown", reason }
+      : task;
     putTask(pass, task, withDeletionGrace(stopped, pod));
   }
   if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, task);

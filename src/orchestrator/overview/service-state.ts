@@ -8,13 +8,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import {
-  groupBySlot,
-  isRunning,
-  isTaskTerminal,
-  shouldTaskRun,
-  TaskSpecMatcher,
-} from "../plan/index.ts";
+import { groupBySlot, isRunning, isTaskLive, TaskSpecMatcher } from "../plan/index.ts";
 import { MIN_SERVER_UPTIME_MS } from "./limits.ts";
 import { getNodeName } from "./node.ts";
 
@@ -45,9 +39,7 @@ export function getServiceState(
   const tasks = view.tasksOfService(service.id);
   const isLost = (task: TaskRow): boolean =>
     isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
-  const active = tasks.filter(
-    (task) => shouldTaskRun(task) && !isTaskTerminal(task) && !isLost(task),
-  );
+  const active = tasks.filter((task) => isTaskLive(task) && !isLost(task));
   const running = active.filter(isRunning);
   const matcher = new TaskSpecMatcher(service, (id) => view.nodes.get(id));
   return {

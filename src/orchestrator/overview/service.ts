@@ -37,6 +37,7 @@ import {
   getSlowStartNote,
   hasSlotExhaustedRestarts,
   isSlowToStart,
+  isTaskLive,
   isTaskScheduled,
   isTaskTerminal,
   isUnreadyAcrossStops,
@@ -301,7 +302,7 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
     return state.now - since >= TASK_STARTUP_GRACE_PERIOD_MS;
   });
   for (const slot of unready.length === 0 ? state.slots : []) {
-    const newest = slot.find((each) => shouldTaskRun(each) && !isTaskTerminal(each));
+    const newest = slot.find(isTaskLive);
     if (newest && isUnreadyAcrossStops(newest, slot, state.now)) unready.push(newest);
   }
   const [task] = unready;

@@ -7,6 +7,7 @@ import { findResumedTask } from "./resume.ts";
 import {
   getTaskStateRank,
   hasSlotExhaustedRestarts,
+  isTaskLive,
   isTaskTerminal,
   shouldTaskRun,
 } from "./states.ts";
@@ -37,10 +38,7 @@ export function reapTasks(draft: ServiceDraft): void {
     const predecessor = slot.find(({ modifyIndex }) => modifyIndex !== 0);
     // A slot's active tasks count toward the history limit. This does not apply to jobs, which have
     // one task per run.
-    let retained =
-      iteration === undefined
-        ? slot.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task)).length
-        : 0;
+    let retained = iteration === undefined ? slot.filter(isTaskLive).length : 0;
     for (const task of slot) {
       const isOfRun = iteration !== undefined && task.jobIteration === iteration;
       if ((isOfRun && task.status.state === "complete") || task === last || task === resumed)

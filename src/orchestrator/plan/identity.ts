@@ -6,7 +6,7 @@ import { MAX_NEW_TASKS_PER_PLAN } from "./limits.ts";
 import { addTask } from "./new-task.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 import type { SlotKey, SlotTaskList } from "./service-tasks.ts";
-import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { hasSlotExhaustedRestarts, isTaskLive, isTaskTerminal, shouldTaskRun } from "./states.ts";
 
 /**
  * Reports whether a task still occupies a slot with a stable identity, as in a StatefulSet. A
@@ -85,8 +85,7 @@ export function stopTasksInSlots(
   const isOrdered = draft.view.identity === "ordered";
   for (const [key, slot] of slots.toSorted(([a], [b]) => Number(b) - Number(a) || 0)) {
     for (const task of slot)
-      if (reason.remove === true || (shouldTaskRun(task) && !isTaskTerminal(task)))
-        draft.stop(task, reason);
+      if (reason.remove === true || isTaskLive(task)) draft.stop(task, reason);
     if (isOrdered && typeof key === "number" && isSlotOccupied(draft, slot)) return;
   }
 }

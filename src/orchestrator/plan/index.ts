@@ -42,6 +42,7 @@ export {
   hasRunningContainer,
   hasSlotExhaustedRestarts,
   isRunning,
+  isTaskLive,
   isTaskTerminal,
   shouldTaskRun,
 } from "./states.ts";

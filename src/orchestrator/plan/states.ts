@@ -26,6 +26,11 @@ export function isTaskTerminal({ status }: Pick<TaskRow, "status">): boolean {
   return getTaskStateRank(status.state) > RUNNING;
 }
 
+/** Returns whether the task should run and has not ended. */
+export function isTaskLive(task: TaskRow): boolean {
+  return shouldTaskRun(task) && !isTaskTerminal(task);
+}
+
 /** Reports whether the node has begun to start the task. */
 export function hasTaskBegunStarting({ status }: Pick<TaskRow, "status">): boolean {
   return getTaskStateRank(status.state) >= STARTING;

@@ -6,6 +6,7 @@ import {
   ENDPOINT_NETWORK,
   isPredefinedNetwork,
   type KindSummary,
+  listKeyValueReferences,
   type NameSample,
   type NetworkRow,
   type ObjectSummary,
@@ -14,7 +15,7 @@ import {
   type WorkloadQuery,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { listFileReferences, listKeyValueReferences } from "../control/index.ts";
+import { listFileReferences } from "../control/index.ts";
 import type { QueryContext } from "./context.ts";
 import { listRouteSources, summarizeRoutes } from "./route-summaries.ts";
 import { describeOwner } from "./service-details.ts";

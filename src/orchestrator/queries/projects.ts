@@ -6,7 +6,7 @@ import {
   type ProjectSummary,
   type TaskRow,
 } from "../../model/workload/index.ts";
-import { groupBySlot, isRunning, isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
+import { groupBySlot, isRunning, isTaskLive } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
 
 /** Lists the Compose projects by name. */
@@ -25,8 +25,7 @@ export function* listProjects({ view }: QueryContext): Generator<void, readonly 
       const up = slot.filter(isUp);
       if (up.some((task) => !isTaskPaused(task))) project.running += 1;
       else if (up.length > 0) project.paused = (project.paused ?? 0) + 1;
-      else if (slot.some((task) => shouldTaskRun(task) && !isTaskTerminal(task)))
-        project.created += 1;
+      else if (slot.some(isTaskLive)) project.created += 1;
       else project.exited += 1;
       yield;
     }

@@ -14,7 +14,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { listRows } from "../control/index.ts";
-import { isTaskTerminal, shouldTaskRun } from "../plan/index.ts";
+import { isTaskLive, isTaskTerminal } from "../plan/index.ts";
 
 /** Volumes on one node that must move together, because replicas mount several of them. */
 export interface VolumeGroup {
@@ -95,7 +95,7 @@ function* listReplicaGroups(
         : untracked && `${name} also mounts ${untracked.localName}, which is not in use yet`;
       const tasks = view
         .tasksOfService(service.id)
-        .filter((one) => one.slot === slot && shouldTaskRun(one) && !isTaskTerminal(one))
+        .filter((one) => one.slot === slot && isTaskLive(one))
         .slice(0, 1)
         // A change of constraints does not restart a task, but applies to its replacement.
         .map((one) => ({ ...one, spec }));

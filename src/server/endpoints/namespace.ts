@@ -1,13 +1,13 @@
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { encodeError, explain } from "../../model/index.ts";
 import {
+  isEndedState,
   NAMESPACE_TABLES,
   type NamespaceContents,
   omitCredentials,
   type SecretRow,
   type ServiceRow,
   type ServiceSpec,
-  TASK_STATES,
   type TaskRow,
 } from "../../model/workload/index.ts";
 import {
@@ -93,7 +93,7 @@ function* visitTasks(
  */
 function getTaskStatus(view: WorkloadStateView, task: TaskRow): TaskRow["status"] {
   const { nodeId, desiredState, status } = task;
-  const hasEnded = TASK_STATES.indexOf(status.state) > TASK_STATES.indexOf("running");
+  const hasEnded = isEndedState(status.state);
   const isStopping = !hasEnded && (desiredState === "shutdown" || desiredState === "remove");
   if (!isStopping || nodeId === "" || view.nodes.get(nodeId) !== undefined) return status;
   return { ...status, state: "orphaned", ...encodeError(explain("move-node-removed")) };

@@ -15,7 +15,6 @@ export {
 export {
   type AuthenticatedToken,
   checkToken,
-  hasEnded,
   isSecretTokenOf,
   issueSecretToken,
   issueToken,

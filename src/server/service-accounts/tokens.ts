@@ -1,7 +1,7 @@
 import { getOwnEntry } from "../../lib/util/objects.ts";
 import { getResource } from "../../model/index.ts";
 import type { KubeObject, ServiceAccount } from "../../model/kubernetes/index.ts";
-import { TASK_STATES, type TaskRow, type TaskState } from "../../model/workload/index.ts";
+import { isEndedState, TASK_STATES, type TaskState } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../state/index.ts";
 import { API_AUDIENCE, type SigningKey, TOKEN_ISSUER } from "./jwt.ts";
 import { buildUser, formatAccountName, type UserInfo } from "./users.ts";
@@ -138,7 +138,8 @@ function findBoundUser(view: WorkloadStateView, claims: BoundClaims): UserInfo |
   };
   const taskId = claims["kvorum.io/task"];
   const task = taskId === undefined ? undefined : view.tasks.get(taskId);
-  if (taskId !== undefined && (task === undefined || hasEnded(task))) return undefined;
+  if (taskId !== undefined && (task === undefined || isEndedState(task.status.state)))
+    return undefined;
   // A stopping task keeps its token for the grace period, unless its pod was deleted by force.
   const isWanted = task !== undefined && !isAfter(task.desiredState, "complete");
   if (pod !== undefined && !isWanted && !exists("Pod", pod)) return undefined;
@@ -176,10 +177,6 @@ function findSecretUser(
     secret?.metadata.deletionTimestamp === undefined &&
     account?.metadata.uid === uid;
   return isCurrent ? { ...buildUser(formatAccountName(namespace, name)), uid } : undefined;
-}
-
-export function hasEnded({ status }: TaskRow): boolean {
-  return isAfter(status.state, "running");
 }
 
 function isAfter(state: TaskState, other: TaskState): boolean {

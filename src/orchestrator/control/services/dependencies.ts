@@ -2,6 +2,7 @@ import {
   type ContainerSpec,
   ControlError,
   listContainers,
+  listKeyValueReferences,
   mapTaskContainers,
   type NetworkAttachmentConfig,
   type SecretOrConfigRef,
@@ -72,21 +73,6 @@ export function listFileReferences(
       ? Secrets.map(({ SecretID, SecretName }) => ({ id: SecretID, name: SecretName }))
       : Configs.map(({ ConfigID, ConfigName }) => ({ id: ConfigID, name: ConfigName })),
   );
-}
-
-/**
- * Lists a task's references to key-value secrets and configs, which are those that have `Entries`.
- */
-export function listKeyValueReferences(task: TaskSpec): readonly SecretOrConfigRef[] {
-  const containers = listContainers(task);
-  const sources = [
-    ...containers.flatMap(({ EnvSources = [] }) => EnvSources),
-    ...(task.Volumes ?? []).flatMap(({ Files = [] }) => Files),
-  ];
-  return [
-    ...sources.flatMap(({ Data }) => Data ?? []),
-    ...containers.flatMap(({ PullSecrets = [] }) => PullSecrets),
-  ];
 }
 
 /** Reports whether a task mounts the volume object with this name. */

@@ -15,9 +15,8 @@ import {
   groupBySlot,
   hasSlotExhaustedRestarts,
   isRestartAllowed,
-  isTaskTerminal,
+  isTaskLive,
   omitStoreMetadata,
-  shouldTaskRun,
 } from "../../plan/index.ts";
 import { checkOwner } from "../ownership.ts";
 import { findService } from "../references.ts";
@@ -88,8 +87,8 @@ function select(
 ): readonly TaskRow[] {
   if (hasSlotExhaustedRestarts(slot))
     return slot.filter(({ desiredState }) => desiredState !== "remove").slice(0, 1);
-  if (action !== "start") return slot.filter(isActive);
-  return slot.slice(0, 1).filter((task) => isActive(task) && isStranded(tx, task));
+  if (action !== "start") return slot.filter(isTaskLive);
+  return slot.slice(0, 1).filter((task) => isTaskLive(task) && isStranded(tx, task));
 }
 
 /** Reports whether a replica is unreachable, and its restart policy allows no replacement. */
@@ -97,10 +96,6 @@ function isStranded({ view, now }: Transaction, task: TaskRow): boolean {
   if (task.slot === 0 || task.jobIteration !== undefined) return false;
   if (getTaskView(task.spec).restart.kind === "in-place") return false;
   return isTaskNodeUnreachable(task, view.nodes.get(task.nodeId)) && !isRestartAllowed(task, now);
-}
-
-function isActive(task: TaskRow): boolean {
-  return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
 /** Begins a new run of a job that is restarted, or started while idle, unless it has a schedule. */
@@ -112,6 +107,6 @@ function getNextJobRun(
 ): JobRun | undefined {
   const { job } = service;
   if (job === undefined || action === "stop" || getJobSchedule(service).scheduled) return job;
-  const isRunning = action === "start" && tasks.some(isActive);
+  const isRunning = action === "start" && tasks.some(isTaskLive);
   return isRunning ? job : { iteration: job.iteration + 1, startedAt: now };
 }

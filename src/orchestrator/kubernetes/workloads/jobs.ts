@@ -15,7 +15,7 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../../model/workload/index.ts";
-import { isTaskTerminal } from "../../plan/index.ts";
+import { isTaskLive, isTaskTerminal } from "../../plan/index.ts";
 import { deleteIfAdmitted } from "../admitted-deletions.ts";
 import { recordEvent } from "../events.ts";
 import { EVENT_TTL_MS } from "../limits.ts";
@@ -28,7 +28,7 @@ import {
   toConditionStatus,
 } from "../objects.ts";
 import { findService } from "../orphans.ts";
-import { countPods, isLive, syncPods } from "../pods.ts";
+import { countPods, syncPods } from "../pods.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
 import { getTemplateRevision } from "./template-revision.ts";
@@ -96,7 +96,7 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
   const hasFailed = service?.job?.failedAt !== undefined;
   // The other pods of a work queue may still be busy with their last items.
   const isComplete = isWorkQueue
-    ? succeeded > 0 && !tasks.some(isLive) && !hasFailed
+    ? succeeded > 0 && !tasks.some(isTaskLive) && !hasFailed
     : succeeded >= completions;
   const outcome = previous ?? decideOutcome(pass, job, { isComplete, hasFailed, startTime });
   if (outcome !== undefined && previous === undefined) {
@@ -109,7 +109,7 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
       conditions: setConditionTransitionTimes(conditions, job.status?.conditions, pass.now),
     }),
     ...(isIndexed && succeeded > 0 && { completedIndexes: formatCompletedIndexes(tasks) }),
-    terminating: tasks.filter((task) => !isLive(task) && !isTaskTerminal(task)).length,
+    terminating: tasks.filter((task) => !isTaskLive(task) && !isTaskTerminal(task)).length,
     ...(startTime && { startTime }),
     ...(outcome?.type === "Complete" && {
       completionTime: job.status?.completionTime ?? formatTime(pass.now),

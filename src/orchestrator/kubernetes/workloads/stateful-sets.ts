@@ -1,9 +1,10 @@
 import type { PodTemplateSpec, StatefulSet } from "../../../model/kubernetes/index.ts";
 import { getReplicaOrdinal, type TaskSpec } from "../../../model/workload/index.ts";
+import { isTaskLive } from "../../plan/index.ts";
 import { isNamespaceTerminating } from "../garbage.ts";
 import { isTerminating, omitZeroCounters, toControllerReference } from "../objects.ts";
 import { findPodTask } from "../pod-tasks.ts";
-import { countPods, filterByRevision, isLive, syncPods } from "../pods.ts";
+import { countPods, filterByRevision, syncPods } from "../pods.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
 import { findStatefulSet } from "../storage/claim-retention.ts";
@@ -117,7 +118,7 @@ function withClaimsPerSlot(task: TaskSpec, { spec }: StatefulSet): TaskSpec {
 export function* createPodClaims(pass: ReconcileContext): Steps {
   const pod = pass.get("Pod", pass.name);
   const task = pod && findPodTask(pass, pod);
-  if (pod === undefined || isTerminating(pod) || task === undefined || !isLive(task)) return;
+  if (pod === undefined || isTerminating(pod) || task === undefined || !isTaskLive(task)) return;
   const set = findStatefulSet(pass, pod);
   if (set === undefined || isTerminating(set) || isNamespaceTerminating(pass)) return;
   const { volumeClaimTemplates: templates = [], selector, replicas } = set.spec;

@@ -11,7 +11,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { MAX_SERVICE_VERSIONS } from "../limits.ts";
 import { getJobSchedule } from "../placement/schedule.ts";
-import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isRunning, isTaskLive } from "../states.ts";
 import type { StoreMetadata } from "../store-metadata.ts";
 import {
   classifySpecChange,
@@ -242,8 +242,7 @@ function isHealthy(
   const current = tasks.filter((task) => currentIndexes.has(task.specIndex));
   // If the current version has no tasks, treat it as healthy unless tasks of an older version are
   // still waiting to be replaced.
-  if (current.length === 0)
-    return !tasks.some((task) => shouldTaskRun(task) && !isTaskTerminal(task));
+  if (current.length === 0) return !tasks.some(isTaskLive);
   const { monitorMs } = update;
   return current.some((task) => {
     const { state, startedAt, at: changedAt } = task.status;

@@ -19,7 +19,7 @@ import {
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
 import { needsScheduling } from "../placement/place.ts";
-import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isRunning, isTaskLive, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { suggestRemedies } from "./advisor.ts";
 import { describeTask } from "./describe-task.ts";
 import { listServiceBlockers } from "./waiting.ts";
@@ -96,7 +96,7 @@ function summarize(
     case "node":
       return joinExplanations([
         describeNode(row),
-        explain("node-tasks", { n: tasks.filter(isActive).length }),
+        explain("node-tasks", { n: tasks.filter(isTaskLive).length }),
         ...describeMissingCapabilities(row),
       ]);
     case "task":
@@ -197,10 +197,6 @@ function summarizeService(
     isUpdating && readMessage(updateStatus),
     ...obstacles,
   ]);
-}
-
-function isActive(task: TaskRow): boolean {
-  return shouldTaskRun(task) && !isTaskTerminal(task);
 }
 
 function describeNode({ spec, status }: NodeRow): Explanation {

@@ -12,7 +12,7 @@ import { findUnmetDependency } from "../dependencies.ts";
 import { formatNodeRemoval } from "../node-status.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
 import { groupBySlot } from "../service-tasks.ts";
-import { isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isRunning, isTaskLive, isTaskTerminal } from "../states.ts";
 import { describeContainers } from "./containers.ts";
 
 /** Lists the reasons why a service cannot make progress, other than the lack of a suitable node. */
@@ -26,7 +26,7 @@ export function listServiceBlockers(
   if (isSuspended) return [explain("service-suspended")];
   if (job?.failedAt !== undefined) return [explain("job-gave-up")];
   const slots = groupBySlot(tasks);
-  const active = tasks.filter((task) => shouldTaskRun(task) && !isTaskTerminal(task));
+  const active = tasks.filter(isTaskLive);
   const unready = active.filter((task) => isRunning(task) && !isTaskServing(task));
   const troubled = [...unready, ...active.filter((task) => !isRunning(task))];
   const isShortOfReplicas = mode.kind === "replicated" && active.length < mode.replicas;

@@ -3,17 +3,13 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { getResource, type MethodRequest, type MethodResponse } from "../../../model/index.ts";
 import {
   getInstanceName,
+  isEndedState,
   listTokenFiles,
   type TaskRow,
   type TokenFile,
 } from "../../../model/workload/index.ts";
 import type { ServerContext } from "../../context.ts";
-import {
-  getSigningKey,
-  hasEnded,
-  issueToken,
-  type ObjectIdentity,
-} from "../../service-accounts/index.ts";
+import { getSigningKey, issueToken, type ObjectIdentity } from "../../service-accounts/index.ts";
 import type { WorkloadStateView } from "../../state/index.ts";
 import { generateUuid } from "../../uuid.ts";
 
@@ -55,7 +51,8 @@ export function issueTaskTokens(
 function findPodOfTask(view: WorkloadStateView, task: TaskRow): ObjectIdentity | undefined {
   const name = getInstanceName(task);
   const owner = view.services.get(task.serviceId)?.spec.Owner;
-  if (name === undefined || hasEnded(task) || owner?.FrontEnd !== "kubernetes") return undefined;
+  if (name === undefined || isEndedState(task.status.state) || owner?.FrontEnd !== "kubernetes")
+    return undefined;
   if (task.spec.Instance?.Suffix !== "none") return { name, uid: deriveUid(task.id) };
   // A standalone pod exists before its task, and keeps the UID that it was created with.
   return { name, uid: owner.Uid ?? "" };

@@ -2,6 +2,7 @@ import { expectObject, type Schema, stringSchema } from "../../../lib/util/schem
 import {
   getSecretOrConfigKey,
   getVolumeLocalName,
+  isEndedState,
   isTransferActive,
   listSecretAndConfigRefs,
   type NetworkRow,
@@ -135,19 +136,9 @@ export function isTaskAssigned({ nodeId, status }: TaskRow): boolean {
   return nodeId !== "" && !UNASSIGNED.has(status.state);
 }
 
-/** Task states in which the task has released its addresses. */
-const ENDED: ReadonlySet<TaskState> = new Set<TaskState>([
-  "complete",
-  "shutdown",
-  "failed",
-  "rejected",
-  "remove",
-  "orphaned",
-]);
-
 /** Returns true if the task is, or is about to be, reachable on its networks. */
 export function isTaskNetworkReachable(task: TaskRow): boolean {
-  return isTaskAssigned(task) && !ENDED.has(task.status.state);
+  return isTaskAssigned(task) && !isEndedState(task.status.state);
 }
 
 function taskTopics(before: TaskRow | undefined, after: TaskRow | undefined): readonly string[] {

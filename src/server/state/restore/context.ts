@@ -1,6 +1,6 @@
 import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import type { ObjectRow } from "../../../model/index.ts";
-import { TASK_STATES, type TaskState, type VolumeRow } from "../../../model/workload/index.ts";
+import type { VolumeRow } from "../../../model/workload/index.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { WATCH_TOPICS } from "../topics.ts";
@@ -47,8 +47,4 @@ export function listRows<T extends ObjectTableName>(
 ): readonly ObjectRows[T][] {
   const rows: CowTree<ObjectRows[T]> = tables.objects.rows[table];
   return rows.valuesUnder("");
-}
-
-export function hasEnded(state: TaskState): boolean {
-  return TASK_STATES.indexOf(state) > TASK_STATES.indexOf("running");
 }

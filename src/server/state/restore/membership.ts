@@ -1,11 +1,11 @@
 // Keeps the running cluster's identity, keys, nodes and node tokens. Agents store the matching
 // certificates, tokens and unlock key on disk, so the backup's values would lock them out.
 import { type AclTokenRow, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
-import type { NodeRow } from "../../../model/workload/index.ts";
+import { isEndedState, type NodeRow } from "../../../model/workload/index.ts";
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { WATCH_TOPICS } from "../topics.ts";
-import { hasEnded, listRows, putRow, type Restore } from "./context.ts";
+import { listRows, putRow, type Restore } from "./context.ts";
 import { CLUSTER_FIELDS, NODE_FIELDS, rewindFields } from "./fields.ts";
 
 /** Reports whether replacing the whole state would invalidate a node's certificate or token. */
@@ -112,7 +112,7 @@ export function* mergeTasks(restore: Restore): Steps {
     yield 1;
     if (task.nodeId === "") continue;
     if (isMember(restore, task.nodeId)) putRow(restore, "tasks", task);
-    else if (!hasEnded(task.status.state)) restore.restored.objects.remove("tasks", task.id);
+    else if (!isEndedState(task.status.state)) restore.restored.objects.remove("tasks", task.id);
   }
 }
 

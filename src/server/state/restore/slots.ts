@@ -4,6 +4,7 @@ import {
   ENGINE_VOLUME_LABELS,
   getVolumeLocalName,
   hasComposeStorage,
+  isEndedState,
   isSameMachine,
   listAdoptedVolumes,
   listSlotStorage,
@@ -19,7 +20,6 @@ import {
 import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
 import {
-  hasEnded,
   KEEP_HISTORY_LOG_VERSION,
   listRows,
   putRow,
@@ -67,10 +67,11 @@ export function* mergeServices(restore: Restore): Steps {
 function* dropEndedTasksOfDownNodes({ current, restored }: Restore): Steps {
   for (const { id, nodeId, status, jobIteration } of listRows(restored, "tasks")) {
     yield 1;
-    if (hasEnded(status.state) || jobIteration !== undefined) continue;
+    if (isEndedState(status.state) || jobIteration !== undefined) continue;
     if (current.objects.rows.nodes.get(nodeId)?.status.state !== "down") continue;
     const latest = current.objects.rows.tasks.get(id);
-    if (latest === undefined || hasEnded(latest.status.state)) restored.objects.remove("tasks", id);
+    if (latest === undefined || isEndedState(latest.status.state))
+      restored.objects.remove("tasks", id);
   }
 }
 
@@ -134,7 +135,7 @@ function* rebindSlots(
   const rebound: Record<string, VolumeBinding> = {};
   for (const [slot, history] of slots) {
     yield 1;
-    const unfinished = history.filter(({ status }) => !hasEnded(status.state));
+    const unfinished = history.filter(({ status }) => !isEndedState(status.state));
     const stored = service.volumeBindings?.[slot];
     const nodeId = unfinished[0]?.nodeId ?? stored?.nodeId ?? history[0]?.nodeId ?? "";
     if (nodeId === "") continue;
@@ -146,7 +147,7 @@ function* rebindSlots(
       task.nodeId !== data.node.nodeId ||
       (data.isAnonymous &&
         task.keepsAnonymousVolumes !== true &&
-        hasEnded(current.objects.rows.tasks.get(task.id)?.status.state ?? "remove"));
+        isEndedState(current.objects.rows.tasks.get(task.id)?.status.state ?? "remove"));
     const misplaced = unfinished.filter(isMisplaced);
     // The planner adopts the anonymous volumes of a slot's latest task, so no earlier one may stay.
     const deleted = data.isAnonymous && misplaced.length > 0 ? history : misplaced;

@@ -108,7 +108,7 @@ function writeWeights(service: ServiceInstance): string {
   return `{"Passing":${service.weights.passing},"Warning":${service.weights.warning}}`;
 }
 
-function writeAddresses(service: ServiceInstance): string {
+export function writeAddresses(service: Pick<ServiceInstance, "taggedAddresses">): string {
   return writeJsonMap(
     service.taggedAddresses,
     (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`,

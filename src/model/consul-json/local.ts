@@ -7,6 +7,7 @@ import {
   writeJson,
 } from "../../lib/util/json.ts";
 import type { LocalCheck, LocalService } from "../agent.ts";
+import { writeAddresses } from "./catalog.ts";
 import { writeCheck } from "./check.ts";
 import { writePortsField } from "./ports.ts";
 import { writeJsonList, writeJsonMap, writeStringList, writeStringMap } from "./write.ts";
@@ -35,7 +36,7 @@ export function writeAgentService(service: LocalService, contentHash = ""): stri
   const tagged =
     service.taggedAddresses === undefined || Object.keys(service.taggedAddresses).length === 0
       ? ""
-      : `,"TaggedAddresses":${writeTagged(service)}`;
+      : `,"TaggedAddresses":${writeAddresses(service)}`;
   const socket =
     service.socketPath === undefined ? "" : `,"SocketPath":${quoteJson(service.socketPath)}`;
   const hash = contentHash === "" ? "" : `,"ContentHash":${quoteJson(contentHash)}`;
@@ -76,13 +77,6 @@ const EMPTY_DEFINITION =
 function writeHealthCheck(check: LocalCheck): string {
   const tags = check.serviceTags.length === 0 ? "null" : writeStringList(check.serviceTags);
   return `{"Node":${quoteJson(check.node)},"CheckID":${quoteJson(check.checkId)},"Name":${quoteJson(check.name)},"Status":${quoteJson(check.status)},"Notes":${quoteJson(check.notes)},"Output":${quoteJson(check.output)},"ServiceID":${quoteJson(check.serviceId)},"ServiceName":${quoteJson(check.serviceName)},"ServiceTags":${tags},"Type":"","Definition":${EMPTY_DEFINITION},"CreateIndex":0,"ModifyIndex":0}`;
-}
-
-function writeTagged({ taggedAddresses }: LocalService): string {
-  return writeJsonMap(
-    taggedAddresses,
-    (at) => `{"Address":${quoteJson(at.address)},"Port":${at.port}}`,
-  );
 }
 
 /** Encodes the `Proxy` field of proxies and gateways, omitting empty upstream fields. */

@@ -26,7 +26,7 @@ import {
 
 const address = goStruct("structs.ServiceAddress", { Address: goString, Port: goInt });
 const weights = goStruct("structs.Weights", { Passing: goInt, Warning: goInt });
-const service = goStruct("structs.NodeService", {
+export const SERVICE_FIELDS = {
   ...TENANCY_FIELDS,
   PeerName: unsupportedPeeringField,
   Locality: unsupportedMeshField,
@@ -48,8 +48,9 @@ const service = goStruct("structs.NodeService", {
   Connect: connectSettingsField,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
-});
-const check = goStruct("structs.HealthCheck", {
+};
+const service = goStruct("structs.NodeService", SERVICE_FIELDS);
+export const CHECK_FIELDS = {
   ...TENANCY_FIELDS,
   PeerName: unsupportedPeeringField,
   ExposedPort: unsupportedMeshField,
@@ -66,7 +67,8 @@ const check = goStruct("structs.HealthCheck", {
   Definition: checkDefinitionField,
   CreateIndex: raftIndexField,
   ModifyIndex: raftIndexField,
-});
+};
+const check = goStruct("structs.HealthCheck", CHECK_FIELDS);
 const registration = goStruct("structs.RegisterRequest", {
   Partition: unsupportedEnterpriseField,
   PeerName: unsupportedPeeringField,

@@ -5,7 +5,7 @@ import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
-import { checkDefinitionField, writeCheck } from "./check.ts";
+import { writeCheck } from "./check.ts";
 import {
   type DecodedValue,
   decodeJson,
@@ -21,9 +21,8 @@ import {
   raftIndexField,
 } from "./go-struct.ts";
 import { writeKvEntry } from "./kv.ts";
-import { portsField } from "./ports.ts";
 import { txnProxyField } from "./proxy.ts";
-import { toCatalogCheck, toServiceInstance } from "./registration.ts";
+import { CHECK_FIELDS, SERVICE_FIELDS, toCatalogCheck, toServiceInstance } from "./registration.ts";
 import {
   TENANCY_FIELDS,
   unsupportedEnterpriseField,
@@ -56,48 +55,15 @@ const node = goStruct("api.Node", {
 });
 const serviceAddress = goStruct("api.ServiceAddress", { Address: goString, Port: goInt });
 const service = goStruct("api.AgentService", {
-  ...TENANCY_FIELDS,
-  PeerName: unsupportedPeeringField,
-  Locality: unsupportedMeshField,
-  Ports: portsField,
-  SocketPath: goString,
-  Datacenter: goString,
-  Kind: goString,
-  ID: goString,
-  Service: goString,
-  Tags: goSlice(goString, "string"),
-  Meta: goMap(goString, "string"),
-  Port: goInt,
-  Address: goString,
+  ...SERVICE_FIELDS,
   TaggedAddresses: goMap(serviceAddress, "api.ServiceAddress"),
   Weights: optional(goStruct("api.AgentWeights", { Passing: goInt, Warning: goInt })),
-  EnableTagOverride: goBool,
-  CreateIndex: raftIndexField,
-  ModifyIndex: raftIndexField,
-  ContentHash: goString,
   Proxy: txnProxyField,
   Connect: optional(
     goStruct("api.AgentServiceConnect", { Native: goBool, SidecarService: unsupportedMeshField }),
   ),
 });
-const check = goStruct("api.HealthCheck", {
-  ...TENANCY_FIELDS,
-  PeerName: unsupportedPeeringField,
-  ExposedPort: unsupportedMeshField,
-  Node: goString,
-  CheckID: goString,
-  Name: goString,
-  Status: goString,
-  Notes: goString,
-  Output: goString,
-  ServiceID: goString,
-  ServiceName: goString,
-  ServiceTags: goSlice(goString, "string"),
-  Type: goString,
-  Definition: checkDefinitionField,
-  CreateIndex: raftIndexField,
-  ModifyIndex: raftIndexField,
-});
+const check = goStruct("api.HealthCheck", CHECK_FIELDS);
 const txnOp = goStruct("api.TxnOp", {
   KV: optional(kvOp),
   Node: optional(goStruct("api.NodeTxnOp", { Verb: goString, Node: node })),

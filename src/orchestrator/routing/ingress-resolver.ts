@@ -28,14 +28,9 @@ import {
   protectPassword,
   readKeyPair,
 } from "./route-certificates.ts";
-import { compareRoutes } from "./route-order.ts";
+import { compareRoutes, type OrderedRoute } from "./route-order.ts";
 import { TlsHostIndex } from "./tls-redirects.ts";
 import { affectsUnservedPaths, closeUnservedPaths } from "./unserved-restrictions.ts";
-
-interface RouteSource {
-  readonly createIndex: number;
-  readonly spec: RouteSpec;
-}
 
 interface NamedRow {
   readonly spec: { readonly Name: string };
@@ -44,7 +39,7 @@ interface NamedRow {
 /** Resolves route rows and service labels to the configuration of the nodes' ingress proxies. */
 export class IngressResolver {
   /** Routes from labels, by service ID. */
-  readonly #labeled = new Map<string, RouteSource>();
+  readonly #labeled = new Map<string, OrderedRoute>();
   /** The services, endpoints and secrets that routes name, whether or not they exist. */
   readonly #references = new Set<string>();
   /** The namespaces that share a host with an operator's route. */
@@ -136,7 +131,7 @@ export class IngressResolver {
   }
 
   *#resolve(view: WorkloadStateView): Generator<void, void> {
-    const sources: RouteSource[] = [];
+    const sources: OrderedRoute[] = [];
     const looseMatches = new LooseMatchIndex();
     const tlsHosts = new TlsHostIndex();
     for (const [, row] of view.routes.entries()) {

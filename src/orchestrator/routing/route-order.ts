@@ -5,7 +5,7 @@ import type { Labels, RouteSpec } from "../../model/workload/index.ts";
 const CANARY_ANNOTATION = "nginx.ingress.kubernetes.io/canary";
 const CANARY_LABEL = "kvorum.io/canary";
 
-interface OrderedRoute {
+export interface OrderedRoute {
   readonly createIndex: number;
   readonly spec: RouteSpec;
 }

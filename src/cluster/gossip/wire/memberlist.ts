@@ -14,6 +14,7 @@ import {
   boolCodec,
   bytesCodec,
   type Codec,
+  encodeWithType,
   safeUintCodec,
   stringCodec,
   structCodec,
@@ -251,11 +252,4 @@ const encodeNode = memoizeByObject((node: PushPullNode): Uint8Array => {
 function tail(bytesIn: Uint8Array, at: number, length: number): Uint8Array {
   if (at + length > bytesIn.length) throw new TruncatedMessageError(at + length);
   return Uint8Array.from(bytesIn.subarray(at, at + length));
-}
-
-function encodeWithType<T>(type: number, codec: Codec<T>, value: T): Buffer {
-  const out = new GossipMsgpackWriter();
-  out.byte(type);
-  codec.write(out, value);
-  return out.bytes();
 }

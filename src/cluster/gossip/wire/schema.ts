@@ -1,4 +1,4 @@
-import type { GossipMsgpackWriter } from "./pack.ts";
+import { GossipMsgpackWriter } from "./pack.ts";
 import type { GossipMsgpackReader } from "./unpack.ts";
 
 /** Encodes and decodes values of one type. */
@@ -159,4 +159,12 @@ export function structCodec<T extends object>(fields: Fields<T>): Codec<T> {
       return value;
     },
   };
+}
+
+/** Encodes a message after the byte that identifies its type. */
+export function encodeWithType<T>(type: number, codec: Codec<T>, value: T): Buffer {
+  const out = new GossipMsgpackWriter();
+  out.byte(type);
+  codec.write(out, value);
+  return out.bytes();
 }

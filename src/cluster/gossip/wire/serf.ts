@@ -11,11 +11,11 @@ import type {
   UserEventSlot,
 } from "../core/index.ts";
 import { WireError } from "./error.ts";
-import { GossipMsgpackWriter } from "./pack.ts";
 import {
   boolCodec,
   bytesCodec,
   type Codec,
+  encodeWithType,
   floatCodec,
   int64Codec,
   listCodec,
@@ -286,11 +286,4 @@ export function decodeQueryFilter(bytesIn: Uint8Array | undefined): QueryFilter 
   if (bytesIn?.[0] === FILTER.tag)
     return { kind: "tag", ...tagFilter.read(new GossipMsgpackReader(bytesIn, 1)) };
   return undefined;
-}
-
-function encodeWithType<T>(type: number, codec: Codec<T>, value: T): Buffer {
-  const out = new GossipMsgpackWriter();
-  out.byte(type);
-  codec.write(out, value);
-  return out.bytes();
 }

@@ -1,20 +1,12 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { formatAddress } from "./address.ts";
+import { formatAddress, type HostPort } from "./address.ts";
 import { connectToHost } from "./connect.ts";
 import { describeDialError } from "./go-errors.ts";
-import {
-  DialError,
-  type DialTarget,
-  type DialTimeoutOptions,
-  type TlsDialTarget,
-} from "./target.ts";
+import { DialError, type DialTimeoutOptions, type TlsDialTarget } from "./target.ts";
 
 /** Connects over TCP. Rejects with `DialError`. */
-export async function dial(
-  { host, port }: DialTarget,
-  limits: DialTimeoutOptions,
-): Promise<Socket> {
+export async function dial({ host, port }: HostPort, limits: DialTimeoutOptions): Promise<Socket> {
   try {
     return await connectToHost(host === "" ? "localhost" : host, port, limits);
   } catch (error) {

@@ -1,3 +1,4 @@
+import type { HostPort } from "./address.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
 /** A failed connection attempt. The message matches Go's. */
@@ -12,12 +13,7 @@ export class DialError extends Error {
   }
 }
 
-export interface DialTarget {
-  readonly host: string;
-  readonly port: number;
-}
-
-export interface TlsDialTarget extends DialTarget {
+export interface TlsDialTarget extends HostPort {
   readonly identity: TlsIdentity | undefined;
   readonly skipVerify: boolean;
   /** ALPN protocols to offer. An empty list disables ALPN. */

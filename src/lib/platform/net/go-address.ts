@@ -1,8 +1,4 @@
-/** A host, which may be empty, and a port. */
-export interface GoAddress {
-  readonly host: string;
-  readonly port: number;
-}
+import type { HostPort } from "../dial/index.ts";
 
 /** Commonly used port names that Go recognizes on every system. */
 const PORT_NAMES: Readonly<Record<string, number>> = { http: 80, https: 443, domain: 53, ssh: 22 };
@@ -10,7 +6,7 @@ const PORT_NAMES: Readonly<Record<string, number>> = { http: 80, https: 443, dom
 /**
  * Parses `host:port` like Go's `net.Dial`. Returns Go's error message if the address is invalid.
  */
-export function parseGoAddress(text: string): GoAddress | string {
+export function parseGoAddress(text: string): HostPort | string {
   const parts = split(text);
   if (typeof parts === "string") return `dial tcp: address ${text}: ${parts}`;
   const port = /^\d+$/.test(parts.port)

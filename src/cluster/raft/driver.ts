@@ -1,6 +1,7 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, type LogIndex, type NodeId } from "../../lib/util/ids.ts";
+import { Listeners } from "../../lib/util/listeners.ts";
 import {
   decodeRaftMessage,
   type MembershipChange,
@@ -20,7 +21,6 @@ import {
   PROPOSAL_FLUSH_THRESHOLD,
   TRANSFER_TIMEOUT_TICKS,
 } from "./limits.ts";
-import { Listeners } from "./listeners.ts";
 import { getLogBudget } from "./log-budget.ts";
 import { createRaftMetrics, type RaftMetrics } from "./metrics.ts";
 import type { LeadershipStatus, RaftNode, RaftStatus } from "./node.ts";

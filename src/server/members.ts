@@ -1,4 +1,5 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
+import { Listeners } from "../lib/util/listeners.ts";
 import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { LanPoolMember, Member, MemberSource } from "./interfaces.ts";
 import type { RaftMemberList } from "./raft-members.ts";
@@ -23,7 +24,7 @@ export class ClusterMemberList {
   readonly #raft: RaftNode;
   readonly #raftMembers: RaftMemberList;
   readonly #pool: MemberSource | undefined;
-  readonly #syncListeners = new Set<(name: string) => void>();
+  readonly #syncListeners = new Listeners<string>();
   /** Caches the converted member list. The pool returns the same array until a member changes. */
   #cached: PoolMembers | undefined;
 
@@ -109,12 +110,11 @@ export class ClusterMemberList {
 
   /** Notifies the listeners that a member's agent has brought its catalog entries up to date. */
   reportSync(name: string): void {
-    for (const listener of this.#syncListeners) listener(name);
+    this.#syncListeners.emit(name);
   }
 
   onSync(listener: (name: string) => void): Disposable {
-    this.#syncListeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#syncListeners.delete(listener) };
+    return this.#syncListeners.add(listener);
   }
 
   async forceLeave(name: string): Promise<void> {

@@ -1,4 +1,5 @@
 import type { Platform } from "../lib/platform/index.ts";
+import { Listeners } from "../lib/util/listeners.ts";
 import { LockDelayTracker } from "./locks/lock-delays.ts";
 import { type CommandObserver, type StateEvent, StateStore } from "./state/index.ts";
 
@@ -9,7 +10,7 @@ import { type CommandObserver, type StateEvent, StateStore } from "./state/index
 export class StateEventPublisher {
   readonly state: StateStore;
   readonly lockDelays: LockDelayTracker;
-  readonly #listeners = new Set<(events: readonly StateEvent[]) => void>();
+  readonly #listeners = new Listeners<readonly StateEvent[]>();
 
   constructor(platform: Pick<Platform, "clock">, observer?: CommandObserver) {
     this.lockDelays = new LockDelayTracker(platform.clock);
@@ -26,8 +27,7 @@ export class StateEventPublisher {
 
   /** Registers a listener that is called synchronously on commit. */
   onEvents(listener: (events: readonly StateEvent[]) => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+    return this.#listeners.add(listener);
   }
 
   /**
@@ -44,6 +44,6 @@ export class StateEventPublisher {
   #emit(events: readonly StateEvent[]): void {
     for (const event of events)
       if (event.kind === "lock-freed") this.lockDelays.hold(event.key, event.delayNs);
-    for (const listener of this.#listeners) listener(events);
+    this.#listeners.emit(events);
   }
 }

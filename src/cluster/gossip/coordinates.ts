@@ -1,5 +1,6 @@
 import type { RandomSource } from "../../lib/platform/index.ts";
-import { type Coordinate, CoordinateClient, estimateRttSeconds } from "./core/index.ts";
+import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
+import { CoordinateClient, estimateRttSeconds } from "./core/index.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import { WireError } from "./wire/error.ts";
 import { decodeCoordinate, encodeCoordinate } from "./wire/serf.ts";

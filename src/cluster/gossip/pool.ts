@@ -1,10 +1,10 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
+import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { getAdvertisedReconnectTimeoutMs } from "./consul/tags.ts";
 import { NetworkCoordinateCache } from "./coordinates.ts";
 import {
-  type Coordinate,
   type DatagramMessage,
   estimateConvergenceMs,
   estimateRttSeconds,

@@ -1,10 +1,5 @@
-import type {
-  Coordinate,
-  GossipTiming,
-  LamportTime,
-  QueryFilter,
-  SerfStatus,
-} from "./core/index.ts";
+import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
+import type { GossipTiming, LamportTime, QueryFilter, SerfStatus } from "./core/index.ts";
 
 /** The supported and current versions of a protocol. */
 export interface VersionRange {

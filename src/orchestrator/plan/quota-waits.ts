@@ -1,3 +1,4 @@
+import { Listeners } from "../../lib/util/listeners.ts";
 import { QUOTA_RETRY_DELAY_MS, QUOTA_WAIT_REPORT_DELAY_MS } from "./limits.ts";
 
 interface Wait {
@@ -14,7 +15,7 @@ interface Wait {
 /** The services and Kubernetes objects that wait for room in the store, in the leader's memory. */
 export class QuotaWaits {
   readonly #waits = new Map<string, Wait>();
-  readonly #listeners = new Set<(serviceId: string) => void>();
+  readonly #listeners = new Listeners<string>();
   /** When the paused services retry. They do so together, to share the room. */
   #retryAt = 0;
 
@@ -49,8 +50,7 @@ export class QuotaWaits {
 
   /** Calls `listener` whenever the result of `isWaiting` changes. */
   watch(listener: (serviceId: string) => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+    return this.#listeners.add(listener);
   }
 
   /** Pauses the growth of the services in a refused plan. Returns false if all were paused already. */
@@ -84,7 +84,7 @@ export class QuotaWaits {
   delete(id: string): boolean {
     const wait = this.#waits.get(id);
     this.#waits.delete(id);
-    if (wait?.isReported) for (const listener of this.#listeners) listener(id);
+    if (wait?.isReported) this.#listeners.emit(id);
     return wait !== undefined;
   }
 
@@ -106,7 +106,7 @@ export class QuotaWaits {
     this.#waits.set(id, wait);
     if (!wait.isReported && now - wait.since >= QUOTA_WAIT_REPORT_DELAY_MS) {
       wait.isReported = true;
-      for (const listener of this.#listeners) listener(id);
+      this.#listeners.emit(id);
     }
     return wait;
   }

@@ -3,6 +3,7 @@ import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { diffTrees } from "../../lib/util/collections/cow-diff.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { Listeners } from "../../lib/util/listeners.ts";
 import {
   generateSwarmId,
   type NodeAddresses,
@@ -54,7 +55,7 @@ export class RoutingTablePublisher {
    */
   readonly #nodes = new Set<() => void>();
   readonly #tasks = new Set<() => void>();
-  readonly #portListeners = new Set<(port: string) => void>();
+  readonly #portListeners = new Listeners<string>();
   /**
    * A random ID that distinguishes this leader's routing table versions from those of other
    * leaders.
@@ -133,15 +134,14 @@ export class RoutingTablePublisher {
 
   /** Calls `listener` with each port whose errors change, until the result is disposed of. */
   watchPortErrors(listener: (port: string) => void): Disposable {
-    this.#portListeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#portListeners.delete(listener) };
+    return this.#portListeners.add(listener);
   }
 
   #setPortErrors(subscriber: Subscriber, closed: Subscriber["closed"]): void {
     const before = subscriber.closed;
     subscriber.closed = closed;
     for (const port of Object.keys({ ...before, ...closed }))
-      if (before[port] !== closed[port]) for (const listener of this.#portListeners) listener(port);
+      if (before[port] !== closed[port]) this.#portListeners.emit(port);
   }
 
   async changes({

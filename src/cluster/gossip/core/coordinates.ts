@@ -1,10 +1,10 @@
 import {
+  type Coordinate,
   COORDINATE_DIMENSIONS as DIMENSIONS,
   estimateRttSeconds,
   isUsableCoordinate as isUsable,
   computeRawDistanceSeconds as rawDistance,
 } from "../../../lib/util/net/network-coordinate.ts";
-import type { Coordinate } from "./messages.ts";
 
 export { estimateRttSeconds };
 

@@ -217,14 +217,6 @@ export type SerfMessage =
   | KeyResponse
   | RelayMessage;
 
-/** A Serf network coordinate (Vivaldi with height and adjustment), in seconds. */
-export interface Coordinate {
-  readonly adjustment: number;
-  readonly error: number;
-  readonly height: number;
-  readonly vec: readonly number[];
-}
-
 /** Selects the nodes that a query applies to. */
 export type QueryFilter =
   | { readonly kind: "nodes"; readonly names: readonly string[] }

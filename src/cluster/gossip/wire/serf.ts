@@ -1,6 +1,6 @@
 import { assertNever } from "../../../lib/util/assert.ts";
+import type { Coordinate } from "../../../lib/util/net/network-coordinate.ts";
 import type {
-  Coordinate,
   MemberRecord,
   QueryFilter,
   QueryResponse,

@@ -14,9 +14,8 @@ export const MAX_INBOUND_STREAM_BUFFER_BYTES = 64 * 1024 * 1024;
 export const MAX_TCP_USER_MESSAGE_BYTES = 64 * 1024;
 /** Memberlist's limit for node metadata, which holds the encoded tags. */
 export const MAX_NODE_METADATA_BYTES = 512;
-/** Serf's default and maximum limits for an event's name plus payload. */
+/** Serf's default limit for an event's name plus payload. */
 export const DEFAULT_MAX_EVENT_BYTES = 512;
-export const USER_EVENT_HARD_LIMIT_BYTES = 9216;
 /** Serf's size limits for an encoded query and response. */
 export const QUERY_BYTES_MAX = 1024;
 export const QUERY_RESPONSE_MAX_BYTES = 1024;

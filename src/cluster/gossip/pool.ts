@@ -217,7 +217,7 @@ export class GossipPool implements GossipService {
     options: { readonly coalesce?: boolean } = {},
   ): void {
     const bytes = Buffer.byteLength(name) + payload.length;
-    const maxBytes = this.#deps.settings.eventBytesMax ?? DEFAULT_MAX_EVENT_BYTES;
+    const maxBytes = DEFAULT_MAX_EVENT_BYTES;
     const message = {
       kind: "event",
       ltime: this.#engine.serf.clocks.event,

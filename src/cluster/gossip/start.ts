@@ -4,7 +4,6 @@ import { Scope } from "../../lib/util/scope.ts";
 import type { GossipAddress } from "./core/index.ts";
 import { toGossipAddress } from "./ip.ts";
 import { Keyring } from "./keyring.ts";
-import { USER_EVENT_HARD_LIMIT_BYTES } from "./limits.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { GossipMetrics } from "./metrics.ts";
 import { GossipPool } from "./pool.ts";
@@ -106,14 +105,10 @@ function openSnapshot(
   });
 }
 
-function checkSettings({ name, tags, eventBytesMax = 0 }: GossipSettings): void {
+function checkSettings({ name, tags }: GossipSettings): void {
   if (name === "" || name.includes("\n"))
     throw new BadRequestError(
       `Cannot use member name ${JSON.stringify(name)}: it is empty or contains a newline`,
-    );
-  if (eventBytesMax > USER_EVENT_HARD_LIMIT_BYTES)
-    throw new BadRequestError(
-      `Cannot allow events of ${eventBytesMax} bytes: at most ${USER_EVENT_HARD_LIMIT_BYTES} fit a datagram`,
     );
   encodeNodeMeta(tags);
 }

@@ -123,8 +123,6 @@ export interface GossipSettings {
    * most 3 s.
    */
   readonly leavePropagateMs?: number;
-  /** Maximum size of an event's name plus payload. Defaults to 512; at most 9216. */
-  readonly eventBytesMax?: number;
   /** Suffix of the logger name `gossip.<label>`, e.g. `lan`. */
   readonly label: string;
 }

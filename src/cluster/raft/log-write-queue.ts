@@ -49,11 +49,6 @@ export class LogWriteQueue {
     this.#options = options;
   }
 
-  /** Whether a write is in progress or queued. */
-  get busy(): boolean {
-    return this.#pumping !== undefined;
-  }
-
   /** Start time of the write in progress. */
   get startedAt(): MonotonicMs | undefined {
     return this.#startedAt;

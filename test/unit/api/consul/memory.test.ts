@@ -212,7 +212,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
     }
   });
 
-  it("the server defers pipelined requests during a blocking query and serves them all afterward", async () => {
+  it("the server defers pipelined requests during a blocking query and serves them all afterward [slow]", async () => {
     const blocked = createGate();
     const { port, backend } = await start({
       "KV.Get": () => blocked.promise.then(() => ({ value: ENTRY, meta: META })),
@@ -243,7 +243,7 @@ describe("the cache of key lists", () => {
     [12_000, 1],
     [300, 100_000],
   ] as const) {
-    it(`stays within its limit for ${lists} compressed lists with values of ${valueBytes} bytes`, async () => {
+    it(`stays within its limit for ${lists} compressed lists with values of ${valueBytes} bytes [slow]`, async () => {
       const before = liveBytes();
       const cache = new KvListCache(KV_LIST_CACHE_MAX_BYTES);
       for (let index = 0; index < lists; index++) {

@@ -3,6 +3,7 @@ import { cp, open, readdir, readFile, rm, stat, truncate, writeFile } from "node
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import type { RaftLogEntry } from "../../../../src/cluster/raft/index.ts";
+import { markSlowAfter } from "../../../support/slow.ts";
 import {
   assertEntries,
   batch,
@@ -50,7 +51,7 @@ describe("storage with corrupted files either fails to open or keeps every ackno
 
   for (const [name, damage] of Object.entries(DAMAGES)) {
     for (let seed = 1; seed <= 2; seed++) {
-      it(`${name}, seed=${seed}`, async () => {
+      it(`${name}, seed=${seed}${markSlowAfter(1, seed)}`, async () => {
         const random = createSeededRandom(seed * 1000 + name.length);
         for (const file of await listDataFiles(join(bench.directory, "killed", "raft"))) {
           const directory = join(bench.directory, "damaged");

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RaftLogEntry } from "../../../../src/cluster/raft/index.ts";
 import { asLogIndex, asTerm } from "../../../../src/lib/util/ids.ts";
+import { markSlowAfter } from "../../../support/slow.ts";
 import { until } from "../../../support/until.ts";
 import {
   assertEntries,
@@ -182,7 +183,7 @@ describe("LevelDbRaftLog", () => {
   });
 
   for (let seed = 1; seed <= 8; seed++) {
-    it(`matches an in-memory reference log after random writes, compactions and restarts, seed=${seed}`, async () => {
+    it(`matches an in-memory reference log after random writes, compactions and restarts, seed=${seed}${markSlowAfter(1, seed)}`, async () => {
       await using bench = await StorageFixture.create();
       const random = createSeededRandom(seed);
       let entries: RaftLogEntry[] = [];

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CowTree, getPrefixRangeEnd } from "../../../../src/lib/util/collections/cow-tree.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
+import { markSlowAfter } from "../../../support/slow.ts";
 
 class Model {
   readonly map = new Map<string, number>();
@@ -30,7 +31,7 @@ function assertMatchesModel(tree: CowTree<number>, model: Model): void {
 
 describe("CowTree", () => {
   for (let seed = 1; seed <= 20; seed++) {
-    it(`behaves like a sorted map, seed=${seed}`, () => {
+    it(`behaves like a sorted map, seed=${seed}${markSlowAfter(3, seed)}`, () => {
       const random = createSeededRandom(seed);
       const tree = new CowTree<number>((weight) => weight, measure);
       const model = new Model();

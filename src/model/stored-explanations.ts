@@ -19,7 +19,7 @@ interface CodeTree {
   readonly params?: Readonly<Record<string, string | number | CodeTree>>;
 }
 
-interface StoredCode extends CodeTree {
+export interface StoredCode extends CodeTree {
   /** Identifies the text. An older release may replace the text of a row and keep the code. */
   readonly checksum: number;
 }
@@ -44,30 +44,32 @@ const MAX_NESTING = 6;
 
 export function encodeMessage(explanation: Explanation | undefined): CodedMessage {
   if (!explanation?.Text) return { message: "" };
-  return { message: explanation.Text, messageCode: encode(explanation) };
+  return { message: explanation.Text, messageCode: encodeReason(explanation) };
 }
 
 export function encodeError(explanation: Explanation | undefined): CodedError {
   if (!explanation?.Text) return { error: "" };
-  return { error: explanation.Text, errorCode: encode(explanation) };
+  return { error: explanation.Text, errorCode: encodeReason(explanation) };
 }
 
 /** Returns the explanation of a stored message, or `undefined` if the message is empty. */
 export function readMessage(stored: Partial<CodedMessage> | undefined): Explanation | undefined {
-  return stored?.message ? decode(stored.message, stored.messageCode) : undefined;
+  return stored?.message ? readReason(stored.message, stored.messageCode) : undefined;
 }
 
 /** Returns the explanation of a stored error, or `undefined` if the error is empty. */
 export function readError(stored: Partial<CodedError> | undefined): Explanation | undefined {
-  return stored?.error ? decode(stored.error, stored.errorCode) : undefined;
+  return stored?.error ? readReason(stored.error, stored.errorCode) : undefined;
 }
 
-function encode(explanation: Explanation): StoredCode {
+/** Returns the code to store beside an explanation's text. */
+export function encodeReason(explanation: Explanation): StoredCode {
   const tree = explanation.Code === "text" ? { code: "text" } : toTree(explanation);
   return { checksum: getChecksum(explanation.Text), ...tree };
 }
 
-function decode(Text: string, stored: StoredCode | undefined): Explanation {
+/** Returns the explanation of a text and the code that was stored beside it. */
+export function readReason(Text: string, stored: StoredCode | undefined): Explanation {
   const explanation = stored?.checksum === getChecksum(Text) && fromTree(stored);
   return explanation ? { ...explanation, Text } : recognizeExplanation(Text);
 }

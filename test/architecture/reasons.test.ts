@@ -8,7 +8,6 @@ const PARSER_USERS = [
   "src/cli/docker/update-outcome.ts",
   "src/model/stored-explanations.ts",
   "src/orchestrator/overview/backups.ts",
-  "src/orchestrator/overview/certificates.ts",
   "src/orchestrator/queries/explain.ts",
   "src/orchestrator/queries/route-summaries.ts",
   "src/server/overview/overview.ts",

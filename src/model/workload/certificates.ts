@@ -1,4 +1,6 @@
-import type { ObjectRow } from "../changes.ts";
+import type { ObjectRow, RowInput } from "../changes.ts";
+import type { Explanation } from "../explanations.ts";
+import { encodeReason, readReason, type StoredCode } from "../stored-explanations.ts";
 
 /** The ACME account and its scope. ACME is off if `email` is empty. */
 export interface AcmeSettings {
@@ -32,6 +34,7 @@ export interface CertificateRow extends ObjectRow {
   readonly isManaged?: true;
   /** Why the host has no fresh certificate, or empty. */
   readonly problem: string;
+  readonly problemCode?: StoredCode;
   /** The recent attempts, which count toward the limit on orders. */
   readonly attempts: readonly RateLimitCharge[];
   /** The first certificate from `directory`, which counts toward the limit of its domain. */
@@ -57,4 +60,18 @@ export interface RateLimitCharge {
   readonly at: number;
   /** The tenant whose route had the host. */
   readonly tenant: string;
+}
+
+/** Sets or clears a host's problem. The stored text omits the host that begins the sentence. */
+export function withCertificateProblem(
+  { problemCode: _code, ...row }: RowInput<CertificateRow>,
+  reason: Explanation | undefined,
+): RowInput<CertificateRow> {
+  if (reason === undefined) return { ...row, problem: "" };
+  const problem = reason.Text.slice(`${row.id}: `.length);
+  return { ...row, problem, problemCode: encodeReason(reason) };
+}
+
+export function readCertificateProblem(row: RowInput<CertificateRow>): Explanation | undefined {
+  return row.problem ? readReason(`${row.id}: ${row.problem}`, row.problemCode) : undefined;
 }

@@ -3,7 +3,12 @@ import { createCsr, getValidityPeriod } from "../../lib/pki/index.ts";
 import { Deadline, parseHttpDate, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { Backoff, getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import type { AcmeOrder, IssuedCertificate } from "../../model/workload/index.ts";
+import { type Explanation, explain } from "../../model/index.ts";
+import {
+  type AcmeOrder,
+  type IssuedCertificate,
+  withCertificateProblem,
+} from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { AcmeError, type AcmeSession } from "./authority.ts";
 import {
@@ -116,10 +121,10 @@ export class CertificateAttempt {
     // With a wrong clock, each new certificate is due at once. Keep the backoff in that case.
     const outcome =
       issued.renewAt > now
-        ? { failures: 0, retryAt: 0, problem: "" }
-        : { problem: "The new certificate is already due for renewal. Check the leader's clock" };
+        ? withCertificateProblem({ ...state, failures: 0, retryAt: 0 }, undefined)
+        : withCertificateProblem(state, explain("acme-due", { name: state.id }));
     const firstIssue = state.firstIssue ?? { at: now, tenant: this.#tenant };
-    await this.#save({ ...state, ...outcome, isAttempting: false, issued, firstIssue });
+    await this.#save({ ...outcome, isAttempting: false, issued, firstIssue });
     this.#options.context.logger.info("Obtained a certificate", { host: state.id });
   }
 
@@ -129,19 +134,19 @@ export class CertificateAttempt {
     const code = reported?.code ?? "";
     const isRefused = REFUSAL_CODES.includes(code);
     const keepsOrder = reported === undefined || TRANSIENT_CODES.includes(code);
-    const problem = describeFailure(code, getErrorMessage(error).slice(0, MAX_PROBLEM_LENGTH));
+    const text = getErrorMessage(error).slice(0, MAX_PROBLEM_LENGTH);
+    const failed = withCertificateProblem(state, explainFailure(code, state.id, text));
     const retryAt = Math.max(state.retryAt, parseRetryAfter(reported?.retryAfter ?? "", this.#now));
     await this.#save({
-      ...state,
+      ...failed,
       ...(keepsOrder && order && { order }),
       isAttempting: false,
       retryAt,
       isRefused,
-      problem,
     });
     this.#options.context.logger.warn("Failed to obtain a certificate", {
       host: state.id,
-      error: problem,
+      error: failed.problem,
     });
   }
 
@@ -171,12 +176,10 @@ function toIssued(host: string, certificate: string, key = ""): IssuedCertificat
   return { certificate, key, renewAt, expiresAt: to };
 }
 
-function describeFailure(code: string, detail: string): string {
-  if (REFUSAL_CODES.includes(code))
-    return `The CA refuses this name, so give the route a TLS secret: ${detail}`;
-  return VALIDATION_CODES.includes(code)
-    ? `Validation failed. The name must resolve to the nodes, and port 80 must be open: ${detail}`
-    : `The order failed: ${detail}`;
+function explainFailure(code: string, name: string, text: string): Explanation {
+  if (REFUSAL_CODES.includes(code)) return explain("acme-refused", { name, text });
+  const sentence = VALIDATION_CODES.includes(code) ? "acme-validation" : "acme-failed";
+  return explain(sentence, { name, text });
 }
 
 /** Returns the time that a `Retry-After` header names, at most a week ahead, or 0. */

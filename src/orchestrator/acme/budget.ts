@@ -1,3 +1,4 @@
+import { type Explanation, explain } from "../../model/index.ts";
 import { OPERATOR_TENANT, type RateLimitCharge } from "../../model/workload/index.ts";
 import type { SharedLimit } from "./limits.ts";
 
@@ -32,11 +33,12 @@ export class RateLimitBudget {
   }
 
   /** Returns who has used up the tenant's share, or `undefined` if the tenant may continue. */
-  findExhausted(tenant: string, limit: SharedLimit): string | undefined {
+  findExhausted(tenant: string, limit: SharedLimit): Explanation | undefined {
     const isOperator = tenant === OPERATOR_TENANT;
-    if (!isOperator && this.count(tenant) >= limit.namespace) return `namespace ${tenant}`;
+    if (!isOperator && this.count(tenant) >= limit.namespace)
+      return explain("the-namespace", { name: tenant });
     return this.#total >= (isOperator ? limit.operator : limit.namespaces)
-      ? "the cluster"
+      ? explain("the-cluster")
       : undefined;
   }
 }

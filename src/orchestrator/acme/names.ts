@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
 import { parse } from "tldts";
+import { type Explanation, explain } from "../../model/index.ts";
 import type { AcmeSettings } from "../../model/workload/index.ts";
 
 const DNS_NAME = /^(?=.{1,253}$)((?!-)[a-z\d-]{1,63}(?<!-)(\.|$))+$/;
@@ -15,12 +16,14 @@ export function getRegisteredDomain(host: string): string {
 }
 
 /** Returns why no order for a host can succeed, or `undefined` if one can. */
-export function explainUnsupportedName(host: string, needsPublicName: boolean): string | undefined {
-  const remedy = "Give the route a TLS secret, or exclude the host with acme.domains";
-  if (host.startsWith("*")) return `HTTP-01 cannot validate a wildcard. ${remedy}`;
-  if (isIP(host) !== 0 || !DNS_NAME.test(host)) return `This is not a valid DNS name. ${remedy}`;
+export function explainUnsupportedName(
+  host: string,
+  needsPublicName: boolean,
+): Explanation | undefined {
+  if (host.startsWith("*")) return explain("acme-wildcard", { name: host });
+  if (isIP(host) !== 0 || !DNS_NAME.test(host)) return explain("acme-invalid-name", { name: host });
   if (!needsPublicName) return undefined;
   const { isIcann, domain } = parse(host);
   const isPublic = isIcann === true && domain !== null && !/\.(arpa|onion)$/.test(host);
-  return isPublic ? undefined : `Let's Encrypt certifies only public names. ${remedy}`;
+  return isPublic ? undefined : explain("acme-private-name", { name: host });
 }

@@ -1,6 +1,12 @@
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import type { RowInput } from "../../model/index.ts";
-import type { AcmeSettings, CertificateRow, WorkloadChange } from "../../model/workload/index.ts";
+import { type Explanation, explain, type RowInput } from "../../model/index.ts";
+import {
+  type AcmeSettings,
+  type CertificateRow,
+  readCertificateProblem,
+  type WorkloadChange,
+  withCertificateProblem,
+} from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { RateLimitBudget } from "./budget.ts";
 import {
@@ -14,9 +20,6 @@ import {
   RENEWAL_ORDER_LIMITS,
 } from "./limits.ts";
 import { explainUnsupportedName, getRegisteredDomain, isInScope } from "./names.ts";
-
-const NOT_RENEWED =
-  "The certificate will not be renewed, because the leader's acme settings do not cover this host. Use the same acme section on every server";
 
 export type HostState = RowInput<CertificateRow>;
 
@@ -75,7 +78,9 @@ export class CertificatePlanner {
   #adopt(id: string, state: HostState | undefined): HostState {
     const { directory } = this.#settings;
     if (state?.directory === directory)
-      return state.problem === NOT_RENEWED ? { ...state, problem: "" } : state;
+      return readCertificateProblem(state)?.Code === "acme-not-renewed"
+        ? withCertificateProblem(state, undefined)
+        : state;
     return {
       id,
       directory,
@@ -91,7 +96,7 @@ export class CertificatePlanner {
 
   #planWanted(stored: HostState, tenant: string): HostState {
     const unsupported = explainUnsupportedName(stored.id, this.#settings.isLetsEncrypt);
-    if (unsupported !== undefined) return { ...stored, problem: unsupported };
+    if (unsupported !== undefined) return withCertificateProblem(stored, unsupported);
     const state: HostState = { ...stored, isManaged: true };
     if (state.isRefused) return state;
     if (!isResumable(state)) {
@@ -101,7 +106,7 @@ export class CertificatePlanner {
       if (!this.#hasPassed(Math.max(retryAt, state.issued?.renewAt ?? 0))) return state;
       const wait = this.#explainWait(state, tenant);
       // The message stays until the host's turn, so that a free slot does not rewrite every row.
-      if (wait !== undefined) return { ...state, problem: state.problem || wait };
+      if (wait !== undefined) return state.problem ? state : withCertificateProblem(state, wait);
     }
     const candidate = { state, tenant };
     if (this.#next === undefined || this.#compare(candidate, this.#next) < 0)
@@ -113,7 +118,7 @@ export class CertificatePlanner {
   #planUnmanaged(state: HostState): HostState | undefined {
     const { issued, ...rest } = state;
     if (issued === undefined || this.#hasPassed(issued.expiresAt)) return this.#planUnused(rest);
-    return { ...state, problem: NOT_RENEWED };
+    return withCertificateProblem(state, explain("acme-not-renewed", { name: state.id }));
   }
 
   /**
@@ -129,23 +134,24 @@ export class CertificatePlanner {
     );
     if (this.#hasPassed(keepUntil)) return undefined;
     const retryAt = Math.min(state.retryAt, lastAttemptAt + RECREATED_RETRY_DELAY_MS);
-    return { ...state, retryAt, isRefused: false, problem: "" };
+    return withCertificateProblem({ ...state, retryAt, isRefused: false }, undefined);
   }
 
   /** Returns why a rate limit delays a host's attempt, or `undefined` if none does. */
-  #explainWait(state: HostState, tenant: string): string | undefined {
+  #explainWait(state: HostState, tenant: string): Explanation | undefined {
     const limits = isRenewal(state) ? RENEWAL_ORDER_LIMITS : NEW_HOST_ORDER_LIMITS;
     const orderer = this.#orders.findExhausted(tenant, limits);
     if (orderer !== undefined) {
       this.#wakeAt(this.#orders.nextReleaseAt);
-      return `Waiting, because ${orderer} has used its share of the CA's orders for three hours`;
+      return explain("acme-order-limit", { name: state.id, what: orderer });
     }
     if (isRenewal(state) || !this.#settings.isLetsEncrypt) return undefined;
     const budget = this.#getDomainBudget(state.id);
     const holder = budget.findExhausted(tenant, DOMAIN_LIMITS);
     if (holder === undefined) return undefined;
     this.#wakeAt(budget.nextReleaseAt);
-    return `Waiting, because ${holder} has used its share of this week's certificates for ${getRegisteredDomain(state.id)}`;
+    const domain = getRegisteredDomain(state.id);
+    return explain("acme-domain-limit", { name: state.id, what: holder, domain });
   }
 
   /** Orders interrupted attempts first, then renewals, then tenants with few recent attempts. */

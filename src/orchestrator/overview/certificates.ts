@@ -3,18 +3,14 @@ import { isIPv4 } from "node:net";
 import { createSecureContext } from "node:tls";
 import { getValidityPeriod } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import {
-  type ClusterProblem,
-  type Explanation,
-  explain,
-  recognizeExplanation,
-} from "../../model/index.ts";
+import { type ClusterProblem, type Explanation, explain } from "../../model/index.ts";
 import {
   findCoveringWildcard,
   getRouteTenant,
   listRouteHosts,
   OPERATOR_TENANT,
   type RouteSpec,
+  readCertificateProblem,
   type SecretRow,
   toRouteSpec,
 } from "../../model/workload/index.ts";
@@ -61,14 +57,16 @@ export function* listCertificateProblems(
 
 export function listAcmeFindings(view: WorkloadStateView, spec: RouteSpec, now: number): Finding[] {
   return listRouteHosts(spec).flatMap((host) => {
-    const { problem = "", issued } = view.certificates.get(host) ?? {};
-    if (problem === "") return [];
+    const row = view.certificates.get(host);
+    const Reason = row && readCertificateProblem(row);
+    if (row === undefined || Reason === undefined) return [];
+    const { problem, issued } = row;
     if (issued !== undefined && issued.expiresAt <= now)
       return {
         Severity: "critical",
         Reason: explain("acme-expired", { name: host, text: problem }),
       };
-    return { Severity: "warning", Reason: recognizeExplanation(`${host}: ${problem}`) };
+    return { Severity: "warning", Reason };
   });
 }
 

@@ -223,6 +223,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(6, ["nodes/status.", "services/updateStatus.", "tasks/reason."], ["messageCode"]),
   ...declareKept(6, ["tasks/status."], ["messageCode", "containers.messageCode"]),
   "tasks/status.containers.lastExit.messageCode": [6, "keep"],
+  "certificates/problemCode": [6, "keep"],
 
   // Networks, secrets and configs
   ...declareRequired(3, ["networks/containers."], ["isNode"]),

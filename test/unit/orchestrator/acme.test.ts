@@ -311,6 +311,7 @@ describe("ACME certificates", () => {
     assert.deepEqual([count(".net"), site.orders[1]?.host], [20, "a.example.com"]);
     const waiting = site.swarm.view.certificates.get("h29.greedy.example.net");
     assert.match(waiting?.problem ?? "", /namespace greedy has used its share/);
+    assert.equal(waiting?.problemCode?.code, "acme-order-limit");
 
     for (const name of listHosts(8, "n")) site.setIngress(name, listHosts(20, `${name}.x.net`));
     await site.run();

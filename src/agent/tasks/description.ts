@@ -9,6 +9,7 @@ import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { encodeReason } from "../../model/index.ts";
 import type {
   GenericResource,
   Labels,
@@ -115,7 +116,9 @@ export class NodeDescriber {
     const missing = {
       ...(await missingCapabilities()),
       ...(info?.isPodman && { overlay: { reason: NO_PLUGINS } }),
-      ...(outage && { containers: { reason: outage.reason } }),
+      ...(outage && {
+        containers: { reason: outage.reason.Text, reasonCode: encodeReason(outage.reason) },
+      }),
     };
     const tlsInfo = tls();
     const pressure = this.#options.diskPressure();

@@ -1,6 +1,6 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
-import type { CodedError, CodedMessage } from "../stored-explanations.ts";
+import type { CodedError, CodedMessage, StoredCode } from "../stored-explanations.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { CertificateRow } from "./certificates.ts";
 import type { ContainerStatus } from "./container.ts";
@@ -153,6 +153,8 @@ export interface MissingCapability {
    * causes a write to the store.
    */
   readonly reason: string;
+  /** Set for an outage of the Docker Engine. */
+  readonly reasonCode?: StoredCode;
   /**
    * If the node supports the capability in part, lists what it supports. For `process-user`, these
    * are the accepted `--user` values. For `process-limits`, they are any of `cpu`, `memory` and

@@ -3,6 +3,7 @@ import {
   explain,
   getProblemId,
   readMessage,
+  readReason,
   toProblemText,
 } from "../../model/index.ts";
 import type { NodeCondition, NodeRow } from "../../model/workload/index.ts";
@@ -56,8 +57,9 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
     problems.push({ ...subject, Code: "disk-pressure", ...toProblemText(reason) });
   }
   if (hasLostEngine(node)) {
-    const Message = description?.MissingCapabilities?.containers?.reason ?? "";
-    problems.push({ ...subject, Code: "engine-down", Message });
+    const missing = description?.MissingCapabilities?.containers;
+    const reason = missing && readReason(missing.reason, missing.reasonCode);
+    problems.push({ ...subject, Code: "engine-down", ...toProblemText(reason) });
   }
   return problems;
 }

@@ -42,6 +42,16 @@ function declareKept(
 const POD_SPECS = ["", "template.spec.", "jobTemplate.spec.template.spec."].map(
   (path) => `resources/object.spec.${path}`,
 );
+const CAPABILITIES = [
+  "containers",
+  "processes",
+  "process-limits",
+  "process-user",
+  "overlay",
+  "encrypted-overlay",
+  "network-policy",
+  "task-options",
+].map((name) => `nodes/description.MissingCapabilities.${name}.`);
 const SERVICE_SPECS = ["services/spec.", "services/previousSpec.", "services/versions.spec."];
 const TASK_SPECS = [...SERVICE_SPECS.map((path) => `${path}TaskTemplate.`), "tasks/spec."];
 const CONTAINER_SPECS = TASK_SPECS.map((path) => `${path}ContainerSpec.`);
@@ -224,6 +234,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(6, ["tasks/status."], ["messageCode", "containers.messageCode"]),
   "tasks/status.containers.lastExit.messageCode": [6, "keep"],
   "certificates/problemCode": [6, "keep"],
+  ...declareKept(6, CAPABILITIES, ["reasonCode"]),
 
   // Networks, secrets and configs
   ...declareRequired(3, ["networks/containers."], ["isNode"]),

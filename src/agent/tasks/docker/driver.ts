@@ -420,7 +420,7 @@ export class DockerTaskDriver implements TaskDriver {
 
   get lostReason(): string | undefined {
     const { outage } = this.#options.monitor;
-    return outage?.isLost === true ? outage.reason : undefined;
+    return outage?.isLost === true ? outage.reason.Text : undefined;
   }
 
   async keepNetworks(ids: ReadonlySet<string>): Promise<void> {

@@ -16,6 +16,7 @@ import {
   type JsonValue,
 } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
+import { type Explanation, explain, joinExplanations, quote } from "../../../model/index.ts";
 import {
   ENGINE_OUTAGE_THRESHOLD_MS,
   ENGINE_PROBE_INTERVAL_MS,
@@ -43,7 +44,7 @@ export interface EngineInfo {
 }
 
 export interface EngineOutage {
-  readonly reason: string;
+  readonly reason: Explanation;
   /**
    * Whether the outage has lasted longer than a normal engine restart. If so, the state of the
    * containers is considered unknown.
@@ -79,7 +80,7 @@ export class EngineMonitor {
     this.probed = sleepUnlessAborted(clock, ENGINE_STARTUP_WAIT_MS, firstProbe.signal).then(() => {
       if (!firstProbe.signal.aborted)
         this.#setOutage({
-          reason: `The Docker Engine at ${this.#location} has not responded yet`,
+          reason: quote(`The Docker Engine at ${this.#location} has not responded yet`),
           isLost: false,
         });
     });
@@ -171,9 +172,9 @@ export class EngineMonitor {
     this.#infoExpiresAt = this.#options.clock.now() + NODE_DESCRIPTION_REFRESH_MS;
   }
 
-  #recordFailure(reason: string, elapsedMs: number): void {
+  #recordFailure(reason: Explanation, elapsedMs: number): void {
     const { engine, clock } = this.#options;
-    engine.suspend(new KvorumError("unavailable", reason));
+    engine.suspend(new KvorumError("unavailable", reason.Text));
     // Cap the elapsed time in case the agent itself was paused during the probe. This leaves time
     // for another probe before the containers are considered lost.
     const remainingMs = ENGINE_OUTAGE_THRESHOLD_MS - Math.min(elapsedMs, ENGINE_PROBE_TIMEOUT_MS);
@@ -189,24 +190,32 @@ export class EngineMonitor {
     if (outage === undefined)
       logger.info("The Docker Engine is available", { engine: this.#location });
     // Log at info level if the node never had an engine, since it may run only process tasks.
-    else if (outage.reason !== this.#outage?.reason)
+    else if (outage.reason.Text !== this.#outage?.reason.Text)
       logger[this.#info === undefined ? "info" : "warn"]("Cannot run containers", {
-        reason: outage.reason,
+        reason: outage.reason.Text,
       });
     this.#outage = outage;
     for (const listener of this.#listeners) listener();
   }
 
-  #explain(error: unknown): string {
-    const engine = `Docker Engine at ${this.#location}`;
+  #explain(error: unknown): Explanation {
+    const path = this.#location;
+    const engine = `Docker Engine at ${path}`;
     if (error instanceof KvorumError && error.code === "timeout")
-      return `The ${engine} is not responding; restart it`;
+      return joinExplanations([explain("engine-silent", { path }), explain("restart-it")]);
     const cause = error instanceof Error ? error.cause : undefined;
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
     if (code === "EACCES" || code === "EPERM")
-      return `Permission denied for the ${engine} (${code}); add the agent's user to the docker group and restart the agent`;
-    if (code === "ENOENT") return `There is no ${engine} (${code}); install or start Docker`;
-    if (code !== "") return `Cannot connect to the ${engine} (${code}); start Docker`;
-    return `Cannot use the ${engine}: ${getErrorMessage(error)}`;
+      return quote(
+        `Permission denied for the ${engine} (${code}); add the agent's user to the docker group and restart the agent`,
+      );
+    if (code === "ENOENT")
+      return joinExplanations([
+        explain("engine-absent", { path, code }),
+        explain("install-docker"),
+      ]);
+    if (code !== "")
+      return joinExplanations([explain("engine-refused", { path, code }), explain("start-docker")]);
+    return quote(`Cannot use the ${engine}: ${getErrorMessage(error)}`);
   }
 }

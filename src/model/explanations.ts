@@ -90,6 +90,11 @@ export function quote(Text: string): Explanation {
   return { Code: "text", Text };
 }
 
+/** Limits the length of an explanation. One that is cut loses its code. */
+export function shortenExplanation(reason: Explanation, maxLength: number): Explanation {
+  return reason.Text.length > maxLength ? quote(reason.Text.slice(0, maxLength)) : reason;
+}
+
 /** Returns the first sentence in an explanation, at any depth, that has one of the codes. */
 export function findPart(
   explanation: Explanation | undefined,

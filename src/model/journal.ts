@@ -1,4 +1,5 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
+import type { StoredCode } from "./stored-explanations.ts";
 
 /** The payload of a journal event, as observed by one server. */
 export type JournalPayload =
@@ -31,8 +32,10 @@ export type JournalPayload =
       readonly service: string;
       readonly change: DeploymentChange;
       readonly message: string;
+      readonly messageCode?: StoredCode;
       /** The task error that caused the update to pause or roll back. */
       readonly cause?: string;
+      readonly causeCode?: StoredCode | undefined;
     }
   /** The number of replicas changed. `message` is the autoscaler's reason. */
   | {
@@ -42,6 +45,7 @@ export type JournalPayload =
       readonly to: number;
       readonly isAutomatic: boolean;
       readonly message: string;
+      readonly messageCode?: StoredCode;
     }
   /** A task or one of its containers failed, or the scheduler found no node for the task. */
   | {
@@ -60,6 +64,7 @@ export type JournalPayload =
       readonly isPreviousRun: boolean;
       readonly exitCode: number | undefined;
       readonly message: string;
+      readonly messageCode?: StoredCode;
     }
   | KeyJournalPayload
   /** The entire state was restored from a snapshot. */

@@ -1,5 +1,10 @@
 import { assertNever } from "../lib/util/assert.ts";
-import type { JournalPage, JournalPayload, MethodRequest } from "../model/index.ts";
+import {
+  encodeMessage,
+  type JournalPage,
+  type JournalPayload,
+  type MethodRequest,
+} from "../model/index.ts";
 import { findRolloutFailure } from "../model/workload/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
@@ -79,7 +84,9 @@ function prepareEvent({ state, settings }: ServerContext, what: JournalPayload):
       const view = state.workloads.view();
       const service = view.services.get(view.idOf("services", what.service) ?? "");
       const failure = service && findRolloutFailure(service, view.tasksOfService(service.id));
-      return failure === undefined ? what : { ...what, cause: failure.reason?.Text ?? "" };
+      if (failure === undefined) return what;
+      const { message: cause, messageCode: causeCode } = encodeMessage(failure.reason);
+      return { ...what, cause, causeCode };
     }
     default:
       return what;

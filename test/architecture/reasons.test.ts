@@ -4,7 +4,6 @@ import { listProjectFiles, readProjectFile } from "./files.ts";
 
 /** These files receive text that has no code. The list may only shrink. */
 const PARSER_USERS = [
-  "src/api/consul/routes/kvorum/journal.ts",
   "src/cli/docker/update-outcome.ts",
   "src/model/stored-explanations.ts",
   "src/orchestrator/overview/backups.ts",

@@ -1,5 +1,6 @@
 import { parseByteSize } from "../../lib/util/byte-size.ts";
 import type { Explanation } from "../explanations.ts";
+import type { StoredCode } from "../stored-explanations.ts";
 import type { ParsedLabel } from "./common.ts";
 import type { TaskSpec } from "./spec.ts";
 
@@ -15,6 +16,7 @@ export interface AutoscaleRecord {
   readonly from: number;
   readonly to: number;
   readonly reason: string;
+  readonly reasonCode?: StoredCode;
 }
 
 export interface AutoscalingExplanation {

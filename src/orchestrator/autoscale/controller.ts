@@ -1,7 +1,7 @@
 import { TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { listResources } from "../../model/index.ts";
+import { encodeReason, listResources } from "../../model/index.ts";
 import type {
   AutoscaleRecord,
   AutoscalingExplanation,
@@ -54,7 +54,7 @@ export class AutoscaleController {
       replicas: spec.Mode.Replicated?.Replicas ?? 1,
       summary: explanation.Text,
       explanation,
-      ...(lastAutoscale && { lastChange: lastAutoscale }),
+      ...(lastAutoscale && { lastChange: omitReasonCode(lastAutoscale) }),
     };
   }
 
@@ -121,7 +121,8 @@ export class AutoscaleController {
     this.#states.set(service.id, { history, policy, decision });
 
     const to = decision.replicas;
-    const record = { at, from: current, to, reason: describeScalingReason(decision, policy).Text };
+    const cause = describeScalingReason(decision, policy);
+    const record = { at, from: current, to, reason: cause.Text, reasonCode: encodeReason(cause) };
     const changes = [
       ...(to === current ? [] : [buildScaleChange(service, record)]),
       ...(target.listChanges?.(decision) ?? []),
@@ -146,4 +147,8 @@ function buildScaleChange(service: ServiceRow, record: AutoscaleRecord): Workloa
   const spec = { ...service.spec, Mode: { Replicated: { Replicas: record.to } } };
   const put = { ...omitStoreMetadata(service), spec, lastAutoscale: record };
   return { table: "services", seen: service.modifyIndex, put };
+}
+
+function omitReasonCode({ reasonCode: _code, ...record }: AutoscaleRecord): AutoscaleRecord {
+  return record;
 }

@@ -115,8 +115,11 @@ function adaptToReader(event: JournalEvent, request: JournalRequest): readonly J
   const { what } = event;
   if (what.kind === "scale") return adaptScaleEvent(event, what.service, request);
   if (request.workloads === true) return [event];
-  if (what.kind === "deployment" && what.cause !== undefined)
-    return [{ ...event, what: { ...what, cause: "" } }];
+  if (what.kind === "deployment" && what.cause !== undefined) {
+    // The parameters of the code would reveal the cause.
+    const { causeCode: _code, ...visible } = what;
+    return [{ ...event, what: { ...visible, cause: "" } }];
+  }
   return what.kind === "task" ? [] : [event];
 }
 

@@ -235,6 +235,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "tasks/status.containers.lastExit.messageCode": [6, "keep"],
   "certificates/problemCode": [6, "keep"],
   ...declareKept(6, CAPABILITIES, ["reasonCode"]),
+  "services/lastAutoscale.reasonCode": [6, "keep"],
 
   // Networks, secrets and configs
   ...declareRequired(3, ["networks/containers."], ["isNode"]),

@@ -1,4 +1,12 @@
-import { type DeploymentChange, type JournalPayload, readError } from "../../../model/index.ts";
+import {
+  type DeploymentChange,
+  type Explanation,
+  encodeMessage,
+  type JournalPayload,
+  readError,
+  readMessage,
+  shortenExplanation,
+} from "../../../model/index.ts";
 import {
   getExpectedWait,
   listTaskFailures,
@@ -17,18 +25,18 @@ export function listServiceEvents(
   after: ServiceRow | undefined,
 ): readonly JournalPayload[] {
   const service = (after ?? before)?.spec.Name ?? "";
-  const deployment = (change: DeploymentChange, message = ""): JournalPayload => ({
+  const deployment = (change: DeploymentChange, reason?: Explanation): JournalPayload => ({
     kind: "deployment",
     service,
     change,
-    message,
+    ...encodeMessage(reason),
   });
   if (before === undefined || after === undefined)
     return [deployment(after === undefined ? "removed" : "created")];
   const scaling = listScaleEvents(before, after);
   const { updateStatus } = after;
   if (updateStatus !== undefined && updateStatus.state !== before.updateStatus?.state)
-    return [...scaling, deployment(updateStatus.state, updateStatus.message)];
+    return [...scaling, deployment(updateStatus.state, readMessage(updateStatus))];
   // Scaling changes the spec, but does not create a version.
   const isChanged =
     after.versions[0]?.number !== before.versions[0]?.number ||
@@ -43,7 +51,8 @@ function listScaleEvents(before: ServiceRow, after: ServiceRow): readonly Journa
   const decision = after.lastAutoscale;
   const isAutomatic = decision !== undefined && decision.at !== before.lastAutoscale?.at;
   const message = isAutomatic ? decision.reason : "";
-  return [{ kind: "scale", service: after.spec.Name, from, to, isAutomatic, message }];
+  const code = isAutomatic && decision.reasonCode && { messageCode: decision.reasonCode };
+  return [{ kind: "scale", service: after.spec.Name, from, to, isAutomatic, message, ...code }];
 }
 
 type TaskEvent = Extract<JournalPayload, { readonly kind: "task" }>;
@@ -88,6 +97,6 @@ function buildTaskEvent(
     container,
     isPreviousRun,
     exitCode,
-    message: reason?.Text.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "",
+    ...encodeMessage(reason && shortenExplanation(reason, MAX_EVENT_OUTPUT_LENGTH)),
   };
 }

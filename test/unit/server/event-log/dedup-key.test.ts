@@ -94,3 +94,9 @@ describe("journal events about workloads", () => {
     assert.deepEqual(list({ kinds: ["deployment"] }), [paused, changed]);
   });
 });
+
+it("hides the code of a cause from a reader who may not see the cause", () => {
+  const journal = createJournal();
+  journal.record({ ...DEPLOYED, cause: "ab", causeCode: { checksum: 3105, code: "text" } });
+  assert.deepEqual(read(journal, { workloads: false })[0]?.what, { ...DEPLOYED, cause: "" });
+});

@@ -8,13 +8,15 @@ import {
 import { getErrorMessage } from "../../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
 import {
+  type CodedMessage,
   isEventAboutService,
   JOURNAL_EVENT_KINDS,
   type JournalEvent,
   type JournalPage,
   type JournalPayload,
   type MethodRequest,
-  recognizeExplanation,
+  readMessage,
+  readReason,
 } from "../../../../model/index.ts";
 import { createBadRequestError } from "../../errors.ts";
 import {
@@ -214,14 +216,9 @@ function toEventJson({ id, at, what, merged }: JournalEvent, journal: string): J
 }
 
 /** Returns an event's message and cause as codes with parameters, for translation. */
-function explainMessages({
-  message,
-  cause = "",
-}: {
-  readonly message: string;
-  readonly cause?: string;
-}): JsonValue {
-  return [message, cause].filter(Boolean).map(recognizeExplanation) as unknown as JsonValue;
+function explainMessages(what: Extract<JournalPayload, CodedMessage>): JsonValue {
+  const cause = what.kind === "deployment" && what.cause && readReason(what.cause, what.causeCode);
+  return [readMessage(what), cause].filter(Boolean) as unknown as JsonValue;
 }
 
 function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue>> {

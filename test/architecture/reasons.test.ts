@@ -8,7 +8,6 @@ const PARSER_USERS = [
   "src/model/stored-explanations.ts",
   "src/orchestrator/overview/backups.ts",
   "src/orchestrator/queries/explain.ts",
-  "src/orchestrator/queries/route-summaries.ts",
   "src/server/overview/overview.ts",
 ];
 

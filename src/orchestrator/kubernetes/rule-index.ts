@@ -1,3 +1,4 @@
+import { type Explanation, explain, quote, type SentenceCode } from "../../model/index.ts";
 import {
   getRouteTenant,
   getRulePriority,
@@ -53,23 +54,33 @@ export class RuleIndex {
    * Returns why a rule of an indexed route has no effect, or `undefined` if it has. The text names
    * no route of another tenant.
    */
-  explainShadowing({ id, spec }: IndexedRoute, rule: RouteRule): string | undefined {
+  explainShadowing({ id, spec }: IndexedRoute, rule: RouteRule): Explanation | undefined {
     let winner: Contender | undefined;
     for (const contender of this.#contenders.get(getRuleKey(rule))?.values() ?? [])
       if (winner === undefined || precedes(contender, winner)) winner = contender;
     if (winner === undefined || winner.route.id === id) return undefined;
     const isSameTenant = getRouteTenant(winner.route.spec) === getRouteTenant(spec);
-    const other = isSameTenant ? `the route ${winner.route.spec.Name}` : "another tenant's route";
-    const subject =
-      rule.Match === "default" ? "The default backend" : `The rule for ${rule.Host}${rule.Path}`;
-    if (winner.isClosed)
-      return `${subject} gets status 503, because ${other} is closed there. Fix that route`;
-    if (isCanaryRoute(spec))
-      return `${subject} has no effect, because Kvorum does not split traffic between a canary and ${other}. Remove one of them`;
-    return winner.priority > getRulePriority(rule.Options)
-      ? `${subject} has no effect, because ${other} has the same rule with restrictions. Remove one of them`
-      : `${subject} has no effect, nor have its restrictions, because ${other} is older and has the same rule. Remove one of them`;
+    const name = isSameTenant ? winner.route.spec.Name : "";
+    const address = `${rule.Host}${rule.Path}`;
+    const reason = explain(getShadowingCode(winner, spec, rule), { rule: address, name });
+    if (isSameTenant && rule.Match !== "default") return reason;
+    // These variants of the sentences have no translation.
+    let text = reason.Text;
+    if (!isSameTenant) text = text.replace("the route ", "another tenant's route");
+    if (rule.Match === "default") text = text.replace(`rule for ${address}`, "default backend");
+    return quote(text);
   }
+}
+
+function getShadowingCode(
+  winner: Contender,
+  spec: RouteSpec,
+  rule: RouteRule,
+): Extract<SentenceCode, `rule-${string}`> {
+  if (winner.isClosed) return "rule-behind-closed";
+  if (isCanaryRoute(spec)) return "rule-of-canary";
+  const isRestricted = winner.priority > getRulePriority(rule.Options);
+  return isRestricted ? "rule-behind-restricted" : "rule-behind-older";
 }
 
 /** Returns a key that is equal for rules that match the same requests. */

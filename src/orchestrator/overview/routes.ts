@@ -1,5 +1,12 @@
-import { type ClusterProblem, iterateResources, toProblemText } from "../../model/index.ts";
-import { NAMESPACE_HOSTS_ANNOTATION } from "../../model/kubernetes/index.ts";
+import {
+  type ClusterProblem,
+  type Explanation,
+  explain,
+  iterateResources,
+  joinExplanations,
+  readReason,
+  toProblemText,
+} from "../../model/index.ts";
 import {
   getRouteTenant,
   listRouteHosts,
@@ -26,10 +33,10 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
   const backends = yield* RouteBackendChecker.create(view);
   const problems: ClusterProblem[] = [];
   const report = (route: IndexedRoute, subject: Partial<ClusterProblem>): void => {
-    const add = (Code: ClusterProblem["Code"], reasons: readonly string[]): void => {
-      const [Message] = reasons;
-      if (Message === undefined) return;
-      problems.push({ ...ROUTE_PROBLEM, Code, Message, Count: reasons.length, ...subject });
+    const add = (Code: ClusterProblem["Code"], reasons: readonly Explanation[]): void => {
+      if (reasons.length === 0) return;
+      const text = toProblemText(reasons[0]);
+      problems.push({ ...ROUTE_PROBLEM, Code, ...text, Count: reasons.length, ...subject });
     };
     add(
       "route-closed",
@@ -37,7 +44,7 @@ export function* listRouteProblems(view: WorkloadStateView): Generator<void, Clu
     );
     add(
       "route-broken",
-      route.spec.Rules.flatMap((rule) => backends.findFault(rule)?.Text ?? []),
+      route.spec.Rules.flatMap((rule) => backends.findFault(rule) ?? []),
     );
     add("route-conflict", listConflicts(hosts, route));
   };
@@ -78,7 +85,7 @@ function* listEmptyServices(
 }
 
 /** Returns the ways in which other routes take requests from a route. */
-function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly string[] {
+function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly Explanation[] {
   const { spec } = route;
   // An Ingress reports a shared host in an event. A label route has no events, so it needs a
   // problem.
@@ -87,10 +94,7 @@ function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly string[]
   return [
     ...spec.Rules.flatMap((rule) => hosts.rules.explainShadowing(route, rule) ?? []),
     ...explainRefusedHosts(spec),
-    ...shared.map(
-      (host) =>
-        `An older Ingress also serves ${describeHost(host)}, and this route's restrictions do not cover its paths. Delete it, or add ${host || "*"} to the annotation ${NAMESPACE_HOSTS_ANNOTATION} of its namespace`,
-    ),
+    ...shared.map((host) => explain("host-shared", describeHost(host))),
   ];
 }
 
@@ -98,13 +102,13 @@ function listConflicts(hosts: HostIndex, route: IndexedRoute): readonly string[]
 export function findClosure(
   view: WorkloadStateView,
   options: RouteOptions = {},
-): string | undefined {
-  const { Closed, BasicAuth } = options;
-  if (Closed !== undefined) return Closed;
+): Explanation | undefined {
+  const { Closed, ClosedCode, BasicAuth } = options;
+  if (Closed !== undefined) return readReason(Closed, ClosedCode);
   const secret = BasicAuth && view.secrets.get(view.idOf("secrets", BasicAuth.Secret) ?? "");
   const file = BasicAuth && readPasswordFile(BasicAuth, secret?.spec);
   if (file !== undefined && "error" in file) return file.error;
   return needsEnforcement(options) && listNodesWithoutRouteOptions(view.nodes).length > 0
-    ? "nodes that run an older release cannot enforce the route's options; upgrade them"
+    ? joinExplanations([explain("closed-old-nodes"), explain("upgrade-them")])
     : undefined;
 }

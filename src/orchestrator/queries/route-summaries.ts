@@ -1,6 +1,5 @@
 import { X509Certificate } from "node:crypto";
 import { getValidityPeriod } from "../../lib/pki/index.ts";
-import { recognizeExplanation } from "../../model/index.ts";
 import {
   type CertificateSummary,
   type EndpointRow,
@@ -134,9 +133,10 @@ function describeRule(
   ];
   const acme = view.certificates.get(host);
   const isOrdering = acme?.isManaged && !acme.isRefused && (!acme.issued || acme.failures > 0);
-  const Closed = findClosure(view, rule.Options);
-  const conflict = rules.explainShadowing(source, rule);
-  const hasWarning = findings.length > 0 || (Closed ?? conflict) !== undefined;
+  const { ClosedCode: _code, ...options } = rule.Options ?? {};
+  const Closure = findClosure(view, rule.Options);
+  const Conflict = rules.explainShadowing(source, rule);
+  const hasWarning = findings.length > 0 || (Closure ?? Conflict) !== undefined;
   const BackendFault = backends.findFault(rule);
   const isBroken =
     BackendFault !== undefined ||
@@ -150,9 +150,9 @@ function describeRule(
     Backend: rule.Backend,
     BackendMissing: BackendFault?.Code === "route-backend-missing",
     ...(BackendFault && { BackendFault }),
-    Options: { ...rule.Options, ...(Closed !== undefined && { Closed }) },
-    ...(Closed && { Closure: recognizeExplanation(Closed) }),
-    ...(conflict && { Conflict: recognizeExplanation(conflict) }),
+    Options: { ...options, ...(Closure && { Closed: Closure.Text }) },
+    ...(Closure && { Closure }),
+    ...(Conflict && { Conflict }),
     ...(Certificate && { Certificate }),
     CertificateProblems: findings.map(({ Reason }) => Reason),
     ...(isOrdering && { Order: { Attempts: acme.failures, RetryAt: acme.retryAt } }),

@@ -1,3 +1,4 @@
+import { type Explanation, explain, joinExplanations } from "../../explanations.ts";
 import type { SecretSpec } from "../spec.ts";
 import type { BasicAuthOptions } from "./route-options.ts";
 
@@ -33,15 +34,15 @@ export function getPasswordFileId({ Secret, IsMap }: BasicAuthOptions): string {
 export function readPasswordFile(
   auth: BasicAuthOptions,
   secret: SecretData | undefined,
-): PasswordFile | { readonly error: string } {
-  if (secret === undefined) return { error: `secret ${auth.Secret} does not exist` };
+): PasswordFile | { readonly error: Explanation } {
+  const name = auth.Secret;
+  if (secret === undefined) return { error: explain("secret-absent", { name }) };
   const users = auth.IsMap === true ? readEntries(secret) : readLines(secret);
-  if (users.length === 0) return { error: `secret ${auth.Secret} has no users in htpasswd format` };
+  if (users.length === 0) return { error: explain("secret-no-users", { name }) };
   const invalid = users.findIndex(({ hash }) => !HASH_FORMATS.some((format) => format.test(hash)));
   if (invalid < 0) return { id: getPasswordFileId(auth), users };
-  return {
-    error: `user ${invalid + 1} of secret ${auth.Secret} has an unsupported password hash; create it with htpasswd -B, at a cost of at most 14`,
-  };
+  const cause = explain("secret-bad-hash", { n: invalid + 1, name });
+  return { error: joinExplanations([cause, explain("use-bcrypt", { n: 14 })]) };
 }
 
 function readLines({ Data = "", Entries }: SecretData): PasswordFile["users"] {

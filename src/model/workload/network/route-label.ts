@@ -1,8 +1,10 @@
+import { quote } from "../../explanations.ts";
 import { MAX_PORT } from "../../limits.ts";
 import { mapParsed, type ParsedLabel, parseBooleanLabel } from "../common.ts";
 import type { ServiceRow, TaskRow } from "../rows.ts";
 import type { Labels, PortConfig, ServiceSpec } from "../spec.ts";
 import {
+  closeRoute,
   parseBackendProtocol,
   parseBodySize,
   parseRewriteTarget,
@@ -187,9 +189,11 @@ function coverPattern(path: string): Partial<Pick<RouteRule, "Path" | "Options">
   if (["/*", "/**", "/.*"].includes(path.slice(end))) return { Path };
   return {
     Path,
-    Options: {
-      Closed: `the path ${path} is a pattern, so its restriction closes all of ${Path}; use a prefix`,
-    },
+    Options: closeRoute(
+      quote(
+        `the path ${path} is a pattern, so its restriction closes all of ${Path}; use a prefix`,
+      ),
+    ),
   };
 }
 
@@ -199,11 +203,11 @@ function readRouteOptions(labels: Labels): RouteOptions {
   for (const [label, text] of Object.entries(labels)) {
     const parsed = parseRouteOptionLabel(label, text);
     if (parsed === undefined && isRestrictingRouteLabel(label))
-      return {
-        Closed: `label ${label} is unknown; use ${ROUTE_LABEL}.allow, .deny or .basic-auth`,
-      };
+      return closeRoute(
+        quote(`label ${label} is unknown; use ${ROUTE_LABEL}.allow, .deny or .basic-auth`),
+      );
     if (parsed === undefined) continue;
-    if ("error" in parsed) return { Closed: `label ${label}: ${parsed.error}` };
+    if ("error" in parsed) return closeRoute(quote(`label ${label}: ${parsed.error}`));
     Object.assign(options, parsed.value);
   }
   return options;

@@ -1,5 +1,7 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import { parseSubnet } from "../../../lib/util/net/subnet.ts";
+import type { Explanation } from "../../explanations.ts";
+import { encodeReason, type StoredCode } from "../../stored-explanations.ts";
 import { type ParsedLabel, parseWord } from "../common.ts";
 
 const BACKEND_PROTOCOLS = ["http", "https", "h2c", "h2"] as const;
@@ -10,6 +12,7 @@ export type BackendProtocol = (typeof BACKEND_PROTOCOLS)[number];
 export interface RouteOptions {
   /** Why the rule serves nothing. It still matches, so that no broader rule gets its requests. */
   readonly Closed?: string;
+  readonly ClosedCode?: StoredCode;
   /** The networks that clients must be in. */
   readonly Allow?: readonly string[];
   /** The networks that clients must not be in. */
@@ -78,4 +81,9 @@ export function parseRewriteTarget(text: string): ParsedLabel<string> {
   return /^\/[\w.~!&'()*+,;=:@%/-]*$/.test(value)
     ? { value }
     : { error: "expected a path without a query or variables, such as /app" };
+}
+
+/** Returns the options of a rule that is closed for a reason. */
+export function closeRoute(reason: Explanation): RouteOptions {
+  return { Closed: reason.Text, ClosedCode: encodeReason(reason) };
 }

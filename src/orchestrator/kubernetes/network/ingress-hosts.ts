@@ -1,3 +1,4 @@
+import { type Explanation, explain, quote } from "../../../model/index.ts";
 import { type Ingress, NAMESPACE_HOSTS_ANNOTATION } from "../../../model/kubernetes/index.ts";
 import {
   findCoveringWildcard,
@@ -68,7 +69,7 @@ function yieldToLabels(
 }
 
 /** Returns a message for each host whose rules `claimHosts` has left out of a route. */
-export function explainRefusedHosts({ Labels, Namespace = "" }: RouteSpec): readonly string[] {
+export function explainRefusedHosts({ Labels, Namespace = "" }: RouteSpec): readonly Explanation[] {
   const hosts = Labels[REFUSED_HOSTS_LABEL]?.split(",") ?? [];
   return hosts.map((host) => explainForeignHost(Namespace, host === "*" ? "" : host));
 }
@@ -82,7 +83,7 @@ function claimHost(pass: ReconcileContext, ingress: Ingress, host: string): bool
   if (!hosts.held.holds(pass.namespace, host)) pass.batch.hosts.count(pass.namespace, host, 1);
   // An earlier release allowed this without an assignment, and an operator's label still does.
   if (hosts.isSharedWithoutAssignment(host)) {
-    const message = `Routes outside this namespace also serve ${describeHost(host)}. If that is intended, ${describeAssignment(pass.namespace, host)}`;
+    const message = `Routes outside this namespace also serve ${describeHost(host).what.Text}. If that is intended, an operator can add ${host || "*"} to the annotation ${NAMESPACE_HOSTS_ANNOTATION} of namespace ${pass.namespace}`;
     recordWarning(pass, ingress, "HostShared", message);
   }
   return true;
@@ -99,17 +100,15 @@ function isForeign(pass: ReconcileContext, host: string): boolean {
 }
 
 function reportForeignHost(pass: ReconcileContext, ingress: Ingress, host: string): void {
-  recordWarning(pass, ingress, "HostInUse", explainForeignHost(pass.namespace, host));
+  recordWarning(pass, ingress, "HostInUse", explainForeignHost(pass.namespace, host).Text);
 }
 
-function explainForeignHost(namespace: string, host: string): string {
-  return `This Ingress does not serve ${describeHost(host)}, because a route outside this namespace does. To share, ${describeAssignment(namespace, host)}`;
+function explainForeignHost(namespace: string, host: string): Explanation {
+  return explain("host-refused", { ...describeHost(host), name: namespace });
 }
 
-export function describeHost(host: string): string {
-  return host === "" ? "requests for unlisted hosts" : host;
-}
-
-function describeAssignment(namespace: string, host: string): string {
-  return `an operator can add ${host || "*"} to the annotation ${NAMESPACE_HOSTS_ANNOTATION} of namespace ${namespace}`;
+/** Returns the parameters of a sentence about sharing a host. */
+export function describeHost(host: string): { what: Explanation; host: string; key: string } {
+  const what = host === "" ? explain("unlisted-hosts") : quote(host);
+  return { what, host: host || "*", key: NAMESPACE_HOSTS_ANNOTATION };
 }

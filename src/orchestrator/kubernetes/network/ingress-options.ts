@@ -1,6 +1,8 @@
+import { explain, quote } from "../../../model/index.ts";
 import type { Ingress } from "../../../model/kubernetes/index.ts";
 import {
   type BackendProtocol,
+  closeRoute,
   findCoveringWildcard,
   type IngressSettings,
   type PortReference,
@@ -31,7 +33,7 @@ export function readIngressOptions(
   const { Allow, Deny, MaxBodyBytes } = settings;
   const [first] = unenforced;
   const shared = first
-    ? { Closed: `annotation ${first.key}: ${first.reason}` }
+    ? closeRoute(quote(`annotation ${first.key}: ${first.reason}`))
     : {
         ...(Allow && { Allow }),
         ...(Deny && { Deny }),
@@ -80,14 +82,16 @@ export function inspectBackend(
 function readBasicAuth(
   pass: ReconcileContext,
   { hasBasicAuth, authSecret, isAuthMap, authRealm }: IngressSettings,
-): Pick<RouteOptions, "BasicAuth" | "Closed"> {
+): RouteOptions {
   if (hasBasicAuth === undefined && authSecret === undefined) return {};
   if (hasBasicAuth === undefined || authSecret === undefined)
-    return { Closed: "the annotations auth-type and auth-secret must be set together" };
+    return closeRoute(explain("closed-auth-pair"));
   const ownPrefix = `${pass.namespace}/`;
   const name = authSecret.startsWith(ownPrefix) ? authSecret.slice(ownPrefix.length) : authSecret;
   if (name.includes("/"))
-    return { Closed: `auth-secret ${authSecret} is not in namespace ${pass.namespace}` };
+    return closeRoute(
+      explain("closed-auth-namespace", { secret: authSecret, name: pass.namespace }),
+    );
   const BasicAuth = {
     Secret: qualifyName(pass.namespace, name),
     ...(isAuthMap === true && { IsMap: true }),
@@ -95,5 +99,5 @@ function readBasicAuth(
   };
   const secret = pass.get("Secret", name);
   const file = readPasswordFile(BasicAuth, secret && { Entries: secret.data ?? {} });
-  return "error" in file ? { Closed: file.error } : { BasicAuth };
+  return "error" in file ? closeRoute(file.error) : { BasicAuth };
 }

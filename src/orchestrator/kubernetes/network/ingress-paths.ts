@@ -1,4 +1,6 @@
+import { explain, joinExplanations, quote } from "../../../model/index.ts";
 import {
+  closeRoute,
   type IngressSettings,
   parseRewriteTarget,
   type RouteOptions,
@@ -6,7 +8,7 @@ import {
 } from "../../../model/workload/index.ts";
 
 interface TranslatedPath extends Pick<RouteRule, "Path" | "Match"> {
-  readonly Options: Pick<RouteOptions, "Closed" | "RewritePath" | "RewritePrefix">;
+  readonly Options: Pick<RouteOptions, "Closed" | "ClosedCode" | "RewritePath" | "RewritePrefix">;
 }
 
 interface PrefixIdiom {
@@ -56,14 +58,14 @@ export function translatePath(
     const Options = rewriteTarget === undefined ? {} : translateTarget(rewriteTarget, idiom);
     return { Path: prefix, Match: "prefix", Options };
   }
-  const Closed = `the path ${Path} is a regular expression; use a prefix, or PREFIX(/|$)(.*)`;
-  if (!isRestricted) return { Path, Match, Options: { Closed } };
+  const cause = explain("closed-regex", { path: Path });
+  const advice = explain("use-prefix", { pattern: "PREFIX(/|$)(.*)" });
+  if (!isRestricted) return { Path, Match, Options: closeRoute(joinExplanations([cause, advice])) };
   // Close every path that the expression might match, so that no open rule serves them.
   const parent = findLiteralParent(Path);
   const extent = parent === "/" ? "the whole host" : `all of ${parent}`;
-  const Options = {
-    Closed: `${Closed}. Its restriction closes ${extent}, also for other Ingresses, except for rules with longer paths`,
-  };
+  const warning = `${advice.Text}. Its restriction closes ${extent}, also for other Ingresses, except for rules with longer paths`;
+  const Options = closeRoute(joinExplanations([cause, quote(warning)]));
   return { Path: parent, Match: "prefix", Options };
 }
 
@@ -75,7 +77,7 @@ function translateTarget(
   const fixed = keepsRest ? target.slice(0, -reference.length) || "/" : target;
   const joinsSegments = keepsRest && capturesSlash !== true && !fixed.endsWith("/");
   if (joinsSegments || "error" in parseRewriteTarget(fixed))
-    return { Closed: `rewrite-target ${target} is not a path, or a prefix and the captured rest` };
+    return closeRoute(explain("closed-rewrite", { path: target }));
   return keepsRest ? { RewritePrefix: fixed } : { RewritePath: fixed };
 }
 

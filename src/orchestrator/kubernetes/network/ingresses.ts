@@ -1,6 +1,8 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
+import { quote } from "../../../model/index.ts";
 import type { Ingress, IngressBackend } from "../../../model/kubernetes/index.ts";
 import {
+  closeRoute,
   type Labels,
   listRouteHosts,
   needsEnforcement,
@@ -66,7 +68,7 @@ function reportShadowedRules(pass: ReconcileContext, ingress: Ingress, route: Ro
     pass.subscribe(TOPICS.rule(getRuleKey(rule)));
     return pass.index.hosts.rules.explainShadowing(route, rule) ?? [];
   });
-  for (const reason of reasons) recordWarning(pass, ingress, "RuleShadowed", reason);
+  for (const reason of reasons) recordWarning(pass, ingress, "RuleShadowed", reason.Text);
   return reasons.length;
 }
 
@@ -112,7 +114,7 @@ function translateIngress(pass: ReconcileContext, ingress: Ingress, labels: Labe
       if (rule.Match === "default" || !restrictsAccess(shared)) return [];
       // Without a rule, the requests for this restricted path would go to an open route.
       const Backend = { Kind: "endpoint", Name: getEndpointName(namespace, ""), Port: 80 } as const;
-      const Options = { Closed: "only Service backends are supported" };
+      const Options = closeRoute(quote("only Service backends are supported"));
       return [{ Host: rule.Host, ...path, Backend, Options }];
     }
     const declared = inspectBackend(pass, ingress, service.name, port);

@@ -441,7 +441,7 @@ describe("route options", () => {
     const spec = toRouteSpec("web", { "kvorum.route": routes, "kvorum.route.allow": "::1" });
     assert.deepEqual(
       spec?.Rules.map(({ Path, Options = {} }) => `${Path} ${Object.keys(Options)}`),
-      ["/a Allow", "/b Closed", "/d Closed"],
+      ["/a Allow", "/b Closed,ClosedCode", "/d Closed,ClosedCode"],
     );
   });
 

@@ -1,7 +1,8 @@
+import { explain } from "../../model/index.ts";
 import {
   type AnyKubeObject,
+  describeInactivePolicy,
   EXTERNAL_CLASS_ANNOTATION,
-  explainInactivePolicy,
   findSupportedMetric,
   type HorizontalPodAutoscaler,
   isPolicyEnforced,
@@ -38,7 +39,9 @@ function listKindWarnings(object: AnyKubeObject): readonly string[] {
     case "Ingress":
       return listIngressWarnings(object);
     case "NetworkPolicy":
-      return isPolicyEnforced(object) ? [] : [explainInactivePolicy(object)];
+      return isPolicyEnforced(object)
+        ? []
+        : [explain("policy-inactive", describeInactivePolicy(object)).Text];
     case "PersistentVolumeClaim":
       return listBackupWarnings("claim", object.metadata.annotations);
     case "Service":

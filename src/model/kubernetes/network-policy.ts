@@ -38,7 +38,10 @@ export function isPolicyEnforced({ metadata }: NetworkPolicy): boolean {
   return metadata.annotations?.[POLICY_ENFORCED_ANNOTATION] === "true";
 }
 
-/** Says why a policy is not enforced, and how to change that. */
-export function explainInactivePolicy({ metadata: { name, namespace } }: NetworkPolicy): string {
-  return `NetworkPolicy ${namespace}/${name} was stored before all servers were upgraded, so traffic is not restricted. To enforce it, write it again or run: kubectl annotate -n ${namespace} networkpolicy ${name} ${POLICY_ENFORCED_ANNOTATION}=true`;
+/** Returns the parameters of the sentence `policy-inactive`. */
+export function describeInactivePolicy({
+  metadata: { name, namespace },
+}: NetworkPolicy): Record<"name" | "command", string> {
+  const command = `kubectl annotate -n ${namespace} networkpolicy ${name} ${POLICY_ENFORCED_ANNOTATION}=true`;
+  return { name: `${namespace}/${name}`, command };
 }

@@ -1,4 +1,4 @@
-import { buildResourceId, listResources } from "../../model/index.ts";
+import { buildResourceId, explain, listResources } from "../../model/index.ts";
 import type { KubeObject, PodTemplateSpec } from "../../model/kubernetes/index.ts";
 import type { TaskSpec } from "../../model/workload/index.ts";
 import { recordCreationFailure } from "./events.ts";
@@ -32,7 +32,7 @@ export function admitTemplate(
   pass.subscribe(TOPICS.spec(buildResourceId("Namespace", "", pass.namespace)));
   pass.scheduleAt(review.retryAt);
   if (review.refusal !== undefined)
-    recordCreationFailure(pass, workload, `Error creating: ${review.refusal}`);
+    recordCreationFailure(pass, workload, explain("pods-refused", { text: review.refusal }).Text);
   return undefined;
 }
 

@@ -3,10 +3,11 @@ import {
   explain,
   getResource,
   iterateResources,
+  quote,
   toProblemText,
 } from "../../model/index.ts";
 import {
-  explainInactivePolicy,
+  describeInactivePolicy,
   type Ingress,
   isPolicyEnforced,
   isResourceKind,
@@ -58,19 +59,19 @@ export function* listKubernetesProblems(
 function* listIngressProblems(
   view: WorkloadStateView,
   ingress: Ingress,
-): Generator<Pick<ClusterProblem, "Code" | "Message">, void> {
+): Generator<Pick<ClusterProblem, "Code" | "Message" | "Reason">, void> {
   const unknownClass = explainUnknownClass(view, ingress);
-  if (unknownClass !== undefined) yield { Code: "route-closed", Message: unknownClass };
+  if (unknownClass !== undefined) yield { Code: "route-closed", ...toProblemText(unknownClass) };
   const route = findIngressRoute(view, ingress);
   if (route === undefined) return;
   if (INHERITED_CLASS_LABEL in route.spec.Labels) {
-    const Message = `Kvorum serves this Ingress as it did before an upgrade, although its class belongs to another controller. Give it the class kvorum, or the annotation ${HANDED_OVER_ANNOTATION}=true`;
-    yield { Code: "route-conflict", Message };
+    const text = `Kvorum serves this Ingress as it did before an upgrade, although its class belongs to another controller. Give it the class kvorum, or the annotation ${HANDED_OVER_ANNOTATION}=true`;
+    yield { Code: "route-conflict", ...toProblemText(quote(text)) };
   }
   const { skipped } = readIngressAnnotations(ingress.metadata.annotations);
   if (skipped.length > 0) {
-    const Message = `Kvorum cannot apply these annotations, so they have no effect: ${skipped.join(", ")}`;
-    yield { Code: "policy-unenforced", Message };
+    const text = `Kvorum cannot apply these annotations, so they have no effect: ${skipped.join(", ")}`;
+    yield { Code: "policy-unenforced", ...toProblemText(quote(text)) };
   }
 }
 
@@ -83,8 +84,8 @@ function* listUnenforcedPolicies(view: WorkloadStateView): Generator<void, Clust
     yield;
     hasEnforced ||= isPolicyEnforced(object);
     if (isPolicyEnforced(object)) continue;
-    const Message = explainInactivePolicy(object);
-    problems.push({ ...describeObject(object, undefined), ...common, Message, At });
+    const text = toProblemText(explain("policy-inactive", describeInactivePolicy(object)));
+    problems.push({ ...describeObject(object, undefined), ...common, ...text, At });
   }
   for (const [id, node] of hasEnforced ? view.nodes.entries() : []) {
     yield;

@@ -39,7 +39,7 @@ export function* closeUnservedPaths(
   let keys: ReadonlySet<string> | undefined;
   for (const { object } of iterateResources(view.resources, "Ingress")) {
     yield;
-    const Closed = explainUnknownClass(view, object);
+    const Closed = explainUnknownClass(view, object)?.Text;
     if (Closed === undefined) continue;
     keys ??= new Set(
       served.map(({ host, path, match }) => getRuleKey({ Host: host, Path: path, Match: match })),

@@ -14,7 +14,7 @@ import { INDEXES } from "../topics.ts";
 import {
   BUILT_IN_CLASSES,
   CLASS_ANNOTATION,
-  formatUnknownClass,
+  describeUnknownClass,
   HANDED_OVER_ANNOTATION,
   INGRESS_CONTROLLER,
   INHERITED_CLASS_LABEL,
@@ -54,7 +54,7 @@ export function admitIngressClass(pass: ReconcileContext, ingress: Ingress): Lab
     return {};
   }
   if (found !== undefined) return labels;
-  recordWarning(pass, ingress, "UnknownClass", formatUnknownClass(name));
+  recordWarning(pass, ingress, "UnknownClass", describeUnknownClass(name).Text);
   return undefined;
 }
 

@@ -1,4 +1,4 @@
-import { explain, getResource } from "../../../model/index.ts";
+import { type Explanation, explain, getResource } from "../../../model/index.ts";
 import type { Ingress } from "../../../model/kubernetes/index.ts";
 import type { RouteRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -27,7 +27,8 @@ export function listClassWarnings(view: WorkloadStateView, ingress: Ingress): re
   const name = ingress.spec.ingressClassName || ingress.metadata.annotations?.[CLASS_ANNOTATION];
   if (!name) return [];
   const found = getResource(view.resources, "IngressClass", undefined, name)?.object;
-  if (found === undefined) return BUILT_IN_CLASSES.includes(name) ? [] : [formatUnknownClass(name)];
+  if (found === undefined)
+    return BUILT_IN_CLASSES.includes(name) ? [] : [describeUnknownClass(name).Text];
   const controller = found.spec?.controller;
   const inheritedUid = findIngressRoute(view, ingress)?.spec.Labels[INHERITED_CLASS_LABEL];
   if (controller === INGRESS_CONTROLLER || inheritedUid === found.metadata.uid) return [];
@@ -40,15 +41,15 @@ export function listClassWarnings(view: WorkloadStateView, ingress: Ingress): re
 export function explainUnknownClass(
   view: WorkloadStateView,
   { spec, metadata }: Ingress,
-): string | undefined {
+): Explanation | undefined {
   const name = spec.ingressClassName || metadata.annotations?.[CLASS_ANNOTATION];
   // A name that no IngressClass can have is an annotation for a controller that needs none.
   if (!name || BUILT_IN_CLASSES.includes(name) || validateDnsSubdomain(name) !== undefined)
     return undefined;
   const found = getResource(view.resources, "IngressClass", undefined, name);
-  return found === undefined ? formatUnknownClass(name) : undefined;
+  return found === undefined ? describeUnknownClass(name) : undefined;
 }
 
-export function formatUnknownClass(name: string): string {
-  return explain("class-unknown", { name, controller: INGRESS_CONTROLLER }).Text;
+export function describeUnknownClass(name: string): Explanation {
+  return explain("class-unknown", { name, controller: INGRESS_CONTROLLER });
 }

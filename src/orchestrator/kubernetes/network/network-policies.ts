@@ -1,4 +1,5 @@
-import { explainInactivePolicy, isPolicyEnforced } from "../../../model/kubernetes/index.ts";
+import { explain } from "../../../model/index.ts";
+import { describeInactivePolicy, isPolicyEnforced } from "../../../model/kubernetes/index.ts";
 import { recordWarning } from "../events.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 
@@ -6,5 +7,10 @@ import type { ReconcileContext } from "../reconcile-context.ts";
 export function reconcileNetworkPolicy(pass: ReconcileContext): void {
   const policy = pass.get("NetworkPolicy", pass.name);
   if (policy !== undefined && !isPolicyEnforced(policy))
-    recordWarning(pass, policy, "NotEnforced", explainInactivePolicy(policy));
+    recordWarning(
+      pass,
+      policy,
+      "NotEnforced",
+      explain("policy-inactive", describeInactivePolicy(policy)).Text,
+    );
 }

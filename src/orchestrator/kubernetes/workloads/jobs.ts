@@ -1,5 +1,5 @@
 import { getPeriodStart } from "../../../lib/util/wall-time.ts";
-import { getResourceId } from "../../../model/index.ts";
+import { explain, getResourceId } from "../../../model/index.ts";
 import {
   type Condition,
   FAILED_JOB_DELETED_REASON,
@@ -204,13 +204,11 @@ function decideOutcome(
       reason: JOB_SUCCEEDED_REASON,
       message: "All pods have succeeded",
     };
-  if (run.hasFailed)
-    return fail("BackoffLimitExceeded", "Pods have failed more often than backoffLimit allows");
+  if (run.hasFailed) return fail("BackoffLimitExceeded", explain("job-backoff-limit").Text);
   if (run.startTime === undefined || spec.activeDeadlineSeconds === undefined) return undefined;
   const startedAt = getPeriodStart(parseTime(run.startTime), pass.now, pass.jumpedAt);
   const deadline = startedAt + spec.activeDeadlineSeconds * 1000;
-  if (deadline <= pass.now)
-    return fail("DeadlineExceeded", "The job ran longer than activeDeadlineSeconds");
+  if (deadline <= pass.now) return fail("DeadlineExceeded", explain("job-deadline").Text);
   pass.scheduleAt(deadline);
   return undefined;
 }

@@ -58,7 +58,7 @@ export function readMessage(stored: Partial<CodedMessage> | undefined): Explanat
 }
 
 /** Returns the explanation of a stored error, or `undefined` if the error is empty. */
-export function readError(stored: Partial<CodedError> | undefined): Explanation | undefined {
+export function readError(stored: CodedOutcome | undefined): Explanation | undefined {
   return stored?.error ? readReason(stored.error, stored.errorCode) : undefined;
 }
 
@@ -113,7 +113,15 @@ export function recognizeExplanation(message: string): Explanation {
   return recognize(message, message.length > MAX_RECOGNIZED_LENGTH ? 0 : MAX_NESTING);
 }
 
-/** The outcome of a background job, whose messages are stored in English. */
+/** The outcome of a background job, as it is stored. */
+export interface CodedOutcome {
+  readonly error?: string | undefined;
+  readonly errorCode?: StoredCode | undefined;
+  readonly warnings?: readonly string[] | undefined;
+  readonly warningCodes?: readonly StoredCode[] | undefined;
+}
+
+/** The outcome of a background job, as the APIs show it. */
 export interface ExplainedOutcome {
   readonly error?: string | undefined;
   readonly warnings?: readonly string[] | undefined;
@@ -121,10 +129,30 @@ export interface ExplainedOutcome {
   readonly explanations?: readonly Explanation[];
 }
 
-export function withExplanations<T extends ExplainedOutcome>(outcome: T): T & ExplainedOutcome {
-  const { error, warnings = [] } = outcome;
-  const explanations = (error ? [error, ...warnings] : warnings).map(recognizeExplanation);
-  return explanations.length === 0 ? outcome : { ...outcome, explanations };
+type WithoutCodes<T> = Omit<T, "errorCode" | "warningCodes">;
+
+export function encodeWarnings(all: readonly Explanation[]): CodedOutcome {
+  return { warnings: all.map(({ Text }) => Text), warningCodes: all.map(encodeReason) };
+}
+
+export function readWarnings({ warnings = [], warningCodes }: CodedOutcome): Explanation[] {
+  return warnings.map((text, at) => readReason(text, warningCodes?.[at]));
+}
+
+export function omitCodes<T extends CodedOutcome>(outcome: T): WithoutCodes<T> {
+  const { errorCode: _error, warningCodes: _warnings, ...visible } = outcome;
+  return visible;
+}
+
+/** Replaces an outcome's codes with explanations, unless the leader has already done so. */
+export function withExplanations<T extends CodedOutcome>(
+  outcome: T,
+): WithoutCodes<T> & Pick<ExplainedOutcome, "explanations"> {
+  const visible = omitCodes(outcome);
+  if ("explanations" in outcome) return visible;
+  const error = readError(outcome);
+  const explanations = [...(error ? [error] : []), ...readWarnings(outcome)];
+  return explanations.length === 0 ? visible : { ...visible, explanations };
 }
 
 function recognize(message: string, depth: number): Explanation {

@@ -6,7 +6,6 @@ import { listProjectFiles, readProjectFile } from "./files.ts";
 const PARSER_USERS = [
   "src/cli/docker/update-outcome.ts",
   "src/model/stored-explanations.ts",
-  "src/orchestrator/overview/backups.ts",
   "src/orchestrator/queries/explain.ts",
   "src/server/overview/overview.ts",
 ];

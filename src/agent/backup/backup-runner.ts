@@ -8,7 +8,15 @@ import { crashOnBug } from "../../lib/util/assert.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { BadRequestError, getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import {
+  ExplainedError,
+  encodeError,
+  encodeReason,
+  explain,
+  explainError,
+  quote,
+  type RpcBackend,
+} from "../../model/index.ts";
 import {
   type BackupGrant,
   type BackupJob,
@@ -58,7 +66,7 @@ export class VolumeBackupRunner {
         await sleepUnlessAborted(options.platform.clock, SCHEDULE_CHECK_INTERVAL_MS, signal);
       }
       for (const lease of this.#leases.values())
-        lease.abort(new KvorumError("unavailable", "the agent was stopped"));
+        lease.abort(new ExplainedError("unavailable", explain("agent-stopped")));
     });
   }
 
@@ -109,7 +117,7 @@ export class VolumeBackupRunner {
         return;
       const grant = await lease.begin().catch(async (error: unknown) => {
         if (job !== undefined && error instanceof ControlError)
-          await lease.finish({ error: error.message });
+          await lease.finish(encodeError(explainError(error)));
         throw error;
       });
       await this.#run(grant, lease);
@@ -138,12 +146,13 @@ export class VolumeBackupRunner {
       logger.info("Finished a backup job", { ...fields, backup: result.backupId ?? "" });
     } catch (cause) {
       crashOnBug(cause);
-      const error = getErrorMessage(lease.signal.aborted ? lease.signal.reason : cause);
+      const reason = explainError(lease.signal.aborted ? lease.signal.reason : cause);
+      const error = reason.Text;
       logger.error("Backup job failed", { ...fields, error });
       // If this fails too, the volume stays held, and `#recover` tries again.
       if (job.kind === "restore" && lease.hasStoppedTasks)
         await cleanUpRestore(this.#options, volume, job.id, signal);
-      result = { error, mayHaveCommitted: lease.hasBegunCommit };
+      result = { error, errorCode: encodeReason(reason), mayHaveCommitted: lease.hasBegunCommit };
     }
     if (job.kind === "restore") await this.#options.refreshInventory().catch(crashOnBug);
     await lease.finish(result);
@@ -158,7 +167,8 @@ export class VolumeBackupRunner {
       await cleanUpRestore(this.#options, row, job.id, lease.signal);
       await this.#options.refreshInventory().catch(crashOnBug);
     }
-    await lease.finish({ error: `the ${job.kind} was interrupted`, mayHaveCommitted });
+    const reason = quote(`the ${job.kind} was interrupted`);
+    await lease.finish({ ...encodeError(reason), mayHaveCommitted });
   }
 }
 

@@ -1,7 +1,6 @@
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
-import type { RpcBackend } from "../../model/index.ts";
+import { ExplainedError, explain, type RpcBackend } from "../../model/index.ts";
 import {
   BACKUP_LEASE_MS,
   type BackupGrant,
@@ -124,7 +123,7 @@ export class JobLease {
       this.signal.throwIfAborted();
       this.#hasStoppedTasks = (await this.renew({ holds: true })).isQuiet;
       if (this.#hasStoppedTasks) return;
-      if (clock.now() > deadline) throw new KvorumError("timeout", "the tasks did not stop");
+      if (clock.now() > deadline) throw new ExplainedError("timeout", explain("tasks-not-stopped"));
       await sleepUnlessAborted(clock, QUIET_POLL_INTERVAL_MS, this.signal);
     }
   }

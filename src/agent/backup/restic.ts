@@ -7,6 +7,7 @@ import { type Platform, requireInPath, signalGroup, TailBuffer } from "../../lib
 import { BugError } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { ExplainedError, explain } from "../../model/index.ts";
 import {
   MAX_RESTIC_OUTPUT_BYTES,
   MAX_RESTIC_STDERR_BYTES,
@@ -114,10 +115,8 @@ export class ResticClient {
     const { platform, cacheDirectory } = this.#options;
     const env = await this.#buildEnvironment();
     await requireInPath("restic", env["PATH"] ?? "").catch(() => {
-      throw new KvorumError(
-        "config",
-        'restic is not in the agent\'s PATH: install it with "apt install restic", or from conda-forge',
-      );
+      const reason = explain("backup-no-restic", { command: "apt install restic" });
+      throw new ExplainedError("config", reason);
     });
     signal.throwIfAborted();
     const cache = cacheDirectory === "" ? ["--no-cache"] : ["--cache-dir", cacheDirectory];

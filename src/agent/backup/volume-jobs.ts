@@ -2,6 +2,14 @@ import { formatGoJsonTime } from "../../lib/platform/index.ts";
 import type { SerialQueue } from "../../lib/util/async/serial-queue.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  ExplainedError,
+  type Explanation,
+  encodeWarnings,
+  explain,
+  joinExplanations,
+  quote,
+} from "../../model/index.ts";
+import {
   type BackupGrant,
   type BackupJob,
   type BackupResult,
@@ -72,7 +80,7 @@ export async function backUpVolume(
   const localName = getVolumeLocalName(volume);
   const policy = parseBackupPolicy(volume);
   if ((await volumes.getLabels(localName)) === undefined)
-    throw new KvorumError("not-found", `${context.nodeName} has no data for the volume`);
+    throw new ExplainedError("not-found", explain("backup-no-data", { node: context.nodeName }));
   if (hook !== undefined && "error" in hook) throw new KvorumError("conflict", hook.error);
   // The hook runs outside the queue, so that a slow one delays no other volume.
   const failure = hook && (await context.runHook(hook, policy.hook ?? "", signal));
@@ -97,23 +105,23 @@ export async function backUpVolume(
       series: chooseSeries(stored, proposed),
       ...(set && { set }),
     };
-    let warnings: readonly string[] = [];
+    let warnings: readonly Explanation[] = [];
     const backupId = await repository.save(
       description,
       async (consume) => {
         const upload: typeof consume = (archive) => consume(lease.watchUpload(archive));
-        warnings = await volumes.readArchive(localName, upload, signal);
+        warnings = (await volumes.readArchive(localName, upload, signal)).map(quote);
         // If the hold has lapsed, a task may have written to the volume.
         await lease.renew();
       },
       signal,
     );
     const hasCluster = stored.some((one) => one.kind === "cluster" && one.clusterId === clusterId);
-    const sharing = repository.isDirectory
-      ? " If this persists, check that all nodes mount the same directory."
-      : "";
-    const warning = `The repository has no snapshot of this cluster yet; the leader saves one shortly after backup init, and then every backup.interval.${sharing}`;
-    return { backupId, warnings: hasCluster ? warnings : [warning, ...warnings] };
+    const advice = repository.isDirectory
+      ? "backup-snapshot-directory"
+      : "backup-snapshot-interval";
+    const warning = joinExplanations([explain("backup-no-snapshot"), explain(advice)]);
+    return { backupId, ...encodeWarnings(hasCluster ? warnings : [warning, ...warnings]) };
   });
 }
 
@@ -177,29 +185,28 @@ export function restoreVolume(
     await lease.beginCommit();
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
     const warnings = [
-      ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId)),
+      ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId).map(quote)),
       ...(job.backupId ? [] : listSuccessorWarnings(stored, volume, notBefore)),
-      ...listSetWarnings(stored, { backup, newest }, companions),
-      ...fileWarnings,
+      ...listSetWarnings(stored, { backup, newest }, companions).map(quote),
+      ...fileWarnings.map(quote),
     ];
-    if (alternatives.length > 0) {
-      const warning = `This is the newest backup, but the volume may have started over before it. For its earlier data, use --force and --backup: ${describeBackups(alternatives)}`;
-      return { backupId: backup.id, warnings: [warning, ...warnings] };
-    }
+    const finish = (...first: Explanation[]): BackupResult => ({
+      backupId: backup.id,
+      ...encodeWarnings([...first, ...warnings]),
+    });
+    if (alternatives.length > 0)
+      return finish(explain("backup-started-over", { text: describeBackups(alternatives) }));
     if (job.backupId !== undefined) {
       if (backup.volumeId !== volume.id && backup.name !== getVolumeDisplayName(volume))
-        warnings.unshift(`This backup is of another volume, ${backup.name} (${origin}).`);
-      return { backupId: backup.id, warnings };
+        return finish(quote(`This backup is of another volume, ${backup.name} (${origin}).`));
+      return finish();
     }
-    if (backup.volumeId === volume.id) {
-      const earlier = findPredecessorBackup(stored, volume, notBefore);
-      const age = `The volume lacks any writes made after this backup (${origin}).`;
-      if (earlier === undefined) return { backupId: backup.id, warnings: [age, ...warnings] };
-      const warning = `An earlier volume had this name. For its data, use --force and --backup: ${describeBackups([earlier])}`;
-      return { backupId: backup.id, warnings: [warning, age, ...warnings] };
-    }
-    const warning = `The volume has no backup of its own, so this is the backup of another volume that had its name (${origin}).`;
-    return { backupId: backup.id, warnings: [warning, ...warnings] };
+    if (backup.volumeId !== volume.id)
+      return finish(explain("backup-other-volume", { text: origin }));
+    const earlier = findPredecessorBackup(stored, volume, notBefore);
+    const age = explain("backup-age", { text: origin });
+    if (earlier === undefined) return finish(age);
+    return finish(explain("backup-earlier-volume", { text: describeBackups([earlier]) }), age);
   });
 }
 
@@ -278,8 +285,7 @@ function chooseBackup(
   const own = related.filter(({ volumeId }) => volumeId === volume.id);
   const candidates = own.length > 0 ? own : related;
   const newest = candidates.at(-1);
-  if (newest === undefined)
-    throw new KvorumError("not-found", "the repository has no backup of the volume");
+  if (newest === undefined) throw new ExplainedError("not-found", explain("backup-absent"));
   const newestOfSeries = new Map(candidates.map((backup) => [backup.series, backup]));
   newestOfSeries.delete(newest.series);
   const alternatives = [...newestOfSeries.values()].sort((a, b) => b.time - a.time);
@@ -308,7 +314,7 @@ function listSuccessorWarnings(
   stored: readonly StoredBackup[],
   volume: VolumeRow,
   notBefore: number,
-): readonly string[] {
+): readonly Explanation[] {
   const name = getVolumeDisplayName(volume);
   const tenant = getVolumeTenant(volume);
   const related = listVolumeBackups(stored, { volumeId: volume.id, name, tenant });
@@ -325,9 +331,7 @@ function listSuccessorWarnings(
       (volume.service === undefined || backup.node === own.node),
   );
   if (later === undefined) return [];
-  return [
-    `A later volume had this name, and has a newer backup. For its data, use --force and --backup: ${describeBackups([later])}`,
-  ];
+  return [explain("backup-later-volume", { text: describeBackups([later]) })];
 }
 
 function describeBackups(backups: readonly StoredBackup[]): string {
@@ -357,6 +361,7 @@ async function stopForBackup(
 async function stopUsers(context: JobContext, localName: string, lease: JobLease): Promise<void> {
   await lease.stopTasks();
   const user = await context.volumes.findRunningUser(localName);
-  if (user !== undefined)
-    throw new KvorumError("conflict", `container ${user} is using the volume; stop it first`);
+  if (user === undefined) return;
+  const cause = explain("volume-used-by", { name: user });
+  throw new ExplainedError("conflict", joinExplanations([cause, explain("stop-it-first")]));
 }

@@ -8,6 +8,7 @@ import {
   type Explanation,
   encodeError,
   encodeMessage,
+  explainError,
   getTraits,
   quote,
   readError,
@@ -20,7 +21,6 @@ import {
   type TaskStatus,
 } from "../../model/workload/index.ts";
 import {
-  explainError,
   explainExit,
   explainSlowStart,
   isImageError,

@@ -1,5 +1,11 @@
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
-import { type Explanation, explain, joinExplanations, quote } from "../../model/index.ts";
+import { KvorumError } from "../../lib/util/errors.ts";
+import {
+  ExplainedError,
+  type Explanation,
+  explain,
+  joinExplanations,
+  quote,
+} from "../../model/index.ts";
 import type { ContainerWaitReason } from "../../model/workload/index.ts";
 
 export interface TaskErrorOptions {
@@ -12,17 +18,15 @@ export interface TaskErrorOptions {
  * A task failure that an immediate retry cannot fix. The message is reported as the task's error
  * or, if the task retries such failures, in the waiting container's status.
  */
-export class TaskError extends KvorumError {
+export class TaskError extends ExplainedError {
   override readonly name = "TaskError";
-  readonly explanation: Explanation;
   readonly reason: ContainerWaitReason;
   /** Whether the task is missing a secret, config, volume or directory, and waits for it. */
   readonly isWaitingForData: boolean;
 
   constructor(message: Explanation | string, options: TaskErrorOptions = {}) {
     const explanation = typeof message === "string" ? quote(message) : message;
-    super("internal", explanation.Text, options);
-    this.explanation = explanation;
+    super("internal", explanation, options);
     this.reason = options.reason ?? "invalid-config";
     this.isWaitingForData = options.isWaitingForData ?? false;
   }
@@ -49,10 +53,6 @@ export function isImageError(error: unknown): boolean {
     error instanceof TaskError &&
     (error.reason === "image-pull-failed" || error.reason === "image-missing")
   );
-}
-
-export function explainError(error: unknown): Explanation {
-  return error instanceof TaskError ? error.explanation : quote(getErrorMessage(error));
 }
 
 /** Returns the error of a task that exited unsuccessfully. */

@@ -5,10 +5,12 @@ import {
   optional,
   record,
   stringSchema,
+  validateListedFields,
 } from "../../lib/util/schema.ts";
 import { defineMethod, returns } from "../method.ts";
 import { CONTROL, QUERY } from "../method-classes.ts";
 import { LIST_PAGES } from "../page-formats.ts";
+import type { CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { ControlResult, PagedControlResult } from "./control.ts";
 import type { BackupJob, BackupOutcome, VolumeRow } from "./rows.ts";
 
@@ -99,12 +101,13 @@ export interface BackupRenewal {
   readonly companions?: readonly BackupCompanion[];
 }
 
-export interface BackupResult extends Pick<BackupOutcome, "backupId" | "error" | "warnings"> {
+export interface BackupResult extends Pick<BackupOutcome, "backupId">, CodedOutcome {
   /** True if a restore failed so late that the volume may have the backup's data. Not stored. */
   readonly mayHaveCommitted?: boolean;
 }
 
 const yields = <T>() => returns<ControlResult<T>>();
+const storedCode = validateListedFields<StoredCode>({ code: stringSchema });
 const nodeJob = { nodeId: stringSchema, volumeId: stringSchema, jobId: stringSchema };
 
 /** The control methods for backups. A job's whole state is in its volume's row. */
@@ -150,7 +153,9 @@ export const BACKUP_CONTROL_METHODS = {
       result: record<BackupResult>({
         backupId: optional(stringSchema),
         error: optional(stringSchema),
+        errorCode: optional(storedCode),
         warnings: optional(list(stringSchema)),
+        warningCodes: optional(list(storedCode)),
         mayHaveCommitted: optional(booleanSchema),
       }),
     },

@@ -1,6 +1,6 @@
 import type { BatchWriteResult, ObjectRow, TableChange } from "../changes.ts";
 import type { ResourceRow } from "../resources.ts";
-import type { CodedError, CodedMessage, StoredCode } from "../stored-explanations.ts";
+import type { CodedError, CodedMessage, CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { AutoscaleRecord } from "./autoscaling.ts";
 import type { CertificateRow } from "./certificates.ts";
 import type { ContainerStatus } from "./container.ts";
@@ -671,14 +671,12 @@ export interface BackupJob {
   readonly previousNodeId?: string;
 }
 
-export interface BackupOutcome {
+export interface BackupOutcome extends CodedOutcome {
   readonly jobId: string;
   readonly kind: BackupJob["kind"];
   readonly at: number;
   /** The backup that was saved or restored. */
   readonly backupId?: string | undefined;
-  readonly error?: string | undefined;
-  readonly warnings?: readonly string[] | undefined;
 }
 
 /** The machine that holds some data. */

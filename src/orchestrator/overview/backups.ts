@@ -6,7 +6,7 @@ import {
   explain,
   joinExplanations,
   quote,
-  recognizeExplanation,
+  readReason,
   toProblemText,
 } from "../../model/index.ts";
 import {
@@ -119,7 +119,7 @@ function explainMissedBackup(
     return explain("backup-no-repository");
   const { outcome, savedAt } = row.backup ?? {};
   if (outcome?.kind === "backup" && outcome.error !== undefined)
-    return recognizeExplanation(outcome.error);
+    return readReason(outcome.error, outcome.errorCode);
   if (savedAt !== undefined && savedAt > now + MAX_BACKUP_DELAY_MS)
     return explain("backup-future", {
       command: `kvorum volume backup ${formatVolumeReference(row)}`,

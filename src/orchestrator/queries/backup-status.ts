@@ -1,3 +1,4 @@
+import { omitCodes, withExplanations } from "../../model/index.ts";
 import {
   formatVolumeReference,
   getActiveBackupJob,
@@ -45,7 +46,8 @@ export function* listBackupStatuses(
       ...(companions.length > 0 && { group, sharesStop: canShareStop(row) }),
       savedAt,
       job: job && { id: job.id, kind: job.kind, ...(waitsFor && { waitsFor }) },
-      outcome,
+      // Only the page of one volume shows the explanations.
+      outcome: outcome && (only ? withExplanations(outcome) : omitCodes(outcome)),
     });
   }
   return statuses;

@@ -237,6 +237,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(6, CAPABILITIES, ["reasonCode"]),
   "services/lastAutoscale.reasonCode": [6, "keep"],
   "routes/spec.Rules.Options.ClosedCode": [6, "keep"],
+  ...declareKept(6, ["volumes/backup.outcome."], ["errorCode", "warningCodes"]),
 
   // Networks, secrets and configs
   ...declareRequired(3, ["networks/containers."], ["isNode"]),

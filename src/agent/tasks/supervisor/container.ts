@@ -7,6 +7,7 @@ import {
   type Explanation,
   encodeMessage,
   explain,
+  explainError,
   getTraits,
   readMessage,
 } from "../../../model/index.ts";
@@ -25,7 +26,7 @@ import {
   type TaskRestart,
   withStopGrace,
 } from "../../../model/workload/index.ts";
-import { explainError, isTransient, NodeFullError } from "../errors.ts";
+import { isTransient, NodeFullError } from "../errors.ts";
 import type { HostShutdownTracker } from "../host-shutdown.ts";
 import type {
   AwaitingHealthListener,

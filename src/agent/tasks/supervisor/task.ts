@@ -4,9 +4,16 @@ import { crashOnBug } from "../../../lib/util/assert.ts";
 import { createChildAbortController, raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
-import { encodeError, explain, quote, readError, readMessage } from "../../../model/index.ts";
+import {
+  encodeError,
+  explain,
+  explainError,
+  quote,
+  readError,
+  readMessage,
+} from "../../../model/index.ts";
 import { getTaskView } from "../../../model/workload/index.ts";
-import { explainError, isTransient, TaskError } from "../errors.ts";
+import { isTransient, TaskError } from "../errors.ts";
 import type { FileVolumeWriter } from "../file-volumes.ts";
 import type {
   AwaitingHealthListener,

@@ -1,7 +1,16 @@
 // The steps that a node reports while it runs a backup or a restore. The leader keeps nothing in
 // memory, so a job continues after a leader change.
 import { getNextCronTime } from "../../../lib/platform/index.ts";
-import { buildResourceId } from "../../../model/index.ts";
+import {
+  buildResourceId,
+  type Explanation,
+  encodeError,
+  encodeWarnings,
+  quote,
+  readReason,
+  readWarnings,
+  shortenExplanation,
+} from "../../../model/index.ts";
 import {
   BACKUP_LABELS,
   BACKUP_LEASE_MS,
@@ -152,7 +161,8 @@ export function finishBackupJob(tx: Transaction, request: ControlRequest<"Backup
 function completeJob(tx: Transaction, row: VolumeRow, job: BackupJob, result: BackupResult): void {
   const isBackup = job.kind === "backup";
   const advice = isBackup ? listBackupAdvice(tx.view, row) : listPlacementWarnings(tx, row.id);
-  recordOutcome(tx, row, job, { ...result, warnings: [...advice, ...(result.warnings ?? [])] });
+  const warnings = encodeWarnings([...advice.map(quote), ...readWarnings(result)]);
+  recordOutcome(tx, row, job, { ...result, ...warnings });
   if (row.hold?.id !== job.id) return;
   // A retry begins alone. Now that it has succeeded, the companions need backups that match it.
   if (isBackup && row.backup?.failures) requestCompanionBackups(tx, requireVolume(tx.view, row.id));
@@ -172,16 +182,18 @@ function failRestore(tx: Transaction, row: VolumeRow, job: BackupJob, result: Ba
   const isUncertain = result.mayHaveCommitted === true && job.replaces === true;
   const isMixed = leavesMixedData(tx, row, job) || (isUncertain && hasUnrestoredCompanion(tx, row));
   if (mayHold && isMixed) {
-    recordOutcome(tx, row, job, { ...result, warnings: [describeFailedRestore(row)] });
+    const warnings = encodeWarnings([quote(describeFailedRestore(row))]);
+    recordOutcome(tx, row, job, { ...result, ...warnings });
     const hold = { id: job.id, reason: RESTORE_HOLD_REASONS.failed };
     tx.put("volumes", { ...omitStoreMetadata(requireVolume(tx.view, row.id)), hold });
     return;
   }
   const error = `the volume keeps its data, because the restore of ${formatVolumeReference(row)} failed and tasks use both`;
   for (const other of listWaitingRestores(tx, row))
-    if (other.backup?.job !== undefined) recordOutcome(tx, other, other.backup.job, { error });
-  const warnings = ["The volume has either its earlier data or the whole backup."];
-  recordOutcome(tx, row, job, isUncertain ? { ...result, warnings } : result);
+    if (other.backup?.job !== undefined)
+      recordOutcome(tx, other, other.backup.job, encodeError(quote(error)));
+  const warning = quote("The volume has either its earlier data or the whole backup.");
+  recordOutcome(tx, row, job, isUncertain ? { ...result, ...encodeWarnings([warning]) } : result);
   returnToPreviousNode(tx, requireVolume(tx.view, row.id), job);
 }
 
@@ -192,15 +204,17 @@ function recordOutcome(
   job: BackupJob,
   result: BackupResult,
 ): void {
-  const { backupId, error, warnings = [] } = result;
-  const shorten = (text: string): string => text.slice(0, MAX_BACKUP_MESSAGE_LENGTH);
+  const { backupId, error, errorCode } = result;
+  const shorten = (reason: Explanation): Explanation =>
+    shortenExplanation(reason, MAX_BACKUP_MESSAGE_LENGTH);
+  const warnings = readWarnings(result).slice(0, MAX_BACKUP_WARNINGS);
   const outcome = {
     jobId: job.id,
     kind: job.kind,
     at: tx.now,
-    ...(backupId && { backupId: shorten(backupId) }),
-    ...(error !== undefined && { error: shorten(error) }),
-    ...(warnings.length > 0 && { warnings: warnings.slice(0, MAX_BACKUP_WARNINGS).map(shorten) }),
+    ...(backupId && { backupId: backupId.slice(0, MAX_BACKUP_MESSAGE_LENGTH) }),
+    ...(error !== undefined && encodeError(shorten(readReason(error, errorCode)))),
+    ...(warnings.length > 0 && encodeWarnings(warnings.map(shorten))),
   };
   const { job: _job, failures = 0, ...state } = row.backup ?? {};
   const { hold, ...released } = omitStoreMetadata(row);
@@ -226,7 +240,7 @@ function recordOutcome(
 export function cancelBackupJob(tx: Transaction, row: VolumeRow): boolean {
   const job = row.backup?.job;
   if (job?.kind !== "backup") return releaseFailedRestore(tx, row);
-  const result = { error: "the backup was canceled" };
+  const result = encodeError(quote("the backup was canceled"));
   finishBackupJob(tx, { nodeId: job.nodeId, volumeId: row.id, jobId: job.id, result });
   return true;
 }

@@ -720,6 +720,7 @@ describe("a restore", () => {
     assert.equal(await fixture.request("restore", { replaces: true }), undefined);
     assert.match(fixture.row.backup?.outcome?.warnings?.[0] ?? "", /earlier volume.* 0000 /);
     assert.match(fixture.row.backup?.outcome?.warnings?.[1] ?? "", /after this backup .*\dZ/);
+    assert.equal(fixture.row.backup?.outcome?.warningCodes?.[1]?.code, "backup-age");
   });
 
   it("names the newer backup of a volume that replaced it after the snapshot", async () => {

@@ -119,7 +119,7 @@ async function listStatuses(call: HttpApiRequest, context: RouteContext): Promis
   const target = call.query.get("volume");
   const result = await context.backend.call("Backup.Status", { target, options }, call.onGone);
   const rows = { value: unwrapControlResult(result), more: result.more };
-  // Only the page of one volume shows an outcome, and recognizing thousands would be slow.
+  // An older leader sends no explanations.
   const writeRow = ({ outcome, ...status }: VolumeBackupStatus): string =>
     JSON.stringify({ ...status, outcome: outcome && target ? withExplanations(outcome) : outcome });
   return respondWithList(context, rows, { writeRow }, []);

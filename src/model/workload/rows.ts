@@ -629,6 +629,7 @@ export interface VolumeTransfer {
   /** The size of the files that were copied. */
   readonly bytes?: number;
   readonly error?: string;
+  readonly errorCode?: StoredCode;
   readonly warnings?: readonly string[];
 }
 

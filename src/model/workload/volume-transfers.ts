@@ -10,6 +10,7 @@ import {
 } from "../../lib/util/schema.ts";
 import { defineMethod, returns } from "../method.ts";
 import { ORCHESTRATOR_QUERY, ORCHESTRATOR_WRITE } from "../method-classes.ts";
+import type { ExplainedOutcome } from "../stored-explanations.ts";
 import type { VolumeRow, VolumeTransfer } from "./rows.ts";
 
 /** `volume` is a user's reference. Without `node`, the leader chooses one if it needs one. */
@@ -46,7 +47,7 @@ export interface TransferStatus extends Pick<VolumeTransfer, "id" | "kind" | "ph
   readonly endpoint?: TransferEndpoint | undefined;
 }
 
-export interface StartedTransfers {
+export interface StartedTransfers extends ExplainedOutcome {
   readonly transfers: readonly TransferStatus[];
   /** For a drain, why some volumes stay on the node. */
   readonly warnings: readonly string[];

@@ -1,5 +1,6 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
+import { type Explanation, explain, quote, readReason } from "../../model/index.ts";
 import {
   getTransferJobId,
   type TransferAction,
@@ -87,18 +88,19 @@ export class JobTracker {
   }
 
   /** Returns why a job will not succeed, or `undefined` if it has or still may. */
-  explainFailure(job: NodeJob): string | undefined {
+  explainFailure(job: NodeJob): Explanation | undefined {
+    const node = job.node.hostname;
     const { report, heardAt, changedAt } = this.#getState(job);
     const now = this.#clock.now();
-    if (report?.error !== undefined) return report.error;
-    if (now - heardAt > TRANSFER_SILENCE_TIMEOUT_MS) return `${job.node.hostname} does not respond`;
+    if (report?.error !== undefined) return readReason(report.error, undefined);
+    if (now - heardAt > TRANSFER_SILENCE_TIMEOUT_MS) return explain("move-silent", { node });
     if (report?.warnings !== undefined) return undefined;
     const awaitsClient =
       job.transfer.kind !== "move" && report?.endpoint !== undefined && report.bytes === undefined;
     if (awaitsClient && now - changedAt > TRANSFER_CONNECT_TIMEOUT_MS)
-      return "the client did not connect";
+      return quote("the client did not connect");
     return now - changedAt > TRANSFER_STALL_TIMEOUT_MS
-      ? `${job.node.hostname} has made no progress for ${TRANSFER_STALL_TIMEOUT_MS / 60_000} minutes`
+      ? explain("move-stalled", { node, n: TRANSFER_STALL_TIMEOUT_MS / 60_000 })
       : undefined;
   }
 

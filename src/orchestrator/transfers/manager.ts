@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import type { MethodRequest } from "../../model/index.ts";
+import { type MethodRequest, quote, withExplanations } from "../../model/index.ts";
 import {
   formatVolumeReference,
   getTransferJobId,
@@ -74,24 +74,28 @@ export class VolumeTransferManager {
     const { volumeIds, warnings } = await runTransaction(this.#context, undefined, (tx) =>
       startTransfers(tx, request),
     );
-    return { transfers: volumeIds.map((id) => this.get(id)), warnings };
+    return {
+      transfers: volumeIds.map((id) => this.get(id)),
+      warnings: warnings.map(({ Text }) => Text),
+      ...(warnings.length > 0 && { explanations: warnings }),
+    };
   }
 
   get(volume: string): TransferStatus {
     const { row } = findVolumeCopy(this.#context.view(), volume);
     if (row.transfer === undefined)
       throw createNotFoundError(`volume ${volume} has not been moved, exported or imported`);
-    const { id, kind, phase, error, warnings = [], target, staleCopy } = row.transfer;
+    const { id, kind, phase, error, errorCode, warnings = [], target, staleCopy } = row.transfer;
     const report = this.#tracker.getReport(listJobs(row).at(-1));
     const { bytes = row.transfer.bytes, totalBytes } = report ?? {};
-    return {
+    return withExplanations({
       ...{ id, kind, phase, warnings, bytes, totalBytes, volumeId: row.id },
-      ...(error !== undefined && { error }),
+      ...(error !== undefined && { error, errorCode }),
       name: getVolumeDisplayName(row),
       node: (staleCopy ?? row.binding)?.hostname ?? "",
       target: target?.hostname,
       endpoint: bytes === undefined ? report?.endpoint : undefined,
-    };
+    });
   }
 
   async cancel({ volume, id, reason }: Request<"Transfer.Cancel">): Promise<void> {
@@ -107,7 +111,7 @@ export class VolumeTransferManager {
       const isStuck = this.#tracker.getReport(listJobs(row).at(-1))?.error !== undefined;
       const isFinishing = (phase === "replacing" || phase === "discarding") && !isStuck;
       if (active !== undefined && !isFinishing && (id ?? active.transfer.id) === active.transfer.id)
-        return failTransfer(tx, active, reason);
+        return failTransfer(tx, active, quote(reason));
       if (id !== undefined || backups?.cancelBackupJob(tx, row)) return;
       throw createPreconditionError(
         isFinishing

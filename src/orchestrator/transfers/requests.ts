@@ -1,4 +1,5 @@
 import { assertNever } from "../../lib/util/assert.ts";
+import { type Explanation, explain, quote } from "../../model/index.ts";
 import {
   formatVolumeReference,
   generateSwarmId,
@@ -40,7 +41,7 @@ import { chooseTarget, explainUnavailableNode, explainUnsuitableTarget } from ".
 export function startTransfers(
   tx: Transaction,
   request: TransferRequest,
-): { readonly volumeIds: readonly string[]; readonly warnings: readonly string[] } {
+): { readonly volumeIds: readonly string[]; readonly warnings: readonly Explanation[] } {
   if (tx.context.logVersion() < VOLUME_TRACKING_LOG_VERSION)
     throw createPreconditionError("upgrade all servers before you move, export or import a volume");
   if (request.kind === "drain") return startDrain(tx, findNode(tx.view, request.node));
@@ -108,17 +109,18 @@ function startDrain(tx: Transaction, node: NodeRow): ReturnType<typeof startTran
   const drainId = generateSwarmId(tx.context.platform.random);
   const candidates = listRows(tx.view.nodes).filter(({ id }) => id !== node.id);
   const volumeIds: string[] = [];
-  const warnings: string[] = [];
+  const warnings: Explanation[] = [];
   const groups = listVolumeGroups(tx.view, node);
   const placements = new RelocationChecker(
     tx.view,
     groups.flatMap(({ tasks }) => tasks),
   );
   for (const group of groups) {
-    const names = group.rows.map(formatVolumeReference).join(", ");
-    if (group.obstacle !== undefined) warnings.push(`not moving ${names}: ${group.obstacle}`);
+    const names = quote(group.rows.map(formatVolumeReference).join(", "));
+    if (group.obstacle !== undefined)
+      warnings.push(explain("move-skipped", { names, reason: quote(group.obstacle) }));
     else if (group.rows.every((row) => isKnownToBeMissing(row, node)))
-      warnings.push(`not moving ${names}: the node does not have it`);
+      warnings.push(explain("move-skipped", { names, reason: explain("move-no-data") }));
     else {
       requireAvailable(node);
       const target = chooseTarget(tx.view, group, candidates, placements);
@@ -129,12 +131,15 @@ function startDrain(tx: Transaction, node: NodeRow): ReturnType<typeof startTran
   return { volumeIds, warnings: [...warnings, ...describeAwaitedJobs(tx, volumeIds)] };
 }
 
-function describeAwaitedJobs({ view, now }: Transaction, volumeIds: readonly string[]): string[] {
+function describeAwaitedJobs(
+  { view, now }: Transaction,
+  volumeIds: readonly string[],
+): Explanation[] {
   return volumeIds.flatMap((id) => {
     const row = view.volumes.get(id);
     const job = row && getActiveBackupJob(row, now);
     if (row === undefined || job === undefined) return [];
-    return `the move of ${formatVolumeReference(row)} waits until its ${job.kind} has ended`;
+    return quote(`the move of ${formatVolumeReference(row)} waits until its ${job.kind} has ended`);
   });
 }
 

@@ -1,5 +1,13 @@
 // The state machine of a transfer. See README.md.
+
 import { assertNever } from "../../lib/util/assert.ts";
+import {
+  type Explanation,
+  encodeError,
+  explain,
+  quote,
+  shortenExplanation,
+} from "../../model/index.ts";
 import {
   describeFailedRestore,
   getActiveBackupJob,
@@ -80,7 +88,8 @@ export function advanceTransfer(
     }
     // These phases have no timeout: the volume is unusable until its node has finished.
     case "replacing":
-      if (isNodeGone) putPhase(tx, rows, { phase: "failed", error: "the node was removed" });
+      if (isNodeGone)
+        putPhase(tx, rows, { phase: "failed", ...encodeError(explain("move-node-removed")) });
       else if (jobs.every(hasSucceeded)) finishImport(tx, rows);
       return;
     case "discarding":
@@ -98,7 +107,8 @@ export function advanceTransfer(
 function holdWhenIdle(tx: Transaction, active: ActiveTransfer): void {
   const { rows } = active;
   const unrestored = rows.find(isHeldAfterFailedRestore);
-  if (unrestored !== undefined) return failTransfer(tx, active, describeFailedRestore(unrestored));
+  if (unrestored !== undefined)
+    return failTransfer(tx, active, quote(describeFailedRestore(unrestored)));
   const isBusy = (row: VolumeRow): boolean =>
     getActiveBackupJob(row, tx.now) !== undefined || isVolumeHeld(row, tx.now);
   if (!rows.some(isBusy)) putPhase(tx, rows, { phase: "stopping" });
@@ -108,12 +118,12 @@ function holdWhenIdle(tx: Transaction, active: ActiveTransfer): void {
 export function failTransfer(
   tx: Transaction,
   { transfer, rows }: ActiveTransfer,
-  why: string,
+  why: Explanation,
 ): void {
-  const error = why.slice(0, MAX_TRANSFER_MESSAGE_LENGTH);
-  const { phase } = interruptTransfer(transfer, error);
+  const failure = encodeError(shortenExplanation(why, MAX_TRANSFER_MESSAGE_LENGTH));
+  const { phase } = interruptTransfer(transfer, failure.error);
   // If the phase stays the same, a user has given up on a node that cannot finish it.
-  putPhase(tx, rows, { phase: phase === transfer.phase ? "failed" : phase, error });
+  putPhase(tx, rows, { phase: phase === transfer.phase ? "failed" : phase, ...failure });
   // The other moves continue, but the node must not be drained.
   for (const row of listDrainMoves(tx.view, transfer)) {
     if (row.transfer === undefined) continue;
@@ -133,7 +143,7 @@ function explainFailure(
   view: WorkloadStateView,
   { transfer, rows }: ActiveTransfer,
   tracker: JobTracker,
-): string | undefined {
+): Explanation | undefined {
   const targetId = transfer.target?.nodeId;
   const isDisturbed = ({ removing, binding, staleCopies = [] }: VolumeRow): boolean =>
     removing === true ||
@@ -143,11 +153,11 @@ function explainFailure(
   // The receiver comes first, because the sender sees its failure only as a broken connection.
   const jobs = rows.flatMap(listJobs).toReversed();
   if (rows.some(isDisturbed) || jobs.length < rows.length * (transfer.kind === "move" ? 2 : 1))
-    return "the volume was removed or adopted meanwhile";
+    return explain("move-volume-changed");
   const lost = jobs.find(
     ({ node }) => (view.nodes.get(node.nodeId)?.status.state ?? "down") === "down",
   );
-  if (lost !== undefined) return `${lost.node.hostname} is down`;
+  if (lost !== undefined) return quote(`${lost.node.hostname} is down`);
   return jobs.map((job) => tracker.explainFailure(job)).find((reason) => reason !== undefined);
 }
 
@@ -206,16 +216,16 @@ function explainChangedMove(
   { rows }: ActiveTransfer,
   source: NodeRow,
   target: NodeRow,
-): string | undefined {
+): Explanation | undefined {
   const isMoving = (row: VolumeRow): boolean => rows.some(({ id }) => id === row.id);
   for (const group of listVolumeGroups(view, source)) {
     if (!group.rows.some(isMoving)) continue;
-    if (!group.rows.every(isMoving)) return "a service began to use another volume meanwhile";
+    if (!group.rows.every(isMoving)) return explain("move-service-changed");
     const unsuitable = explainUnsuitableTarget(view, group, target);
     const reason = group.obstacle ?? (unsuitable && `${target.agentName} ${unsuitable}`);
-    if (reason !== undefined) return reason;
+    if (reason !== undefined) return quote(reason);
   }
-  return rows.every((row) => isQuiet(view, row)) ? undefined : "a task used the volume meanwhile";
+  return rows.every((row) => isQuiet(view, row)) ? undefined : explain("move-volume-used");
 }
 
 /** Returns the unfinished moves of the drain that a transfer belongs to. */
@@ -231,7 +241,7 @@ function finishImport(tx: Transaction, rows: readonly VolumeRow[]): void {
   }
 }
 
-type PhaseChange = Pick<VolumeTransfer, "phase" | "error" | "bytes" | "warnings">;
+type PhaseChange = Pick<VolumeTransfer, "phase" | "error" | "errorCode" | "bytes" | "warnings">;
 
 function putPhase(tx: Transaction, rows: readonly VolumeRow[], change: PhaseChange): void {
   for (const row of rows) tx.put("volumes", omitStoreMetadata(withPhase(row, change)));

@@ -238,6 +238,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "services/lastAutoscale.reasonCode": [6, "keep"],
   "routes/spec.Rules.Options.ClosedCode": [6, "keep"],
   ...declareKept(6, ["volumes/backup.outcome."], ["errorCode", "warningCodes"]),
+  "volumes/transfer.errorCode": [6, "keep"],
 
   // Networks, secrets and configs
   ...declareRequired(3, ["networks/containers."], ["isNode"]),

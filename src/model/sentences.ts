@@ -3,6 +3,9 @@
 
 /** The sentences that are never stored. */
 export const COMPOSED_SENTENCES = {
+  // The store.
+  "store-prefix":
+    'The keys under "{prefix}" are at or near their limit. Delete some, or raise limits.kv_prefix_quota_bytes',
   // Tasks.
   "task-cancelled": "Was cancelled before it was scheduled",
   "task-node-removed": "Was on node {node}, which was removed",

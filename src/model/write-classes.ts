@@ -6,7 +6,11 @@ export const WRITE_CLASSES = {
     writes:
       "Deletes, writes that leave the data no larger, failed conditions, status from agents and controllers, gossip members, notifications, scaling or suspending a workload, replacing a task with one of about its size",
   },
-  data: { title: "New data", outcome: "507", writes: "Everything that no other row names" },
+  data: {
+    title: "New data",
+    outcome: "507",
+    writes: "Everything else, including the state of a semaphore",
+  },
   upkeep: { title: "Upkeep", outcome: "Uses the reserve" },
 } as const;
 
@@ -15,23 +19,24 @@ export const UPKEEP_PURPOSES = {
   elections: {
     writes:
       "Sessions, locks, and `DIR/leader/ID` while `DIR/lock` is held with the value `ID`, up to 4 KiB each",
-    callers: "Token, then node or session",
+    callers: "Each token, and its nodes and sessions",
   },
   registrations: {
     writes: "Agents' new services and checks, and long check output",
-    callers: "Node; all output is one caller",
+    callers: "Each node; all long output together",
   },
   edits: {
-    writes: "Changes to existing catalog entries and workload objects, and maintenance mode",
-    callers: "Node or namespace, then service or kind",
+    writes:
+      "Changes to existing catalog entries, ACL objects and workload objects, and maintenance mode",
+    callers: "Each node or namespace, and its services or kinds of object",
   },
   workloads: {
     writes: "The tasks, objects and catalog entries that stored workloads need",
-    callers: "Namespace or node, then service or kind",
+    callers: "Each node or namespace, and its services or kinds of object",
   },
   cluster: {
     writes: "Nodes, certificates, coordinates, and node and management tokens",
-    callers: "Kind",
+    callers: "Each kind of object",
   },
 } as const;
 

@@ -4,7 +4,7 @@ import { TokenBucket } from "../../lib/util/async/token-bucket.ts";
 import { getPartLabel, type WriteLabels } from "../../model/index.ts";
 import { type Command, type CommandGrowth, measureValue, type StateStore } from "../state/index.ts";
 import type { SizeLimit } from "./ledger.ts";
-import { LOW_DISK_LOG_RATE, SHORTAGE_RESERVE_BYTES } from "./limits.ts";
+import { LOW_DISK_LOG_RATE, MAX_ELECTION_WRITE_BYTES, SHORTAGE_RESERVE_BYTES } from "./limits.ts";
 import { createDiskShortageError } from "./messages.ts";
 
 /** The commands that agents and the leader pace themselves. */
@@ -23,6 +23,8 @@ export class DiskLimit {
   readonly #rates = new Map<string | undefined, TokenBucket>();
   /** The smallest size of the state during the current shortage. */
   #startBytes = Number.POSITIVE_INFINITY;
+  /** What overwrites have added to the log during the current shortage. */
+  #overwrittenBytes = 0;
 
   constructor(state: StateStore, raft: Pick<RaftNode, "getDiskShortage">, clock: Clock) {
     this.#state = state;
@@ -35,6 +37,7 @@ export class DiskLimit {
     const shortage = this.#raft.getDiskShortage();
     if (shortage === undefined) {
       this.#startBytes = Number.POSITIVE_INFINITY;
+      this.#overwrittenBytes = 0;
       return undefined;
     }
     this.#startBytes = Math.min(this.#startBytes, this.#state.sizeBytes);
@@ -51,7 +54,7 @@ export class DiskLimit {
     const storesData = growth.some(
       (row, at) => row?.table === "kv" && getPartLabel(labels, at).class === "data",
     );
-    if (storesData) return false;
+    if (storesData) return this.#admitsOverwrite(command, growth);
     const label = getPartLabel(labels, 0);
     if (growth.length === 0 || label.class === "neutral") return true;
     if (PACED_COMMANDS.includes(command.type) || this.#deletesKeys(command)) return true;
@@ -60,6 +63,16 @@ export class DiskLimit {
     this.#rates.set(purpose, rate);
     if (rate.waitMs > 0) return false;
     rate.spend(measureValue(command.body));
+    return true;
+  }
+
+  /** Lets a newly elected program rewrite a few keys, but no steady writer fill the log. */
+  #admitsOverwrite({ body }: Command, growth: CommandGrowth): boolean {
+    const bytes = measureValue(body);
+    const roomBytes = SHORTAGE_RESERVE_BYTES - this.#overwrittenBytes;
+    const addsData = growth.some((row) => row !== undefined && row.bytes > 0);
+    if (addsData || bytes > Math.min(MAX_ELECTION_WRITE_BYTES, roomBytes)) return false;
+    this.#overwrittenBytes += bytes;
     return true;
   }
 

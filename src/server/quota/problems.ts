@@ -1,4 +1,4 @@
-import { type ClusterProblem, explain } from "../../model/index.ts";
+import { type ClusterProblem, explain, joinExplanations } from "../../model/index.ts";
 import { describeQuotaUsage } from "./messages.ts";
 import type { StoreQuota } from "./quota.ts";
 
@@ -19,8 +19,11 @@ export function listQuotaProblems(quota: StoreQuota): readonly ClusterProblem[] 
   if (status.level === "full") return [{ ...warning, Code: "store-full", Severity: "critical" }];
   if (status.level === "nearly-full" || quota.memory.usesInheritedRoom) return [warning];
   const name = quota.tenants.findFullTenant();
-  if (name === undefined) return [];
-  const Reason = explain("store-tenant-share", { name });
+  const prefixes = quota.listNearlyFullPrefixes();
+  const reasons = prefixes.map((prefix) => explain("store-prefix", { prefix }));
+  if (name !== undefined) reasons.push(explain("store-tenant-share", { name }));
+  if (reasons.length === 0) return [];
+  const Reason = joinExplanations(reasons);
   return [{ ...warning, Message: Reason.Text, Reason }];
 }
 

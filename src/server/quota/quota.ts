@@ -87,6 +87,10 @@ export class StoreQuota implements Disposable {
     this.memory.configure(storeQuotaBytes);
   }
 
+  listNearlyFullPrefixes(): readonly string[] {
+    return this.#prefixes.filter(({ isNearlyFull }) => isNearlyFull).map(({ name }) => name);
+  }
+
   /** Starts a leadership term. The state must be up to date. */
   start(term: Scope): void {
     this.memory.start(term);

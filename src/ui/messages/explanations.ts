@@ -444,6 +444,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Новые задачи ожидают: в хранилище для них нет места. Удалите данные или попросите оператора увеличить квоту или место на диске",
     zh: "新任务正在等待，因为存储空间不足。请删除数据，或请运维人员调高配额或增加磁盘空间",
   },
+  "store-prefix": {
+    ru: "Ключи с префиксом «{prefix}» достигли лимита или близки к нему. Удалите часть ключей или увеличьте limits.kv_prefix_quota_bytes",
+    zh: "前缀“{prefix}”下的键已达到或接近上限。请删除部分键或调高 limits.kv_prefix_quota_bytes",
+  },
   "store-tenant-share": {
     ru: "Пространство имён {name} не может расти: рабочие нагрузки исчерпали свою долю хранилища. Удалите объекты или увеличьте limits.store_quota_bytes",
     zh: "命名空间 {name} 无法增长，因为工作负载已用完其存储份额。请删除对象或调高 limits.store_quota_bytes",

@@ -9,6 +9,7 @@ import {
   type WriteLabel,
 } from "../../../src/model/index.ts";
 import { propose } from "../../../src/server/context.ts";
+import { listQuotaProblems } from "../../../src/server/quota/problems.ts";
 import { measureKvEntry } from "../../../src/server/state/index.ts";
 import { seeded } from "../orchestrator/support/fake-swarm.ts";
 import { Bench, QUOTA_BYTES, RESERVE_BYTES, set } from "./quota-bench.ts";
@@ -96,6 +97,14 @@ describe("the quota of a key prefix", () => {
     assert.equal(bench.quota.memory.getStatus().level, "ok");
     bench.quota.configure({ kvPrefixQuotaBytes: { "é/": 0 } });
     await write("é/a/new", 9000);
+  });
+
+  it("is a problem while the prefix is nearly full", async () => {
+    await using bench = createBench();
+    bench.harness.write(put("app/a", PREFIX_BYTES * 0.9));
+    assert.match(listQuotaProblems(bench.quota)[0]?.Message ?? "", /keys under "app\/"/);
+    bench.harness.write(put("app/a", PREFIX_BYTES * 0.7));
+    assert.deepEqual(listQuotaProblems(bench.quota), []);
   });
 
   it("counts writes in flight", async () => {

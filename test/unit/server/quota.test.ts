@@ -12,6 +12,7 @@ import {
 import type { WorkloadChange } from "../../../src/model/workload/index.ts";
 import { Transaction } from "../../../src/orchestrator/control/transaction.ts";
 import { labelClientChange } from "../../../src/orchestrator/kubernetes/write-labels.ts";
+import { writeAcl } from "../../../src/server/endpoints/acl/write.ts";
 import {
   labelElection,
   labelKvOp,
@@ -200,15 +201,30 @@ async function floodCatalog(bench: Bench): Promise<void> {
 }
 
 describe("the store quota", () => {
-  it("refuses overwrites and large locks while disk space is short", async () => {
+  it("admits only a bounded amount of small overwrites while disk space is short", async () => {
     await using bench = new Bench();
     populate(bench);
     bench.harness.set("old", "x".repeat(100_000));
     bench.diskShortage = "the disk is small";
     assert.equal(await writeKey(bench, lock("old", "x".repeat(100_000))), false);
-    assert.equal(await writeKey(bench, set("old", "id")), false);
-    assert.equal(bench.admits("txn", { ops: [{ kind: "kv", op: set("old", "id") }] }), false);
+    const overwrite = set("old", "x".repeat(3000));
+    let admitted = 0;
+    while (admitted < 2000 && bench.admits("kv.write", overwrite)) admitted++;
+    assert.ok(admitted > 1000 && admitted < 1400, `${admitted}`);
+    assert.equal(bench.admits("txn", { ops: [{ kind: "kv", op: overwrite }] }), false);
     assert.ok(await writeKey(bench, lock("old", "id")));
+  });
+
+  it("lets an operator restrict a policy at the quota, but not add one", async () => {
+    await using bench = new Bench();
+    const write = (id: string, rules: string) => {
+      const put = { id, name: id, description: "", datacenters: [], rules };
+      return writeAcl(bench.context, [{ table: "aclPolicies", seen: undefined, put }]);
+    };
+    await write("app", "");
+    bench.fill(QUOTA_BYTES);
+    await write("app", 'key_prefix "" { policy = "deny" }');
+    await assert.rejects(write("new", ""), { code: "quota" });
   });
 
   it("limits writes that free nothing while disk space is short, but no real delete", async () => {

@@ -32,14 +32,17 @@ async function tryWriteAcl(
   changes: readonly AclChange[],
 ): Promise<boolean> {
   const at = context.platform.clock.wall();
-  const labels = changes.map(labelChange);
+  const labels = changes.map((change) => labelChange(context, change));
   const outcome = await propose(context, "acl.write", { changes, whole: true, at }, labels);
   return unwrapWriteOutcome(outcome).conflicts.length === 0;
 }
 
-/** A node needs its token to join, and an operator may need a management token to delete data. */
-function labelChange(change: AclChange): WriteLabel {
-  if (change.table !== "aclTokens" || "delete" in change) return DATA_WRITE;
+/** A node needs its token to join, and an operator must be able to stop a writer and delete data. */
+function labelChange({ state }: ServerContext, change: AclChange): WriteLabel {
+  if ("delete" in change) return DATA_WRITE;
+  const exists = state.tables.objects.rows[change.table].get(change.put.id) !== undefined;
+  if (exists) return labelUpkeep("edits", "", change.table);
+  if (change.table !== "aclTokens") return DATA_WRITE;
   const { swarmNode, policies } = change.put;
   const isUpkeep =
     swarmNode !== undefined || policies.some(({ id }) => id === MANAGEMENT_POLICY_ID);

@@ -54,6 +54,17 @@ describe("imports", () => {
     assert.deepEqual(violations, []);
   });
 
+  // The list may only shrink, so that the store stays readable without the orchestrator.
+  it("bring workload types only into the listed files of the store", () => {
+    const importers = sources
+      .filter((path) => /^src\/(cluster|server|api\/dns|agent\/discovery)\//.test(path))
+      .filter((path) =>
+        listLocalImports(path).some((one) => /^src\/model\/(workload|kubernetes)\//.test(one)),
+      );
+    const listed = readProjectFile("test/architecture/workload-imports.txt").trim().split("\n");
+    assert.deepEqual(importers, listed);
+  });
+
   it("form no cycle between files, even when type-only imports are counted", () => {
     const files = listProjectFiles().filter((path) => /\.(tsx?|mjs)$/.test(path));
     assert.deepEqual(findCycles(new Map(files.map((path) => [path, listLocalImports(path)]))), []);

@@ -2,7 +2,7 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { type Client, StatusError, sleepUnlessAborted } from "../api/client/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { JOURNAL_EVENT_KINDS, type JournalPayload } from "../model/index.ts";
+import { JOURNAL_EVENT_KINDS, type JournalEventJson } from "../model/index.ts";
 import { CLIENT_FLAGS } from "./api-flags.ts";
 import type { Command, Terminal } from "./command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "./command-helpers.ts";
@@ -12,30 +12,6 @@ import { explainEmptyList } from "./hidden-by-acls.ts";
 const JOURNAL_PATH = "/v1/agent/journal";
 const DEFAULT_LIMIT = 100;
 const RECONNECT_DELAY_MS = 500;
-
-/** An event of `GET /v1/agent/journal`. Each kind has only some of the optional fields. */
-interface ClusterEvent {
-  readonly Time: string;
-  readonly Kind: JournalPayload["kind"];
-  readonly Count?: number;
-  readonly Change?: string;
-  readonly Node?: string;
-  readonly Service?: string;
-  readonly Key?: string;
-  readonly Name?: string;
-  readonly Status?: string;
-  readonly Leader?: string;
-  readonly Candidate?: string;
-  readonly Term?: number;
-  readonly Accusers?: readonly string[];
-  readonly Planned?: boolean;
-  readonly From?: number;
-  readonly To?: number;
-  readonly Container?: string;
-  readonly Output?: string;
-  readonly Message?: string;
-  readonly Cause?: string;
-}
 
 export const eventsCommand: Command = {
   usage: "events [options]",
@@ -81,7 +57,7 @@ export const eventsCommand: Command = {
       limit: flags.string("limit", String(DEFAULT_LIMIT)),
     };
     const node = flags.string("node").toLowerCase();
-    const print = (event: ClusterEvent): void => {
+    const print = (event: JournalEventJson): void => {
       if (node !== "" && event.Node?.toLowerCase() !== node) return;
       terminal.print(
         escapeToSingleLine(format === "json" ? JSON.stringify(event) : formatEvent(event)),
@@ -92,7 +68,7 @@ export const eventsCommand: Command = {
       async (client) => {
         if (flags.bool("follow")) return follow(client, query, { terminal, print });
         const { body } = await client.ask("GET", JOURNAL_PATH, { query });
-        const events = JSON.parse(body.toString("utf8")) as readonly ClusterEvent[];
+        const events = JSON.parse(body.toString("utf8")) as readonly JournalEventJson[];
         if (events.length === 0) await explainEmptyList(client, terminal);
         if (events.length === 0 && query.service !== undefined)
           terminal.error(
@@ -112,7 +88,7 @@ export const eventsCommand: Command = {
 async function follow(
   client: Client,
   query: Readonly<Record<string, string | undefined>>,
-  { terminal, print }: { readonly terminal: Terminal; print(event: ClusterEvent): void },
+  { terminal, print }: { readonly terminal: Terminal; print(event: JournalEventJson): void },
 ): Promise<number> {
   const stop = new AbortController();
   const { signal } = stop;
@@ -164,14 +140,14 @@ async function* readMessages(chunks: AsyncIterable<Buffer>): AsyncGenerator<{
   }
 }
 
-function formatEvent(event: ClusterEvent): string {
+function formatEvent(event: JournalEventJson): string {
   const { Time, Kind, Count = 1, Output, Message, Cause } = event;
   const text = [describeEvent(event), Output, Message, Cause].filter(Boolean).join(": ");
   const time = Time.replace(/\.\d+/, "");
   return `${time}  ${Kind.padEnd("deployment".length)}  ${text}${Count > 1 ? ` (×${Count})` : ""}`;
 }
 
-function describeEvent(event: ClusterEvent): string {
+function describeEvent(event: JournalEventJson): string {
   const { Node, Service, Term, Change = "" } = event;
   switch (event.Kind) {
     case "leader":

@@ -85,6 +85,7 @@ export type AclWriteRequest =
 
 /** A token's resolved permissions, for agents that do not hold the ACL state. */
 export interface ResolvedTokenPermissions {
+  /** The token's public ID. */
   readonly accessorId: string;
   readonly isManagement: boolean;
   /**

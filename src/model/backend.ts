@@ -1,6 +1,6 @@
 import type { MaybeAsync } from "../lib/util/async/maybe-async.ts";
 import type { MethodName, MethodRequest, MethodResponse } from "./methods.ts";
-import type { ReadOptions, WriteOptions } from "./options.ts";
+import type { ReadMeta, ReadOptions, WriteOptions } from "./options.ts";
 
 /** A stream of bytes, used to save and restore snapshots. */
 interface ByteChunkStream {
@@ -13,11 +13,7 @@ export interface StreamingRpcMethods {
   "Snapshot.Save": {
     readonly request: { readonly options: ReadOptions };
     readonly response: ByteChunkStream & {
-      readonly meta: {
-        readonly index: number;
-        readonly lastContactMs: number;
-        readonly knownLeader: boolean;
-      };
+      readonly meta: Pick<ReadMeta, "index" | "lastContactMs" | "knownLeader">;
     };
   };
   "Snapshot.Restore": {

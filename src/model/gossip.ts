@@ -41,3 +41,34 @@ export interface AgentMember {
   readonly delegateMax: number;
   readonly delegateCur: number;
 }
+
+/**
+ * A Consul user event (`/v1/event/fire`). Filters are regular expressions evaluated by each
+ * receiver; an empty filter matches everything.
+ */
+export interface UserEventBody {
+  /** UUID. */
+  readonly id: string;
+  readonly name: string;
+  readonly payload: Uint8Array;
+  readonly nodeFilter: string;
+  readonly serviceFilter: string;
+  readonly tagFilter: string;
+  readonly version: number;
+}
+
+/** A user event as stored by an agent. */
+export interface AgentEvent extends UserEventBody {
+  /**
+   * The event's Lamport timestamp, a uint64. It is 0 in the response to the request that fires the
+   * event.
+   */
+  readonly ltime: bigint;
+}
+
+export interface FireEventRequest
+  extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
+  /** The target datacenter, or empty for the local one. */
+  readonly datacenter: string;
+  readonly token: string;
+}

@@ -1,4 +1,5 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
+import type { Explanation } from "./explanations.ts";
 import type { StoredCode } from "./stored-explanations.ts";
 
 /** The payload of a journal event, as observed by one server. */
@@ -126,6 +127,46 @@ export interface JournalEvent {
    * occurrences.
    */
   readonly merged?: { readonly count: number; readonly firstId: number; readonly firstAt: number };
+}
+
+/** An event of `GET /v1/agent/journal`. The fields present depend on its kind. */
+export interface JournalEventJson {
+  readonly ID: string;
+  readonly Time: string;
+  readonly Kind: JournalPayload["kind"];
+  /**
+   * The number of occurrences merged into this event. `Time` is the time of the latest occurrence.
+   */
+  readonly Count?: number;
+  readonly FirstTime?: string;
+  /** The ID of the first occurrence, which all repeats of an event share. */
+  readonly FirstID?: string;
+  readonly Term?: number;
+  readonly Leader?: string;
+  readonly Candidate?: string;
+  readonly Node?: string;
+  readonly Accusers?: readonly string[];
+  readonly Planned?: boolean;
+  readonly Change?: string;
+  readonly Name?: string;
+  readonly Service?: string;
+  readonly Status?: string;
+  readonly Before?: string;
+  readonly Output?: string;
+  readonly Message?: string;
+  readonly Cause?: string;
+  readonly Explanations?: readonly Explanation[];
+  readonly TaskID?: string;
+  readonly Container?: string;
+  readonly PreviousRun?: boolean;
+  readonly ExitCode?: number | null;
+  readonly From?: number;
+  readonly To?: number;
+  readonly Automatic?: boolean;
+  readonly Key?: string;
+  readonly Index?: number;
+  readonly Value?: string;
+  readonly ValueBefore?: string;
 }
 
 /** Parameters for reading a journal. */

@@ -1,61 +1,11 @@
 import { useEffect, useState } from "preact/hooks";
-import type { Explanation } from "../model/index.ts";
+import type { JournalEventJson } from "../model/index.ts";
 import { fetchJson, ResponseError, sendRequest } from "./api.ts";
 import { markConnected, markDisconnected, sleepUnlessAborted, waitUntilVisible } from "./live.ts";
 
-/** An event in the agent's journal. The fields present depend on its kind. */
-export interface JournalEvent {
-  readonly ID: string;
-  readonly Time: string;
-  readonly Kind:
-    | "leader"
-    | "election"
-    | "member"
-    | "suspicion"
-    | "check"
-    | "deployment"
-    | "task"
-    | "scale"
-    | "key"
-    | "restore";
-  /**
-   * The number of occurrences merged into this event. `Time` is the time of the latest occurrence.
-   */
-  readonly Count?: number;
-  readonly FirstTime?: string;
-  /** The ID of the first occurrence, which all repeats of an event share. */
-  readonly FirstID?: string;
-  readonly Term?: number;
-  readonly Leader?: string;
-  readonly Candidate?: string;
-  readonly Node?: string;
-  readonly Accusers?: readonly string[];
-  readonly Planned?: boolean;
-  readonly Change?: string;
-  readonly Name?: string;
-  readonly Service?: string;
-  readonly Status?: string;
-  readonly Before?: string;
-  readonly Output?: string;
-  readonly Message?: string;
-  readonly Cause?: string;
-  readonly Explanations?: readonly Explanation[];
-  readonly TaskID?: string;
-  readonly Container?: string;
-  readonly PreviousRun?: boolean;
-  readonly ExitCode?: number | null;
-  readonly From?: number;
-  readonly To?: number;
-  readonly Automatic?: boolean;
-  readonly Key?: string;
-  readonly Index?: number;
-  readonly Value?: string;
-  readonly ValueBefore?: string;
-}
-
 export interface JournalStreamState {
   /** Ordered from newest to oldest. */
-  readonly events: readonly JournalEvent[];
+  readonly events: readonly JournalEventJson[];
   readonly state: "loading" | "live" | "lost" | "refused";
   /** The agent's response, if the state is `refused`. */
   readonly error?: ResponseError;
@@ -67,7 +17,7 @@ const RETRY_MS = 2_000;
 const IDLE_TIMEOUT_MS = 12_000;
 
 /** Keeps only the newest version of each repeated event. The events are ordered newest first. */
-function dropSuperseded(events: readonly JournalEvent[]): readonly JournalEvent[] {
+function dropSuperseded(events: readonly JournalEventJson[]): readonly JournalEventJson[] {
   const versions = Map.groupBy(events, ({ ID, FirstID }) => FirstID ?? ID);
   return [...versions.values()].flatMap((each) => each.slice(0, 1));
 }
@@ -78,7 +28,7 @@ export function useJournal(query: string): JournalStreamState {
   useEffect(() => {
     const stop = new AbortController();
     setJournal({ events: [], state: "loading" });
-    const onEvents = (events: readonly JournalEvent[]): void =>
+    const onEvents = (events: readonly JournalEventJson[]): void =>
       setJournal((now) => ({
         state: "live",
         events:
@@ -98,11 +48,13 @@ export function useJournal(query: string): JournalStreamState {
  * Fetches past journal events, newest first. It refetches when `version` changes, so the page needs
  * no second long-lived connection.
  */
-export function useJournalHistory(query: string, version: string): readonly JournalEvent[] {
-  const [events, setEvents] = useState<readonly JournalEvent[]>([]);
+export function useJournalHistory(query: string, version: string): readonly JournalEventJson[] {
+  const [events, setEvents] = useState<readonly JournalEventJson[]>([]);
   useEffect(() => {
     const stop = new AbortController();
-    fetchJson<readonly JournalEvent[]>(`v1/agent/journal?${query}`, { signal: stop.signal }).then(
+    fetchJson<readonly JournalEventJson[]>(`v1/agent/journal?${query}`, {
+      signal: stop.signal,
+    }).then(
       ({ value }) => setEvents(value.toReversed()),
       () => undefined, // Ignore the error, because the page's main query reports it.
     );
@@ -114,7 +66,7 @@ export function useJournalHistory(query: string, version: string): readonly Jour
 async function follow(
   query: string,
   signal: AbortSignal,
-  onEvents: (events: readonly JournalEvent[]) => void,
+  onEvents: (events: readonly JournalEventJson[]) => void,
   onFailure: (failure: Omit<JournalStreamState, "events">) => void,
 ): Promise<void> {
   let last = "";
@@ -152,7 +104,7 @@ async function* read(
   query: string,
   last: string,
   signal: AbortSignal,
-): AsyncGenerator<readonly JournalEvent[]> {
+): AsyncGenerator<readonly JournalEventJson[]> {
   const silence = new AbortController();
   let timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS);
   const headers = last === "" ? {} : { "Last-Event-ID": last };
@@ -180,9 +132,9 @@ async function* read(
 }
 
 /** Parses an SSE block. Blocks without an ID are stream control messages and are skipped. */
-function parseEventBlock(block: string): readonly JournalEvent[] {
+function parseEventBlock(block: string): readonly JournalEventJson[] {
   const data = block.split("\n").find((line) => line.startsWith("data: "));
   return data === undefined || !block.startsWith("id: ")
     ? []
-    : [JSON.parse(data.slice("data: ".length)) as JournalEvent];
+    : [JSON.parse(data.slice("data: ".length)) as JournalEventJson];
 }

@@ -3,23 +3,23 @@ import {
   encodeUserEvent,
   type GossipUserEvent,
   matchesUserEventFilters,
-  type UserEventBody,
 } from "../../cluster/gossip/index.ts";
 import type { Logger, RandomSource } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
-import { REMOTE_EXEC_EVENT, type RpcBackend } from "../../model/index.ts";
+import {
+  type AgentEvent,
+  type FireEventRequest,
+  REMOTE_EXEC_EVENT,
+  type RpcBackend,
+  type UserEventBody,
+} from "../../model/index.ts";
 import { USER_EVENT_BUFFER_SIZE } from "./limits.ts";
 
 /** The fields of a local service that event filters match against. */
 export interface AgentService {
   readonly name: string;
   readonly tags: readonly string[];
-}
-
-/** A user event and its Lamport timestamp. The timestamp is 0 until the event has been sent. */
-export interface UserEvent extends UserEventBody {
-  readonly ltime: bigint;
 }
 
 export interface UserEventManagerOptions {
@@ -34,13 +34,6 @@ export interface UserEventManagerOptions {
   readonly logger: Logger;
 }
 
-interface FireEventRequest
-  extends Pick<UserEventBody, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
-  /** The target datacenter, or an empty string for the local datacenter. */
-  readonly datacenter: string;
-  readonly token: string;
-}
-
 const VERSION = 1;
 
 /**
@@ -49,7 +42,7 @@ const VERSION = 1;
  */
 export class UserEventManager {
   readonly #options: UserEventManagerOptions;
-  readonly #recent: UserEvent[] = [];
+  readonly #recent: AgentEvent[] = [];
   readonly #waiting = new Set<() => void>();
 
   constructor(options: UserEventManagerOptions) {
@@ -60,7 +53,7 @@ export class UserEventManager {
    * Resolves once the event has been sent. Rejects with code `bad-request` if it has no name, and
    * with `internal` and Consul's message if a filter is invalid or the event is too large.
    */
-  async fire({ datacenter, token, ...event }: FireEventRequest): Promise<UserEvent> {
+  async fire({ datacenter, token, ...event }: FireEventRequest): Promise<AgentEvent> {
     if (event.name === "") throw new BadRequestError("User event missing name");
     validateFilters(event);
     const id = generateUuid(this.#options.random);
@@ -100,7 +93,7 @@ export class UserEventManager {
   }
 
   /** Returns the buffered events, oldest first. */
-  recent(): readonly UserEvent[] {
+  recent(): readonly AgentEvent[] {
     return [...this.#recent];
   }
 

@@ -7,11 +7,13 @@ import type {
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type {
+  AgentEvent,
   AgentMember,
   CacheControl,
   CachedMethod,
   CheckDefinition,
   CheckTransition,
+  FireEventRequest,
   KubernetesEndpoint,
   LocalCheck,
   LocalService,
@@ -32,31 +34,6 @@ import type {
 import type { CallerAuthorizationPolicy } from "../callers/index.ts";
 import type { ConnectionLimits } from "./connections/connection-limits.ts";
 import type { HttpsCredentials, HttpsOptions } from "./connections/https.ts";
-
-/** A user event as stored by an agent. */
-export interface AgentEvent {
-  /** UUID. */
-  readonly id: string;
-  readonly name: string;
-  readonly payload: Uint8Array;
-  /** Filters are regular expressions. An empty filter matches everything. */
-  readonly nodeFilter: string;
-  readonly serviceFilter: string;
-  readonly tagFilter: string;
-  readonly version: number;
-  /**
-   * The event's Lamport timestamp, a uint64. It is 0 in the response to the request that fires the
-   * event.
-   */
-  readonly ltime: bigint;
-}
-
-interface FireEventRequest
-  extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
-  /** The target datacenter, or empty for the local one. */
-  readonly datacenter: string;
-  readonly token: string;
-}
 
 /** Fires and lists user events. Implemented by `agent/discovery`. */
 export interface UserEventService {

@@ -1,4 +1,5 @@
 import type {
+  CacheControl,
   MethodName,
   MethodRequest,
   MethodResponse,
@@ -75,11 +76,7 @@ export interface DnsAgentCache {
   get<M extends "Health.ServiceNodes" | "Query.Execute">(
     method: M,
     request: MethodRequest<M>,
-    options: {
-      readonly maxAgeMs: number | undefined;
-      readonly staleIfErrorMs: number;
-      readonly mustRevalidate: boolean;
-    },
+    options: CacheControl,
     onCancel: (cancel: () => void) => void,
   ): Promise<{ readonly response: MethodResponse<M> }>;
 }

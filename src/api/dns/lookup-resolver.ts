@@ -4,6 +4,7 @@ import { runInBackground } from "../../lib/util/async/background.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
 import {
+  type CacheControl,
   type InstanceWithChecks,
   MAX_SMALL_LOOKUP_ROWS,
   type MethodRequest,
@@ -496,11 +497,7 @@ function instancesRequest(
   };
 }
 
-function buildCacheOptions({ cacheMaxAgeMs }: DnsSettings): {
-  readonly maxAgeMs: number | undefined;
-  readonly staleIfErrorMs: number;
-  readonly mustRevalidate: boolean;
-} {
+function buildCacheOptions({ cacheMaxAgeMs }: DnsSettings): CacheControl {
   return {
     maxAgeMs: cacheMaxAgeMs === 0 ? undefined : cacheMaxAgeMs,
     staleIfErrorMs: 0,

@@ -10,7 +10,7 @@ import {
   type JsonObject,
   type JsonValue,
 } from "../../lib/util/json.ts";
-import type { EngineResponse } from "../../model/workload/index.ts";
+import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import { withDataPlaneState } from "./data-plane-state.ts";
 import { API_VERSION } from "./limits.ts";
@@ -26,11 +26,8 @@ const LABEL_NETWORK = "io.kvorum.network.id";
 
 const LABEL_PREDEFINED = "com.docker.swarm.predefined";
 
-export interface DockerNetworkRequest {
-  readonly method: string;
-  readonly path: string;
-  readonly query: string;
-  readonly version: string;
+export interface DockerNetworkRequest
+  extends Pick<EngineRequest, "method" | "path" | "query" | "version"> {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }

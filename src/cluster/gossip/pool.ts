@@ -9,6 +9,7 @@ import {
   estimateConvergenceMs,
   estimateRttSeconds,
   type GossipAddress,
+  type LamportClocks,
   type SerfQueryMessage,
   type StreamMessage,
 } from "./core/index.ts";
@@ -29,8 +30,8 @@ import { toMergeCandidate, toPoolMember } from "./members.ts";
 import { encodeNodeMeta } from "./meta.ts";
 import { QueryManager } from "./queries.ts";
 import { rejoinGossipPool } from "./rejoin.ts";
-import type { LamportClocks } from "./snapshot.ts";
 import { SortedMemberCache } from "./sorted-members.ts";
+import type { StreamReply } from "./streams.ts";
 import type {
   GossipService,
   GossipUserEvent,
@@ -287,10 +288,7 @@ export class GossipPool implements GossipService {
     this.#engine.step({ kind: "send-failed", to });
   }
 
-  onStream(message: StreamMessage): {
-    readonly response: StreamMessage | undefined;
-    readonly after?: () => void;
-  } {
+  onStream(message: StreamMessage): StreamReply {
     switch (message.kind) {
       case "push-pull":
         return {

@@ -2,7 +2,7 @@ import { dirname } from "node:path";
 import type { Clock, FileSystem, FileWriter } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { LamportTime } from "./core/index.ts";
+import type { LamportClocks } from "./core/index.ts";
 import {
   SNAPSHOT_BYTES_MAX,
   SNAPSHOT_BYTES_PER_MEMBER,
@@ -11,12 +11,6 @@ import {
 } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-limited-log.ts";
-
-export interface LamportClocks {
-  readonly member: LamportTime;
-  readonly event: LamportTime;
-  readonly query: LamportTime;
-}
 
 /**
  * State restored from the snapshot: alive and failed members with their `ip:port`, and the last

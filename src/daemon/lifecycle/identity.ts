@@ -3,6 +3,7 @@ import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { getAgentCa, type NodeRole } from "../../model/workload/index.ts";
 import {
+  type AgentCertificateParams,
   type AgentIdentity,
   buildCertificateIssueRequest,
   getCertificateIssuanceSettings,
@@ -15,15 +16,6 @@ import {
 
 type Agent = RunningServer | RunningClient;
 
-export interface NodeCertificateRequest {
-  readonly agentId: string;
-  readonly role: NodeRole;
-  readonly clusterId: string;
-  readonly datacenter: string;
-  readonly now: number;
-  readonly lifetimeMs: number;
-}
-
 /**
  * Reports whether an agent uses swarm-issued certificates. An agent whose configuration enables TLS
  * verification uses the configured certificate files instead.
@@ -35,7 +27,7 @@ export function usesSwarmIssuedCertificate({ config: { tls } }: Pick<Agent, "con
 /** Issues a certificate and key for an agent directly from the CA. */
 export async function issueNodeCertificate(
   ca: CertificateAuthority,
-  request: NodeCertificateRequest,
+  request: Omit<AgentCertificateParams, "domain">,
 ): Promise<AgentIdentity> {
   return {
     ...(await issueCertificate(

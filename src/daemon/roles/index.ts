@@ -4,6 +4,7 @@ export { type AgentIdentity, SWARM_DOMAIN } from "./agent-security.ts";
 export { type AutoConfigResult, runAutoConfig } from "./certificates/auto-config.ts";
 export { parseCertificateLifetimeMs } from "./certificates/certificate-expiry.ts";
 export {
+  type AgentCertificateParams,
   buildCertificateIssueRequest,
   getCertificateIssuanceSettings,
   toSignedCertificate,

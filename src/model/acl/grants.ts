@@ -1,6 +1,7 @@
 import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { runAllSteps } from "../../lib/util/steps.ts";
+import type { ResolvedTokenPermissions } from "../index.ts";
 import {
   type Authorizer,
   type AuthorizerOptions,
@@ -33,14 +34,7 @@ const UNMERGED_POLICIES = 3;
 const MAX_MERGEABLE_RULES = 64;
 
 /** A token's permissions: policy rules as text, plus its service and node identities. */
-export interface AclGrants {
-  /** The token's public ID. */
-  readonly accessorId: string;
-  readonly isManagement: boolean;
-  readonly rules: readonly string[];
-  readonly services: readonly string[];
-  readonly nodes: readonly string[];
-}
+export type AclGrants = Omit<ResolvedTokenPermissions, "expiresAt">;
 
 export interface AuthorizerFactoryOptions extends Pick<AuthorizerOptions, "needsHost"> {
   readonly defaultPolicy: "allow" | "deny";

@@ -1,6 +1,7 @@
 import type {
   AgentMember,
   CatalogNode,
+  CatalogNodeDetails,
   Check,
   InstanceWithChecks,
   ServiceInstance,
@@ -18,13 +19,6 @@ import {
   stringFilterType,
   stringListFilterType,
 } from "./types.ts";
-
-/** A node with its services and checks, as returned by the UI endpoints. */
-interface NodeDetails {
-  readonly node: CatalogNode;
-  readonly services: readonly ServiceInstance[];
-  readonly checks: readonly Check[];
-}
 
 const taggedPort = createStructFilterType<{ readonly address: string; readonly port: number }>({
   Address: filterField((at) => at.address, stringFilterType),
@@ -116,7 +110,7 @@ export const serviceHealthFilterType: FilterType<InstanceWithChecks> = createStr
 /**
  * Filterable fields of an `internal/ui/nodes` result. As in Consul, there is no datacenter field.
  */
-export const nodeDetailsFilterType: FilterType<NodeDetails> = createStructFilterType({
+export const nodeDetailsFilterType: FilterType<CatalogNodeDetails> = createStructFilterType({
   ID: filterField(({ node }) => node.id, stringFilterType),
   Node: filterField(({ node }) => node.node, stringFilterType),
   Address: filterField(({ node }) => node.address, stringFilterType),

@@ -1,10 +1,6 @@
-import { PageTitle } from "../components.tsx";
-import {
-  type JournalEvent,
-  type JournalStreamState,
-  useJournal,
-  useJournalHistory,
-} from "../journal.ts";
+import type { JournalEventJson } from "../../model/index.ts";
+import { PageTitle, ToggleGroup } from "../components.tsx";
+import { type JournalStreamState, useJournal, useJournalHistory } from "../journal.ts";
 import { buildHref, buildServiceHref, useQueryParam } from "../router.ts";
 import type { HealthStatus } from "../rules.ts";
 import { explain, formatElapsed, formatTime, type MessageKey, t } from "../text.ts";
@@ -31,19 +27,12 @@ export function EventsPage() {
   return (
     <>
       <PageTitle>{t("events")}</PageTitle>
-      <fieldset class="states">
-        <legend class="unseen">{t("onlyOfKind")}</legend>
-        {(Object.keys(LANES) as Lane[]).map((each) => (
-          <button
-            key={each}
-            type="button"
-            aria-pressed={each === lane}
-            onClick={() => choose(each === lane ? "" : each)}
-          >
-            {t(LANES[each][0])}
-          </button>
-        ))}
-      </fieldset>
+      <ToggleGroup
+        label={t("onlyOfKind")}
+        of={Object.entries(LANES).map(([each, [name]]) => [each, t(name)])}
+        at={chosen}
+        onChange={(each) => choose(each === lane ? "" : each)}
+      />
       <TimeLine journal={journal} />
       <p class="hint">
         {t("sameForCurl")} <code>curl -N …/v1/agent/journal?follow</code>
@@ -53,8 +42,8 @@ export function EventsPage() {
 }
 
 interface HistoryProps {
-  readonly kind: JournalEvent["Kind"];
-  readonly isWanted: (event: JournalEvent) => boolean;
+  readonly kind: JournalEventJson["Kind"];
+  readonly isWanted: (event: JournalEventJson) => boolean;
   /** The history is refetched when this value changes. */
   readonly version: string;
 }
@@ -117,14 +106,14 @@ function TimeLine({ journal: { events, state, error } }: { readonly journal: Jou
  * of the first occurrence.
  */
 interface Repeats {
-  readonly event: JournalEvent;
+  readonly event: JournalEventJson;
   readonly times: number;
   readonly since: string;
 }
 
 /** Collapses consecutive repeats that the agent has not merged, such as writes to a key. */
-function collapseRepeats(events: readonly JournalEvent[]): readonly Repeats[] {
-  const lines: { event: JournalEvent; times: number; since: string; of: string }[] = [];
+function collapseRepeats(events: readonly JournalEventJson[]): readonly Repeats[] {
+  const lines: { event: JournalEventJson; times: number; since: string; of: string }[] = [];
   for (const event of events) {
     const of = [
       event.Kind,
@@ -145,7 +134,7 @@ function collapseRepeats(events: readonly JournalEvent[]): readonly Repeats[] {
   return lines;
 }
 
-function getEventStatus({ Kind, Change, Status, Planned }: JournalEvent): HealthStatus {
+function getEventStatus({ Kind, Change, Status, Planned }: JournalEventJson): HealthStatus {
   if (Kind === "check")
     return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
   if (Kind === "task") return "critical";
@@ -228,7 +217,7 @@ function EventLine({ event, times, since }: Repeats) {
 }
 
 /** Returns where a task ran and how it exited, in parentheses, or an empty string if unknown. */
-function formatTaskDetails({ Node, Container, ExitCode }: JournalEvent): string {
+function formatTaskDetails({ Node, Container, ExitCode }: JournalEventJson): string {
   const parts = [
     Node && t("eventNode", { name: Node }),
     Container && t("eventContainer", { name: Container }),
@@ -237,7 +226,7 @@ function formatTaskDetails({ Node, Container, ExitCode }: JournalEvent): string 
   return parts.length === 0 ? "" : ` (${parts.join(", ")})`;
 }
 
-function EventText({ event }: { readonly event: JournalEvent }) {
+function EventText({ event }: { readonly event: JournalEventJson }) {
   const { Kind, Node = "", Service = "", Key = "", Name = "", Term = 0, Change = "" } = event;
   const translate = (name: MessageKey | undefined, values = {}): string =>
     name === undefined ? Change : t(name, values);

@@ -1,9 +1,10 @@
 import { useState } from "preact/hooks";
+import type { JournalEventJson } from "../../model/index.ts";
 import { fetchJson, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, LoadingBoundary, PageTitle, PropertyList } from "../components.tsx";
 import { DiffView } from "../editor/diff-view.tsx";
 import { CodeEditor, detectLanguage } from "../editor/editor.tsx";
-import { type JournalEvent, useJournalHistory } from "../journal.ts";
+import { useJournalHistory } from "../journal.ts";
 import { useLiveQuery } from "../live.ts";
 import { IfWritable } from "../permissions.tsx";
 import { buildHref, navigate } from "../router.ts";
@@ -247,14 +248,14 @@ function Versions({
   );
 }
 
-function getChangeTextName({ Change, ValueBefore }: JournalEvent) {
+function getChangeTextName({ Change, ValueBefore }: JournalEventJson) {
   if (Change === "delete" || Change === "delete-tree") return "deleted";
   if (Change === "lock") return "locked";
   if (Change === "unlock") return "unlocked";
   return ValueBefore === undefined ? "created" : "written";
 }
 
-function Change({ event: { Value, ValueBefore } }: { readonly event: JournalEvent }) {
+function Change({ event: { Value, ValueBefore } }: { readonly event: JournalEventJson }) {
   const [before, after] = [decodeTextValue(ValueBefore ?? null), decodeTextValue(Value ?? null)];
   return before === undefined || after === undefined ? (
     <p class="empty">{t("noTextDiff")}</p>

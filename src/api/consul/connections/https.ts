@@ -1,18 +1,19 @@
-import { createSecureContext, type SecureVersion, type Server, type TlsOptions } from "node:tls";
-import { replaceSecureContext, withSecurityLevelZero } from "../../../lib/platform/index.ts";
+import { createSecureContext, type Server, type TlsOptions } from "node:tls";
+import {
+  replaceSecureContext,
+  type TlsContextOptions,
+  withSecurityLevelZero,
+} from "../../../lib/platform/index.ts";
 
 /** TLS settings of an HTTPS listener. Certificates and keys are in PEM format. */
-export interface HttpsCredentials {
+export interface HttpsCredentials
+  extends Pick<TlsContextOptions, "minVersion" | "ciphers" | "preferOurCiphers"> {
   readonly cert: Uint8Array;
   readonly key: Uint8Array;
   /** CA certificates for verifying client certificates. */
   readonly authorities: readonly Uint8Array[];
   /** `verify_incoming_https`: reject clients without a valid certificate. */
   readonly requiresClientCertificate: boolean;
-  readonly minVersion: SecureVersion;
-  /** Colon-separated OpenSSL cipher names, or empty for the defaults. */
-  readonly ciphers: string;
-  readonly preferOurCiphers: boolean;
 }
 
 /** Options of the HTTPS listeners. */

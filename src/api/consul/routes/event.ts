@@ -1,7 +1,6 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
-import { computeEventIndex, writeJsonList } from "../../../model/index.ts";
-import type { AgentEvent } from "../interfaces.ts";
+import { type AgentEvent, computeEventIndex, writeJsonList } from "../../../model/index.ts";
 import { MAX_EVENT_BODY_BYTES } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import {

@@ -9,6 +9,7 @@ import {
   type JsonValue,
 } from "../../../lib/util/json.ts";
 import type {
+  EngineRequest,
   EngineResponse,
   LogLine,
   LogSource,
@@ -29,11 +30,7 @@ const STREAMS = { stdout: 1, stderr: 2 } as const;
  */
 const ERROR_STREAM = 3;
 
-export interface DockerLogsRequest {
-  readonly path: string;
-  readonly query: string;
-  readonly version: string;
-}
+export type DockerLogsRequest = Pick<EngineRequest, "path" | "query" | "version">;
 
 /**
  * Streams `GET /services/{id}/logs` or `GET /tasks/{id}/logs` with backpressure. Returns an error

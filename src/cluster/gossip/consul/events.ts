@@ -1,7 +1,7 @@
 import { decodeMsgpack, encodeMsgpack } from "../../../lib/util/encoding/msgpack.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { Re2Pattern } from "../../../lib/util/re2-pattern.ts";
-import { USER_EVENT_PREFIX } from "../../../model/index.ts";
+import { USER_EVENT_PREFIX, type UserEventBody } from "../../../model/index.ts";
 import type { GossipUserEvent } from "../types.ts";
 
 /**
@@ -9,21 +9,6 @@ import type { GossipUserEvent } from "../types.ts";
  */
 export const NEW_LEADER_EVENT = "consul:new-leader";
 const VERSION = 1;
-
-/**
- * A Consul user event (`/v1/event/fire`). Filters are regular expressions evaluated by each
- * receiver; an empty filter matches everything.
- */
-export interface UserEventBody {
-  /** UUID. */
-  readonly id: string;
-  readonly name: string;
-  readonly payload: Uint8Array;
-  readonly nodeFilter: string;
-  readonly serviceFilter: string;
-  readonly tagFilter: string;
-  readonly version: number;
-}
 
 /** Encodes a user event as a gossip event name and payload. */
 export function encodeUserEvent(event: Omit<UserEventBody, "version">): {

@@ -43,11 +43,7 @@ export interface SerfOptions {
   /** Returns the number of known members, including dead and departed ones. */
   readonly poolSize: () => number;
   /** Lamport clocks saved by the previous run. */
-  readonly clocks?: {
-    readonly member: LamportTime;
-    readonly event: LamportTime;
-    readonly query: LamportTime;
-  };
+  readonly clocks?: LamportClocks;
   /** Returns whether a query's filters match this node. */
   readonly matches: (filters: SerfQueryMessage["filters"]) => boolean;
 }
@@ -124,3 +120,9 @@ export type SerfEffect =
   | { readonly kind: "reconnect"; readonly member: SerfMember }
   | { readonly kind: "forget"; readonly name: string }
   | { readonly kind: "leave-told" };
+
+export interface LamportClocks {
+  readonly member: LamportTime;
+  readonly event: LamportTime;
+  readonly query: LamportTime;
+}

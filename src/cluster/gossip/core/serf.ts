@@ -7,7 +7,13 @@ import { areBytesEqual } from "./members.ts";
 import type { LamportTime, SerfMessage, SerfState, UserEvent } from "./messages.ts";
 import { SerfQueryHandler } from "./queries.ts";
 import { SerfMemberTracker } from "./serf-members.ts";
-import type { SerfEffect, SerfEvent, SerfMember, SerfOptions } from "./serf-types.ts";
+import type {
+  LamportClocks,
+  SerfEffect,
+  SerfEvent,
+  SerfMember,
+  SerfOptions,
+} from "./serf-types.ts";
 
 /**
  * Maximum depth of a broadcast queue, beyond which the most-transmitted broadcasts are dropped. As
@@ -62,11 +68,7 @@ export class SerfCore {
     });
   }
 
-  get clocks(): {
-    readonly member: LamportTime;
-    readonly event: LamportTime;
-    readonly query: LamportTime;
-  } {
+  get clocks(): LamportClocks {
     return { member: this.#clock.now, event: this.#eventClock.now, query: this.#queries.clock.now };
   }
 

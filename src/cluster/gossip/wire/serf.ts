@@ -1,6 +1,7 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import type { Coordinate } from "../../../lib/util/net/network-coordinate.ts";
 import type {
+  KeyResponse,
   MemberRecord,
   QueryFilter,
   QueryResponse,
@@ -120,12 +121,7 @@ const conflictMember = nullableCodec(member);
 const keyRequest: Codec<{ key: Uint8Array | undefined }> = structCodec({
   key: { wire: "Key", codec: bytesCodec },
 });
-const keyResponse: Codec<{
-  result: boolean;
-  message: string;
-  keys: readonly string[] | undefined;
-  primaryKey: string;
-}> = structCodec({
+const keyResponse: Codec<Omit<KeyResponse, "kind">> = structCodec({
   result: { wire: "Result", codec: boolCodec },
   message: { wire: "Message", codec: stringCodec },
   keys: { wire: "Keys", codec: listCodec(stringCodec) },

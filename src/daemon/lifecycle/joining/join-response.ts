@@ -1,14 +1,9 @@
-import type { NodeAclCredentials, NodeRole } from "../../../model/workload/index.ts";
+import type { NodeAclCredentials } from "../../../model/workload/index.ts";
+import type { SwarmMembership } from "../membership.ts";
 
 /** The response to a join request with a valid secret. */
-export interface SwarmJoinResponse {
-  readonly nodeId: string;
-  readonly role: NodeRole;
-  readonly datacenter: string;
-  /** The servers' gossip addresses. */
-  readonly servers: readonly string[];
-  /** The Base64 gossip key, or empty if gossip is not encrypted. */
-  readonly gossipKey: string;
+export interface SwarmJoinResponse
+  extends Pick<SwarmMembership, "nodeId" | "role" | "datacenter" | "servers" | "gossipKey"> {
   /** The signed certificate and the CAs to trust, in PEM format. Absent if agents use plaintext. */
   readonly signed?:
     | { readonly certificate: string; readonly authorities: readonly string[] }

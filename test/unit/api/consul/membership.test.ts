@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import {
   type AgentApi,
-  type AgentEvent,
   type HttpServer,
   startHttpServer,
 } from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import type { AgentEvent } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { EVENT, type Script, ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 

@@ -1,9 +1,4 @@
-import type {
-  AgentApi,
-  AgentEvent,
-  HttpConfig,
-  HttpOptions,
-} from "../../../../src/api/consul/index.ts";
+import type { AgentApi, HttpConfig, HttpOptions } from "../../../../src/api/consul/index.ts";
 import type {
   Clock,
   LogBroadcaster,
@@ -15,6 +10,7 @@ import { realClock } from "../../../../src/lib/platform/time/clock.ts";
 import { EMPTY_BYTES } from "../../../../src/lib/util/byte-string.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type {
+  AgentEvent,
   CatalogNode,
   KvEntry,
   LocalCheck,

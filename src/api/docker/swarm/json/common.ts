@@ -1,12 +1,6 @@
 import { formatGoJsonTime } from "../../../../lib/platform/index.ts";
+import type { ObjectRow } from "../../../../model/index.ts";
 import type { EngineObjectMeta } from "../../../../model/workload/index.ts";
-
-interface Versioned {
-  readonly id: string;
-  readonly modifyIndex: number;
-  readonly createdAt: number;
-  readonly updatedAt: number;
-}
 
 /** Returns the metadata fields common to all Swarm objects. */
 export function serializeObjectMeta({
@@ -14,7 +8,7 @@ export function serializeObjectMeta({
   modifyIndex,
   createdAt,
   updatedAt,
-}: Versioned): EngineObjectMeta {
+}: ObjectRow): EngineObjectMeta {
   return {
     ID: id,
     Version: { Index: modifyIndex },

@@ -18,9 +18,7 @@ import {
   toCheckDefinitionFailure,
   toServiceDefinitionFailure,
 } from "./definition-errors.ts";
-import type { LocalState } from "./local-state.ts";
-import type { MaintenanceManager } from "./maintenance.ts";
-import type { RegistrationFileStore } from "./registration-files.ts";
+import type { MaintenanceManager, MaintenanceManagerDeps } from "./maintenance.ts";
 import type { RunningChecks } from "./running-checks.ts";
 import { toLocalService } from "./service-defaults.ts";
 import { assertValidCheck, validateService, validateSidecar } from "./service-validation.ts";
@@ -33,14 +31,10 @@ import type { RestoredTtlCheckState, TtlCheckStateStore } from "./ttl-state-stor
  */
 export type RegistrationSource = "config" | "remote";
 
-export interface ServiceRegistrarOptions {
-  readonly nodeName: string;
-  readonly local: LocalState;
+export interface ServiceRegistrarOptions extends MaintenanceManagerDeps {
   readonly runs: RunningChecks;
-  readonly registrationFiles: RegistrationFileStore;
   readonly reports: TtlCheckStateStore;
   readonly maintenance: MaintenanceManager;
-  readonly wall: () => number;
   readonly sidecarPorts: SidecarPortRange;
   /** Whether script checks are allowed, by source. */
   readonly programs: Readonly<Record<RegistrationSource, boolean>>;

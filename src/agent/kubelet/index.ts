@@ -1,1 +1,1 @@
-export { type Kubelet, startKubelet } from "./start.ts";
+export { type Kubelet, type KubeletOptions, startKubelet } from "./start.ts";

@@ -1,4 +1,4 @@
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
@@ -18,11 +18,9 @@ import { isTransient } from "./errors.ts";
 import type { HostShutdownTracker } from "./host-shutdown.ts";
 import type {
   TaskAssignment,
-  TaskDeliveries,
   TaskDispatcherClient,
   TaskDriver,
   TaskLifecycle,
-  TaskRegistrar,
 } from "./interfaces.ts";
 import { RECONCILE_INTERVAL_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
 import type { TaskOutcomeLog } from "./outcomes.ts";
@@ -40,13 +38,13 @@ import { isLaterTaskState, isShutdownDesired, isTerminalTaskState } from "./step
 import type { TaskRecordStore } from "./supervisor/record.ts";
 import type { VolumeRemover } from "./volume-remover.ts";
 
-export interface TaskManagerOptions {
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface TaskManagerOptions
+  extends Pick<
+    TaskControllerOptions,
+    "clock" | "logger" | "registrations" | "deliveries" | "admit"
+  > {
   readonly port: TaskDispatcherClient;
-  readonly registrations: TaskRegistrar;
   readonly reporter: TaskStatusReporter;
-  readonly deliveries?: TaskDeliveries | undefined;
   readonly drivers: readonly TaskDriver[];
   /** Returns the driver that runs a task. */
   getDriver(task: TaskRow): TaskDriver;
@@ -66,7 +64,6 @@ export interface TaskManagerOptions {
    * assignments cannot serve for this, because the servers do not echo a node's status reports.
    */
   readonly onPorts?: ((tasks: readonly TaskWithPorts[]) => void) | undefined;
-  readonly admit?: TaskControllerOptions["admit"];
 }
 
 interface Running {

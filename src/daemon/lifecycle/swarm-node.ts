@@ -6,7 +6,6 @@ import {
   type Clock,
   type Logger,
   type RandomSource,
-  type RealPlatform,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
@@ -56,7 +55,7 @@ import { MAX_QUEUED_MEMBERSHIP_CHANGES, NODE_DESCRIPTION_TIMEOUT_MS } from "./li
 import type { MembershipFile, SwarmMembership } from "./membership.ts";
 import { NodeTaskManager } from "./node/node-tasks.ts";
 import { NodeSession } from "./node/session.ts";
-import type { AgentEnvironment } from "./node/task-runner.ts";
+import type { RunTasksOptions } from "./node/task-runner.ts";
 import {
   createRoutingTableClient,
   getPublishedPortOptions,
@@ -65,19 +64,16 @@ import {
 import { startUsageMonitor } from "./node/usage.ts";
 import type { MembershipChange, RestartableAgent } from "./restartable-agent.ts";
 
-export interface SwarmNodeDeps {
+export interface SwarmNodeDeps
+  extends Pick<
+    RunTasksOptions,
+    "platform" | "environment" | "engine" | "overlay" | "overlayError"
+  > {
   readonly inner: RestartableAgent;
   readonly file: MembershipFile;
-  readonly platform: Omit<RealPlatform, "signals">;
   readonly interfaces: () => readonly NetInterface[];
-  readonly environment: AgentEnvironment;
   /** The data directory. The configuration of a locked agent does not have it. */
   readonly dataDir: string;
-  /** The local container engine's address, if there is one. */
-  readonly engine: string | undefined;
-  readonly overlay: OverlayNetworkManager | undefined;
-  /** The reason why overlay networks are unavailable, if they are. */
-  readonly overlayError: string | undefined;
   /** The data directory's encryption, or `undefined` without a data directory. */
   readonly encryption: DataEncryption | undefined;
   /** Creates the service behind the Engine API. */

@@ -95,7 +95,7 @@ export { moveToHelperCgroup } from "./process/cgroups.ts";
 export { deriveUid } from "./process/derive-uid.ts";
 export { requireInPath } from "./process/executable.ts";
 export { BOOT_ID_PATH } from "./process/process-identity.ts";
-export { getCurrentProcessInfo } from "./process/process-info.ts";
+export { getCurrentProcessInfo, type ProcessInfo } from "./process/process-info.ts";
 export { withoutAdminCapabilities } from "./process/process-launch.ts";
 export { sendSignal } from "./process/process-table.ts";
 export { signalGroup, startProcess } from "./process/processes.ts";

@@ -10,7 +10,7 @@ export interface RoutingTableStoreOptions {
   readonly clock: Clock;
   readonly files: FileSystem;
   readonly logger: Logger;
-  /** Path of the file, or empty to disable saving. */
+  /** File that persists the routing table across restarts, or empty to disable saving. */
   readonly file: string;
 }
 

@@ -1,7 +1,4 @@
 import {
-  type Clock,
-  type FileSystem,
-  type Logger,
   type Metrics,
   type Network,
   type ProcessRunner,
@@ -41,30 +38,23 @@ import { listenOnPort } from "./listen.ts";
 import { LocalProxy } from "./local-proxy.ts";
 import { createTrafficMetrics } from "./metrics.ts";
 import { ForwardingPathSelector, type PortForwardingMode } from "./path-selector.ts";
-import { PublishedPortPlanner } from "./published-ports.ts";
-import { type RoutingSnapshot, RoutingTableStore } from "./routing-table-store.ts";
+import { PublishedPortPlanner, type PublishedPortPlannerOptions } from "./published-ports.ts";
+import {
+  type RoutingSnapshot,
+  RoutingTableStore,
+  type RoutingTableStoreOptions,
+} from "./routing-table-store.ts";
 import type { LocalNameState, NameState, ServiceNameResolver } from "./service-names.ts";
 import { RoutingTable } from "./table.ts";
 import { type GuardedTask, TaskPortFirewall } from "./task-port-firewall.ts";
 import { listUnrestrictedTargets } from "./unrestricted-ports.ts";
 
-export interface TrafficRouterOptions {
-  readonly clock: Clock;
+export interface TrafficRouterOptions
+  extends PublishedPortPlannerOptions,
+    RoutingTableStoreOptions {
   readonly random: RandomSource;
   readonly network: Network;
   readonly metrics: Metrics;
-  readonly logger: Logger;
-  readonly files: FileSystem;
-  /** File that persists the routing table across restarts, or empty to disable saving. */
-  readonly file: string;
-  /** Candidate listen addresses for published ports. The first one that can be bound is used. */
-  readonly hosts: readonly string[];
-  /** Port numbers that the agent uses in any of its roles. They are never published. */
-  readonly agentPorts?: readonly number[];
-  /** Ports of features that may never be used. A service may publish them, but no endpoint. */
-  readonly optionalAgentPorts?: readonly number[];
-  /** The address on which an endpoint's port listens if it is taken on all of `hosts`. */
-  readonly nodeAddress?: string;
   /**
    * If `undefined`, the agent never reads or changes the host's firewall and proxies every port
    * itself.

@@ -1,7 +1,5 @@
-import type { Kubelet } from "../../../agent/kubelet/index.ts";
-import type { TaskRunner } from "../../../agent/tasks/index.ts";
-import type { UsageMonitor } from "../../../agent/usage/index.ts";
-import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import type { Kubelet, KubeletOptions } from "../../../agent/kubelet/index.ts";
+import { type Clock, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { RpcBackend } from "../../../model/index.ts";
@@ -9,14 +7,10 @@ import type { RunningClient, RunningServer } from "../../roles/index.ts";
 import { ADMISSION_RETRY_MS, KUBELET_UPGRADE_RETRY_MS } from "../limits.ts";
 import { fetchKubernetesEnabled } from "./node-calls.ts";
 
-export interface OnDemandKubeletOptions {
+export interface OnDemandKubeletOptions
+  extends Pick<KubeletOptions, "nodeId" | "runner" | "usage" | "directory" | "logger"> {
   readonly agent: RunningServer | RunningClient;
-  readonly nodeId: string;
-  readonly runner: TaskRunner;
-  readonly usage: UsageMonitor;
-  readonly directory: string;
   readonly platform: { readonly clock: Clock };
-  readonly logger: Logger;
 }
 
 /** Loads and starts the kubelet's metrics and log files once the Kubernetes API is turned on. */

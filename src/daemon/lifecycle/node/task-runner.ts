@@ -7,7 +7,12 @@ import { startTaskRunner, type TaskRunner } from "../../../agent/tasks/index.ts"
 import type { UsageMonitor } from "../../../agent/usage/index.ts";
 import type { SwarmNodeApi } from "../../../api/docker/index.ts";
 import { createDockerClient, DEFAULT_DOCKER_HOST } from "../../../lib/docker-client/index.ts";
-import { type Logger, type RealPlatform, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import {
+  type Logger,
+  type ProcessInfo,
+  type RealPlatform,
+  sleepUnlessAborted,
+} from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
@@ -56,13 +61,7 @@ export interface RunTasksOptions {
 }
 
 /** The environment of the agent process. */
-export interface AgentEnvironment {
-  readonly env: Readonly<Record<string, string | undefined>>;
-  readonly workingDirectory: string;
-  /** The agent's user ID, which may have no passwd entry. */
-  readonly userId: number;
-  /** The agent's process ID. */
-  readonly processId: number;
+export interface AgentEnvironment extends ProcessInfo {
   /** Whether the agent is a program of its own, rather than embedded in another one. */
   readonly isStandalone?: boolean;
 }

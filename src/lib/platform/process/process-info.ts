@@ -1,6 +1,7 @@
 export interface ProcessInfo {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly workingDirectory: string;
+  /** The user may have no passwd entry. */
   readonly userId: number;
   readonly processId: number;
 }

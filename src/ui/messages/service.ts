@@ -2,7 +2,6 @@ import type { LocalizedMessage } from "./text.ts";
 
 /** Messages for the page of a service. */
 export const SERVICE_MESSAGES = {
-  managedBy: { en: "Managed by", ru: "Управляется через", zh: "管理方" },
   composeOwner: {
     en: "Compose project {name}",
     ru: "Проект Compose {name}",

@@ -34,7 +34,7 @@ import {
   NETWORK_CHECK_CONCURRENCY,
   SCRIPT_CHECK_CONCURRENCY,
 } from "./limits.ts";
-import { LocalState } from "./local-state.ts";
+import { LocalState, type RemovalTarget } from "./local-state.ts";
 import { MaintenanceManager } from "./maintenance.ts";
 import type { LocalAgentOptions, ServiceAndCheckDefinitions } from "./options.ts";
 import { CriticalServiceReaper } from "./reaper.ts";
@@ -296,7 +296,7 @@ export class LocalAgent implements AsyncDisposable {
    * selects the check. The next sync determines whether the agent must also delete its local
    * registration.
    */
-  verifyRemoval(target: { readonly serviceId: string; readonly checkId: string }): void {
+  verifyRemoval(target: RemovalTarget): void {
     this.#local.verifyRemoval(target);
   }
 
@@ -333,13 +333,7 @@ export class LocalAgent implements AsyncDisposable {
    * Deregisters a service or check that was permanently removed from the catalog, and deletes its
    * files. No deregistration is sent to the catalog.
    */
-  async #drop({
-    serviceId,
-    checkId,
-  }: {
-    readonly serviceId: string;
-    readonly checkId: string;
-  }): Promise<void> {
+  async #drop({ serviceId, checkId }: RemovalTarget): Promise<void> {
     this.#logger.info("Deregistered locally after removal from the catalog", {
       service: serviceId,
       check: checkId,

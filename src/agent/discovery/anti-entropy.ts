@@ -20,7 +20,7 @@ import {
   SERVER_JOIN_SYNC_JITTER_MS,
   SYNC_JITTER_PER_MEMBER_MS,
 } from "./limits.ts";
-import type { CheckEntry, LocalState, ServiceEntry } from "./local-state.ts";
+import type { CheckEntry, LocalState, RemovalTarget, ServiceEntry } from "./local-state.ts";
 import {
   buildDeregistrationCutoffs,
   EMPTY_REMOVED_CATALOG_IDS,
@@ -48,10 +48,7 @@ export interface AntiEntropyOptions {
    * Removes the local state and files of a service or check that was permanently removed from the
    * catalog. Only one of `serviceId` and `checkId` is set.
    */
-  readonly drop: (target: {
-    readonly serviceId: string;
-    readonly checkId: string;
-  }) => Promise<void>;
+  readonly drop: (target: RemovalTarget) => Promise<void>;
 }
 
 /**
@@ -487,10 +484,7 @@ export class AntiEntropy implements Disposable {
     logger.info("Deregistered check", { check: id });
   }
 
-  async #deregister(
-    target: { readonly serviceId: string; readonly checkId: string },
-    token: string,
-  ): Promise<void> {
+  async #deregister(target: RemovalTarget, token: string): Promise<void> {
     const { backend, serviceToken } = this.#options;
     const request = { node: this.#node.node, ...target, byOwner: true };
     await withAgentTokenFallback(token || serviceToken(), (each) =>

@@ -48,6 +48,12 @@ export interface LocalStateOptions {
   readonly discardCheckOutput: boolean;
 }
 
+/** Identifies a service or a check to remove. */
+export interface RemovalTarget {
+  readonly serviceId: string;
+  readonly checkId: string;
+}
+
 /**
  * The authoritative state of this agent's services and checks. Anti-entropy reads the out-of-sync
  * entries with `pending`, writes them to the catalog and records the results here.
@@ -328,13 +334,7 @@ export class LocalState {
    * Schedules a service or check to be written to the catalog again. The server's response tells
    * the agent whether the entry was deliberately deregistered.
    */
-  verifyRemoval({
-    serviceId,
-    checkId,
-  }: {
-    readonly serviceId: string;
-    readonly checkId: string;
-  }): void {
+  verifyRemoval({ serviceId, checkId }: RemovalTarget): void {
     if (serviceId !== "" && this.#services.has(serviceId)) this.markServiceOutOfSync(serviceId);
     else if (serviceId === "" && this.#checks.has(checkId)) this.markCheckOutOfSync(checkId);
     else return;

@@ -10,7 +10,7 @@ import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonDecodeError } from "../../model/index.ts";
 import { MAX_BODY_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
-import type { RequestBodyRule } from "./route.ts";
+import type { BodyLimits, RequestBodyRule } from "./route.ts";
 
 /** Returns the rule for a JSON request body with the default size limit. */
 export function createJsonBodyRule(description: string): RequestBodyRule {
@@ -73,15 +73,6 @@ export function decodeBody<T>(
     }
     throw error;
   }
-}
-
-/**
- * Maximum body size in bytes: `announced` applies with a `Content-Length` header, and `collected`
- * without one.
- */
-export interface BodyLimits {
-  readonly announced: number;
-  readonly collected: number;
 }
 
 /**

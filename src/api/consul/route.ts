@@ -45,10 +45,7 @@ export type RequestBodyRule =
       readonly kind: "collect";
       readonly type: "application/json" | "application/octet-stream";
       readonly description: string;
-      readonly limit: (config: HttpConfig) => {
-        readonly announced: number;
-        readonly collected: number;
-      };
+      readonly limit: (config: HttpConfig) => BodyLimits;
       readonly tooLarge: (size: number, limit: number) => string;
     }
   /** The route reads the body from `call.stream`. */
@@ -89,4 +86,13 @@ export function queryParam(
 /** Declares the parameter at the end of a path. */
 export function pathParam(name: string, description: string): RouteParameter {
   return { name, in: "path", kind: "text", description };
+}
+
+/**
+ * Maximum body size in bytes: `announced` applies with a `Content-Length` header, and `collected`
+ * without one.
+ */
+export interface BodyLimits {
+  readonly announced: number;
+  readonly collected: number;
 }

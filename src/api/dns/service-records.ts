@@ -20,12 +20,7 @@ export interface ServiceDnsRecords {
   readonly additionals: readonly DnsRecord[];
 }
 
-interface InstanceRecords {
-  readonly answers: readonly DnsRecord[];
-  readonly additionals: readonly DnsRecord[];
-}
-
-const NO_RECORDS: InstanceRecords = { answers: [], additionals: [] };
+const NO_RECORDS: ServiceDnsRecords = { answers: [], additionals: [] };
 
 /** The healthy instances of large lists, which many queries share. */
 const healthyInstances = new WeakMap<
@@ -139,7 +134,7 @@ function buildDirectRecords(
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,
-): InstanceRecords | undefined {
+): ServiceDnsRecords | undefined {
   const { node, service } = instance;
   const own = selectServiceAddress(service, question.type, node.datacenter, context.identity);
   const outer = selectNodeAddress(node, question.type, node.datacenter, context.identity);
@@ -164,7 +159,7 @@ function recordsForNode(
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,
-): InstanceRecords {
+): ServiceDnsRecords {
   const { type, name } = question;
   const target = type === RECORD_TYPE.SRV ? nodeName(instance, context) : name;
   const record = buildAddressRecord(target, ip, ttl);
@@ -180,7 +175,7 @@ function recordsForIp(
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,
-): InstanceRecords {
+): ServiceDnsRecords {
   const { type, name } = question;
   if (type !== RECORD_TYPE.SRV) {
     const record = buildAddressRecord(name, ip, ttl);
@@ -201,7 +196,7 @@ function* buildAliasedRecords(
   question: DnsQuestion,
   ttl: number,
   context: CnameResolveContext,
-): DnsLookupGenerator<InstanceRecords> {
+): DnsLookupGenerator<ServiceDnsRecords> {
   const { node, service } = instance;
   const { datacenter } = node;
   const target = stripTrailingDot(

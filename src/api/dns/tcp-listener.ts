@@ -17,14 +17,13 @@ export interface SharedTcpListenerState {
   readonly timeSlicer: TickBudget;
 }
 
+interface TcpListenerOptions extends DnsListenerOptions {
+  readonly clock: Clock;
+  readonly connectionCounts: SharedTcpListenerState;
+}
+
 /** Starts a DNS listener on TCP. Supports pipelined queries (RFC 7766). */
-export function listenDnsTcp(
-  address: string,
-  options: DnsListenerOptions & {
-    readonly clock: Clock;
-    readonly connectionCounts: SharedTcpListenerState;
-  },
-): Promise<Listener> {
+export function listenDnsTcp(address: string, options: TcpListenerOptions): Promise<Listener> {
   return options.network.listen(address, (connection) => {
     const { connectionCounts, metrics } = options;
     if (connectionCounts.open >= MAX_TCP_CONNECTIONS) {
@@ -44,10 +43,7 @@ export function listenDnsTcp(
  */
 class DnsConnection implements ConnectionHandlers {
   readonly #connection: Connection;
-  readonly #options: DnsListenerOptions & {
-    readonly clock: Clock;
-    readonly connectionCounts: SharedTcpListenerState;
-  };
+  readonly #options: TcpListenerOptions;
   readonly #client: DnsClientInfo;
   readonly #reader = new DnsTcpMessageReader();
   #working = false;
@@ -58,13 +54,7 @@ class DnsConnection implements ConnectionHandlers {
   /** Whether a response was sent since the idle timer was last set. */
   #madeProgress = false;
 
-  constructor(
-    connection: Connection,
-    options: DnsListenerOptions & {
-      readonly clock: Clock;
-      readonly connectionCounts: SharedTcpListenerState;
-    },
-  ) {
+  constructor(connection: Connection, options: TcpListenerOptions) {
     this.#connection = connection;
     this.#options = options;
     this.#client = { transport: "tcp", ip: parseAddress(connection.remote).host };

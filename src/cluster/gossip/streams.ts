@@ -20,10 +20,12 @@ export interface GossipTransportDeps {
 
 const NO_BYTES = new Uint8Array();
 
-type Serve = (message: StreamMessage) => {
+export interface StreamReply {
   readonly response: StreamMessage | undefined;
   readonly after?: () => void;
-};
+}
+
+type Serve = (message: StreamMessage) => StreamReply;
 
 /**
  * Serves inbound TCP streams, each with one request and at most one response. Limits their count,

@@ -8,7 +8,12 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { DatagramMessage, GossipAddress, StreamMessage } from "./core/index.ts";
 import { formatGossipAddress, formatGossipIp, parseGossipIp, toGossipAddress } from "./ip.ts";
 import { MAX_PORT_BIND_ATTEMPTS, MIN_COMPRESSION_BYTES } from "./limits.ts";
-import { type GossipTransportDeps, StreamServer, sendStreamRequest } from "./streams.ts";
+import {
+  type GossipTransportDeps,
+  type StreamReply,
+  StreamServer,
+  sendStreamRequest,
+} from "./streams.ts";
 import { decodeDatagram, encodeDatagram } from "./wire/envelope.ts";
 
 export interface TransportHandlers {
@@ -18,10 +23,7 @@ export interface TransportHandlers {
    * Handles a request received over TCP and returns the response, if any. The optional `after`
    * callback runs once the response has been written.
    */
-  onStream(message: StreamMessage): {
-    readonly response: StreamMessage | undefined;
-    readonly after?: () => void;
-  };
+  onStream(message: StreamMessage): StreamReply;
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { LogIndex, NodeId, Term } from "../../lib/util/ids.ts";
+import type { PeerReplicationStatus } from "./core/index.ts";
 import type {
   MembershipChange,
   RaftConfiguration,
@@ -9,11 +10,8 @@ import type {
 import type { RaftEntryTrace } from "./tracer.ts";
 
 /** A point-in-time copy of a server's Raft status. */
-export interface RaftStatus {
+export interface RaftStatus extends LeadershipStatus {
   readonly id: NodeId;
-  readonly role: RaftRole;
-  readonly term: Term;
-  readonly leader: { readonly id: NodeId; readonly address: string } | undefined;
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
   /** The first commit index that a leader's append reported since startup, or 0. */
@@ -38,12 +36,9 @@ export interface RaftStatus {
   readonly peers: readonly PeerStatus[];
 }
 
-interface PeerStatus {
-  readonly id: NodeId;
-  readonly matchIndex: LogIndex;
+interface PeerStatus extends PeerReplicationStatus {
   /** Time since the peer's last response, or `undefined` if there was none in this term. */
   readonly lastContactMs: number | undefined;
-  readonly state: "probe" | "replicate" | "snapshot";
 }
 
 export interface LeadershipStatus {

@@ -1,14 +1,9 @@
 import type { HttpsCredentials, HttpsOptions } from "../../api/consul/index.ts";
+import type { CertificateKeyPair } from "../../lib/pki/index.ts";
 import type { FileSystem, TlsIdentity } from "../../lib/platform/index.ts";
 import { decodeAsciiText } from "../../lib/util/encoding/text-file.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { ProtocolTlsSettings, RuntimeConfig } from "../config/index.ts";
-
-/** A certificate from `auto_encrypt` and its key, in PEM format. */
-interface IssuedCertificate {
-  readonly certificate: string;
-  readonly key: string;
-}
 
 /**
  * Returns the HTTPS listener options, or `undefined` if HTTPS is not configured. Rejects with code
@@ -17,7 +12,7 @@ interface IssuedCertificate {
 export async function loadHttpsOptions(
   config: RuntimeConfig,
   files: FileSystem,
-  identity?: IssuedCertificate,
+  identity?: CertificateKeyPair,
 ): Promise<HttpsOptions | undefined> {
   const { http, limits } = config;
   if (!isHttpsEnabled(config)) return undefined;
@@ -49,7 +44,7 @@ function hasCertificateFiles({ certFile, keyFile }: ProtocolTlsSettings): boolea
 export async function loadHttpsCredentials(
   { tls: { https: tls, preferOurCiphers, autoEncrypt } }: RuntimeConfig,
   files: FileSystem,
-  identity?: IssuedCertificate,
+  identity?: CertificateKeyPair,
 ): Promise<HttpsCredentials> {
   const issued = autoEncrypt ? identity : undefined;
   const pair =

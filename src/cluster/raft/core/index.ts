@@ -1,4 +1,4 @@
-export { RaftCore } from "./core.ts";
+export { type PeerReplicationStatus, RaftCore } from "./core.ts";
 export { decodeRaftMessage } from "./decode.ts";
 export type * from "./effects.ts";
 export type * from "./events.ts";

@@ -37,17 +37,19 @@ export function StatusBadge({
   );
 }
 
+/** Reports whether a key was pressed in a form field, where shortcuts do not apply. */
+export const isTyping = ({ target }: KeyboardEvent): boolean =>
+  target instanceof HTMLInputElement ||
+  target instanceof HTMLTextAreaElement ||
+  target instanceof HTMLSelectElement;
+
 /** Search field for filtering a list. Its value is stored in the URL. */
 export function FilterInput({ placeholder: about }: { readonly placeholder: string }) {
   const [filter, setFilter] = useQueryParam("filter");
   const field = useRef<HTMLInputElement>(null);
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
-      const isTyping =
-        event.target instanceof HTMLInputElement ||
-        event.target instanceof HTMLTextAreaElement ||
-        event.target instanceof HTMLSelectElement;
-      if (event.key !== "/" || isTyping) return;
+      if (event.key !== "/" || isTyping(event)) return;
       event.preventDefault();
       field.current?.focus();
     };

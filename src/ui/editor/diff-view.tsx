@@ -1,5 +1,6 @@
 import { diffLines } from "../diff.ts";
 
+export const DIFF_CONTEXT_LINES = 4;
 const MARKS = { same: " ", added: "+", removed: "−" } as const;
 
 interface DiffViewProps {

@@ -7,7 +7,7 @@ import type {
 } from "../../model/workload/index.ts";
 import { ResponseError, sendJson, useMutation } from "../api.ts";
 import { ErrorMessage, ToggleGroup } from "../components.tsx";
-import { DiffView } from "../editor/diff-view.tsx";
+import { DIFF_CONTEXT_LINES, DiffView } from "../editor/diff-view.tsx";
 import { CodeEditor } from "../editor/editor.tsx";
 import { PlannedChangeList } from "../pages/compose-plan.tsx";
 import { t } from "../text.ts";
@@ -17,7 +17,6 @@ import { syncImageLabel, syncPullPolicy } from "./specs.ts";
 import { formatSpecs, parseSpecs } from "./yaml.ts";
 
 /** The number of unchanged lines that a diff shows around a change. */
-const DIFF_CONTEXT_LINES = 4;
 
 /** The user's edits, in which passwords are still hidden. */
 type Draft = { readonly specs: readonly ServiceSpec[] } | { readonly yaml: string };

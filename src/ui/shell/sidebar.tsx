@@ -1,4 +1,5 @@
 import { useContext, useEffect, useState } from "preact/hooks";
+import { isTyping } from "../components.tsx";
 import { Icon, type IconName, LOGO_URL } from "../icons.tsx";
 import { getConnectionStatus } from "../live.ts";
 import { buildHref, navigate, useRoute } from "../router.ts";
@@ -137,11 +138,7 @@ function ConnectionIndicator() {
 let afterG = false;
 /** Handles the navigation shortcuts: `g` followed by a letter. */
 export function handleMenuShortcut(event: KeyboardEvent): void {
-  const isTyping =
-    event.target instanceof HTMLInputElement ||
-    event.target instanceof HTMLTextAreaElement ||
-    event.target instanceof HTMLSelectElement;
-  if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (isTyping(event) || event.ctrlKey || event.metaKey || event.altKey) return;
   const entry = afterG ? MENU.flat().find(({ letter }) => letter === event.key) : undefined;
   afterG = event.key === "g";
   if (entry !== undefined) navigate(buildHref(...entry.path.split("/")));

@@ -1,12 +1,10 @@
 import { useEffect, useState } from "preact/hooks";
 import { ResponseError, sendJson, useMutation } from "../../api.ts";
 import { ErrorMessage } from "../../components.tsx";
-import { DiffView } from "../../editor/diff-view.tsx";
+import { DIFF_CONTEXT_LINES, DiffView } from "../../editor/diff-view.tsx";
 import { CodeEditor } from "../../editor/editor.tsx";
 import { t } from "../../text.ts";
 import { decodeSecret, formatManifest, parseManifest } from "./manifest.ts";
-
-const DIFF_CONTEXT_LINES = 4;
 
 interface EditableObject {
   readonly kind: string;

@@ -1,10 +1,9 @@
 import { getCertificateDigest } from "../lib/pki/index.ts";
-import { sleepUnlessAborted } from "../lib/platform/index.ts";
+import { sleepUnlessAborted, InterruptibleSleeper } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 
 /**

@@ -1,10 +1,4 @@
-import {
-  parseAddress,
-  type RandomSource,
-  sleepUnlessAborted,
-  TimeSlicer,
-  waitForTimeSlice,
-} from "../lib/platform/index.ts";
+import { parseAddress, type RandomSource, sleepUnlessAborted, TimeSlicer, waitForTimeSlice, InterruptibleSleeper } from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { untilAborted } from "../lib/util/steps.ts";
@@ -16,7 +10,6 @@ import {
 import type { Member, OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { spawnOnWallClock } from "./clock-restart.ts";
-import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import {
   LOG_VERSION_POLL_INTERVAL_MS,
   MAX_PLAN_CHANGES,

@@ -1,11 +1,10 @@
-import { TimeSlicer } from "../lib/platform/index.ts";
+import { TimeSlicer, InterruptibleSleeper } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { ONE_OFF_LABEL, type ServiceRow, type TaskRow } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
-import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { isTaskScheduled, isTaskTerminal, shouldTaskRun } from "./plan/index.ts";
 
 const CHECK_INTERVAL_MS = 2000;

@@ -1,9 +1,8 @@
-import { sleepUnlessAborted } from "../lib/platform/index.ts";
+import { sleepUnlessAborted, InterruptibleSleeper } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, WorkloadChange } from "../model/workload/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
-import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 import { NodeChangeTracker } from "./node-watch.ts";
 

@@ -1,4 +1,4 @@
-import { type Clock, TimeSlicer } from "../lib/platform/index.ts";
+import { type Clock, TimeSlicer, InterruptibleSleeper } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { SetMap } from "../lib/util/collections/set-map.ts";
@@ -17,7 +17,6 @@ import {
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { DELIVERY_NODES_PER_EVENT } from "./limits.ts";
 import { compilePlacement, findMissingCapability } from "./plan/index.ts";
 

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer, InterruptibleSleeper } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
@@ -11,7 +11,6 @@ import {
 } from "../model/workload/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
-import { InterruptibleSleeper } from "./interruptible-sleeper.ts";
 import { MAX_ENTRY_CHANGES, PLANNER_RETRY_DELAY_MS } from "./limits.ts";
 import { omitStoreMetadata } from "./plan/index.ts";
 

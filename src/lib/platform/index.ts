@@ -118,6 +118,7 @@ export { formatHttpDate, parseHttpDate } from "./time/http-date.ts";
 export { ProcessPauseTracker } from "./time/pause-tracker.ts";
 export { getDelayUntilNextPeriodMs } from "./time/period-delay.ts";
 export { RecurringTask } from "./time/recurring.ts";
+export { InterruptibleSleeper } from "./time/interruptible-sleeper.ts";
 export { sleepUnlessAborted } from "./time/sleep.ts";
 export { computeWorkingSetBytes } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";

@@ -1,11 +1,10 @@
 import { createPrivateKey } from "../../lib/pki/index.ts";
-import { sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer, InterruptibleSleeper } from "../../lib/platform/index.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AcmeSettings } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { IngressResolver } from "../routing/ingress-resolver.ts";
 import type { RoutingTablePublisher } from "../routing/routing-publisher.ts";
 import { CertificateAttempt } from "./attempt.ts";

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, InterruptibleSleeper } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { iterateResources, USAGE_INTERVAL_MS } from "../../model/index.ts";
 import {
@@ -8,7 +8,6 @@ import {
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { diffRows } from "../kubernetes/owned-rows.ts";
 import type { AutoscaleController } from "./controller.ts";
 

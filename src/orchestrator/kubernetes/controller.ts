@@ -1,11 +1,10 @@
-import { sleepUnlessAborted, TimeSlicer, WallClockMonitor } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, TimeSlicer, WallClockMonitor, InterruptibleSleeper } from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, isQuotaError } from "../../lib/util/errors.ts";
 import { WORKLOAD_TABLES } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { QuotaWaits } from "../plan/index.ts";
 import { ChangeBatch } from "./change-batch.ts";
 import { CLUSTER_ID } from "./cluster.ts";

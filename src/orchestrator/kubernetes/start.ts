@@ -1,8 +1,7 @@
-import { WallClockMonitor } from "../../lib/platform/index.ts";
+import { WallClockMonitor, InterruptibleSleeper } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { spawnOnWallClock } from "../clock-restart.ts";
-import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import type { QuotaWaits } from "../plan/index.ts";
 import type { PortErrorSource } from "./store-index.ts";
 

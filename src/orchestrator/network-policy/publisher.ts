@@ -1,4 +1,4 @@
-import { TimeSlicer } from "../../lib/platform/index.ts";
+import { TimeSlicer, InterruptibleSleeper } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
@@ -9,7 +9,6 @@ import {
   type PolicyUpdateRequest,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
-import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 import type { RemovalCheck } from "../stale-nodes.ts";
 import { NetworkPolicyTable } from "./table.ts";

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { sleepUnlessAborted, InterruptibleSleeper } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { type MethodRequest, quote, withExplanations } from "../../model/index.ts";
@@ -20,7 +20,6 @@ import { createNotFoundError, createPreconditionError } from "../control/errors.
 import { loadBackups } from "../control/handlers.ts";
 import { runTransaction } from "../control/transaction.ts";
 import { findVolumeCopy } from "../control/volumes/references.ts";
-import { InterruptibleSleeper } from "../interruptible-sleeper.ts";
 import { PLANNER_RETRY_DELAY_MS } from "../limits.ts";
 import { JobTracker, listJobs } from "./jobs.ts";
 import { TRANSFER_CHECK_INTERVAL_MS } from "./limits.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "../lib/platform/index.ts";
+import type { Clock } from "../interfaces.ts";
 
 /** An interruptible sleep for a control loop. */
 export class InterruptibleSleeper {

@@ -1,4 +1,5 @@
 import type { Clock, MonotonicMs, RandomSource } from "../../lib/platform/index.ts";
+import { SetMap } from "../../lib/util/collections/set-map.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import {
   type CheckTransition,
@@ -65,7 +66,7 @@ export class LocalState {
   readonly #services = new Map<string, ServiceEntry>();
   readonly #checks = new Map<string, CheckEntry>();
   /** Index of check IDs by service ID (empty for node checks), which avoids scanning all checks. */
-  readonly #checkIds = new IdMultimap();
+  readonly #checkIds = new SetMap<string, string>();
   /** Entries that were removed locally but may still be in the catalog. */
   readonly #removedServices = new Map<string, string>();
   readonly #removedChecks = new Map<
@@ -77,8 +78,8 @@ export class LocalState {
   /** Timers for the delayed sync of checks whose output changed but whose status did not. */
   readonly #deferred = new Map<string, Disposable>();
   readonly #listeners = new Set<() => void>();
-  readonly #serviceWatchers = new Map<string, Set<() => void>>();
-  readonly #checkWatchers = new Map<string, Set<() => void>>();
+  readonly #serviceWatchers = new SetMap<string, () => void>();
+  readonly #checkWatchers = new SetMap<string, () => void>();
 
   constructor(options: LocalStateOptions) {
     this.#options = options;
@@ -111,7 +112,7 @@ export class LocalState {
 
   /** Returns a service's checks, or the node's if `serviceId` is empty. */
   getChecksByService(serviceId: string): readonly LocalCheck[] {
-    return this.#checkIds.get(serviceId).flatMap((id) => this.check(id) ?? []);
+    return [...this.#checkIds.get(serviceId)].flatMap((id) => this.check(id) ?? []);
   }
 
   /**
@@ -408,42 +409,14 @@ export class LocalState {
     for (const run of this.#listeners) run();
   }
 
-  #notify(watchers: ReadonlyMap<string, ReadonlySet<() => void>>, id: string): void {
-    for (const run of [...(watchers.get(id) ?? [])]) run();
+  #notify(watchers: SetMap<string, () => void>, id: string): void {
+    for (const run of [...watchers.get(id)]) run();
   }
 }
 
-function watch(watchers: Map<string, Set<() => void>>, id: string, run: () => void): Disposable {
+function watch(watchers: SetMap<string, () => void>, id: string, run: () => void): Disposable {
   // Wrap the callback so that it can be added to the set more than once.
   const callback = (): void => run();
-  const set = watchers.get(id) ?? new Set();
-  watchers.set(id, set.add(callback));
-  return {
-    [Symbol.dispose]() {
-      set.delete(callback);
-      if (set.size === 0 && watchers.get(id) === set) watchers.delete(id);
-    },
-  };
-}
-
-/** A multimap from group to IDs. Empty groups are deleted. */
-class IdMultimap {
-  readonly #groups = new Map<string, Set<string>>();
-
-  add(group: string, id: string): void {
-    const ids = this.#groups.get(group);
-    if (ids === undefined) this.#groups.set(group, new Set([id]));
-    else ids.add(id);
-  }
-
-  delete(group: string, id: string): void {
-    const ids = this.#groups.get(group);
-    ids?.delete(id);
-    if (ids?.size === 0) this.#groups.delete(group);
-  }
-
-  /** Returns the group's IDs in insertion order. */
-  get(group: string): readonly string[] {
-    return [...(this.#groups.get(group) ?? [])];
-  }
+  watchers.add(id, callback);
+  return { [Symbol.dispose]: () => watchers.delete(id, callback) };
 }

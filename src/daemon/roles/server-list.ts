@@ -1,4 +1,5 @@
 import type { RandomSource } from "../../lib/platform/index.ts";
+import { shuffleInPlace } from "../../lib/util/collections/shuffle.ts";
 
 /** A server that can handle RPCs. */
 export interface KnownServer {
@@ -60,12 +61,6 @@ export class ServerList {
 
   /** Shuffles the servers uniformly. */
   shuffle(): void {
-    for (let at = this.#servers.length - 1; at > 0; at--) {
-      const other = this.#random.int(at + 1);
-      const [a, b] = [this.#servers[at], this.#servers[other]];
-      if (a === undefined || b === undefined) continue;
-      this.#servers[at] = b;
-      this.#servers[other] = a;
-    }
+    shuffleInPlace(this.#servers, (below) => this.#random.int(below));
   }
 }

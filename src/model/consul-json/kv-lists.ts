@@ -1,3 +1,4 @@
+import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { JsonByteWriter } from "../../lib/util/encoding/json-bytes.ts";
 import { flattenString } from "../../lib/util/flat-string.ts";
 import { quoteJsonBytes } from "../../lib/util/json.ts";
@@ -22,11 +23,10 @@ const ENTRY_OVERHEAD_BYTES = 160;
  * changed, only its new or modified entries are encoded again.
  */
 export class KvListCache {
-  /** Cached lists by name, least recently used first. */
-  readonly #cache = new Map<string, EncodedList>();
+  /** Cached lists by name. */
+  readonly #cache: LruCache<string, EncodedList>;
   readonly #maxBytes: number;
   readonly #out = new JsonByteWriter();
-  #cachedBytes = 0;
   /**
    * A weak reference to the most recent list that was too large to cache. Requests can reuse the
    * list until it is garbage-collected.
@@ -35,6 +35,7 @@ export class KvListCache {
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
+    this.#cache = new LruCache(maxBytes);
   }
 
   /**
@@ -42,7 +43,7 @@ export class KvListCache {
    * buffer.
    */
   write(name: string, entries: readonly KvEntry[]): Buffer {
-    const cached = this.#cache.get(name);
+    const cached = this.#cache.peek(name);
     const before = cached ?? this.#oversized?.deref();
     const same = before === undefined ? 0 : countEqualEntries(before, 0, entries, 0);
     if (before !== undefined && same === entries.length && same === before.entries.length) {
@@ -83,23 +84,13 @@ export class KvListCache {
   }
 
   #store(name: string, encoded: EncodedList): void {
-    this.#evict(name);
     if (encoded.retainedBytes > this.#maxBytes) {
+      this.#cache.delete(name);
       this.#oversized = new WeakRef(encoded);
       return;
     }
     // Copy the name, because a sliced string would keep the entire request line in memory.
-    this.#cache.set(flattenString(name), encoded);
-    this.#cachedBytes += encoded.retainedBytes;
-    for (const oldest of this.#cache.keys()) {
-      if (this.#cachedBytes <= this.#maxBytes) return;
-      this.#evict(oldest);
-    }
-  }
-
-  #evict(name: string): void {
-    this.#cachedBytes -= this.#cache.get(name)?.retainedBytes ?? 0;
-    this.#cache.delete(name);
+    this.#cache.set(flattenString(name), encoded, encoded.retainedBytes);
   }
 }
 

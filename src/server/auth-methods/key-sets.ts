@@ -1,5 +1,6 @@
 import { createPublicKey, type JsonWebKey, type KeyObject } from "node:crypto";
 import type { Clock, OutboundHttpClient } from "../../lib/platform/index.ts";
+import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { fetchJson } from "./fetch-json.ts";
@@ -33,7 +34,7 @@ interface CacheEntry {
 export class JwtKeySetCache {
   readonly #clock: Pick<Clock, "wall">;
   readonly #web: OutboundHttpClient | undefined;
-  readonly #cache = new Map<string, CacheEntry>();
+  readonly #cache = new LruCache<string, CacheEntry>(MAX_KEY_SETS);
 
   constructor(clock: Pick<Clock, "wall">, web: OutboundHttpClient | undefined) {
     this.#clock = clock;
@@ -63,7 +64,7 @@ export class JwtKeySetCache {
     if (staticKeys.length > 0) return { keys: staticKeys.map((key) => ({ key })) };
 
     const cacheKey = JSON.stringify([JWKSURL, JWKSCACert, OIDCDiscoveryURL, OIDCDiscoveryCACert]);
-    const cached = this.#cache.get(cacheKey);
+    const cached = this.#cache.peek(cacheKey);
     const now = this.#clock.wall();
     if (cached !== undefined && Math.abs(now - cached.fetchedAt) < maxAgeMs) return cached.keySet;
 
@@ -76,14 +77,11 @@ export class JwtKeySetCache {
       if (cached !== undefined && error instanceof KvorumError) return cached.keySet;
       throw error;
     });
-    this.#cache.delete(cacheKey);
     this.#cache.set(cacheKey, { fetchedAt: now, keySet });
-    const [oldest = ""] = this.#cache.keys();
-    if (this.#cache.size > MAX_KEY_SETS) this.#cache.delete(oldest);
     try {
       return await keySet;
     } catch (error) {
-      if (this.#cache.get(cacheKey)?.keySet === keySet) this.#cache.delete(cacheKey);
+      if (this.#cache.peek(cacheKey)?.keySet === keySet) this.#cache.delete(cacheKey);
       throw error;
     }
   }

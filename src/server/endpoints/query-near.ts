@@ -1,4 +1,5 @@
 import type { RandomSource } from "../../lib/platform/index.ts";
+import { shuffleInPlace, swapItems } from "../../lib/util/collections/shuffle.ts";
 import type { InstanceWithChecks, PreparedQuery, QuerySource } from "../../model/index.ts";
 import { sortByNetworkDistanceInSteps } from "../reads/near.ts";
 import type { StateStore } from "../state/index.ts";
@@ -25,7 +26,8 @@ export function* orderQueryResults(
   },
 ): Generator<undefined, readonly InstanceWithChecks[]> {
   const { state, query, source } = options;
-  const shuffled = shuffle(instances, options.random);
+  const shuffled = [...instances];
+  shuffleInPlace(shuffled, (below) => options.random.int(below));
   const near = resolveNearNode(state, query, source);
   if (near === "") return shuffled;
   const byDistance = yield* sortByNetworkDistanceInSteps(
@@ -62,31 +64,14 @@ function resolveNearNode(
   return at?.node ?? "";
 }
 
-/** Fisher-Yates shuffle. */
-function shuffle(
-  list: readonly InstanceWithChecks[],
-  random: RandomSource,
-): readonly InstanceWithChecks[] {
-  const copy = [...list];
-  for (let at = copy.length - 1; at > 0; at--) swap(copy, at, random.int(at + 1));
-  return copy;
-}
-
 /** Returns a copy with the element at `at` swapped to the front, as Consul does. */
 function swapToFront(
   list: readonly InstanceWithChecks[],
   at: number,
 ): readonly InstanceWithChecks[] {
   const copy = [...list];
-  swap(copy, 0, at);
+  swapItems(copy, 0, at);
   return copy;
-}
-
-function swap(list: InstanceWithChecks[], a: number, b: number): void {
-  const [one, other] = [list[a], list[b]];
-  if (one === undefined || other === undefined) return;
-  list[a] = other;
-  list[b] = one;
 }
 
 function fold(name: string): string {

@@ -1,4 +1,5 @@
 import type { Clock, RandomSource } from "../../../lib/platform/index.ts";
+import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
 import { FAILED_BACKEND_PENALTY_MS, MAX_STICKY_CLIENTS } from "./limits.ts";
 
 /** The address at which a task accepts connections. */
@@ -16,8 +17,8 @@ export interface ProxyBackend {
 export class RoundRobinBalancer {
   /** Whether `nextFor` keeps each client on its task. */
   isSticky = false;
-  /** Task IDs by client address, with the least recently seen client first. */
-  readonly #affinity = new Map<string, string>();
+  /** Task IDs by client address. */
+  readonly #affinity = new LruCache<string, string>(MAX_STICKY_CLIENTS);
   readonly #clock: Clock;
   /**
    * Maps each unreachable task to a deadline. Until that deadline, the balancer tries all other
@@ -64,15 +65,12 @@ export class RoundRobinBalancer {
   /** Like `next`, but a sticky balancer prefers the task that the client used before. */
   nextFor(client: string, tried?: ReadonlySet<string>): ProxyBackend | undefined {
     if (!this.isSticky) return this.next(tried);
-    const previous = this.#affinity.get(client);
+    const previous = this.#affinity.peek(client);
     const backend =
       this.#backends.find(({ taskId }) => taskId === previous && tried?.has(taskId) !== true) ??
       this.next(tried);
     if (backend === undefined) return undefined;
-    this.#affinity.delete(client);
     this.#affinity.set(client, backend.taskId);
-    const [oldest = ""] = this.#affinity.keys();
-    if (this.#affinity.size > MAX_STICKY_CLIENTS) this.#affinity.delete(oldest);
     return backend;
   }
 

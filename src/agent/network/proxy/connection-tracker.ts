@@ -1,3 +1,4 @@
+import { SetMap } from "../../../lib/util/collections/set-map.ts";
 import type { ProxyBackend, RoundRobinBalancer } from "./balancer.ts";
 import { MAX_PROXIED_CONNECTIONS } from "./limits.ts";
 import type { LostTaskDetector, WatchedConnection } from "./lost-task-detector.ts";
@@ -7,7 +8,7 @@ import type { ProxiedConnection } from "./relay.ts";
 export class ProxiedConnectionTracker {
   /** Task ID of each relay, or `undefined` if no task is assigned yet. */
   readonly #tasks = new Map<ProxiedConnection, string | undefined>();
-  readonly #byTask = new Map<string, Set<ProxiedConnection>>();
+  readonly #byTask = new SetMap<string, ProxiedConnection>();
   readonly #watched = new Map<ProxiedConnection, WatchedConnection>();
   readonly #lostTasks: LostTaskDetector;
 
@@ -27,9 +28,7 @@ export class ProxiedConnectionTracker {
     if (!this.#tasks.has(relay)) return;
     this.#unassign(relay);
     this.#tasks.set(relay, taskId);
-    const relays = this.#byTask.get(taskId);
-    if (relays === undefined) this.#byTask.set(taskId, new Set([relay]));
-    else relays.add(relay);
+    this.#byTask.add(taskId, relay);
   }
 
   /** Resets a connected relay once its task has left the balancer and is unreachable. */
@@ -71,9 +70,6 @@ export class ProxiedConnectionTracker {
 
   #unassign(relay: ProxiedConnection): void {
     const taskId = this.#tasks.get(relay);
-    const relays = taskId === undefined ? undefined : this.#byTask.get(taskId);
-    if (taskId === undefined || relays === undefined) return;
-    relays.delete(relay);
-    if (relays.size === 0) this.#byTask.delete(taskId);
+    if (taskId !== undefined) this.#byTask.delete(taskId, relay);
   }
 }

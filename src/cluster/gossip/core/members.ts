@@ -1,4 +1,5 @@
 import { assert } from "../../../lib/util/assert.ts";
+import { shuffleInPlace } from "../../../lib/util/collections/shuffle.ts";
 import type { SuspicionTimer } from "./suspicion.ts";
 import type { GossipAddress, Member, MemberState } from "./types.ts";
 
@@ -107,7 +108,7 @@ export class MemberTable {
     for (let checked = 0; checked <= this.#ring.length; checked++) {
       if (this.#at >= this.#ring.length) {
         atEnd();
-        this.#shuffle();
+        shuffleInPlace(this.#ring, this.#random);
         this.#at = 0;
       }
       const row = this.#ring[this.#at++];
@@ -127,16 +128,6 @@ export class MemberTable {
       if (row !== undefined && filter(row) && !chosen.includes(row)) chosen.push(row);
     }
     return chosen;
-  }
-
-  #shuffle(): void {
-    for (let at = this.#ring.length - 1; at > 0; at--) {
-      const other = this.#random(at + 1);
-      const [a, b] = [this.#ring[at], this.#ring[other]];
-      if (a === undefined || b === undefined) continue;
-      this.#ring[at] = b;
-      this.#ring[other] = a;
-    }
   }
 }
 

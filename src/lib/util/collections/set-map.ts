@@ -18,6 +18,10 @@ export class SetMap<K, V> {
     if (values?.delete(value) && values.size === 0) this.#sets.delete(key);
   }
 
+  [Symbol.iterator](): IterableIterator<[K, ReadonlySet<V>]> {
+    return this.#sets.entries();
+  }
+
   clear(): void {
     this.#sets.clear();
   }

@@ -1,6 +1,7 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { TaskLogChunk } from "../model/workload/index.ts";
+import { Condition } from "./condition.ts";
 import { LOG_SESSION_IDLE_TIMEOUT_MS, MAX_LOG_BUFFER_BYTES, MAX_LOG_SESSIONS } from "./limits.ts";
 
 /**
@@ -12,8 +13,8 @@ const LINE_OVERHEAD_BYTES = 160;
 interface Session {
   chunks: TaskLogChunk[];
   bytes: number;
-  /** Callbacks that wake readers waiting for data and writers waiting for buffer space. */
-  readonly waiting: Set<() => void>;
+  /** Wakes readers waiting for data and writers waiting for buffer space. */
+  readonly changed: Condition;
   end: Disposable;
 }
 
@@ -33,7 +34,7 @@ export class TaskLogBroker {
     for (const [id, session] of this.#sessions) {
       this.#sessions.delete(id);
       session.end[Symbol.dispose]();
-      wake(session);
+      session.changed.notify();
     }
   }
 
@@ -56,11 +57,11 @@ export class TaskLogBroker {
       throw new KvorumError("unavailable", "The leader has changed: request the logs again");
     this.#resetIdleTimer(id, session);
     if (session.chunks.length === 0 && waitMs > 0)
-      await this.#waitForChange(session, Math.min(waitMs, LOG_SESSION_IDLE_TIMEOUT_MS / 2));
+      await session.changed.next(Math.min(waitMs, LOG_SESSION_IDLE_TIMEOUT_MS / 2));
     const { chunks } = session;
     session.chunks = [];
     session.bytes = 0;
-    wake(session);
+    session.changed.notify();
     return chunks;
   }
 
@@ -74,9 +75,9 @@ export class TaskLogBroker {
     session.chunks.push(...chunks);
     for (const { lines } of chunks)
       for (const { text } of lines) session.bytes += LINE_OVERHEAD_BYTES + text.length;
-    wake(session);
+    session.changed.notify();
     while (session.bytes > MAX_LOG_BUFFER_BYTES && this.#sessions.get(id) === session)
-      await this.#waitForChange(session, LOG_SESSION_IDLE_TIMEOUT_MS);
+      await session.changed.next(LOG_SESSION_IDLE_TIMEOUT_MS);
     return this.#sessions.get(id) === session;
   }
 
@@ -89,7 +90,7 @@ export class TaskLogBroker {
     const session = {
       chunks: [],
       bytes: 0,
-      waiting: new Set<() => void>(),
+      changed: new Condition(this.#clock),
       end: { [Symbol.dispose]: () => undefined },
     };
     this.#sessions.set(id, session);
@@ -101,23 +102,7 @@ export class TaskLogBroker {
     session.end[Symbol.dispose]();
     session.end = this.#clock.after(LOG_SESSION_IDLE_TIMEOUT_MS, () => {
       this.#sessions.delete(id);
-      wake(session);
+      session.changed.notify();
     });
   }
-
-  #waitForChange(session: Session, ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const done = (): void => {
-        timer[Symbol.dispose]();
-        session.waiting.delete(done);
-        resolve();
-      };
-      const timer = this.#clock.after(ms, done);
-      session.waiting.add(done);
-    });
-  }
-}
-
-function wake({ waiting }: Session): void {
-  for (const done of [...waiting]) done();
 }

@@ -1,3 +1,4 @@
+import { type Clock, InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
 import { assertNever } from "../lib/util/assert.ts";
 import {
   encodeMessage,
@@ -120,27 +121,14 @@ export async function readJournal(
     const remainingMs = until - clock.now();
     if (page.events.length > 0 || page.hasGap || remainingMs <= 0) return page;
     await waitForEvent(journal, clock, remainingMs);
-    await new Promise<void>(
-      (resolve) => void clock.after(Math.min(JOURNAL_BATCH_DELAY_MS, remainingMs), resolve),
-    );
+    await sleepUnlessAborted(clock, Math.min(JOURNAL_BATCH_DELAY_MS, remainingMs));
   }
 }
 
-function waitForEvent(
-  journal: Journal,
-  clock: ServerContext["platform"]["clock"],
-  withinMs: number,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.after(withinMs, () => {
-      subscription[Symbol.dispose]();
-      resolve();
-    });
-    const subscription = journal.onNext(() => {
-      timer[Symbol.dispose]();
-      resolve();
-    });
-  });
+async function waitForEvent(journal: Journal, clock: Clock, withinMs: number): Promise<void> {
+  const sleeper = new InterruptibleSleeper(clock);
+  using _subscription = journal.onNext(sleeper.call);
+  await sleeper.sleep(withinMs);
 }
 
 type Authorizer = ReturnType<ServerContext["access"]["tokens"]["authorizer"]>;

@@ -1,6 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { type ArchiveLink, acceptLink, type LinkEndpoint } from "../../lib/archive/index.ts";
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  sleepUnlessAborted,
+  waitAtMost,
+} from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { createChildAbortController, raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
@@ -161,14 +166,11 @@ export class DeliveryReceiver {
     }
   }
 
-  #awaitSender(accepted: Promise<ArchiveLink>, { port }: LinkEndpoint): Promise<ArchiveLink> {
+  async #awaitSender(accepted: Promise<ArchiveLink>, { port }: LinkEndpoint): Promise<ArchiveLink> {
     const message = `it did not connect to port ${port}; the firewall must allow TCP ports 32768-60999 between nodes`;
-    return new Promise((resolve, reject) => {
-      const timer = this.#options.clock.after(SENDER_CONNECT_TIMEOUT_MS, () =>
-        reject(new KvorumError("timeout", message)),
-      );
-      accepted.then(resolve, reject).finally(() => timer[Symbol.dispose]());
-    });
+    const link = await waitAtMost(this.#options.clock, SENDER_CONNECT_TIMEOUT_MS, accepted);
+    if (link === undefined) throw new KvorumError("timeout", message);
+    return link;
   }
 
   async #receive(

@@ -1,5 +1,6 @@
 import type { Clock, Logger, RandomSource } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
+import { mapConcurrently } from "../../lib/util/async/map-concurrently.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
 import { groupBy } from "../../lib/util/collections/maps.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
@@ -315,8 +316,14 @@ export class AntiEntropy implements Disposable {
     const byService = groupBy(checks, ({ value }) => value.serviceId);
     const errors: unknown[] = [];
     const includesNode = !this.#nodeInSync;
-    const attempt = (items: readonly (() => Promise<void>)[]): Promise<void> =>
-      runConcurrently(items, (error) => errors.push(error));
+    const attempt = (items: readonly (() => Promise<void>)[]): Promise<unknown> =>
+      mapConcurrently(items, CATALOG_SYNC_CONCURRENCY, async (write) => {
+        try {
+          await write();
+        } catch (error) {
+          errors.push(error); // A failure does not stop the other writes.
+        }
+      });
     await attempt(
       goneServices.map(
         ([id, token]) =>
@@ -517,27 +524,4 @@ interface WriteBatch {
   readonly service: ServiceEntry | undefined;
   readonly checks: readonly CheckEntry[];
   readonly token: string;
-}
-
-/**
- * Runs all tasks with bounded concurrency. A failure is reported to `failed` and does not stop the
- * others.
- */
-async function runConcurrently(
-  items: readonly (() => Promise<void>)[],
-  failed: (error: unknown) => void,
-): Promise<void> {
-  const queue = items.values();
-  const worker = async (): Promise<void> => {
-    for (const item of queue) {
-      try {
-        await item();
-      } catch (error) {
-        failed(error);
-      }
-    }
-  };
-  await Promise.all(
-    Array.from({ length: Math.min(CATALOG_SYNC_CONCURRENCY, items.length) }, worker),
-  );
 }

@@ -1,4 +1,9 @@
-import { type Clock, type Logger, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import {
+  type Clock,
+  type Logger,
+  sleepUnlessAborted,
+  waitAtMost,
+} from "../../lib/platform/index.ts";
 import { assertNever, crashOnBug } from "../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
@@ -340,10 +345,7 @@ export class TaskController {
         error: getErrorMessage(error),
       });
     });
-    await new Promise<void>((resolve, reject) => {
-      const timer = clock.after(DEREGISTER_TIMEOUT_MS, resolve);
-      deregistered.then(resolve, reject).finally(() => timer[Symbol.dispose]());
-    });
+    await waitAtMost(clock, DEREGISTER_TIMEOUT_MS, deregistered);
   }
 
   /** Deregisters the task and drains its traffic before it is stopped. */

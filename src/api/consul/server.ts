@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
@@ -273,19 +274,11 @@ async function listen(
   }
 }
 
-function listenAt(server: Server | SecureServer, { host, port }: HostPort): Promise<string> {
-  return new Promise((done, reject) => {
-    server.once("error", reject);
-    server.listen({ host, port, backlog: 1024 }, () => {
-      server.removeListener("error", reject);
-      const bound = server.address();
-      done(
-        bound === null || typeof bound === "string"
-          ? formatAddress(host, port)
-          : formatAddress(bound.address, bound.port),
-      );
-    });
-  });
+async function listenAt(server: Server | SecureServer, { host, port }: HostPort): Promise<string> {
+  await once(server.listen({ host, port, backlog: 1024 }), "listening");
+  const bound = server.address();
+  if (bound === null || typeof bound === "string") return formatAddress(host, port);
+  return formatAddress(bound.address, bound.port);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import type { Server } from "node:http";
 import type { ListenOptions } from "node:net";
 import { formatAddress, listenOnUnixSocket } from "../../lib/platform/index.ts";
@@ -31,17 +32,9 @@ function parseTcpAddress(address: string): ListenOptions {
   return { host: host.replace(/^\[|\]$/g, "") || "0.0.0.0", port: Number(port) };
 }
 
-function open(server: Server, options: ListenOptions): Promise<string> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(options, () => {
-      server.removeListener("error", reject);
-      const bound = server.address();
-      resolve(
-        bound === null || typeof bound === "string"
-          ? ""
-          : `tcp://${formatAddress(bound.address, bound.port)}`,
-      );
-    });
-  });
+async function open(server: Server, options: ListenOptions): Promise<string> {
+  await once(server.listen(options), "listening");
+  const bound = server.address();
+  if (bound === null || typeof bound === "string") return "";
+  return `tcp://${formatAddress(bound.address, bound.port)}`;
 }

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type { Coordinate } from "../../lib/util/net/network-coordinate.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
@@ -408,14 +408,11 @@ export class GossipPool implements GossipService {
     begin: () => void,
     alone: boolean,
   ): Promise<void> {
-    await new Promise<void>((resolve) => {
-      const timer = this.#deps.platform.clock.after(alone ? 0 : BROADCAST_TIMEOUT_MS, resolve);
-      this.#effects.waiting.set(what, () => {
-        timer[Symbol.dispose]();
-        resolve();
-      });
-      begin();
-    });
+    const sleeper = new InterruptibleSleeper(this.#deps.platform.clock);
+    const finished = sleeper.sleep(alone ? 0 : BROADCAST_TIMEOUT_MS);
+    this.#effects.waiting.set(what, sleeper.call);
+    begin();
+    await finished;
     this.#effects.waiting.delete(what);
   }
 }

@@ -5,6 +5,7 @@ import {
   decodeQuestion,
   startDnsServer,
 } from "../../api/dns/index.ts";
+import { waitAtMost } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { createEndpointZone } from "./endpoint-zone.ts";
@@ -59,15 +60,10 @@ export class RelayingResponder {
     const { platform, askAgent } = this.#options;
     const timeoutMs = this.#isKnown(query, ip) ? KNOWN_NAME_TIMEOUT_MS : OTHER_NAME_TIMEOUT_MS;
     this.#relayedQueries += 1;
-    return new Promise((resolve) => {
-      const timeout = platform.clock.after(timeoutMs, () => resolve(undefined));
-      const settle = (response?: Buffer): void => {
-        this.#relayedQueries -= 1;
-        timeout[Symbol.dispose]();
-        resolve(response);
-      };
-      askAgent(query, ip).then(settle, () => settle());
-    });
+    const response = askAgent(query, ip)
+      .catch(() => undefined)
+      .finally(() => (this.#relayedQueries -= 1));
+    return waitAtMost(platform.clock, timeoutMs, response);
   }
 
   #isKnown(query: Buffer, ip: string): boolean {

@@ -6,7 +6,7 @@ import {
   type Clock,
   type Logger,
   type RandomSource,
-  sleepUnlessAborted,
+  waitAtMost,
 } from "../../lib/platform/index.ts";
 import { runInBackground } from "../../lib/util/async/background.ts";
 import { SerialQueue } from "../../lib/util/async/serial-queue.ts";
@@ -384,12 +384,7 @@ export class SwarmNode implements AsyncDisposable {
    */
   async settled(): Promise<NodeAdmissionResult> {
     const admitted = await this.admitted();
-    const done = new AbortController();
-    const described = this.#tasks?.described().then(() => done.abort());
-    await Promise.race([
-      described,
-      sleepUnlessAborted(this.clock, NODE_DESCRIPTION_TIMEOUT_MS, done.signal),
-    ]);
+    await waitAtMost(this.clock, NODE_DESCRIPTION_TIMEOUT_MS, this.#tasks?.described());
     await this.syncUnlockKey();
     return admitted;
   }

@@ -2,7 +2,7 @@ import {
   type Clock,
   type Logger,
   type OsSignalSource,
-  sleepUnlessAborted,
+  waitAtMost,
 } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
@@ -138,16 +138,12 @@ export async function disposeWithinTimeout(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<void> {
   if (part === undefined) return;
-  const done = new AbortController();
-  const closed = Promise.resolve(part[Symbol.asyncDispose]()).finally(() => done.abort());
-  const expired = sleepUnlessAborted(clock, SHUTDOWN_STEP_TIMEOUT_MS, done.signal).then(() => {
-    if (done.signal.aborted) return closed;
-    return logger.warn("A part of the agent did not stop in time; continuing the shutdown", {
-      part: name,
-      timeoutMs: SHUTDOWN_STEP_TIMEOUT_MS,
-    });
+  const closed = Promise.resolve(part[Symbol.asyncDispose]()).then(() => true);
+  if (await waitAtMost(clock, SHUTDOWN_STEP_TIMEOUT_MS, closed)) return;
+  logger.warn("A part of the agent did not stop in time; continuing the shutdown", {
+    part: name,
+    timeoutMs: SHUTDOWN_STEP_TIMEOUT_MS,
   });
-  await Promise.race([closed, expired]);
 }
 
 /** Thrown when a signal arrives during agent startup. */

@@ -115,10 +115,10 @@ export {
   parseRfc3339Time,
 } from "./time/go-time.ts";
 export { formatHttpDate, parseHttpDate } from "./time/http-date.ts";
+export { InterruptibleSleeper } from "./time/interruptible-sleeper.ts";
 export { ProcessPauseTracker } from "./time/pause-tracker.ts";
 export { getDelayUntilNextPeriodMs } from "./time/period-delay.ts";
 export { RecurringTask } from "./time/recurring.ts";
-export { InterruptibleSleeper } from "./time/interruptible-sleeper.ts";
-export { sleepUnlessAborted } from "./time/sleep.ts";
+export { sleepUnlessAborted, waitAtMost } from "./time/sleep.ts";
 export { computeWorkingSetBytes } from "./usage/cgroup.ts";
 export type * from "./usage/interfaces.ts";

@@ -1,4 +1,4 @@
-import { TimeSlicer, InterruptibleSleeper } from "../../lib/platform/index.ts";
+import { InterruptibleSleeper, TimeSlicer } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
@@ -9,6 +9,7 @@ import {
   type PolicyUpdateRequest,
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
+import { Condition } from "../condition.ts";
 import { findMissingCapability, isTaskTerminal, POLICY_REQUIREMENTS } from "../plan/index.ts";
 import type { RemovalCheck } from "../stale-nodes.ts";
 import { NetworkPolicyTable } from "./table.ts";
@@ -23,13 +24,14 @@ export class NetworkPolicyPublisher {
   /** The last version that each node has applied. */
   readonly #applied = new Map<string, number>();
   /** The polls that are waiting for a change. */
-  readonly #polls = new Set<InterruptibleSleeper>();
+  readonly #polls: Condition;
   /** The table update in progress. The table must not be used until it has finished. */
   #update: Promise<void> | undefined;
 
   constructor(context: OrchestratorContext, term: Scope) {
     this.#context = context;
     this.#term = term;
+    this.#polls = new Condition(context.platform.clock);
   }
 
   /**
@@ -46,12 +48,8 @@ export class NetworkPolicyPublisher {
     // A node starts a long poll only after it has written its rules.
     if (waitMs > 0 && this.#context.view().nodes.get(nodeId)) this.#applied.set(nodeId, known);
     await this.#refresh();
-    if (known === this.#table.version && waitMs > 0 && !this.#term.closed) {
-      const poll = new InterruptibleSleeper(this.#context.platform.clock);
-      this.#polls.add(poll);
-      await poll.sleep(waitMs);
-      this.#polls.delete(poll);
-    }
+    if (known === this.#table.version && waitMs > 0 && !this.#term.closed)
+      await this.#polls.next(waitMs);
     while (this.#update !== undefined) await this.#update;
     if (this.#term.closed)
       throw new KvorumError("unavailable", "The leader has changed; retry the request");
@@ -94,7 +92,7 @@ export class NetworkPolicyPublisher {
         await this.#refresh();
         await wake.sleep(Number.POSITIVE_INFINITY);
       }
-      for (const poll of this.#polls) poll.call();
+      this.#polls.notify();
     });
     return generateSwarmId(this.#context.platform.random);
   }
@@ -108,7 +106,7 @@ export class NetworkPolicyPublisher {
     const slices = new TimeSlicer(this.#context.platform.clock);
     this.#update = slices.drive(this.#table.applyView(this.#context.view())).finally(() => {
       this.#update = undefined;
-      if (this.#table.version !== version) for (const poll of this.#polls) poll.call();
+      if (this.#table.version !== version) this.#polls.notify();
     });
     await this.#update;
   }

@@ -13,6 +13,7 @@ import {
 } from "../../model/workload/index.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { Condition } from "../condition.ts";
 import {
   ROUTING_ACK_TIMEOUT_MS,
   ROUTING_CONNECT_ATTEMPTS_MS,
@@ -50,11 +51,10 @@ export class RoutingTablePublisher {
   readonly #subscribers = new Map<string, Subscriber>();
   /** The last version that each node has applied in this term, even if it no longer polls. */
   readonly #applied = new Map<string, number>();
-  /**
-   * Wake-up callbacks for nodes waiting for changes, and for tasks waiting for acknowledgements.
-   */
-  readonly #nodes = new Set<() => void>();
-  readonly #tasks = new Set<() => void>();
+  /** Wakes the nodes that wait for changes. */
+  readonly #nodes: Condition;
+  /** Wakes the tasks that wait for acknowledgements. */
+  readonly #tasks: Condition;
   readonly #portListeners = new Listeners<string>();
   /**
    * A random ID that distinguishes this leader's routing table versions from those of other
@@ -77,6 +77,8 @@ export class RoutingTablePublisher {
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
+    this.#nodes = new Condition(context.platform.clock);
+    this.#tasks = new Condition(context.platform.clock);
     this.#epochId = generateSwarmId(context.platform.random);
   }
 
@@ -99,8 +101,8 @@ export class RoutingTablePublisher {
     for (const { gone } of this.#subscribers.values()) gone?.[Symbol.dispose]();
     this.#subscribers.clear();
     this.#applied.clear();
-    wake(this.#nodes);
-    wake(this.#tasks);
+    this.#nodes.notify();
+    this.#tasks.notify();
   }
 
   /**
@@ -179,7 +181,7 @@ export class RoutingTablePublisher {
     subscriber.refusingUpstreams = refusingUpstreams;
     subscriber.waiting += 1;
     this.#servesAddresses ||= nodesDigest !== undefined;
-    wake(this.#tasks);
+    this.#tasks.notify();
     const nodes = () =>
       nodesDigest === undefined
         ? undefined
@@ -193,7 +195,7 @@ export class RoutingTablePublisher {
       subscriber.gone = this.#context.platform.clock.after(ROUTING_WATCHER_IDLE_TIMEOUT_MS, () => {
         if (this.#subscribers.get(nodeId) === subscriber) this.#subscribers.delete(nodeId);
         this.#setPortErrors(subscriber, {});
-        wake(this.#tasks);
+        this.#tasks.notify();
       });
     }
     while (this.#update !== undefined) await this.#update;
@@ -226,7 +228,7 @@ export class RoutingTablePublisher {
     await this.#refresh();
     while (this.#update !== undefined) await this.#update;
     const version = this.#table.retire(taskId);
-    wake(this.#nodes);
+    this.#nodes.notify();
     await this.#waitForFirstPolls(waitMs);
     const isAcknowledged = await this.#waitForAll(
       ({ version: known }) => known >= version,
@@ -291,7 +293,7 @@ export class RoutingTablePublisher {
    */
   async #waitUntil(
     condition: () => boolean,
-    { waitMs, waiters }: { readonly waitMs: number; readonly waiters: Set<() => void> },
+    { waitMs, waiters }: { readonly waitMs: number; readonly waiters: Condition },
   ): Promise<boolean> {
     const { clock } = this.#context.platform;
     const end = clock.now() + waitMs;
@@ -305,15 +307,7 @@ export class RoutingTablePublisher {
       this.#arm();
       // The store may have changed while the table was being updated.
       if (this.#context.view().index > this.#appliedIndex) this.#refreshInBackground();
-      await new Promise<void>((resolve) => {
-        const done = (): void => {
-          timer[Symbol.dispose]();
-          waiters.delete(done);
-          resolve();
-        };
-        const timer = clock.after(leftMs, done);
-        waiters.add(done);
-      });
+      await waiters.next(leftMs);
     }
   }
 
@@ -340,8 +334,8 @@ export class RoutingTablePublisher {
       this.#update = undefined;
       this.#appliedIndex = view.index;
       if (this.#table.version === version && !this.#addressesChanged()) return;
-      wake(this.#nodes);
-      wake(this.#tasks);
+      this.#nodes.notify();
+      this.#tasks.notify();
     });
     await this.#update;
   }
@@ -360,15 +354,11 @@ export class RoutingTablePublisher {
     // Kubernetes objects count too, because they reserve hosts and close paths without a route row.
     this.#context.onceChanged(() => {
       this.#armed = false;
-      if (this.#nodes.size + this.#tasks.size === 0) return;
+      if (!this.#nodes.hasWaiters && !this.#tasks.hasWaiters) return;
       this.#arm();
       this.#refreshInBackground();
     }, WORKLOAD_TABLES);
   }
-}
-
-function wake(waiting: ReadonlySet<() => void>): void {
-  for (const done of [...waiting]) done();
 }
 
 /**

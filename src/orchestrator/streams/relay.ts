@@ -1,4 +1,4 @@
-import type { Clock, Platform } from "../../lib/platform/index.ts";
+import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   generateSwarmId,
@@ -10,6 +10,7 @@ import {
   type StreamRequest,
   type StreamSendResult,
 } from "../../model/workload/index.ts";
+import { Condition } from "../condition.ts";
 import {
   MAX_STREAM_BUFFER_BYTES,
   MAX_STREAM_NOTIFY_ATTEMPTS,
@@ -18,39 +19,6 @@ import {
   STREAM_LONG_POLL_TIMEOUT_MS,
   STREAM_NOTIFY_RETRY_INTERVAL_MS,
 } from "./limits.ts";
-
-/** A condition variable on which RPC calls wait for a state change. */
-class Condition {
-  readonly #clock: Clock;
-  readonly #waiters = new Set<() => void>();
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  get hasWaiters(): boolean {
-    return this.#waiters.size > 0;
-  }
-
-  /** Resolves once `isMet` returns true after a notification, or after the timeout. */
-  async wait(isMet: () => boolean, timeoutMs: number): Promise<void> {
-    if (isMet()) return;
-    await new Promise<void>((resolve) => {
-      const finish = (): void => {
-        timer[Symbol.dispose]();
-        this.#waiters.delete(check);
-        resolve();
-      };
-      const check = (): void => (isMet() ? finish() : undefined);
-      const timer = this.#clock.after(timeoutMs, finish);
-      this.#waiters.add(check);
-    });
-  }
-
-  notify(): void {
-    for (const check of [...this.#waiters]) check();
-  }
-}
 
 interface End {
   readonly key: string;

@@ -1,5 +1,5 @@
 // The problems that are not in the replicated state, so that a follower must ask the leader.
-import { sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { waitAtMost } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import {
   type ClusterProblem,
@@ -116,15 +116,11 @@ export async function fetchLeaderProblems(
   const { raft, rpc, platform } = context;
   const { id, leader } = raft.status();
   if (leader === undefined || leader.id === id) return listLeaderProblems(context, orchestrator);
-  const done = new AbortController();
   try {
-    const timeout = sleepUnlessAborted(platform.clock, LEADER_PROBLEMS_TIMEOUT_MS, done.signal);
     const call = rpc.call(leader, "Internal.LeaderProblems", { options });
-    return await Promise.race([call, timeout.then(() => [])]);
+    return (await waitAtMost(platform.clock, LEADER_PROBLEMS_TIMEOUT_MS, call)) ?? [];
   } catch (error) {
     crashOnBug(error);
     return [];
-  } finally {
-    done.abort();
   }
 }

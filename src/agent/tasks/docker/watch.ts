@@ -1,5 +1,6 @@
 import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
-import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import { type Clock, InterruptibleSleeper, type Logger } from "../../../lib/platform/index.ts";
+import { SetMap } from "../../../lib/util/collections/set-map.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { LABEL_NODE_ID, LABEL_SANDBOX, LABEL_TASK_ID } from "../labels.ts";
@@ -25,7 +26,7 @@ export interface TaskContainer {
 /** Lists this node's task containers and notifies subscribers of their events. */
 export class ContainerWatcher {
   readonly #options: ContainerWatcherOptions;
-  readonly #subscribers = new Map<string, Set<Pick<ContainerSubscription, "notify">>>();
+  readonly #subscribers = new SetMap<string, Pick<ContainerSubscription, "notify">>();
 
   constructor(scope: Scope, options: ContainerWatcherOptions) {
     this.#options = options;
@@ -58,7 +59,7 @@ export class ContainerWatcher {
    * it joins.
    */
   subscribe(taskId: string, networkTaskId?: string): ContainerSubscription {
-    const changes = new ContainerSubscription(() => {
+    const changes = new ContainerSubscription(this.#options.clock, () => {
       stopOwn();
       stopOwner?.();
     });
@@ -73,17 +74,12 @@ export class ContainerWatcher {
 
   /** Adds a subscriber, and returns a function that removes it. */
   #listen(taskId: string, subscriber: Pick<ContainerSubscription, "notify">): () => void {
-    const subscribers = this.#subscribers.get(taskId) ?? new Set();
-    this.#subscribers.set(taskId, subscribers.add(subscriber));
-    return () => {
-      subscribers.delete(subscriber);
-      if (subscribers.size === 0 && this.#subscribers.get(taskId) === subscribers)
-        this.#subscribers.delete(taskId);
-    };
+    this.#subscribers.add(taskId, subscriber);
+    return () => this.#subscribers.delete(taskId, subscriber);
   }
 
   notify(taskId: string, exitCode?: string): void {
-    for (const changes of this.#subscribers.get(taskId) ?? []) changes.notify(exitCode);
+    for (const changes of this.#subscribers.get(taskId)) changes.notify(exitCode);
   }
 
   /** Lists the containers of this node's tasks, running or not, or only those of one task. */
@@ -110,7 +106,7 @@ export class ContainerWatcher {
 
   /** Makes each subscriber inspect its container, except for the tasks in `skipped`. */
   notifyAll(skipped?: ReadonlySet<string>): void {
-    for (const taskId of this.#subscribers.keys())
+    for (const [taskId] of this.#subscribers)
       if (skipped?.has(taskId) !== true) this.notify(taskId);
   }
 
@@ -139,10 +135,10 @@ export class ContainerSubscription implements Disposable {
    */
   exitCode: number | undefined;
   readonly #stop: () => void;
-  #hasChanged = false;
-  #wake: () => void = () => undefined;
+  readonly #sleeper: InterruptibleSleeper;
 
-  constructor(stop: () => void) {
+  constructor(clock: Clock, stop: () => void) {
+    this.#sleeper = new InterruptibleSleeper(clock);
     this.#stop = stop;
   }
 
@@ -152,19 +148,11 @@ export class ContainerSubscription implements Disposable {
 
   notify(exitCode?: string): void {
     if (exitCode !== undefined) this.exitCode = Number(exitCode);
-    this.#hasChanged = true;
-    this.#wake();
+    this.#sleeper.call();
   }
 
   /** Resolves when an event has occurred since the last call, or when the signal aborts. */
-  async next(signal: AbortSignal): Promise<void> {
-    if (!this.#hasChanged && !signal.aborted) {
-      await new Promise<void>((resolve) => {
-        this.#wake = () => resolve();
-        signal.addEventListener("abort", this.#wake, { once: true });
-      });
-      signal.removeEventListener("abort", this.#wake);
-    }
-    this.#hasChanged = false;
+  next(signal: AbortSignal): Promise<void> {
+    return this.#sleeper.sleep(Number.POSITIVE_INFINITY, signal);
   }
 }

@@ -12,6 +12,7 @@ import type {
   SuspendedProcess,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { createChildAbortController } from "../../../lib/util/async/abort.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { explain, quote } from "../../../model/index.ts";
 import {
@@ -323,10 +324,7 @@ export class ProcessDriver implements TaskDriver {
     { record, signal }: { readonly record: ProcessRecord; readonly signal: AbortSignal },
     run: (over: AbortSignal) => Promise<T> | undefined,
   ): Promise<T | undefined> {
-    const over = new AbortController();
-    const end = (): void => over.abort();
-    signal.addEventListener("abort", end, { once: true });
-    if (signal.aborted) end();
+    using over = createChildAbortController(signal);
     const keeping = this.#maintainOutput(id, over.signal);
     try {
       const running = run(over.signal);
@@ -341,8 +339,7 @@ export class ProcessDriver implements TaskDriver {
         throw new KvorumError("unavailable", "The wait for the process was canceled");
       return result;
     } finally {
-      end();
-      signal.removeEventListener("abort", end);
+      over.abort();
       await keeping;
     }
   }

@@ -1,5 +1,6 @@
 import {
   type Clock,
+  InterruptibleSleeper,
   type LogFileAccessor,
   sleepUnlessAborted,
   waitForTimeSlice,
@@ -138,17 +139,12 @@ function* mergeByTime([one, other]: readonly Generator<LogLine, undefined>[]): G
 
 /** Waits for changes to the log files. */
 class OutputWatcher implements Disposable {
-  readonly #clock: Clock;
+  readonly #sleeper: InterruptibleSleeper;
   readonly #watching: Disposable | undefined;
-  #hasChanged = false;
-  #wake: () => void = () => undefined;
 
   constructor({ clock, files, directory }: ProcessLogManagerOptions) {
-    this.#clock = clock;
-    this.#watching = files.watch(directory, () => {
-      this.#hasChanged = true;
-      this.#wake();
-    });
+    this.#sleeper = new InterruptibleSleeper(clock);
+    this.#watching = files.watch(directory, this.#sleeper.call);
   }
 
   [Symbol.dispose](): void {
@@ -156,20 +152,10 @@ class OutputWatcher implements Disposable {
   }
 
   /** Resolves when there may be new output since the last call, or when the signal aborts. */
-  async next(signal: AbortSignal): Promise<void> {
-    if (!this.#hasChanged) {
-      const waiting = new AbortController();
-      this.#wake = () => waiting.abort();
-      signal.addEventListener("abort", this.#wake, { once: true });
-      if (signal.aborted) waiting.abort();
-      await sleepUnlessAborted(
-        this.#clock,
-        this.#watching === undefined ? LOG_POLL_INTERVAL_MS : LOG_WATCH_RESYNC_INTERVAL_MS,
-        waiting.signal,
-      );
-      signal.removeEventListener("abort", this.#wake);
-    }
-    this.#hasChanged = false;
+  next(signal: AbortSignal): Promise<void> {
+    const intervalMs =
+      this.#watching === undefined ? LOG_POLL_INTERVAL_MS : LOG_WATCH_RESYNC_INTERVAL_MS;
+    return this.#sleeper.sleep(intervalMs, signal);
   }
 }
 

@@ -1,4 +1,5 @@
 import { X509Certificate } from "node:crypto";
+import { InterruptibleSleeper } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../lib/util/json.ts";
 import { type ReadMeta, WAIT_JITTER_DIVISOR } from "../../../model/index.ts";
@@ -243,17 +244,11 @@ function rejectWrite(): RouteResponse {
 function blockUntilTimeout(call: HttpApiRequest, context: RouteContext): Promise<void> {
   const { minIndex, maxWaitMs } = parseReadOptions(call, context);
   if (minIndex < EMPTY_META.index) return Promise.resolve();
-  return new Promise((resolve) => {
-    const timer = context.platform.clock.after(
-      maxWaitMs +
-        context.platform.random.int(Math.max(1, Math.trunc(maxWaitMs / WAIT_JITTER_DIVISOR))),
-      resolve,
-    );
-    call.onGone(() => {
-      timer[Symbol.dispose]();
-      resolve();
-    });
-  });
+  const { clock, random } = context.platform;
+  const jitterMs = random.int(Math.max(1, Math.trunc(maxWaitMs / WAIT_JITTER_DIVISOR)));
+  const sleeper = new InterruptibleSleeper(clock);
+  call.onGone(sleeper.call);
+  return sleeper.sleep(maxWaitMs + jitterMs);
 }
 
 /**

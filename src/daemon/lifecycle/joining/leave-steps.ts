@@ -1,4 +1,4 @@
-import { type Clock, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { type Clock, type Logger, waitAtMost } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { RunningClient, RunningServer } from "../../roles/index.ts";
@@ -51,7 +51,6 @@ export async function notifyLeaderOfShutdown(
   // Do not announce a temporary stop if there is no data directory. Such an agent restarts as a
   // different node and cannot resume its tasks.
   if (nodeId === undefined || (!isPermanent && agent.config.dataDir === "")) return;
-  const done = new AbortController();
   const announce = async (): Promise<void> => {
     try {
       if ((await tasks?.isIdle()) === false)
@@ -64,14 +63,9 @@ export async function notifyLeaderOfShutdown(
     } catch (error) {
       crashOnBug(error);
       logger.warn("Failed to announce the stop to the leader", { error: getErrorMessage(error) });
-    } finally {
-      done.abort();
     }
   };
-  await Promise.race([
-    announce(),
-    sleepUnlessAborted(clock, SHUTDOWN_NOTIFY_TIMEOUT_MS, done.signal),
-  ]);
+  await waitAtMost(clock, SHUTDOWN_NOTIFY_TIMEOUT_MS, announce());
 }
 
 /** Revokes the ACL token of a node that is leaving. */

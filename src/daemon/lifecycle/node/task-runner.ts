@@ -14,6 +14,7 @@ import {
   sleepUnlessAborted,
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { waitForAbort } from "../../../lib/util/async/wait-for-abort.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
@@ -348,11 +349,7 @@ function getRunningTaskIds(tasks: readonly TaskRow[]): ReadonlySet<string> {
 }
 
 /** Returns a promise that never resolves, and rejects when the signal aborts. */
-function rejectOnAbort(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    const end = (): void =>
-      reject(new KvorumError("unavailable", "The tasks of this node have been stopped"));
-    if (signal.aborted) end();
-    else signal.addEventListener("abort", end, { once: true });
-  });
+async function rejectOnAbort(signal: AbortSignal): Promise<never> {
+  await waitForAbort(signal);
+  throw new KvorumError("unavailable", "The tasks of this node have been stopped");
 }

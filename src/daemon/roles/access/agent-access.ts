@@ -1,5 +1,5 @@
 import type { AgentAclService } from "../../../api/consul/index.ts";
-import { type Clock, sleepUnlessAborted, TimeSlicer } from "../../../lib/platform/index.ts";
+import { type Clock, TimeSlicer, waitAtMost } from "../../../lib/platform/index.ts";
 import { LruCache } from "../../../lib/util/collections/lru-cache.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { getOwnEntry } from "../../../lib/util/objects.ts";
@@ -152,19 +152,13 @@ export class AgentAclResolver implements AgentAclService, HostAccessAuthorizer {
     const { tokens, clock } = this.#options;
     const token = tokens.forRequests || tokens.forAgent;
     const cached = this.#cache.get(token);
-    const resolved = new AbortController();
     try {
-      const timeout = sleepUnlessAborted(
-        clock,
-        AGENT_TOKEN_RESOLVE_TIMEOUT_MS,
-        resolved.signal,
-      ).then(() => this.#applyDownPolicy(cached, this.#ownTokenFallback));
-      return await Promise.race([this.authorizer(token), timeout]);
+      const resolving = this.authorizer(token);
+      const resolved = await waitAtMost(clock, AGENT_TOKEN_RESOLVE_TIMEOUT_MS, resolving);
+      return resolved ?? this.#applyDownPolicy(cached, this.#ownTokenFallback);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       return this.#ownTokenFallback;
-    } finally {
-      resolved.abort();
     }
   }
 

@@ -1,4 +1,4 @@
-import { type Clock, onClockJump, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { type Clock, InterruptibleSleeper, onClockJump } from "../../../lib/platform/index.ts";
 import { Backoff } from "../../../lib/util/async/backoff.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { CERTIFICATE_RENEWAL_RETRY_MS, RENEWAL_CHECK_INTERVAL_MS } from "../limits.ts";
@@ -43,11 +43,7 @@ export async function runRenewalLoop(
 }
 
 async function sleepUnlessClockJumps(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
-  const wake = new AbortController();
-  const abort = (): void => wake.abort();
-  using _jumps = onClockJump(clock, abort);
-  signal.addEventListener("abort", abort);
-  await sleepUnlessAborted(clock, ms, wake.signal);
-  signal.removeEventListener("abort", abort);
+  const sleeper = new InterruptibleSleeper(clock);
+  using _jumps = onClockJump(clock, sleeper.call);
+  await sleeper.sleep(ms, signal);
 }

@@ -1,5 +1,5 @@
 import type { RaftConfiguration, RaftNode, RaftStatus } from "../../../cluster/raft/index.ts";
-import type { Clock, Logger } from "../../../lib/platform/index.ts";
+import { type Clock, type Logger, waitAtMost } from "../../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import type { RpcBackend } from "../../../model/index.ts";
 import { LEAVE_STEP_TIMEOUT_MS } from "../limits.ts";
@@ -36,7 +36,9 @@ export async function leaveAsServer({
 }: LeaveServerOptions): Promise<boolean> {
   const step = async (what: string, run: () => Promise<void>): Promise<void> => {
     try {
-      await withTimeout(clock, LEAVE_STEP_TIMEOUT_MS, run());
+      const finished = run().then(() => true);
+      if (!(await waitAtMost(clock, LEAVE_STEP_TIMEOUT_MS, finished)))
+        throw new KvorumError("timeout", `Timed out after ${LEAVE_STEP_TIMEOUT_MS} ms`);
     } catch (error) {
       logger.warn(`${what} while leaving`, { error: getErrorMessage(error) });
     }
@@ -108,13 +110,4 @@ function waitForRemoval(raft: LeaveServerOptions["raft"]): Promise<void> {
 
 function hasServer({ servers }: RaftConfiguration, id: string): boolean {
   return servers.some((server) => server.id === id);
-}
-
-function withTimeout(clock: Clock, ms: number, run: Promise<void>): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.after(ms, () =>
-      reject(new KvorumError("timeout", `Timed out after ${ms} ms`)),
-    );
-    run.then(resolve, reject).finally(() => timer[Symbol.dispose]());
-  });
 }

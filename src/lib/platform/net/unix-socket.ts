@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { statSync } from "node:fs";
 import { chmod, chown, lstat, rm } from "node:fs/promises";
 import { connect, type Server } from "node:net";
@@ -26,11 +27,11 @@ export async function listenOnUnixSocket(
 ): Promise<void> {
   const applyAccess = access === undefined ? undefined : await prepareAccess(access);
   try {
-    await open(server, path);
+    await once(server.listen({ path }), "listening");
   } catch (error) {
     if (getSystemErrorCode(error) !== "EADDRINUSE" || !(await isStaleSocket(path))) throw error;
     await rm(path, { force: true });
-    await open(server, path);
+    await once(server.listen({ path }), "listening");
   }
   await applyAccess?.(path);
 }
@@ -42,16 +43,6 @@ export function isSocketMissing(path: string): boolean {
   } catch {
     return false; // Connecting reports the cause, such as a missing permission.
   }
-}
-
-function open(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen({ path }, () => {
-      server.removeListener("error", reject);
-      resolve();
-    });
-  });
 }
 
 /** Reports whether the path is a socket without a listener. */

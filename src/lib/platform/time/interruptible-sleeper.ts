@@ -19,9 +19,13 @@ export class InterruptibleSleeper {
     this.#resume?.();
   };
 
-  /** Sleeps until woken or until `ms` have passed. Returns immediately if a wake-up is pending. */
-  async sleep(ms: number): Promise<void> {
-    if (!this.#called) {
+  /**
+   * Sleeps until woken, until `ms` have passed or until `signal` aborts. Returns immediately if a
+   * wake-up is pending.
+   */
+  async sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    if (!this.#called && signal?.aborted !== true) {
+      signal?.addEventListener("abort", this.call);
       await new Promise<void>((resolve) => {
         const timer =
           ms === Number.POSITIVE_INFINITY ? undefined : this.#clock.after(Math.max(0, ms), resolve);
@@ -30,6 +34,7 @@ export class InterruptibleSleeper {
           resolve();
         };
       });
+      signal?.removeEventListener("abort", this.call);
       this.#resume = undefined;
     }
     this.#called = false;

@@ -13,3 +13,16 @@ export function sleepUnlessAborted(clock: Clock, ms: number, signal?: AbortSigna
     else signal?.addEventListener("abort", done);
   });
 }
+
+/** Waits for `result`, or resolves with `undefined` after `ms`. The operation is not canceled. */
+export function waitAtMost<T>(
+  clock: Clock,
+  ms: number,
+  result: T | Promise<T>,
+): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(ms, () => resolve(undefined));
+    const settled = Promise.resolve(result).then(resolve, reject);
+    void settled.then(() => timer[Symbol.dispose]());
+  });
+}

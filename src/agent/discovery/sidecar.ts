@@ -1,3 +1,4 @@
+import { formatAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
   type CheckDefinition,
@@ -65,7 +66,7 @@ export function buildSidecarDefinition(
     checks:
       sidecar.checks.length > 0
         ? sidecar.checks
-        : buildDefaultChecks({ parentId, target: `${bracketIpv6(address || host)}:${port}` }),
+        : buildDefaultChecks({ parentId, target: formatAddress(address || host, port) }),
   };
 }
 
@@ -145,8 +146,4 @@ function allocatePort(
 
 function textOr(value: unknown, fallback: string): string {
   return typeof value === "string" && value !== "" ? value : fallback;
-}
-
-function bracketIpv6(host: string): string {
-  return host.includes(":") ? `[${host}]` : host;
 }

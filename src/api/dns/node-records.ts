@@ -1,7 +1,7 @@
+import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import type { CatalogNode } from "../../model/index.ts";
 import { selectNodeAddress } from "./addresses.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { parseIpToBytes } from "./ip.ts";
 import { buildAddressRecord, buildCnameRecord, buildTxtRecord, type DnsRecord } from "./records.ts";
 import type { CnameResolveContext, DnsLookupGenerator } from "./response-context.ts";
 
@@ -34,7 +34,7 @@ export function* buildNodeRecords(
   context: CnameResolveContext,
 ): DnsLookupGenerator<readonly DnsRecord[]> {
   const address = selectNodeAddress(node, type, node.datacenter, context.identity);
-  if (address !== "" && !(parseIpToBytes(address) !== undefined)) {
+  if (address !== "" && !(parseUnmappedIp(address) !== undefined)) {
     const target = stripTrailingDot(node.address);
     return [buildCnameRecord(name, target, ttl), ...(yield* context.follow(target))];
   }

@@ -1,5 +1,5 @@
+import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { parseIpToBytes } from "./ip.ts";
 import { TXT_STRING_MAX_BYTES } from "./limits.ts";
 
 /** The RDATA of a record. Names have no trailing dot. */
@@ -38,7 +38,7 @@ export interface DnsRecord {
 
 /** Builds an A or AAAA record. Returns `undefined` if `ip` is invalid. */
 export function buildAddressRecord(name: string, ip: string, ttl: number): DnsRecord | undefined {
-  const bytes = parseIpToBytes(ip);
+  const bytes = parseUnmappedIp(ip);
   if (bytes === undefined) return undefined;
   return {
     name,

@@ -1,3 +1,4 @@
+import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   type InstanceWithChecks,
@@ -6,7 +7,6 @@ import {
 } from "../../model/index.ts";
 import { selectNodeAddress, selectServiceAddress, selectServicePort } from "./addresses.ts";
 import { RECORD_TYPE } from "./codes.ts";
-import { parseIpToBytes } from "./ip.ts";
 import { MAX_CNAME_TARGET_RECORDS } from "./limits.ts";
 import { buildNodeMetaRecords, matchesQueryType, stripTrailingDot } from "./node-records.ts";
 import type { DnsQuestion } from "./question.ts";
@@ -139,9 +139,9 @@ function buildDirectRecords(
   const own = selectServiceAddress(service, question.type, node.datacenter, context.identity);
   const outer = selectNodeAddress(node, question.type, node.datacenter, context.identity);
   if (own === "" && outer === "") return NO_RECORDS;
-  if (own !== "" && parseIpToBytes(own) !== undefined)
+  if (own !== "" && parseUnmappedIp(own) !== undefined)
     return recordsForIp(own, instance, question, ttl, context);
-  if (!(parseIpToBytes(outer) !== undefined)) return undefined;
+  if (!(parseUnmappedIp(outer) !== undefined)) return undefined;
   if (own === "")
     return outer === node.address
       ? recordsForNode(outer, instance, question, ttl, context)
@@ -183,7 +183,7 @@ function recordsForIp(
       ? NO_RECORDS
       : { answers: [record], additionals: [] };
   }
-  const target = `${parseIpToBytes(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
+  const target = `${parseUnmappedIp(ip)?.toString("hex") ?? ""}.addr.${instance.node.datacenter}.${context.identity.domain}`;
   const record = buildAddressRecord(target, ip, ttl);
   return record === undefined
     ? NO_RECORDS

@@ -1,20 +1,10 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import {
-  parseIpBytes as bytesOf,
-  formatIpBytes as textOf,
-  unmapIpv4,
-} from "../../lib/util/net/ip.ts";
+import { parseUnmappedIp, formatIpBytes as textOf, unmapIpv4 } from "../../lib/util/net/ip.ts";
 import type { GossipAddress } from "./core/index.ts";
 
 /** Formats an IP address, unmapping IPv4-mapped addresses. Returns `undefined` if it is invalid. */
 export function formatGossipIp(ip: Uint8Array): string | undefined {
   return textOf(unmapIpv4(ip));
-}
-
-/** Parses an IP address into 4 or 16 bytes. Returns `undefined` if it is invalid. */
-export function parseGossipIp(text: string): Uint8Array | undefined {
-  const bytes = bytesOf(text);
-  return bytes && unmapIpv4(bytes);
 }
 
 /** Formats an address as `ip:port`, with brackets for IPv6. */
@@ -24,7 +14,7 @@ export function formatGossipAddress(address: GossipAddress): string {
 }
 
 export function toGossipAddress(host: string, port: number): GossipAddress {
-  const ip = parseGossipIp(host);
+  const ip = parseUnmappedIp(host);
   if (ip === undefined)
     throw new BadRequestError(`Cannot use address "${host}": it is not an IP address`);
   return { ip, port };

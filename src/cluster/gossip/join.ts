@@ -6,9 +6,10 @@ import {
   type Network,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import type { GossipAddress, PushPullMessage } from "./core/index.ts";
 import type { GossipDriver } from "./driver.ts";
-import { formatGossipAddress, parseGossipIp, toGossipAddress } from "./ip.ts";
+import { formatGossipAddress, toGossipAddress } from "./ip.ts";
 import { JOIN_CONCURRENCY, MAX_CONCURRENT_PUSH_PULLS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
 import type { GossipRateLimitedLog } from "./rate-limited-log.ts";
@@ -133,9 +134,9 @@ export class PushPullManager {
   async #targets(text: string): Promise<readonly GossipAddress[]> {
     const { network, defaultPort } = this.#deps;
     const { host, port } = splitJoinAddress(text, defaultPort());
-    const ips = parseGossipIp(host) === undefined ? await network.resolve(host) : [host];
+    const ips = parseUnmappedIp(host) === undefined ? await network.resolve(host) : [host];
     return ips
-      .filter((ip) => parseGossipIp(ip) !== undefined)
+      .filter((ip) => parseUnmappedIp(ip) !== undefined)
       .map((ip) => toGossipAddress(ip, port));
   }
 }
@@ -168,7 +169,7 @@ export function splitJoinAddress(
   defaultPort: number,
 ): { readonly host: string; readonly port: number } {
   const address = text.slice(text.lastIndexOf("/") + 1);
-  if (parseGossipIp(address) !== undefined) return { host: address, port: defaultPort };
+  if (parseUnmappedIp(address) !== undefined) return { host: address, port: defaultPort };
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d{1,5}))?$/.exec(address);
   const host = match?.[1] ?? match?.[2];
   const port = match?.[3] === undefined ? defaultPort : Number(match[3]);

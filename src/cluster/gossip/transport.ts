@@ -5,8 +5,9 @@ import {
   parseAddress,
 } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
+import { parseUnmappedIp } from "../../lib/util/net/ip.ts";
 import type { DatagramMessage, GossipAddress, StreamMessage } from "./core/index.ts";
-import { formatGossipAddress, formatGossipIp, parseGossipIp, toGossipAddress } from "./ip.ts";
+import { formatGossipAddress, formatGossipIp, toGossipAddress } from "./ip.ts";
 import { MAX_PORT_BIND_ATTEMPTS, MIN_COMPRESSION_BYTES } from "./limits.ts";
 import {
   type GossipTransportDeps,
@@ -118,7 +119,7 @@ function receive(
   deps: GossipTransportDeps,
   handlers: TransportHandlers,
 ): void {
-  const ip = parseGossipIp(from.host);
+  const ip = parseUnmappedIp(from.host);
   if (ip === undefined) return;
   deps.metrics.udpReceived.add(bytes.length);
   const messages = decodeDatagram(bytes, deps.keyring.decryption, (error) => {

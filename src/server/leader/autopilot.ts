@@ -1,4 +1,4 @@
-import { RecurringTask } from "../../lib/platform/index.ts";
+import { formatGoJsonTime, RecurringTask } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
@@ -14,7 +14,6 @@ import { getServerStats } from "../endpoints/status.ts";
 import type { Member } from "../interfaces.ts";
 import { AUTOPILOT_INTERVAL_MS, GOSSIP_DEAD_SERVER_TIMEOUT_MS } from "../limits.ts";
 import { isFormerServer } from "../members.ts";
-import { formatTime } from "../time.ts";
 import { admitServer, findJoiningServers } from "./admission.ts";
 
 /** Delay between a membership change and the next autopilot round. */
@@ -195,7 +194,7 @@ export class Autopilot {
       lastIndex: stats?.lastIndex ?? 0,
       healthy,
       voter: member.voter,
-      stableSince: steady ? before.health.stableSince : formatTime(clock.wall()),
+      stableSince: steady ? before.health.stableSince : formatGoJsonTime(clock.wall()),
     };
     return { health, since: steady ? before.since : clock.now() };
   }

@@ -135,5 +135,5 @@ function getDialedAddress(error: unknown, address: string): string {
   const host: unknown = Reflect.get(error, "address");
   const port: unknown = Reflect.get(error, "port");
   if (typeof host !== "string" || typeof port !== "number") return address;
-  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+  return formatAddress(host, port);
 }

@@ -42,6 +42,12 @@ export function unmapIpv4<B extends Uint8Array>(bytes: B): B {
   return isMapped ? (bytes.subarray(12) as B) : bytes;
 }
 
+/** Like `parseIpBytes`, but converts an IPv4-mapped address to IPv4. */
+export function parseUnmappedIp(text: string): Buffer | undefined {
+  const bytes = parseIpBytes(text);
+  return bytes && unmapIpv4(bytes);
+}
+
 /** Converts an address to a 32-bit or 128-bit integer. */
 export function ipToBigInt(bytes: Buffer): bigint {
   return BigInt(`0x${bytes.toString("hex")}`);

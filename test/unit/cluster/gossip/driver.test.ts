@@ -2,14 +2,11 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { loadInitialGossipKeys } from "../../../../src/cluster/gossip/index.ts";
-import {
-  formatGossipAddress,
-  formatGossipIp,
-  parseGossipIp,
-} from "../../../../src/cluster/gossip/ip.ts";
+import { formatGossipAddress, formatGossipIp } from "../../../../src/cluster/gossip/ip.ts";
 import { splitJoinAddress } from "../../../../src/cluster/gossip/join.ts";
 import { Keyring } from "../../../../src/cluster/gossip/keyring.ts";
 import { parseSerfSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
+import { parseUnmappedIp } from "../../../../src/lib/util/net/ip.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { createTempDirectory, removeDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
@@ -27,10 +24,13 @@ describe("gossip addresses", () => {
       "1:2:3:4:5:6:7:8",
       "1::",
     ])
-      assert.equal(formatGossipIp(parseGossipIp(text) ?? new Uint8Array()), text);
+      assert.equal(formatGossipIp(parseUnmappedIp(text) ?? new Uint8Array()), text);
     for (const text of ["", "1.2.3", "1.2.3.256", "::1::", "1:2:3:4:5:6:7:8:9", "g::", "host"])
-      assert.equal(parseGossipIp(text), undefined);
-    assert.equal(formatGossipIp(parseGossipIp("::ffff:10.1.2.3") ?? new Uint8Array()), "10.1.2.3");
+      assert.equal(parseUnmappedIp(text), undefined);
+    assert.equal(
+      formatGossipIp(parseUnmappedIp("::ffff:10.1.2.3") ?? new Uint8Array()),
+      "10.1.2.3",
+    );
     assert.equal(formatGossipIp(new Uint8Array(5)), undefined);
     assert.equal(formatGossipAddress({ ip: new Uint8Array(16), port: 1 }), "[::]:1");
   });

@@ -1,5 +1,5 @@
 import { getCertificateDigest } from "../lib/pki/index.ts";
-import { sleepUnlessAborted, InterruptibleSleeper } from "../lib/platform/index.ts";
+import { InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";

@@ -1,4 +1,11 @@
-import { parseAddress, type RandomSource, sleepUnlessAborted, TimeSlicer, waitForTimeSlice, InterruptibleSleeper } from "../lib/platform/index.ts";
+import {
+  InterruptibleSleeper,
+  parseAddress,
+  type RandomSource,
+  sleepUnlessAborted,
+  TimeSlicer,
+  waitForTimeSlice,
+} from "../lib/platform/index.ts";
 import { getErrorMessage, isQuotaError, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import { untilAborted } from "../lib/util/steps.ts";

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted, InterruptibleSleeper } from "../lib/platform/index.ts";
+import { InterruptibleSleeper, sleepUnlessAborted } from "../lib/platform/index.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, WorkloadChange } from "../model/workload/index.ts";

@@ -1,4 +1,4 @@
-import { type Clock, TimeSlicer, InterruptibleSleeper } from "../lib/platform/index.ts";
+import { type Clock, InterruptibleSleeper, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { SetMap } from "../lib/util/collections/set-map.ts";

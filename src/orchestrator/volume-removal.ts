@@ -1,4 +1,4 @@
-import { sleepUnlessAborted, TimeSlicer, InterruptibleSleeper } from "../lib/platform/index.ts";
+import { InterruptibleSleeper, sleepUnlessAborted, TimeSlicer } from "../lib/platform/index.ts";
 import { diffTrees } from "../lib/util/collections/cow-diff.ts";
 import { CowTree } from "../lib/util/collections/cow-tree.ts";
 import { getErrorMessage, KvorumError } from "../lib/util/errors.ts";

@@ -1,5 +1,5 @@
 import { createPrivateKey } from "../../lib/pki/index.ts";
-import { sleepUnlessAborted, TimeSlicer, InterruptibleSleeper } from "../../lib/platform/index.ts";
+import { InterruptibleSleeper, sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
 import { Backoff } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import type { AcmeSettings } from "../../model/workload/index.ts";

@@ -1,4 +1,4 @@
-import { sleepUnlessAborted, InterruptibleSleeper } from "../../lib/platform/index.ts";
+import { InterruptibleSleeper, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { iterateResources, USAGE_INTERVAL_MS } from "../../model/index.ts";
 import {

@@ -1,4 +1,9 @@
-import { sleepUnlessAborted, TimeSlicer, WallClockMonitor, InterruptibleSleeper } from "../../lib/platform/index.ts";
+import {
+  InterruptibleSleeper,
+  sleepUnlessAborted,
+  TimeSlicer,
+  WallClockMonitor,
+} from "../../lib/platform/index.ts";
 import type { Activity } from "../../lib/util/activity.ts";
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getErrorMessage, isQuotaError } from "../../lib/util/errors.ts";

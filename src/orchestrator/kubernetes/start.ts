@@ -1,4 +1,4 @@
-import { WallClockMonitor, InterruptibleSleeper } from "../../lib/platform/index.ts";
+import { InterruptibleSleeper, WallClockMonitor } from "../../lib/platform/index.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { OrchestratorContext } from "../../server/index.ts";
 import { spawnOnWallClock } from "../clock-restart.ts";

@@ -1,4 +1,4 @@
-import { DurationError, parseDuration } from "../lib/util/duration.ts";
+import { requireDuration } from "../lib/util/duration.ts";
 import { parseGoBool } from "../lib/util/encoding/go-quote.ts";
 
 /**
@@ -115,13 +115,9 @@ function parseValue(spec: FlagSpec, text: string): FlagValue {
       return value;
     }
     case "duration":
-      try {
-        return parseDuration(text);
-      } catch (error) {
-        if (error instanceof DurationError)
-          throw invalid(spec, text, spec.full === true ? error.message : "parse error");
-        throw error;
-      }
+      return requireDuration(text, ({ message }) =>
+        invalid(spec, text, spec.full === true ? message : "parse error"),
+      );
     default:
       return text;
   }

@@ -1,4 +1,4 @@
-import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { tryParseDurationMs } from "../../lib/util/duration.ts";
 import { MAX_BLOCKING_QUERIES, MAX_ORDINARY_REQUESTS, MAX_URGENT_REQUESTS } from "./limits.ts";
 import { RequestQueue } from "./request-queue.ts";
 import { sleepUnlessAborted } from "./sleep.ts";
@@ -61,10 +61,6 @@ export class RequestScheduler {
 }
 
 function parseWaitMs(wait: unknown): number | undefined {
-  try {
-    return parseDurationMs(String(wait || "0")) || DEFAULT_WAIT_MS;
-  } catch (error) {
-    if (error instanceof DurationError) return undefined;
-    throw error;
-  }
+  const waitMs = tryParseDurationMs(String(wait || "0"));
+  return waitMs === 0 ? DEFAULT_WAIT_MS : waitMs;
 }

@@ -1,5 +1,5 @@
 import { type MaybeAsync, toAwaitable } from "../../lib/util/async/maybe-async.ts";
-import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { durationToMs, requireDuration } from "../../lib/util/duration.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import type {
@@ -239,12 +239,8 @@ function maxStale(text: string): number | undefined {
 }
 
 export function parseDurationParamMs(text: string, errorMessage: string): number {
-  try {
-    return parseDurationMs(text);
-  } catch (error) {
-    if (error instanceof DurationError) throw new BadRequestError(errorMessage, { cause: error });
-    throw error;
-  }
+  const duration = requireDuration(text, (cause) => new BadRequestError(errorMessage, { cause }));
+  return durationToMs(duration);
 }
 
 /** Parses the `limit` parameter, the maximum number of rows per page. 0 means unlimited. */

@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { durationToMs, requireDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { DEFAULT_MAX_QUERY_WAIT_MS, DEFAULT_QUERY_WAIT_MS } from "../../model/index.ts";
 import type { SwarmNodeApi } from "./interfaces.ts";
@@ -41,11 +41,7 @@ export async function waitForIndex(
 
 function parseWaitMs(text: string): number {
   if (text === "") return DEFAULT_QUERY_WAIT_MS;
-  try {
-    return Math.min(parseDurationMs(text), DEFAULT_MAX_QUERY_WAIT_MS);
-  } catch (error) {
-    if (error instanceof DurationError)
-      throw new KvorumError("bad-request", `Invalid wait time: ${error.message}`);
-    throw error;
-  }
+  const toError = (cause: Error): Error =>
+    new KvorumError("bad-request", `Invalid wait time: ${cause.message}`);
+  return Math.min(durationToMs(requireDuration(text, toError)), DEFAULT_MAX_QUERY_WAIT_MS);
 }

@@ -1,4 +1,4 @@
-import { DurationError, parseDuration } from "../../lib/util/duration.ts";
+import { requireDuration } from "../../lib/util/duration.ts";
 import { parseGoBool, quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import {
   FlagError,
@@ -150,12 +150,7 @@ function parseValue(spec: DockerFlag, text: string): FlagValue {
         );
       return BigInt(text);
     case "duration":
-      try {
-        return parseDuration(text);
-      } catch (error) {
-        if (error instanceof DurationError) throw createInvalidFlagError(spec, text, error.message);
-        throw error;
-      }
+      return requireDuration(text, ({ message }) => createInvalidFlagError(spec, text, message));
     default:
       return text;
   }

@@ -1,4 +1,4 @@
-import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
+import { tryParseDurationMs } from "../../lib/util/duration.ts";
 import { getIpFamily, joinHostPort, type ListenAddress, stripIpBrackets } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import { DNS_SETTINGS, DNS_SOA_SETTINGS } from "./table/dns.ts";
@@ -52,12 +52,7 @@ function serviceTtls(reader: ConfigReader): Readonly<Record<string, number>> {
  * that error.
  */
 function ttlMs(text: string): number {
-  try {
-    return durationToMs(parseDuration(text));
-  } catch (error) {
-    if (error instanceof DurationError) return 0;
-    throw error;
-  }
+  return tryParseDurationMs(text) ?? 0;
 }
 
 /** Converts milliseconds to whole seconds, clamped to the range of a DNS TTL. */

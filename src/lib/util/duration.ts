@@ -86,6 +86,25 @@ export function parseDurationMs(text: string): number {
   return durationToMs(parseDuration(text));
 }
 
+/** Like `parseDurationMs`, but returns `undefined` if the text is invalid. */
+export function tryParseDurationMs(text: string): number | undefined {
+  try {
+    return parseDurationMs(text);
+  } catch (error) {
+    if (error instanceof DurationError) return undefined;
+    throw error;
+  }
+}
+
+/** Like `parseDuration`, but throws the result of `toError` if the text is invalid. */
+export function requireDuration(text: string, toError: (cause: Error) => Error): Nanoseconds {
+  try {
+    return parseDuration(text);
+  } catch (error) {
+    throw error instanceof DurationError ? toError(error) : error;
+  }
+}
+
 /** Formats milliseconds as a Go duration. */
 export function formatDurationMs(ms: number): string {
   return formatDuration(msToDuration(ms));

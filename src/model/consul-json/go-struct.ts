@@ -1,4 +1,4 @@
-import { DurationError, formatDuration, parseDuration } from "../../lib/util/duration.ts";
+import { formatDuration, requireDuration } from "../../lib/util/duration.ts";
 import {
   createTypeMismatchError,
   type GoDecoder,
@@ -121,12 +121,7 @@ export function toInt64(value: number): bigint {
 
 /** Parses a Go duration. Throws `JsonDecodeError` if it is invalid. */
 export function decodeDuration(value: string): bigint {
-  try {
-    return parseDuration(value);
-  } catch (error) {
-    if (error instanceof DurationError) throw new JsonDecodeError(error.message, { cause: error });
-    throw error;
-  }
+  return requireDuration(value, (cause) => new JsonDecodeError(cause.message, { cause }));
 }
 
 const octet: GoFieldDecoder<number> = {

@@ -1,4 +1,4 @@
-import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { tryParseDurationMs } from "../../lib/util/duration.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { type AutoscalingTargetValue, parseCpuTarget, parseMemoryTarget } from "./autoscaling.ts";
 import { type ParsedLabel, parseBooleanLabel, parseWord } from "./common.ts";
@@ -150,13 +150,9 @@ export function parseOptionLabel(label: string, text: string): ParsedLabel<unkno
 
 /** Parses a non-negative duration, and returns it in milliseconds. */
 export function parseDurationLabel(text: string): ParsedLabel<number> {
-  try {
-    const value = parseDurationMs(text.trim());
-    return value < 0 ? { error: "it must not be negative" } : { value };
-  } catch (error) {
-    if (error instanceof DurationError) return { error: "expected a duration, such as 30s or 5m" };
-    throw error;
-  }
+  const value = tryParseDurationMs(text.trim());
+  if (value === undefined) return { error: "expected a duration, such as 30s or 5m" };
+  return value < 0 ? { error: "it must not be negative" } : { value };
 }
 
 function parseReplicaBound(text: string): ParsedLabel<number> {

@@ -1,7 +1,7 @@
 // Decodes the free-form `Config` of an auth method. A setting that is misspelled or has the wrong
 // type is an error, because ignoring it could drop a restriction.
 import { X509Certificate } from "node:crypto";
-import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
+import { durationToMs, requireDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 export type RawAuthMethodConfig = Readonly<Record<string, unknown>>;
@@ -91,13 +91,9 @@ export function decodeStringMap(value: unknown, name: string): Readonly<Record<s
 /** Returns milliseconds for a Go duration, or for a number of nanoseconds. */
 export function decodeDuration(value: unknown, name: string): number {
   if (typeof value === "number" || typeof value === "bigint") return Number(value) / 1e6;
-  try {
-    return parseDurationMs(decodeString(value, name) || "0");
-  } catch (error) {
-    throw error instanceof DurationError
-      ? createInvalidAuthConfigError(`${name}: ${error.message}`, error)
-      : error;
-  }
+  const toError = (cause: Error): Error =>
+    createInvalidAuthConfigError(`${name}: ${cause.message}`, cause);
+  return durationToMs(requireDuration(decodeString(value, name) || "0", toError));
 }
 
 export function decodeCaCert(value: unknown, name: string): string {

@@ -1,4 +1,4 @@
-import { DurationError, parseDuration } from "../../lib/util/duration.ts";
+import { requireDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import { validateUuidFormat } from "../state/index.ts";
@@ -51,14 +51,10 @@ function validateMetaPair(key: string, value: string): string | undefined {
 
 function checkTtl(ttl: string): void {
   if (ttl === "") return;
-  try {
-    const ns = parseDuration(ttl);
-    if (ns < 0n) throw invalidQueryError(`DNS TTL '${ns}', must be >=0`);
-  } catch (error) {
-    if (error instanceof DurationError)
-      throw invalidQueryError(`Bad DNS TTL '${ttl}': ${error.message}`);
-    throw error;
-  }
+  const ns = requireDuration(ttl, ({ message }) =>
+    invalidQueryError(`Bad DNS TTL '${ttl}': ${message}`),
+  );
+  if (ns < 0n) throw invalidQueryError(`DNS TTL '${ns}', must be >=0`);
 }
 
 function invalidQueryError(reason: string): KvorumError {

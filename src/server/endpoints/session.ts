@@ -1,5 +1,5 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
-import { DurationError, formatDurationMs, parseDuration } from "../../lib/util/duration.ts";
+import { formatDurationMs, requireDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { MethodRequest, Session, SessionBehavior } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
@@ -110,15 +110,9 @@ export async function renewSession(
 
 function checkTtl(ttl: string, minMs: number): void {
   if (ttl === "") return;
-  let ns: bigint;
-  try {
-    ns = parseDuration(ttl);
-  } catch (error) {
-    if (!(error instanceof DurationError)) throw error;
-    throw new KvorumError("internal", `Session TTL '${ttl}' invalid: ${error.message}`, {
-      cause: error,
-    });
-  }
+  const toError = (cause: Error): Error =>
+    new KvorumError("internal", `Session TTL '${ttl}' invalid: ${cause.message}`, { cause });
+  const ns = requireDuration(ttl, toError);
   const minNs = BigInt(minMs) * 1_000_000n;
   if (ns === 0n || (ns >= minNs && ns <= BigInt(MAX_SESSION_TTL_MS) * 1_000_000n)) return;
   throw new KvorumError(

@@ -1,5 +1,5 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
-import { DurationError, parseDuration } from "../../../lib/util/duration.ts";
+import { requireDuration } from "../../../lib/util/duration.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { splitShellWords } from "../../../lib/util/shell-words.ts";
 import { createComposeError } from "../diagnostics.ts";
@@ -75,12 +75,8 @@ export const durationDecoder = createScalarDecoder((text) => {
   const inHours = text
     .replaceAll(" ", "")
     .replace(/([\d.]{1,20})([dw])/g, (_, n, unit) => `${Number(n) * (unit === "d" ? 24 : 168)}h`);
-  try {
-    return Number(parseDuration(inHours));
-  } catch (error) {
-    if (!(error instanceof DurationError)) throw error;
-    throw new Error(`must be a duration such as 1m30s, not ${JSON.stringify(text)}`);
-  }
+  const message = `must be a duration such as 1m30s, not ${JSON.stringify(text)}`;
+  return Number(requireDuration(inHours, () => new Error(message)));
 });
 
 /** Reads a size as bytes. -1 means unlimited. */

@@ -1,9 +1,4 @@
-import {
-  DurationError,
-  durationToMs,
-  formatDurationMs,
-  parseDuration,
-} from "../../../lib/util/duration.ts";
+import { formatDurationMs, tryParseDurationMs } from "../../../lib/util/duration.ts";
 import { CONSUL_VERSION } from "../../../model/index.ts";
 
 /**
@@ -59,12 +54,7 @@ export function getAdvertisedReconnectTimeoutMs(
 ): number | undefined {
   const text = tags.get("rc_tm");
   if (text === undefined || tags.get("role") !== "node") return undefined;
-  try {
-    return durationToMs(parseDuration(text));
-  } catch (error) {
-    if (error instanceof DurationError) return undefined;
-    throw error;
-  }
+  return tryParseDurationMs(text);
 }
 
 /** Tags of a server in the LAN pool. */

@@ -1,4 +1,4 @@
-import { DurationError, parseDurationMs } from "../../../../lib/util/duration.ts";
+import { durationToMs, requireDuration } from "../../../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
 import {
@@ -185,10 +185,7 @@ function parseFields<T extends object>({ body }: HttpApiRequest, fields: FieldSc
 }
 
 function parseDurationField(name: string, text: string): number {
-  try {
-    return parseDurationMs(text);
-  } catch (error) {
-    if (!(error instanceof DurationError)) throw error;
-    throw new BadRequestError(`${name} must be a duration such as 90s or 2h: ${error.message}`);
-  }
+  const toError = (cause: Error): Error =>
+    new BadRequestError(`${name} must be a duration such as 90s or 2h: ${cause.message}`);
+  return durationToMs(requireDuration(text, toError));
 }

@@ -58,7 +58,6 @@ export {
   formatErrorList,
   getCatalogNodeError,
   getMeshServiceErrors,
-  getMetaPairError,
   getServiceInstanceError,
   getServiceMetaError,
   getUuidError,

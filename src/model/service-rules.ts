@@ -198,7 +198,7 @@ export function getServiceMetaError(
   return undefined;
 }
 
-export function getMetaPairError(key: string, value: string, kind: string): string | undefined {
+function getMetaPairError(key: string, value: string, kind: string): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!/^[a-zA-Z0-9_-]+$/.test(key)) return "Key contains invalid characters";
   if (key.length > MAX_META_KEY_LENGTH)

@@ -1,6 +1,7 @@
 import type { Clock, MonotonicMs, RandomSource } from "../../lib/platform/index.ts";
 import { SetMap } from "../../lib/util/collections/set-map.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { Listeners } from "../../lib/util/listeners.ts";
 import {
   type CheckTransition,
   IGNORE_TOMBSTONES_TIMESTAMP,
@@ -77,7 +78,7 @@ export class LocalState {
   readonly #dirtyChecks = new Set<string>();
   /** Timers for the delayed sync of checks whose output changed but whose status did not. */
   readonly #deferred = new Map<string, Disposable>();
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Listeners<void>();
   readonly #serviceWatchers = new SetMap<string, () => void>();
   readonly #checkWatchers = new SetMap<string, () => void>();
 
@@ -357,8 +358,7 @@ export class LocalState {
 
   /** Calls `run` after every change that must be synced to the catalog. */
   onChange(run: () => void): Disposable {
-    this.#listeners.add(run);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(run) };
+    return this.#listeners.add(run);
   }
 
   /** Calls `run` once when the service is changed or removed. */
@@ -406,7 +406,7 @@ export class LocalState {
   }
 
   #changed(): void {
-    for (const run of this.#listeners) run();
+    this.#listeners.emit();
   }
 
   #notify(watchers: SetMap<string, () => void>, id: string): void {

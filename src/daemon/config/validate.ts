@@ -1,6 +1,6 @@
 import { parseCidr } from "../../lib/util/net/subnet.ts";
 import { isUuid } from "../../lib/util/uuid.ts";
-import { getMetaPairError, MAX_META_PAIRS } from "../../model/index.ts";
+import { getServiceMetaError } from "../../model/index.ts";
 import type { AgentAddresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
 import { validateServiceAndCheckDefinitions } from "./definition-rules.ts";
@@ -135,18 +135,8 @@ function checkNumbers(reader: ConfigReader): void {
 }
 
 function checkNodeMeta(reader: ConfigReader): void {
-  const pairs = Object.entries(reader.stringMap("node_meta"));
-  if (pairs.length > MAX_META_PAIRS)
-    throw new ConfigError(
-      `node_meta invalid: Node metadata cannot contain more than ${MAX_META_PAIRS} key/value pairs`,
-    );
-  for (const [key, value] of pairs) {
-    const why = getMetaPairError(key, value, "");
-    if (why !== undefined)
-      throw new ConfigError(
-        `node_meta invalid: Couldn't load metadata pair ('${key}', '${value}'): ${why}`,
-      );
-  }
+  const error = getServiceMetaError(reader.stringMap("node_meta"), "");
+  if (error !== undefined) throw new ConfigError(`node_meta invalid: ${error}`);
 }
 
 /** Throws `ConfigError`, with Consul's message, if two listeners share an address. */

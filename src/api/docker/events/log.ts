@@ -1,5 +1,6 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
+import { Listeners } from "../../../lib/util/listeners.ts";
 import type { ClusterEvent } from "../../../model/workload/index.ts";
 import { MAX_RETAINED_EVENTS } from "../limits.ts";
 
@@ -15,7 +16,7 @@ const NS_PER_MS = 1_000_000n;
 export class EventLog {
   readonly #clock: Clock;
   readonly #events: TimestampedEvent[] = [];
-  readonly #listeners = new Set<(timed: TimestampedEvent) => void>();
+  readonly #listeners = new Listeners<TimestampedEvent>();
   #last = 0n;
 
   constructor(clock: Clock) {
@@ -41,7 +42,7 @@ export class EventLog {
     };
     this.#events.push(timed);
     if (this.#events.length > MAX_RETAINED_EVENTS) this.#events.shift();
-    for (const listener of this.#listeners) listener(timed);
+    this.#listeners.emit(timed);
   }
 
   /** Returns the retained events at or after `since`. */
@@ -50,7 +51,6 @@ export class EventLog {
   }
 
   onEvent(listener: (timed: TimestampedEvent) => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+    return this.#listeners.add(listener);
   }
 }

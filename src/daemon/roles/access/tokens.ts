@@ -1,9 +1,10 @@
+import { Listeners } from "../../../lib/util/listeners.ts";
 import type { AgentTokens } from "../../config/index.ts";
 
 /** The agent's own ACL tokens, which can be changed at runtime. */
 export class AgentTokenStore {
   #tokens: AgentTokens;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Listeners<void>();
 
   constructor(tokens: AgentTokens) {
     this.#tokens = tokens;
@@ -43,12 +44,11 @@ export class AgentTokenStore {
 
   set(changes: Partial<AgentTokens>): void {
     this.#tokens = { ...this.#tokens, ...changes };
-    for (const listener of this.#listeners) listener();
+    this.#listeners.emit();
   }
 
   /** Calls `listener` whenever a token has been set. */
   onChange(listener: () => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
+    return this.#listeners.add(listener);
   }
 }

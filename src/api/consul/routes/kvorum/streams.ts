@@ -1,13 +1,5 @@
-import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
-import type { JsonValue } from "../../../../lib/util/json.ts";
-import {
-  list,
-  optional,
-  record,
-  type Schema,
-  SchemaError,
-  stringSchema,
-} from "../../../../lib/util/schema.ts";
+import { KvorumError } from "../../../../lib/util/errors.ts";
+import { list, optional, record, type Schema, stringSchema } from "../../../../lib/util/schema.ts";
 import {
   createStreamTransport,
   encodeJsonFrame,
@@ -21,6 +13,7 @@ import { parseWriteOptions, WRITE_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
 import { jsonResponse } from "../../responses/route-response.ts";
 import { pathParam, type Route } from "../../route.ts";
+import { decodeRequest } from "./workload.ts";
 
 interface OperationBody {
   readonly key: string;
@@ -94,12 +87,5 @@ async function perform(
 }
 
 function decode<T>({ body }: HttpApiRequest, schema: Schema<T>): T {
-  const decodeValue = (value: JsonValue): T => {
-    try {
-      return schema(value, "request");
-    } catch (error) {
-      throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
-    }
-  };
-  return decodeBody(body, decodeValue, "invalid JSON: ");
+  return decodeBody(body, (value) => decodeRequest(schema, value), "invalid JSON: ");
 }

@@ -1,7 +1,7 @@
 // Bundles the unit tests. Loading thousands of source files through tsx would take each process
 // several seconds, and the code that tsx emits to keep function names slows down every closure.
-import { readFileSync, symlinkSync } from "node:fs";
-import { SourceMap } from "node:module";
+import { readFileSync } from "node:fs";
+import { isBuiltin, SourceMap } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build, type Plugin } from "esbuild";
@@ -23,7 +23,6 @@ export async function writeBundles(
   jobs: readonly Job[],
   directory: string,
 ): Promise<void> {
-  symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
   await build({
     absWorkingDir: root,
     entryPoints: jobs.map(({ name }) => ({ in: `job:${name}`, out: name })),
@@ -33,7 +32,6 @@ export async function writeBundles(
     splitting: true,
     // Test files are imported for their side effects, which package.json does not declare.
     ignoreAnnotations: true,
-    packages: "external",
     platform: "node",
     format: "esm",
     target: "node20",
@@ -70,6 +68,12 @@ function createPlugin(root: string, jobs: readonly Job[]): Plugin {
       onResolve({ filter: /^node:test$/ }, ({ importer }) =>
         importer === TEST_API ? { external: true } : { path: TEST_API },
       );
+      // Packages are imported by their real path. Through a symbolic link to node_modules, Node can
+      // load a CommonJS package twice, and return an empty copy.
+      onResolve({ filter: /^[^./]/ }, ({ path }) => {
+        const url = isBuiltin(path) ? path : import.meta.resolve(path);
+        return url.endsWith(".ts") ? undefined : { path: url, external: true };
+      });
       // Code finds fixtures and programs relative to its source file.
       onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const source = readFileSync(path, "utf8");

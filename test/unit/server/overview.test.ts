@@ -65,6 +65,7 @@ describe("the overview of a cluster without the orchestrator", () => {
       quota: {
         memory: { getStatus: () => ({ level: "ok" }) },
         tenants: { findFullTenant: () => undefined },
+        listNearlyFullPrefixes: () => [],
       },
       raft: {
         status: () => ({ ...status, configuration: { servers } }),
@@ -93,6 +94,7 @@ function createLeaderContext(state: object): ServerContext {
     quota: {
       memory: { getStatus: () => ({ level: "ok" }) },
       tenants: { findFullTenant: () => undefined },
+      listNearlyFullPrefixes: () => [],
     },
     raft: {
       status: () => ({ configuration: { servers: [] }, leader: { address: "s1" } }),

@@ -72,11 +72,11 @@ describe("a Raft election timer", () => {
     assertCampaignsAfter(follower, 15);
   });
 
-  it("runs on a removed voter only until the removal is committed, and never on a stranger", () => {
+  it("makes a removed voter campaign only until the removal is committed, and never a stranger", () => {
     for (const [members, commit, expected] of [
       ["abc", 1, PRE_CAMPAIGN],
-      ["abc", 2, ""],
-      ["bcd", 1, ""],
+      ["abc", 2, "follower"],
+      ["bcd", 1, "follower"],
     ] as const) {
       const follower = ScriptedCore.follower({ voters: members });
       appendConfiguration(follower, voters("b", "c"), commit);

@@ -75,7 +75,7 @@ export async function runJob(job: Job, options: RunOptions): Promise<JobResult> 
   const child = spawn(process.execPath, args, {
     cwd: root,
     stdio: ["ignore", outputFd, outputFd],
-    env: { ...process.env, NODE_OPTIONS: "", KVORUM_TEST_SUITE: suite },
+    env: createEnvironment(suite),
     timeout: JOB_TIMEOUT_MS,
   });
   closeSync(outputFd);
@@ -92,4 +92,13 @@ export async function runJob(job: Job, options: RunOptions): Promise<JobResult> 
     tests.push({ name: job.name, status: "failed", detail, durationMs: 0 });
   }
   return { job, tests, output, seconds: (performance.now() - started) / 1000 };
+}
+
+/**
+ * Extra CA certificates can triple the startup time of Node, and the tests start thousands of
+ * processes. Only npm needs them, so they are passed under another name.
+ */
+function createEnvironment(suite: Suite): NodeJS.ProcessEnv {
+  const { NODE_EXTRA_CA_CERTS: KVORUM_TEST_NPM_CA_CERTS, ...inherited } = process.env;
+  return { ...inherited, NODE_OPTIONS: "", KVORUM_TEST_SUITE: suite, KVORUM_TEST_NPM_CA_CERTS };
 }

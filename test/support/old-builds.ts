@@ -74,7 +74,8 @@ async function buildOldRelease(commit: string): Promise<string | undefined> {
     await mkdir(cwd);
     await run("git", ["archive", "--output", archive, commit], { cwd: ROOT });
     await run("tar", ["-xf", archive], { cwd });
-    await run("npm", ["ci", "--ignore-scripts", "--include=dev", "--prefer-offline"], { cwd });
+    const env = { NODE_EXTRA_CA_CERTS: process.env["KVORUM_TEST_NPM_CA_CERTS"], ...process.env };
+    await run("npm", ["ci", "--ignore-scripts", "--include=dev", "--prefer-offline"], { cwd, env });
     await run(process.execPath, ["scripts/build.mjs"], { cwd });
     await rename(cwd, target).catch((error: unknown) => {
       if (!existsSync(target)) throw error;

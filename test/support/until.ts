@@ -7,6 +7,7 @@ export function sleep(ms: number): Promise<void> {
  * not slow down a passing test.
  */
 const DEFAULT_TIMEOUT_MS = 90_000;
+const MAX_BACKOFF_MS = 1_000;
 
 /**
  * Polls `condition` until it returns a value other than `undefined` or `false`, and returns that
@@ -22,6 +23,7 @@ export async function until<T>(
   const deadline = performance.now() + timeoutMs;
   let last: unknown;
   for (;;) {
+    const startedAt = performance.now();
     try {
       const value = await condition();
       if (value !== undefined && value !== false) return value;
@@ -31,6 +33,8 @@ export async function until<T>(
     }
     if (performance.now() > deadline)
       throw new Error(`Gave up after ${timeoutMs} ms waiting for: ${what}`, { cause: last });
-    await sleep(intervalMs);
+    // A condition that starts a program would otherwise keep a core busy.
+    const costMs = Math.min(performance.now() - startedAt, MAX_BACKOFF_MS);
+    await sleep(Math.max(intervalMs, costMs));
   }
 }

@@ -108,7 +108,7 @@ class CertificateWorld {
 }
 
 describe("certificates in virtual time", () => {
-  it("are renewed at half their lifetime, and a change to --cert-expiry applies at the next renewal", async () => {
+  it("are renewed at half their lifetime, and a change to --cert-expiry applies at the next renewal [slow]", async () => {
     const world = await CertificateWorld.start(4 * HOUR_MS);
     world.lifetimeMs = HOUR_MS;
     for (const [minutes, issued] of [

@@ -5,7 +5,7 @@ import { runOrFail, seedRangeTests } from "./seeds.ts";
 describe("Raft under random faults", () => {
   seedRangeTests("raft", 1, 3);
 
-  it("produces identical runs for the same seed and different runs for different seeds", async () => {
+  it("produces identical runs for the same seed and different runs for different seeds [slow]", async () => {
     const run = (seed: number): Promise<unknown> =>
       runOrFail({ seed, world: "raft", servers: 3, stormMs: 4_000 });
     const first = await run(7);

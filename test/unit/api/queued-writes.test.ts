@@ -34,7 +34,7 @@ async function expectDropped(t: TestContext, send: () => unknown, disconnect: ()
 }
 
 describe("queued writes", () => {
-  it("finish a burst in order, without delaying other kinds", async () => {
+  it("finish a burst in order, without delaying other kinds [slow]", async () => {
     const queue = new ApiWriteQueue(realClock);
     const request = { caller: "", kind: "a", bytes: 100 };
     let started = 0;

@@ -75,7 +75,7 @@ describe("an agent under a service manager", { timeout: 120_000 }, () => {
     assert.deepEqual(await agent.exited, { code: 0, signal: null }, agent.log());
   });
 
-  it("reports the result of each reload, and logs errors with their journal priority", async (t) => {
+  it("reports the result of each reload, and logs errors with their journal priority [slow]", async (t) => {
     const { directory, data, config, start } = await prepare("reload");
     const agent = start();
     t.after(() => agent.terminate());

@@ -61,7 +61,7 @@ describe("the command line", () => {
     assert.equal((await kvorum(["operator", "raft", "-h"])).code, 0);
   });
 
-  it("shows help for every command", async () => {
+  it("shows help for every command [slow]", async () => {
     for (const argv of [
       ["agent"],
       ["kv", "get"],

@@ -243,7 +243,7 @@ describe("Docker-style commands", () => {
     );
   });
 
-  it("parse --env-file without Node intercepting the flag", async () => {
+  it("parse --env-file without Node intercepting the flag [slow]", async () => {
     const directory = createTempDirectory("env-file");
     try {
       writeFileSync(join(directory, "env"), "# of the service\nA=1\n");

@@ -21,7 +21,7 @@ describe("bin/kvorum", () => {
     assert.equal(getOutput(process.execPath, [PROGRAM, "version"]), expected);
   });
 
-  it("passes its arguments through unchanged", () => {
+  it("passes its arguments through unchanged [slow]", () => {
     assert.throws(
       () =>
         execFileSync(PROGRAM, ["no such $command *"], {

@@ -15,7 +15,7 @@ print("ready", flush=True)
 print(s.recv(9999).decode(), flush=True)`;
 
 describe("SyslogWriter", () => {
-  it("reports an unavailable daemon once and resumes sending prioritized lines when it recovers", async (t) => {
+  it("reports an unavailable daemon once and resumes sending prioritized lines when it recovers [slow]", async (t) => {
     if (process.platform !== "linux" || spawnSync("python3", ["-V"]).status !== 0)
       return cannotRun(t, "Linux and Python 3, to receive datagrams");
     const path = join(createTempDirectory("syslog"), "log");

@@ -39,7 +39,7 @@ describe("the defaults of a front end", () => {
     );
   });
 
-  it("restart containers in place for each kind of Kubernetes workload", async () => {
+  it("restart containers in place for each kind of Kubernetes workload [slow]", async () => {
     await using swarm = await KubeSwarm.start();
     for (const kind of ["Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"] as const)
       swarm.apply(kind, kind.toLowerCase(), buildWorkload("web:1"));

@@ -163,7 +163,7 @@ function listHosts(count: number, domain: string): string[] {
 }
 
 describe("ACME certificates", () => {
-  it("are obtained once, outlast their route, and are renewed after two thirds of their life", async () => {
+  it("are obtained once, outlast their route, and are renewed after two thirds of their life [slow]", async () => {
     await using site = new Site();
     site.setRoute("a", ["A.example.com", ""]);
     site.elect();

@@ -124,7 +124,7 @@ describe("the condition of a service", () => {
     assert.match(text.join("\n"), /→ Bring n2 back: it is not ready/);
   });
 
-  it("stays failing throughout a crash loop, with one identity and start time", async () => {
+  it("stays failing throughout a crash loop, with one identity and start time [slow]", async () => {
     await using swarm = createCluster();
     swarm.addService("web", { TaskTemplate: CRASH });
     swarm.addService("next", { DependsOn: [{ Service: "web", Condition: "completed" }] });

@@ -141,7 +141,7 @@ describe("node lifecycle", () => {
     assert.deepEqual(swarm.running("web"), ["1@n2", "2@n2", "3@n2", "4@n2"]);
   });
 
-  it("keeps the tasks of nodes that were unreachable while there was no quorum", async () => {
+  it("keeps the tasks of nodes that were unreachable while there was no quorum [slow]", async () => {
     let quorum = true;
     const tamper = (changes: readonly WorkloadChange[]): readonly WorkloadChange[] => {
       if (!quorum) throw new KvorumError("unavailable", "there is no quorum");

@@ -319,7 +319,7 @@ describe("the workload summary", () => {
     assert.deepEqual(listCodes(swarm), []);
   });
 
-  it("lists a Deployment under both of its names until its new version is ready", async () => {
+  it("lists a Deployment under both of its names until its new version is ready [slow]", async () => {
     const starts: Behaviour["starts"] = ({ spec }) => spec.ContainerSpec?.Image === "good";
     await using swarm = await KubeSwarm.start({ behaviour: { starts } });
     const names = ["web", "Deployment default/web"];
@@ -353,7 +353,7 @@ describe("the workload summary", () => {
     );
   });
 
-  it("reports the failed runs of a CronJob as one problem until a run succeeds", async () => {
+  it("reports the failed runs of a CronJob as one problem until a run succeeds [slow]", async () => {
     let outcome: "failed" | "complete" = "failed";
     await using swarm = await KubeSwarm.start({ behaviour: { ends: () => outcome } });
     const spec = { schedule: "* * * * *", jobTemplate: buildJob("app:1") };
@@ -370,7 +370,7 @@ describe("the workload summary", () => {
     assert.equal(swarm.names("Job").length, 2);
   });
 
-  it("reports failed Jobs that were deleted at once until a run succeeds", async () => {
+  it("reports failed Jobs that were deleted at once until a run succeeds [slow]", async () => {
     let outcome: "failed" | "complete" = "failed";
     await using swarm = await KubeSwarm.start({ behaviour: { ends: () => outcome } });
     const expiring = buildJob("app:1", { ttlSecondsAfterFinished: 0 });

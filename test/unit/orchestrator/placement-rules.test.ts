@@ -232,7 +232,7 @@ describe("the scheduler", () => {
     });
   }
 
-  it("allocates every address of a /16 network exactly once", () => {
+  it("allocates every address of a /16 network exactly once [slow]", () => {
     const pool = AddressPool.of({ Subnet: "10.244.0.0/16", Gateway: "10.244.0.1" });
     const addresses = new Set(Array.from({ length: 65_533 }, () => pool?.take()));
     assert(addresses.size === 65_533 && !addresses.has(undefined));

@@ -24,7 +24,7 @@ it("accepts node reports only after catching up and while still the leader", asy
   });
 });
 
-it("returns a retryable error for requests that arrive before the cluster is bootstrapped", async () => {
+it("returns a retryable error for requests that arrive before the cluster is bootstrapped [slow]", async () => {
   await using swarm = new FakeSwarm();
   const orchestrator = createOrchestrator(swarm.context, {}, createEngineAdapter);
   await using term = new Scope();

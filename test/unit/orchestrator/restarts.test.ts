@@ -32,7 +32,7 @@ async function createExitingSwarm(
 }
 
 describe("task restarts", () => {
-  it("restarts a task according to its restart condition", async () => {
+  it("restarts a task according to its restart condition [slow]", async () => {
     const counts: Record<string, boolean> = {};
     for (const Condition of ["none", "on-failure", "any"] as const) {
       for (const how of ["complete", "failed"] as const) {
@@ -68,7 +68,7 @@ describe("task restarts", () => {
     );
   });
 
-  it("counts only the attempts within the restart window", async () => {
+  it("counts only the attempts within the restart window [slow]", async () => {
     const tasksWithin = async (seconds: number): Promise<number> => {
       await using swarm = await createExitingSwarm("failed", {
         MaxAttempts: 2,

@@ -104,7 +104,7 @@ describe("after a clock that was ahead is corrected", () => {
     assert.equal(swarm.service("web").updateStatus?.state, "completed");
   });
 
-  it("a CronJob runs on schedule again", async (t) => {
+  it("a CronJob runs on schedule again [slow]", async (t) => {
     await using swarm = await startKubernetes(t, 0);
     swarm.apply("CronJob", "tick", {
       spec: { schedule: "* * * * *", jobTemplate: { spec: { template } } },

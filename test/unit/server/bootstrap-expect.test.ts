@@ -68,7 +68,7 @@ describe("bootstrap_expect over gossip", () => {
   };
   const gossip = { ...createServerConfig(1).gossip, lan: pool };
 
-  it("does not bootstrap until the server with a conflicting expect value leaves", async () => {
+  it("does not bootstrap until the server with a conflicting expect value leaves [slow]", async () => {
     await using cluster = new TestCluster();
     const first = await cluster.add(1, { gossip, bootstrapExpect: 2 });
     const join = { ...createServerConfig(1).join, startJoin: [first.pools?.lan.address ?? ""] };

@@ -25,7 +25,7 @@ function setUp() {
 }
 
 describe("CatalogReadCache", () => {
-  it("counts the size of requests toward the cache limit", () => {
+  it("counts the size of requests toward the cache limit [slow]", () => {
     const { of, reads } = setUp();
     of("web")();
     for (let index = 0; index < 100; index++) of(String(index).padEnd(256 * 1024))();

@@ -19,7 +19,7 @@ describe("stale reads on a new server", () => {
     await assert.rejects(backend.saveSnapshot({ options }), { code: "no-leader" });
   });
 
-  it("include every earlier write while the server catches up", async () => {
+  it("include every earlier write while the server catches up [slow]", async () => {
     await using cluster = await TestCluster.start(1);
     const { leader } = cluster;
     for (const name of [...Array(20).keys(), "last"]) {

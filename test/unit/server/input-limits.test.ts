@@ -96,7 +96,7 @@ describe("MessagePack with millions of values", () => {
     await assert.rejects(measureSnapshot(chunks, options), /too many values/);
   });
 
-  it("is refused in a Consul snapshot", async () => {
+  it("is refused in a Consul snapshot [slow]", async () => {
     const chunks = new PassThrough().end(encodeEmptyMaps(MAX_RECORD_VALUES));
     await assert.rejects(readConsulRecords(chunks).next(), /more than \d+ values/);
   });
@@ -165,7 +165,7 @@ describe("a prepared query template", () => {
 });
 
 describe("HCL", () => {
-  it("joins any number of repeated blocks, and reads a heredoc of any length", () => {
+  it("joins any number of repeated blocks, and reads a heredoc of any length [slow]", () => {
     const text = `${"a {}\n".repeat(100_000)}b = <<-E\n${" x\n".repeat(150_000)}E\n`;
     const { a, b } = parseHcl(text) as { a: readonly never[]; b: string };
     assert.deepEqual([a.length, b.length], [100_000, 300_000]);

@@ -127,7 +127,7 @@ describe("a write that does not grow a full store", () => {
 
 describe("a store that was above the default quota before quotas existed", () => {
   for (const version of [2, 3, 5])
-    it(`gets room to grow and to restore once, when upgraded from log version ${version}`, async () => {
+    it(`gets room to grow and to restore once, when upgraded from log version ${version} [slow]`, async () => {
       await using scope = new Scope();
       const harness = createStore(version, 20 * MIB);
       if (version === 5)

@@ -431,7 +431,7 @@ describe("the store quota", () => {
       assert.deepEqual(bench.harness.store.configEntries.find("", undefined).value, []);
     });
 
-  it("stores the check status and maintenance of a service whose update is refused", async () => {
+  it("stores the check status and maintenance of a service whose update is refused [slow]", async () => {
     await using cluster = await TestCluster.start(1);
     const { leader } = cluster;
     const write = async (more: Parameters<typeof register>[0]) =>
@@ -523,7 +523,7 @@ describe("the store quota", () => {
     });
   });
 
-  it("refuses through a follower at the lowest server's quota, until data is deleted", async () => {
+  it("refuses through a follower at the lowest server's quota, until data is deleted [slow]", async () => {
     await using cluster = await TestCluster.start(1);
     const limits = { ...createServerConfig(2).limits, storeQuotaBytes: MIB };
     const { leader } = cluster;

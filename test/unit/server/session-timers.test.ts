@@ -181,7 +181,7 @@ describe("LockDelayTracker", () => {
     assert.deepEqual([listDelayed(), stored], ["bd", ["d", "b", "c"]]);
   });
 
-  it("drops the delay that ends first when it is full", () => {
+  it("drops the delay that ends first when it is full [slow]", () => {
     const delays = new LockDelayTracker(new ManualClock());
     for (let at = 1; at <= MAX_LOCK_DELAYS + 1; at++) delays.hold(key(`${at}`), at * 1e6);
     assert.deepEqual([delays.isDelayed(key("1")), delays.isDelayed(key("2"))], [false, true]);

@@ -175,7 +175,7 @@ describe("RemoteExec", () => {
     assert.equal([...keys.values.keys()].join(" "), "_rexec/s1/job");
   });
 
-  it("runs at most 32 jobs concurrently", async () => {
+  it("runs at most 32 jobs concurrently [slow]", async () => {
     for (let at = 0; at < 33; at++) submitJob({ Command: "true" }, `e${at}`);
 
     await exitCode();

@@ -99,7 +99,7 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
     }
   });
 
-  it("survives a slow start as a plain process", async () => {
+  it("survives a slow start as a plain process [slow]", async () => {
     await using node = new TestNode(servers, { engine: undefined, directory, processes: true });
     const Healthcheck = { Test: ["CMD", "ls", `${directory}/ok`], Interval: 2e7, Retries: 1 };
     const row = assign({ Image: "process", Args: ["sleep", "1000"], Healthcheck });

@@ -74,7 +74,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     return join(directory, name);
   }
   for (const [title, breakEngine, expected] of failures) {
-    it(`reports the error, still runs process tasks and shuts down cleanly if the engine ${title}`, async () => {
+    it(`reports the error, still runs process tasks and shuts down cleanly if the engine ${title} [slow]`, async () => {
       await using engine = await MockEngine.start(directory);
       await using node = new TestNode(servers, {
         engine: breakEngine(engine),
@@ -168,7 +168,7 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
     );
   });
 
-  it("delays the restart of a container that crashed, but not of one that the engine stopped", async () => {
+  it("delays the restart of a container that crashed, but not of one that the engine stopped [slow]", async () => {
     await using engine = await MockEngine.start(directory);
     engine.networks = [{ Name: "bridge", Created: "2026-01-03T00:00:00Z" }];
     await using _node = new TestNode(servers, { engine: engine.url, directory, clock });

@@ -14,7 +14,7 @@ describe("container tasks", () => {
   const directory = createTempDirectory("engine");
   after(() => removeDirectory(directory));
 
-  it("starts containers concurrently with a minimal number of requests", async () => {
+  it("starts containers concurrently with a minimal number of requests [slow]", async () => {
     await using engine = await MockEngine.start(directory);
     engine.together = 20;
     const servers = new FakeServers();

@@ -101,7 +101,7 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
     assert.deepEqual([...engine.containers.keys()], [buildTaskName(assigned), "from-commit"]);
   });
 
-  it("removes containers left over from the agent's previous node ID, but not those of another agent", async () => {
+  it("removes containers left over from the agent's previous node ID, but not those of another agent [slow]", async () => {
     const [previousId = "", otherId = "", newId = ""] = [1, 2, 3].map(() =>
       randomBytes(13).toString("hex").slice(1),
     );

@@ -120,7 +120,7 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
   beforeEach(setUp);
   afterEach(tearDown);
 
-  it("starts a task again that is restored while the node is still removing it", async () => {
+  it("starts a task again that is restored while the node is still removing it [slow]", async () => {
     const row = await run(task(SLEEP));
     let release: (() => void) | undefined;
     node.onDeregister = () => new Promise((resolve) => (release = resolve));
@@ -162,7 +162,7 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
     assert.equal(servers.tasks.get(row.id)?.status.containers?.[0]?.state, "exited");
   });
 
-  it("reports the end of a removed job instead of running it again, even after a restart", async () => {
+  it("reports the end of a removed job instead of running it again, even after a restart [slow]", async () => {
     const log = join(directory, "runs");
     const job = task({ Image: "process", Command: ["sh", "-c", `echo run >> ${log}`] });
     servers.assign(job);
@@ -176,7 +176,7 @@ describe("tasks after a restore", { timeout: 600_000 }, () => {
   });
 
   for (let seed = 1; seed <= SEEDS; seed++)
-    it(`runs exactly the tasks that are shown as running, seed ${seed}`, async () => {
+    it(`runs exactly the tasks that are shown as running, seed ${seed} [slow]`, async () => {
       const random = new SimRandom(seed, "restores");
       const backups: (readonly TaskRow[])[] = [[]];
       const ended = new Set<string>();
@@ -237,7 +237,7 @@ describe("tasks of a host that reboots", { timeout: 120_000 }, () => {
       host.bootId = bootId;
     });
 
-  it("shows no failure for exits during the shutdown, and starts nothing more", async () => {
+  it("shows no failure for exits during the shutdown, and starts nothing more [slow]", async () => {
     const rows = await runAll();
     host.isShuttingDown = true;
     rows.forEach(kill);
@@ -245,7 +245,7 @@ describe("tasks of a host that reboots", { timeout: 120_000 }, () => {
     assert.deepEqual(rows.flatMap(listRunningContainers), []);
   });
 
-  it("shows no failure for tasks that are gone after the boot, but shows later ones", async () => {
+  it("shows no failure for tasks that are gone after the boot, but shows later ones [slow]", async () => {
     const rows = await runAll();
     await killWhileDown(rows, "second");
     assert.equal(await countFailures(rows), 0);
@@ -254,7 +254,7 @@ describe("tasks of a host that reboots", { timeout: 120_000 }, () => {
     assert.equal(await countFailures([later]), 1);
   });
 
-  it("shows the failures of tasks that ended while only the agent was down", async () => {
+  it("shows the failures of tasks that ended while only the agent was down [slow]", async () => {
     const rows = await runAll();
     await killWhileDown(rows, "first");
     assert.equal(await countFailures(rows), rows.length);

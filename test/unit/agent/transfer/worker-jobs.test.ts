@@ -62,7 +62,7 @@ describe("a volume worker", { concurrency: true }, () => {
       assert.equal((await result)?.error, "b: the copy differs from the original");
   });
 
-  it("warns of an archive without files", async () => {
+  it("warns of an archive without files [slow]", async () => {
     using scratch = new Scratch();
     const tree = scratch.createTree("tree", "touch old");
     const job = new Job("a", tree, { kind: "stage", id: "1", keepsSetuid: false });

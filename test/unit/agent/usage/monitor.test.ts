@@ -93,7 +93,7 @@ describe("usage monitor and the leader's store", () => {
     assert.deepEqual([node?.usage, node?.missing], [null, "unreachable"]);
   });
 
-  it("backfills an hour of history to a new leader with the next report", async () => {
+  it("backfills an hour of history to a new leader with the next report [slow]", async () => {
     await using world = new UsageWorld();
     world.addAgent("a");
     await world.deploy(1);

@@ -50,7 +50,7 @@ describe("a client with many requests", () => {
 });
 
 describe("a streamed list", () => {
-  it("is received while the consumer is busy, and can still be canceled", async (t) => {
+  it("is received while the consumer is busy, and can still be canceled [slow]", async (t) => {
     let isSent = false;
     using client = await connectToMock(t, (_, response) =>
       response.end(JSON.stringify(Array(2_000).fill("k".repeat(10_000))), () => {

@@ -39,7 +39,7 @@ describe("a sidecar's replicas", () => {
 });
 
 describe("translation", () => {
-  it("creates the project's secret that a route label names, and keeps it while in use", async () => {
+  it("creates the project's secret that a route label names, and keeps it while in use [slow]", async () => {
     const yaml = `${app("deploy: { labels: { kvorum.route: 'a.test:80', kvorum.route.tls: tls } }")}secrets: { tls: { file: tls.pem } }`;
     const read = (pem: string) => readCompose({ "compose.yaml": yaml, "tls.pem": pem });
     const [old, renewed] = [await read("old"), await read("renewed")];

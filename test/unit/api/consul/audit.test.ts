@@ -35,7 +35,7 @@ describe("the audit log", () => {
     assert.ok(!JSON.stringify(records).includes("secret"));
   });
 
-  it("records the opening of a stream, but not its data", async () => {
+  it("records the opening of a stream, but not its data [slow]", async () => {
     const paths: string[] = [];
     const { platform } = testOptions(new ScriptedBackend({}), {}, new TestLog());
     const options = {

@@ -228,7 +228,7 @@ describe("the API of current Consul", () => {
     assert.equal((await send("PUT kv/other", 1, SecretID)).status, 403);
   });
 
-  it("marks results that ACLs filtered, except for anonymous callers", async () => {
+  it("marks results that ACLs filtered, except for anonymous callers [slow]", async () => {
     await json("PUT kv/hidden/a", 1);
     await json("PUT agent/service/register", { Name: "hidden" });
     await until(
@@ -373,7 +373,7 @@ describe("the API of current Consul", () => {
     assert.deepEqual([node.Node, others], ["watched", []]);
   });
 
-  it("runs H2PING, UDP and TLS checks, and supports the newer HTTP check options", async () => {
+  it("runs H2PING, UDP and TLS checks, and supports the newer HTTP check options [slow]", async () => {
     const web = await listen(
       createServer((_, response) => response.writeHead(302, { Location: "/" }).end()),
     );

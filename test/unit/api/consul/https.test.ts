@@ -80,7 +80,7 @@ describe("the HTTPS listener", () => {
     await plain[Symbol.asyncDispose]();
   });
 
-  it("passes verification only for clients that trust its CA and use a matching name", async () => {
+  it("passes verification only for clients that trust its CA and use a matching name [slow]", async () => {
     await using server = await start();
     await assert.rejects(getLeader(server, { authorities: [] }), {
       message: /x509: certificate signed by unknown authority$/,

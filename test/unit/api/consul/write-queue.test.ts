@@ -69,7 +69,7 @@ describe("the write queue", () => {
     assert.deepEqual(sent, []);
   });
 
-  it("holds back large KV writes, transactions and registrations", async () => {
+  it("holds back large KV writes, transactions and registrations [slow]", async () => {
     const clock = new ManualClock();
     const platform = { ...testOptions(new ScriptedBackend({})).platform, clock };
     const commits: ((done: boolean) => void)[] = [];

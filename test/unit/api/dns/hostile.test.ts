@@ -89,7 +89,7 @@ describe("DNS under hostile input", () => {
     assert.equal(got.length, 2 * (2 + got.readUInt16BE(0)));
   });
 
-  it("handles pipelined queries split at arbitrary offsets", async () => {
+  it("handles pipelined queries split at arbitrary offsets [slow]", async () => {
     await using dns = await TestDns.start(WEB);
     const question = encodeTestQuery("A web.service.consul");
     const length = Buffer.alloc(2);
@@ -170,7 +170,7 @@ describe("DNS under hostile input", () => {
     );
   });
 
-  it("shuffles records roughly uniformly", async () => {
+  it("shuffles records roughly uniformly [slow]", async () => {
     await using dns = await TestDns.start(WEB);
     const times = new Map<number, number>();
     for (let round = 0; round < 300; round++) {

@@ -94,7 +94,7 @@ const QUERY = {
 } as const;
 
 describe("a gossip member under hostile input", () => {
-  it("survives malformed datagrams and counts them", async (t) => {
+  it("survives malformed datagrams and counts them [slow]", async (t) => {
     const loop = await freeLoopback();
     // Reject the captured members so that the test never contacts their addresses.
     const guard = {

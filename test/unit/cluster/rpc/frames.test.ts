@@ -11,7 +11,7 @@ import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { createSeededRandom } from "../../../support/numbers.ts";
 
 describe("FrameReader", () => {
-  it("yields the same frames for any chunking of the input", () => {
+  it("yields the same frames for any chunking of the input [slow]", () => {
     const frames = [
       encodeFrame(FRAME_KIND.ping, Buffer.alloc(0)),
       encodeFrame(FRAME_KIND.call, Buffer.from("abc")),

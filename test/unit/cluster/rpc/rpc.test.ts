@@ -148,7 +148,7 @@ describe("RpcTransport", () => {
     );
   });
 
-  it("delivers a small response while a large one is still in transit", async () => {
+  it("delivers a small response while a large one is still in transit [slow]", async () => {
     const value = "x".repeat(20_000_000);
     two.serve(
       createFakeBackend({
@@ -168,7 +168,7 @@ describe("RpcTransport", () => {
     assert.deepEqual(order, ["small", "large"]);
   });
 
-  it("returns a catalog with more than 65,535 names", async () => {
+  it("returns a catalog with more than 65,535 names [slow]", async () => {
     const value = Object.fromEntries(Array.from({ length: 65_536 }, (_, at) => [`s${at}`, []]));
     two.serve(
       createFakeBackend({

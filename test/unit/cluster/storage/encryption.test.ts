@@ -26,7 +26,7 @@ const MARKER = "plain-text-marker";
 const TOKENS = "acl-tokens.json";
 
 describe("encryption of the data directory", () => {
-  it("enables encryption, rotates the key and disables it online without losing data", async () => {
+  it("enables encryption, rotates the key and disables it online without losing data [slow]", async () => {
     await using server = await TestDataDir.create();
     await server.use("", async ({ log, snapshots, files }) => {
       await log.write(

@@ -93,7 +93,7 @@ describe("LevelDbRaftLog", () => {
     assertEntries(stored.entries, commands(31, 50));
   });
 
-  it("reclaims the disk space of compacted entries", async () => {
+  it("reclaims the disk space of compacted entries [slow]", async () => {
     await using bench = await StorageFixture.create();
     await using storage = await bench.open();
     await storage.log.load();

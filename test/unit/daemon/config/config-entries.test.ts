@@ -23,7 +23,7 @@ describe("config_entries.bootstrap", () => {
     }
   });
 
-  it("stores valid entries and warns that they have no effect", async () => {
+  it("stores valid entries and warns that they have no effect [slow]", async () => {
     const config = await load(
       { kind: "service-intentions", name: "db" },
       { ...defaults, protocol: "http" },

@@ -5,7 +5,7 @@ import { Client, KvorumError, loadConfig, startAgent } from "../../../../src/ind
 import { until } from "../../../support/until.ts";
 
 describe("embedded agent", () => {
-  it("starts without settings, runs alongside other agents and releases its ports", async () => {
+  it("starts without settings, runs alongside other agents and releases its ports [slow]", async () => {
     let port = 0;
     {
       await using one = await startAgent();
@@ -38,7 +38,7 @@ describe("embedded agent", () => {
     );
   });
 
-  it("joins another agent by its gossip address", async () => {
+  it("joins another agent by its gossip address [slow]", async () => {
     await using server = await startAgent();
     const config = await loadConfig({
       dev: true,
@@ -82,7 +82,7 @@ describe("embedded agent", () => {
     await agent[Symbol.asyncDispose]();
   });
 
-  it("fails to start if an address is in use", async () => {
+  it("fails to start if an address is in use [slow]", async () => {
     await using agent = await startAgent();
     const port = Number(agent.httpAddress.split(":").at(-1));
     const config = await loadConfig({ dev: true, settings: { ports: { http: port } } });
@@ -141,7 +141,7 @@ describe("Client", () => {
     await assert.rejects(unreachableClient.watchKey("any").next(), /connection refused/);
   });
 
-  it("passes a lock to the next waiter and stores the holder's value", async () => {
+  it("passes a lock to the next waiter and stores the holder's value [slow]", async () => {
     await using agent = await startAgent();
     const client = agent.client();
     const first = await client.lock("leader", { value: "first" });
@@ -166,7 +166,7 @@ describe("Client", () => {
     await lost;
   });
 
-  it("limits a semaphore to the configured number of holders", async () => {
+  it("limits a semaphore to the configured number of holders [slow]", async () => {
     await using agent = await startAgent();
     const client = agent.client();
     await using one = await client.lock("seats", { limit: 2 });

@@ -155,7 +155,7 @@ describe("assignment deltas", () => {
     assert.deepEqual([tasks.length, delta], [MAX_ASSIGNMENT_HISTORY + 1, undefined]);
   });
 
-  it("are throttled only while thousands of tasks are changing", async () => {
+  it("are throttled only while thousands of tasks are changing [slow]", async () => {
     const { fixture, sent, clock, read } = createFixture();
     fixture.write([task("a", { nodeId: "n1" })]);
     await read();

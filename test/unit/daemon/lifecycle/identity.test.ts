@@ -49,7 +49,7 @@ describe("swarm certificates", () => {
     );
   }
 
-  it("allows connections in both directions during a CA rotation, even with agents that have not seen the rotation", async () => {
+  it("allows connections in both directions during a CA rotation, even with agents that have not seen the rotation [slow]", async () => {
     const next = await createCa("swarm-ca 2", now);
     const issued = await issueNodeCertificate(next, about);
     const certificate = issued.certificate + (await crossSign(authority, next));

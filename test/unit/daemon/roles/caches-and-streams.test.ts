@@ -143,7 +143,7 @@ describe("caches with ACLs", { timeout: 120_000 }, () => {
 });
 
 describe("large results on a server", { timeout: 120_000 }, () => {
-  it("a journal stream delivers every event of a burst, including after the client resumes", async () => {
+  it("a journal stream delivers every event of a burst, including after the client resumes [slow]", async () => {
     await using server = await startServer();
     const collectIds = async (response: Response, count: number): Promise<readonly string[]> => {
       let text = "";
@@ -188,7 +188,7 @@ describe("large results on a server", { timeout: 120_000 }, () => {
     assert.equal(results.length, 150_001);
   });
 
-  it("a large transaction is not applied while too many others have unread results", async () => {
+  it("a large transaction is not applied while too many others have unread results [slow]", async () => {
     await using server = await startServer();
     for (let index = 0; index < 4; index++)
       await server.manage("PUT", `kv/tree/${index}`, "x".repeat(400_000));

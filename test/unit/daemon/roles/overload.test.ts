@@ -9,7 +9,7 @@ const WAITING = 12;
 const [NOISY, QUIET] = ["noisy-secret", "quiet-secret"];
 
 describe("an overloaded agent", () => {
-  it("delays and refuses the token that sends a burst, and reports that in metrics", async (t) => {
+  it("delays and refuses the token that sends a burst, and reports that in metrics [slow]", async (t) => {
     const level = FLOW_LEVELS["store-writes"];
     const original = { ...level };
     t.after(() => Object.assign(level, original));

@@ -69,7 +69,7 @@ async function verify(
 
 describe("certificates from a wrong clock", () => {
   for (const [name, at] of Object.entries(WRONG_TIMES))
-    it(`are accepted and due for renewal after a clock was ${name}`, async () => {
+    it(`are accepted and due for renewal after a clock was ${name} [slow]`, async () => {
       const ca = await createCa("swarm-ca", at);
       const { validFrom, validTo } = new X509Certificate(ca.certificate);
       assert.ok(Date.parse(validFrom) < now && now + 3650 * DAY_MS < Date.parse(validTo));
@@ -80,7 +80,7 @@ describe("certificates from a wrong clock", () => {
       }
     });
 
-  it("are rejected if another CA or a configured CA signed them", async () => {
+  it("are rejected if another CA or a configured CA signed them [slow]", async () => {
     const at = WRONG_TIMES["60 days ahead"];
     const server = await issue("manager", now);
     const foreign = await issue("manager", at, await createCa("swarm-ca", now));

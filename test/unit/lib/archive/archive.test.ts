@@ -164,7 +164,7 @@ describe("extraction", () => {
       await assert.rejects(extract(scratch.createTree(`t${at}`), input), /invalid archive/);
   });
 
-  it("rejects a preallocated file whose end was never written", async () => {
+  it("rejects a preallocated file whose end was never written [slow]", async () => {
     using scratch = new Scratch();
     const whole = pack(scratch.createTree("source", "seq 1000 > a; seq 800000 > b"));
     const inputs = [0, 4096].map((end) => Buffer.from(whole).fill(0, end));
@@ -203,7 +203,7 @@ describe("extraction", () => {
     assert.match(warnings.list().join(), /"a" is followed by \d+ zero bytes/);
   });
 
-  it("accepts the padding of large records", async () => {
+  it("accepts the padding of large records [slow]", async () => {
     using scratch = new Scratch();
     const source = scratch.createTree("source", "seq 30000 > a");
     for (const blocks of [126, 301, 8192]) {
@@ -223,7 +223,7 @@ describe("replacing a tree's contents", () => {
     stageContents(tree, "1", async (staged) => void (await extract(staged, archive)));
   const OLD = "mkdir a; echo old > a/old; echo old > large";
 
-  it("keeps the current files until the commit", async () => {
+  it("keeps the current files until the commit [slow]", async () => {
     using scratch = new Scratch();
     const [source, tree] = [scratch.createSample(), scratch.createTree("tree", OLD)];
     const before = describeTree(tree, "");
@@ -237,7 +237,7 @@ describe("replacing a tree's contents", () => {
     assert.equal(describeTree(tree), describeTree(source));
   });
 
-  it("finishes a commit that was interrupted after any rename", async () => {
+  it("finishes a commit that was interrupted after any rename [slow]", async () => {
     using scratch = new Scratch();
     const source = scratch.createTree("source", "mkdir a; echo new > a/new; echo new > b");
     const staging = ".kvorum-import-1";

@@ -69,7 +69,7 @@ describe("file sets", () => {
     return directory;
   };
 
-  it("have a digest that survives a transfer and covers modes, but not times", async (t) => {
+  it("have a digest that survives a transfer and covers modes, but not times [slow]", async (t) => {
     const directory = createDirectory(t);
     symlinkSync("/nowhere", join(directory, "link"));
     writeFileSync(join(directory, "é".repeat(100)), "text");

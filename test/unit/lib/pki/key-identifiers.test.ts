@@ -24,7 +24,7 @@ function keyIds(pem: string): {
   };
 }
 
-it("links every issued certificate to its issuer by key identifiers", async () => {
+it("links every issued certificate to its issuer by key identifiers [slow]", async () => {
   const now = Date.now();
   const [ca, next] = [await createCa("ca", now), await createCa("next", now)];
   const request = {

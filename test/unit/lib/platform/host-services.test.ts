@@ -207,7 +207,7 @@ describe("TLS client", () => {
     serverName: "",
   };
 
-  it("uses the configured CAs and client certificate for HTTPS", async () => {
+  it("uses the configured CAs and client certificate for HTTPS [slow]", async () => {
     const options = { cert: SERVER_CERT, key: SERVER_KEY, ca: TEST_CA_CERT, requestCert: true };
     const address = await listenOnFreePort(
       https.createServer(options, (_, response) => void response.end("well")),
@@ -244,7 +244,7 @@ describe("TLS client", () => {
     );
   });
 
-  it("reports certificate errors with Go's priority and messages, unless skipVerify is set", async () => {
+  it("reports certificate errors with Go's priority and messages, unless skipVerify is set [slow]", async () => {
     const web = new NodeOutboundHttpClient();
     const send = (address: string, changes: object) =>
       web.request({

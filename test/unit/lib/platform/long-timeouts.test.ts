@@ -52,7 +52,7 @@ describe("a timeout of a month", () => {
     assert.equal(exitCode, 0);
   });
 
-  it("is never passed to Node's built-in timers, because all direct timer calls use constant delays", () => {
+  it("is never passed to Node's built-in timers, because all direct timer calls use constant delays [slow]", () => {
     const allowed =
       /^src\/(ui\/|lib\/platform\/(dial\/timer|event-loop\/loop-lag|runtime-metrics)\.ts)/;
     const calls = listProjectFiles()

@@ -13,7 +13,7 @@ describe("ByteCollector", () => {
       "small views of large buffers": [1_000, (byte) => Buffer.alloc(65_536, byte).subarray(0, 1)],
     };
   for (const [name, [count, create]] of Object.entries(chunkings)) {
-    it(`uses memory in proportion to the bytes of ${name}`, () => {
+    it(`uses memory in proportion to the bytes of ${name} [slow]`, () => {
       const before = liveBytes();
       const collector = new ByteCollector();
       for (let index = 0; index < count; index++) collector.add(create(index % 251));

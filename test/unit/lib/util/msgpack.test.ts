@@ -66,7 +66,7 @@ describe("MessagePack", () => {
   it("rejects a bigint beyond 64 bits", () =>
     assert.throws(() => encodeMsgpack([2n ** 64n]), { code: "too-large" }));
 
-  it("round-trips a nested object with more than 65,535 keys", () => {
+  it("round-trips a nested object with more than 65,535 keys [slow]", () => {
     const value = {
       small: { a: 1 },
       large: Object.fromEntries(Array.from({ length: 65_600 }, (_, at) => [`s${at}`, [at]])),
@@ -101,7 +101,7 @@ describe("MessagePack", () => {
       assert.throws(() => decodeMsgpack(Uint8Array.from(bytes)), { code: "corrupt" }));
   }
 
-  it("decodes random bytes or rejects them as corrupt", () => {
+  it("decodes random bytes or rejects them as corrupt [slow]", () => {
     let state = 12345;
     for (let round = 0; round < 20_000; round++) {
       const bytes = Buffer.alloc(1 + (round % 40));

@@ -90,7 +90,7 @@ describe("Re2Pattern (Go's regexp syntax)", () => {
     });
   }
 
-  it("quickly rejects patterns that would be slow to compile", () => {
+  it("quickly rejects patterns that would be slow to compile [slow]", () => {
     const began = performance.now();
     for (const pattern of [
       "(?:(?:a{0,31}){0,31}){5}{2}",

@@ -35,7 +35,7 @@ function listDecisions(authorizer: Authorizer): unknown[] {
 }
 
 describe("AuthorizerFactory", () => {
-  it("decides like one merged policy, for any number of policies", () => {
+  it("decides like one merged policy, for any number of policies [slow]", () => {
     const factory = new AuthorizerFactory({ defaultPolicy: "deny" });
     for (let seed = 0; seed < 300; seed++) {
       const random = new SimRandom(seed);

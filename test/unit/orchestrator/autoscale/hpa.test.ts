@@ -38,7 +38,7 @@ function listReasons(swarm: KubeSwarm): readonly (string | undefined)[] {
 
 describe("a HorizontalPodAutoscaler", () => {
   for (const kind of ["Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"] as const)
-    it(`scales a ${kind} up and down`, async () => {
+    it(`scales a ${kind} up and down [slow]`, async () => {
       await using swarm = await KubeSwarm.start();
       await using _term = startAutoscaler(swarm);
       const selector = kind === "ReplicationController" && { selector: { app: "web" } };

@@ -28,7 +28,7 @@ describe("the API", () => {
     });
   }
 
-  it("rejects oversized labels on every kind of object", async () => {
+  it("rejects oversized labels on every kind of object [slow]", async () => {
     await using swarm = new ApiSwarm();
     swarm.addCluster();
     swarm.addNode("n1");

@@ -23,7 +23,7 @@ function countPerNode(swarm: ApiSwarm, service = "web"): readonly number[] {
 }
 
 describe("rebalancing", () => {
-  it("previews the moves, then applies them one at a time without downtime under start-first", async () => {
+  it("previews the moves, then applies them one at a time without downtime under start-first [slow]", async () => {
     await using swarm = await createUnbalancedSwarm({
       UpdateConfig: { Parallelism: 1, MaxFailureRatio: 0, Order: "start-first" },
     });

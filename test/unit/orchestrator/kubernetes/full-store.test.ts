@@ -42,7 +42,7 @@ describe("a store whose reserve is used up", () => {
     });
 
   for (const Mode of [{ Replicated: { Replicas: 2 } }, { Global: {} }])
-    it(`rolls out small edits of a ${Object.keys(Mode)} service, and stops no task for a large one`, async () => {
+    it(`rolls out small edits of a ${Object.keys(Mode)} service, and stops no task for a large one [slow]`, async () => {
       await using swarm = await KubeSwarm.start();
       swarm.addService("web", { Mode });
       await swarm.run(1000);

@@ -102,7 +102,7 @@ it("an Ingress that asks a cloud for an internal load balancer stays closed", ()
   assert.equal(countUnenforced("scheme", "internet-facing"), 0);
 });
 
-it("a load balancer with the Local policy lists only the nodes of its ready pods", async () => {
+it("a load balancer with the Local policy lists only the nodes of its ready pods [slow]", async () => {
   await using swarm = await KubeSwarm.start();
   swarm.addNode("n3");
   swarm.setMemberStatus("n3", "alive", { address: "10.0.0.3:8301" });

@@ -93,7 +93,7 @@ describe("the API inside pods", () => {
     assert.equal(swarm.view.index, index);
   });
 
-  it("mounts a token unless the pod opts out, or its account does and the pod is silent", async () => {
+  it("mounts a token unless the pod opts out, or its account does and the pod is silent [slow]", async () => {
     await using swarm = await KubeSwarm.start();
     await enableAccounts(swarm);
     swarm.apply("ServiceAccount", "quiet", { automountServiceAccountToken: false });
@@ -106,7 +106,7 @@ describe("the API inside pods", () => {
     assert.deepEqual(counts, [1, 1, 0, 0, 1, 0]);
   });
 
-  it("issues a token only to the pod's node, and ends it with the pod or in time", async () => {
+  it("issues a token only to the pod's node, and ends it with the pod or in time [slow]", async () => {
     await using swarm = await KubeSwarm.start();
     await enableAccounts(swarm);
     const task = await deploy(swarm, "web");

@@ -4,7 +4,7 @@ import type { Behaviour } from "../support/fake-node.ts";
 import { listActive } from "../support/workloads.ts";
 import { buildWorkload, KubeSwarm } from "./support.ts";
 
-it("keeps a stalled rollout within maxSurge after its nodes fail and return", async () => {
+it("keeps a stalled rollout within maxSurge after its nodes fail and return [slow]", async () => {
   const ready: Behaviour["ready"] = ({ spec }) => spec.ContainerSpec?.Image !== "web:2";
   await using swarm = await KubeSwarm.start({ behaviour: { ready } });
   for (const image of ["web:1", "web:2"]) {
@@ -28,7 +28,7 @@ it("keeps a stalled rollout within maxSurge after its nodes fail and return", as
   assert.deepEqual(listOldTasks(), oldTasks);
 });
 
-it("keeps maxSurge and the available pods when a rollout supersedes an unfinished one", async () => {
+it("keeps maxSurge and the available pods when a rollout supersedes an unfinished one [slow]", async () => {
   const ready: Behaviour["ready"] = ({ spec }) => spec.ContainerSpec?.Image !== "web:3";
   await using swarm = await KubeSwarm.start({ behaviour: { ready } });
   // The second rollout is superseded while the second of its pods is ready but not yet available.

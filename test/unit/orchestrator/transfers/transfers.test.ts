@@ -221,7 +221,7 @@ describe("a drain with volumes", () => {
     for (const name of ["a", "b", "c"]) world.addService(name, [name]);
   };
 
-  it("spreads the volumes over the other nodes, and then drains the node", async () => {
+  it("spreads the volumes over the other nodes, and then drains the node [slow]", async () => {
     await using world = await startDatabase(1, addOthers);
     const { transfers } = await world.transfers.start({ kind: "drain", node: "n1" });
     assert.deepEqual(new Set(transfers.map(({ target }) => target)), new Set(["n2", "n3"]));

@@ -121,7 +121,7 @@ describe("Journal limits", () => {
     assert.equal(journal.read(ALL, everything).hasGap, false);
   });
 
-  it("counts keys and messages towards the byte limit", () => {
+  it("counts keys and messages towards the byte limit [slow]", () => {
     const large = "x".repeat(7 * 1024 * 1024);
     const deployment: JournalPayload = {
       kind: "deployment",

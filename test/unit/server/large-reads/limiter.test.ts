@@ -53,7 +53,7 @@ function setUp(stepMs = 0) {
 }
 
 describe("ReadStreamLimiter", () => {
-  it("prioritizes the oldest reads of a burst, without waiting for stalled clients", async () => {
+  it("prioritizes the oldest reads of a burst, without waiting for stalled clients [slow]", async () => {
     const { limiter, counts, open } = setUp();
     const readPages = async (count: number): Promise<number> => {
       const stream = open();
@@ -138,7 +138,7 @@ describe("ReadStreamLimiter", () => {
     assert.equal(counts.running, SHARE);
   });
 
-  it("ends a stream once most of its data has been replaced, but not if data is added", async () => {
+  it("ends a stream once most of its data has been replaced, but not if data is added [slow]", async () => {
     const { open, wait } = setUp();
     const state = new StoreHarness();
     const value = "v".repeat(512 * 1024);
@@ -157,7 +157,7 @@ describe("ReadStreamLimiter", () => {
     await assert.rejects(stream.next(), /has been replaced/);
   });
 
-  it("refuses a stream that has waited too long", async () => {
+  it("refuses a stream that has waited too long [slow]", async () => {
     const { open, fill, wait } = setUp();
     // A stream whose client waits for a page is not idle.
     for (const stream of await fill()) void stream.next();

@@ -11,7 +11,7 @@ describe("snapshot saves [slow]", () => {
   after(() => cluster[Symbol.asyncDispose]());
 
   for (const server of ["leader", "follower"] as const)
-    it(`run one at a time, and stop when the clients of a ${server} disconnect`, async (t) => {
+    it(`run one at a time, and stop when the clients of a ${server} disconnect [slow]`, async (t) => {
       let running = 0;
       let maxRunning = 0;
       let chunks = 0;

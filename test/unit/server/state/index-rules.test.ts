@@ -115,7 +115,7 @@ describe("indexes of keys", () => {
     }
   });
 
-  it("compacts scattered tombstones in batches, and keeps the newer ones", async () => {
+  it("compacts scattered tombstones in batches, and keeps the newer ones [slow]", async () => {
     const harness = createStore();
     const count = 1200;
     for (let at = 0; at < count; at++) for (const leaf of "abc") harness.set(`é/${at}/${leaf}`);

@@ -106,7 +106,7 @@ describe("a command that changes many rows", () => {
     });
   }
 
-  it("releases every lock, delays it and wakes its watcher when the session ends", () => {
+  it("releases every lock, delays it and wakes its watcher when the session ends [slow]", () => {
     const harness = createStore();
     const watch = new WatchSet();
     harness.store.kv.get(key("locks/0"), watch);
@@ -142,7 +142,7 @@ describe("a command that changes many rows", () => {
     assert.equal(harness.events.length, events);
   });
 
-  it("scans a node's services once, however many node checks it changes", () => {
+  it("scans a node's services once, however many node checks it changes [slow]", () => {
     const harness = createStore();
     for (let at = 0; at < ROWS; at++) harness.service(`s${at}`, { service: `name${at}` });
     const checks = Array.from({ length: 50 }, (_, at) => check(`node${at}`));
@@ -179,7 +179,7 @@ describe("a command that changes many rows", () => {
     assert.equal(harness.store.kv.get(put.key).value?.session, "");
   });
 
-  it("renames a node in parts, with the result of a transaction that renames it at once", () => {
+  it("renames a node in parts, with the result of a transaction that renames it at once [slow]", () => {
     const [inParts, atOnce] = [createStore(), createStore()];
     for (const harness of [inParts, atOnce]) harness.run("catalog.register", register("n1"));
     const { parts } = applyInParts(inParts, { type: "catalog.register", body: register("n2") });
@@ -191,7 +191,7 @@ describe("a command that changes many rows", () => {
     assert.equal(inParts.store.stateHash(), atOnce.store.stateHash());
   });
 
-  it("is rolled back when a registration that renames a node is rejected", () => {
+  it("is rolled back when a registration that renames a node is rejected [slow]", () => {
     const harness = createStore();
     harness.run("catalog.register", register("n1"));
     const hash = harness.store.stateHash();
@@ -229,7 +229,7 @@ describe("a command that changes many rows", () => {
     assert.equal(harness.store.oldestRemoval(), undefined);
   });
 
-  it("kv.reap drops old tombstones without visiting them, and keeps newer ones", () => {
+  it("kv.reap drops old tombstones without visiting them, and keeps newer ones [slow]", () => {
     const harness = new StoreHarness();
     const { rows } = harness.store.tables.tombstones;
     for (let at = 0; at < 100_000; at++) rows.set(`deleted/${at}`, at === 500 ? 2 : 1);

@@ -26,7 +26,7 @@ function* rows(seed: number): Generator<object> {
 }
 
 describe("similar rows", () => {
-  it("encode to the same bytes after equal values are deduplicated", () => {
+  it("encode to the same bytes after equal values are deduplicated [slow]", () => {
     let previous: unknown;
     for (const row of rows(1)) {
       const bytes = encodeMsgpack([previous, row]);

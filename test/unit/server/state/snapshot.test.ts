@@ -135,7 +135,7 @@ function reader(
 
 describe("state snapshots", () => {
   for (let seed = 1; seed <= 15; seed++) {
-    it(`restore the state as of the snapshot despite concurrent writes, seed=${seed}${markSlowAfter(3, seed)}`, async () => {
+    it(`restore the state as of the snapshot despite concurrent writes, seed=${seed}${markSlowAfter(3, seed)} [slow]`, async () => {
       const randomInt = createSeededRandom(seed);
       const bench = new StoreHarness();
       scramble(bench, randomInt, 400);
@@ -168,7 +168,7 @@ describe("state snapshots", () => {
     });
   }
 
-  it("rebuild the same indexes as a replica that never restored", async () => {
+  it("rebuild the same indexes as a replica that never restored [slow]", async () => {
     const original = new StoreHarness();
     scramble(original, createSeededRandom(7), 500);
     const restored = new StoreHarness();

@@ -162,7 +162,7 @@ describe("the ingress proxy", () => {
     assert.deepEqual([await send(), await send(), await send()], ["a", "a", "a"]);
   });
 
-  it("streams large bodies in both directions at the same time", async () => {
+  it("streams large bodies in both directions at the same time [slow]", async () => {
     await route((await startTask("a", (incoming, response) => incoming.pipe(response))).info);
     const large = randomBytes(2_000_000).toString("hex");
     for (const headers of [
@@ -243,7 +243,7 @@ describe("the ingress proxy", () => {
     await assert.rejects(once(open("/unrouted"), "open"), /404/);
   });
 
-  it("declines an upgrade that has a body, and forwards the request with its body", async () => {
+  it("declines an upgrade that has a body, and forwards the request with its body [slow]", async () => {
     const task = await startTask("a");
     const certificates = [{ name: "one", hosts: [""], certificate: SERVER_CERT, key: SERVER_KEY }];
     await node.set([buildEndpoint("web", [task.info])], { routes: ROUTES, certificates });

@@ -133,7 +133,7 @@ function useProxyHost(): void {
 describe("the restrictions of a route", () => {
   useProxyHost();
 
-  it("admits only correct passwords, in every hash format, and hides them from the task", async () => {
+  it("admits only correct passwords, in every hash format, and hides them from the task [slow]", async () => {
     await start({ "/": { BasicAuth }, "/lost": { BasicAuth: { Secret: "missing" } } });
     assert.equal((await send("/")).headers["www-authenticate"], 'Basic realm="The shop"');
     for (const user of Object.keys(HASHES)) {
@@ -145,7 +145,7 @@ describe("the restrictions of a route", () => {
     assert.equal(await getStatus("/lost", logIn("md5", PASSWORD)), 503);
   });
 
-  it("redirects before it asks for a password if the host has a certificate", async () => {
+  it("redirects before it asks for a password if the host has a certificate [slow]", async () => {
     await start({ "/": { BasicAuth }, "/open": {}, "/off": { BasicAuth, RedirectToHttps: false } });
     const headers = { ...logIn("md5", PASSWORD), Host: "a.tls.test", "X-Forwarded-Proto": "https" };
     for (const Host of ["tls.test", "A.tls.test.:80"])
@@ -331,7 +331,7 @@ describe("the ingress proxy with HTTP/2", () => {
     }
   });
 
-  it("forwards an empty body that ends while the password is being checked", async () => {
+  it("forwards an empty body that ends while the password is being checked [slow]", async () => {
     await start({ "/": { BasicAuth } });
     const stream = connectHttp2("http").request({ ":method": "PUT", ...logIn("md5", PASSWORD) });
     assert.equal(JSON.parse(await text(stream.end())).body, "");

@@ -118,7 +118,7 @@ describe("the rules for network policies", () => {
       assert(lines > 0 && lines <= 20 && steps <= 250, `${name}: ${lines} lines, ${steps} steps`);
   });
 
-  it("are the same after a series of changes as when built at once", () => {
+  it("are the same after a series of changes as when built at once [slow]", () => {
     const node = new MeteredNode();
     let state = 7;
     const pick = (count: number): number => {

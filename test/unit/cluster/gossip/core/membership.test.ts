@@ -112,7 +112,7 @@ describe("an alive message", () => {
     assert.deepEqual([node.receive(alive("a", 1)), node.core.size], [["refused a"], 1]);
   });
 
-  it("adds no member to a full table, but still updates known members", () => {
+  it("adds no member to a full table, but still updates known members [slow]", () => {
     const known = Array.from({ length: MEMBERS_MAX - 2 }, (_, at) => entry(`n${at}`));
     const node = new TestNode("", {}, { known });
     const effects = node.receive(alive("a", 1), alive("b", 1), alive("a", 2, OTHER_META));

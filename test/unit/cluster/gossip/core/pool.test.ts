@@ -15,7 +15,7 @@ const createConvergedPool = (size: number, seed: number, loss = 0): Pool => {
 
 describe("a simulated gossip pool", () => {
   for (const size of [2, 3, 10, 60]) {
-    it(`converges from one seed member and raises no suspicions with ${size} members`, () => {
+    it(`converges from one seed member and raises no suspicions with ${size} members [slow]`, () => {
       const pool = createConvergedPool(size, size);
       pool.run(60_000);
       assert.equal(pool.notes.get("suspected") ?? 0, 0);
@@ -112,7 +112,7 @@ describe("a simulated gossip pool", () => {
     assert.ok([1, 2, 3].every((at) => pool.node(0).core.member(`m${at}`)?.state === "alive"));
   });
 
-  it("is deterministic for a seed", () => {
+  it("is deterministic for a seed [slow]", () => {
     const trace = (seed: number): string => {
       const pool = createConvergedPool(20, seed);
       pool.kill(7);

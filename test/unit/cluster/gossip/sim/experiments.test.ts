@@ -9,7 +9,7 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
     [30, 0],
     [100, 0.25],
   ] as const) {
-    it(`spreads an update to ${n} members at ${loss * 100}% loss within 1.5 times the time predicted by Serf's model`, () => {
+    it(`spreads an update to ${n} members at ${loss * 100}% loss within 1.5 times the time predicted by Serf's model [slow]`, () => {
       for (const { share, measuredMs, modelMs } of measureSpread({
         n,
         loss,
@@ -21,7 +21,7 @@ describe("gossip measurements (see npm run gossip-sim for more)", () => {
     });
   }
 
-  it("detects a killed member within 30 s in a pool of 100", () => {
+  it("detects a killed member within 30 s in a pool of 100 [slow]", () => {
     const { firstMs, allMs } = measureDetection({ n: 100, loss: 0, seed: 3 });
     assert.ok(firstMs >= 8_000 && allMs <= 30_000, `${firstMs} ms, ${allMs} ms`);
   });

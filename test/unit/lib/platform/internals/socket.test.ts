@@ -44,7 +44,7 @@ describe("the internals of node:net", () => {
 });
 
 describe("the internals of node:tls", () => {
-  it("let both sides trust an intermediate CA, but not its root or its sibling", async (t) => {
+  it("let both sides trust an intermediate CA, but not its root or its sibling [slow]", async (t) => {
     const root = await createCa("root", Date.now());
     const trusted = await createIntermediateCa(root, "trusted");
     const sibling = await createIntermediateCa(root, "sibling");

@@ -20,7 +20,7 @@ describe("V8", () => {
     assert.match(hashFlags(script), /^\d+\n$/);
   });
 
-  it("accepts the default code cache after the launcher's heap flags are reset", () => {
+  it("accepts the default code cache after the launcher's heap flags are reset [slow]", () => {
     const options = ["--max-semi-space-size=4", "--max-old-space-size=5000", "--v8-pool-size=0"];
     const reset = join(ROOT, "src/lib/platform/internals/reset-heap-flags.cjs");
     const defaultHash = hashFlags("");

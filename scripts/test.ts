@@ -22,9 +22,10 @@ const { values: options, positionals: words } = parseArgs({
   allowPositionals: true,
 });
 const suite = options.e2e ? "e2e" : "unit";
-// Run one more job than there are cores, because jobs spend some time waiting for timers, disks and
-// other processes.
-const concurrency = Number(options.jobs ?? Math.min(availableParallelism() + 1, 8));
+// Run more jobs than there are cores, because jobs spend some time waiting for timers, disks and
+// other processes. End-to-end jobs get only one more, because their programs have real timeouts.
+const extraJobs = suite === "e2e" ? 1 : 2;
+const concurrency = Number(options.jobs ?? Math.min(availableParallelism() + extraJobs, 8));
 
 // The e2e suite loads the unit test files too, for their slow tests.
 const files = findTestFiles(ROOT).filter(

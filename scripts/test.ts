@@ -1,13 +1,13 @@
 // Runs the tests. See test/README.md.
 //
 //   npm test         [-- [--name PATTERN] [--slowest N] [WORD …]]
-//   npm run test:e2e [-- [--name PATTERN] [--slowest N] [WORD …]]
+//   npm run test:e2e [-- [--name PATTERN] [--slowest N] [--minutes N] [WORD …]]
 import { appendFileSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { writeBundles } from "./test/bundle.ts";
-import { findTestFiles, isE2eFile, type Job, planJobs } from "./test/jobs.ts";
+import { findTestFiles, isDeferrable, isE2eFile, type Job, planJobs } from "./test/jobs.ts";
 import { type JobResult, type RunOptions, runJob, type TestResult } from "./test/run-job.ts";
 
 const ROOT = dirname(import.meta.dirname);
@@ -17,6 +17,7 @@ const { values: options, positionals: words } = parseArgs({
     e2e: { type: "boolean" },
     name: { type: "string" },
     jobs: { type: "string" },
+    minutes: { type: "string" },
     slowest: { type: "string" },
   },
   allowPositionals: true,
@@ -39,6 +40,9 @@ if (files.length === 0 || !(concurrency >= 1)) {
 
 const started = performance.now();
 const plannedJobs = planJobs(files);
+const deadline = started + Number(options.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
+if (options.minutes !== undefined)
+  plannedJobs.sort((a, b) => Number(isDeferrable(a)) - Number(isDeferrable(b)));
 console.log(`Running ${files.length} test files in ${plannedJobs.length} jobs`);
 
 const bundleDirectory = realpathSync(mkdtempSync(join(tmpdir(), "kvorum-bundles-")));
@@ -48,17 +52,26 @@ const bundledJobs = plannedJobs.filter(({ isBundled }) => isBundled);
 await writeBundles(ROOT, bundledJobs, bundleDirectory);
 
 const runOptions: RunOptions = { root: ROOT, suite, bundleDirectory, namePattern: options.name };
-const results = await runJobs(plannedJobs, concurrency);
+const results = await runJobs(
+  plannedJobs,
+  concurrency,
+  (job) => isDeferrable(job) && performance.now() > deadline,
+);
 const flaky: string[] = [];
 if (suite === "e2e" && process.env["CI"] === "true") await retryFailedJobs();
 if (options.slowest !== undefined) printSlowestTests(Number(options.slowest));
 process.exitCode = printSummary() ? 0 : 1;
 
-async function runJobs(jobs: readonly Job[], limit: number): Promise<JobResult[]> {
+async function runJobs(
+  jobs: readonly Job[],
+  limit: number,
+  isTooLate?: (job: Job) => boolean,
+): Promise<JobResult[]> {
   const finished: JobResult[] = [];
   const queue = jobs.values();
   const work = async (): Promise<void> => {
     for (const job of queue) {
+      if (isTooLate?.(job)) continue;
       const result = await runJob(job, runOptions);
       finished.push(result);
       printJob(result, `[${finished.length}/${jobs.length}]`);
@@ -120,6 +133,8 @@ function printSummary(): boolean {
     const count = skipped.filter(({ detail }) => detail === reason).length;
     console.log(`SKIPPED ${count}: ${reason}`);
   }
+  const omitted = plannedJobs.filter((job) => !results.some((result) => result.job === job));
+  for (const { name } of omitted) console.log(`NOT RUN within --minutes: ${name}`);
   for (const test of flaky) console.log(`FLAKY ${test}`);
   for (const result of results) {
     for (const { name } of select([result], "failed")) {
@@ -129,7 +144,8 @@ function printSummary(): boolean {
   const hasForbiddenSkips = skipped.length > 0 && process.env["KVORUM_TEST_COMPLETE"] === "1";
   if (hasForbiddenSkips) console.log("KVORUM_TEST_COMPLETE=1 does not allow skipped tests");
 
-  const counts = `${passed.length} passed, ${failed.length} failed, ${skipped.length} skipped`;
+  const skipCount = skipped.length + omitted.length;
+  const counts = `${passed.length} passed, ${failed.length} failed, ${skipCount} skipped`;
   console.log(`${suite}: ${counts}`);
   const countsFile = process.env["KVORUM_TEST_COUNTS"];
   if (countsFile !== undefined) appendFileSync(countsFile, `${counts}\n`);

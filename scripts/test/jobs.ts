@@ -33,6 +33,16 @@ const START_FIRST = [
   "test/unit/daemon",
 ];
 
+/** Jobs with container engines or a browser, which take most of the suite's time. */
+const DEFERRABLE_JOBS = /^test\/(e2e\/(docker|ui)\/|conformance\/(swarm|kubernetes))/;
+/** The jobs among them that test the store or an upgrade. */
+const ESSENTIAL_JOBS = /cluster-store|upgrade/;
+
+/** Reports whether a run with a time limit starts this job last, and only if time remains. */
+export function isDeferrable({ name }: Job): boolean {
+  return DEFERRABLE_JOBS.test(name) && !ESSENTIAL_JOBS.test(name);
+}
+
 export function findTestFiles(root: string): string[] {
   return readdirSync(join(root, "test"), { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".test.ts"))

@@ -47,7 +47,8 @@ describe("the library's helpers", { concurrency: true }, () => {
     await using _first = await client.lock("pool", { limit: 2 });
     await using second = await until("it has a slot", () => stranded.lock("pool", { limit: 2 }));
     hanging.freeze();
-    await using _third = await client.lock("pool", { limit: 2 });
+    // With one server frozen, a pause of another costs the leader its quorum for a moment.
+    await using _third = await until("a slot is free", () => client.lock("pool", { limit: 2 }));
     const wasLost = second.lost.aborted;
     hanging.thaw();
     assert.equal(wasLost, true);

@@ -66,7 +66,7 @@ export class DiskLimit {
     return true;
   }
 
-  /** Lets a newly elected program rewrite a few keys, but no steady writer fill the log. */
+  /** Admits small overwrites, which a failover may need, up to a fixed total per shortage. */
   #admitsOverwrite({ body }: Command, growth: CommandGrowth): boolean {
     const bytes = measureValue(body);
     const roomBytes = SHORTAGE_RESERVE_BYTES - this.#overwrittenBytes;

@@ -99,7 +99,7 @@ export class QuotaLedger {
     this.#cursor = this.#rows.entries();
   }
 
-  /** Returns what a caller may add. Each account gets a share of what its siblings leave. */
+  /** Returns the bytes a caller may add. Each account gets a share of the room its peers leave. */
   #getShare(limit: SizeLimit, accounts: readonly string[]): number {
     const { id, roomBytes, reserveBytes, reserveOffsetBytes = 0 } = limit;
     const excessBytes = this.getTotal(id) - roomBytes - reserveOffsetBytes;

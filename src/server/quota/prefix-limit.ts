@@ -38,7 +38,7 @@ export class PrefixLimit {
     };
   }
 
-  /** Updates the gauges. Those of a removed limit are set to 0, because a series cannot end. */
+  /** Updates the gauges. A removed limit reports 0, because gauges cannot be unregistered. */
   report(metrics: Metrics, { isRemoved = false } = {}): void {
     const labels = { prefix: this.name };
     const size = metrics.gauge("store.prefix.size_bytes", "Size of a limited key prefix", labels);

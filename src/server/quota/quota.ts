@@ -48,7 +48,7 @@ export class StoreQuota implements Disposable {
   #prefixes: readonly PrefixLimit[] = [];
   /** Size of the KV writes in flight that were too far below every limit to need the ledger. */
   #plainBytes = 0;
-  /** The operations of the transaction in flight that pays for its writes with what it frees. */
+  /** The operations of the in-flight transaction that fits only because it also deletes data. */
   #freeingOps: readonly TxnOp[] = [];
   #stateGeneration = 0;
 

@@ -40,7 +40,7 @@ type Estimator<Body> = (
   isSkipped: (part: number) => boolean,
 ) => CommandGrowth;
 
-/** A time with as many bytes as any real one. */
+/** The timestamp used in size estimates. No real timestamp takes more bytes. */
 const TIME = Number.MAX_SAFE_INTEGER;
 const INDEXES = { createIndex: 0, modifyIndex: 0 } as const;
 

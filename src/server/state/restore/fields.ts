@@ -16,10 +16,10 @@ export type FieldSources<Row, Source = FieldSource> = {
   readonly [Field in Exclude<keyof Row, keyof ObjectRow>]: Source;
 };
 
-/** The fields of rows that come from the backup, of which only a merge function changes any. */
+/** Field sources for rows from the backup. Keeping a current value requires a merge function. */
 type BackupFieldSources<Row> = FieldSources<Row, "backup" | "merged">;
 
-/** Agents hold the keys on disk, and the restored networks depend on the address pools. */
+/** Keys stay current because agents store them. Address pools are restored with their networks. */
 export const CLUSTER_FIELDS: FieldSources<ClusterRow> = {
   spec: "merged",
   kubernetes: "merged",
@@ -60,7 +60,7 @@ export const NETWORK_FIELDS: BackupFieldSources<NetworkRow> = {
   containers: "merged",
 };
 
-/** Most fields describe a disk or a repository, as does the local name in the spec. */
+/** The merged fields describe disks and backup repositories, which a restore does not change. */
 export const VOLUME_FIELDS: BackupFieldSources<VolumeRow> = {
   service: "backup",
   removing: "backup",
@@ -74,7 +74,7 @@ export const VOLUME_FIELDS: BackupFieldSources<VolumeRow> = {
   transfer: "merged",
 };
 
-/** The merged fields lead the service's slots to their data. */
+/** The merged fields record which volumes each slot uses, and on which node. */
 export const SERVICE_FIELDS: BackupFieldSources<ServiceRow> = {
   spec: "backup",
   specIndex: "backup",

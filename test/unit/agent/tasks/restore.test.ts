@@ -245,7 +245,7 @@ describe("tasks of a host that reboots", { timeout: 120_000 }, () => {
     assert.deepEqual(rows.flatMap(listRunningContainers), []);
   });
 
-  it("shows no failure for tasks that are gone after the boot, but shows later ones [slow]", async () => {
+  it("reports failures after a reboot, but not for tasks that the reboot ended [slow]", async () => {
     const rows = await runAll();
     await killWhileDown(rows, "second");
     assert.equal(await countFailures(rows), 0);

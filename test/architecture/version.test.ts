@@ -4,7 +4,7 @@ import { LATEST_DATA_FORMAT_VERSION } from "../../src/cluster/storage/format.ts"
 import { KVORUM_VERSION } from "../../src/model/index.ts";
 import { readProjectFile } from "./files.ts";
 
-/** The newest data format of each version. Add a line for a new version, and never change one. */
+/** The newest data format of each version. Never change the line of a finished version. */
 const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.1.0": 4,
   "0.2.0": 5,
@@ -13,7 +13,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.3.2": 6,
   "0.3.3": 6,
   "0.3.4": 6,
-  "0.4.0": 7,
+  "0.4.0": 8,
 };
 
 describe("the version", () => {

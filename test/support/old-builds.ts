@@ -19,6 +19,7 @@ const COMMITS = {
   "format-4": "0bacf2ec",
   "format-5": "ff3a4c75",
   "format-6": "3768e214",
+  "format-7": "2fee36ae",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
@@ -29,6 +30,7 @@ export const OLD_BUILDS: readonly OldBuild[] = [
   "format-4",
   "format-5",
   "format-6",
+  "format-7",
 ];
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [

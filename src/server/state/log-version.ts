@@ -9,7 +9,8 @@
  * - 4: volume objects for all front ends, with holds and stale copies.
  * - 5: custom resources, webhooks, service account tokens, and notifications.
  * - 6: indexes that cover compacted KV tombstones and moved checks; lock delays in snapshots.
+ * - 7: expiring keys, key history, and the state of rollouts, moves and restored volumes.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 6;
+export const LOG_VERSION = 7;

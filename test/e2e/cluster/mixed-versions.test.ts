@@ -36,6 +36,7 @@ const UNCHANGED_FORMATS = {
   "format-4": 4,
   "format-5": 5,
   "format-6": 6,
+  "format-7": 7,
 };
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 

@@ -77,7 +77,7 @@ describe("openDataDirectory", () => {
 
     await assert.rejects(openDataDirectory(bench), {
       code: "disk",
-      message: /: format 9 is newer than 7\. Run the newer version/,
+      message: /: format 9 is newer than 8\. Run the newer version/,
     });
     await writeFile(join(bench.directory, "format.json"), '{"version":1}');
     await using _data = await openDataDirectory(bench); // the failed open released the lock

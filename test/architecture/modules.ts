@@ -263,7 +263,7 @@ export const PURE_MODULES: readonly string[] = [
 
 /** Returns the module that contains a path, or undefined for a path outside `src/`. */
 export function findModule(path: string): string | undefined {
-  if (path === "src/index.ts") return "daemon/embed";
+  if (path === "src/index.ts" || path === "src/client.ts") return "daemon/embed";
   const modules = Object.keys(ALLOWED_IMPORTS).filter((name) => path.startsWith(`src/${name}/`));
   return modules.sort((a, b) => b.length - a.length)[0];
 }

@@ -1,0 +1,45 @@
+// The exports of the client-only package, which `index.ts` extends with the embedded agent.
+
+export {
+  type Answer,
+  type CallOptions,
+  type ClientOptions,
+  clientOptionsOf,
+  type Indexed,
+  type KvCallOptions,
+  type KvClient,
+  type KvPair,
+  type KvReadOptions,
+  type Query,
+  StatusError,
+  TransportError,
+} from "./api/client/index.ts";
+export type { AgentApi } from "./daemon/embed/apis/agent.ts";
+export type {
+  CatalogApi,
+  CatalogRegistration,
+  HealthApi,
+  InstanceOptions,
+} from "./daemon/embed/apis/catalog.ts";
+export type { EventApi, FireOptions, UserEvent } from "./daemon/embed/apis/events.ts";
+export type { ReadOptions, RequestOptions } from "./daemon/embed/apis/request.ts";
+export type { Session, SessionApi, SessionDefinition } from "./daemon/embed/apis/sessions.ts";
+export type { StatusApi } from "./daemon/embed/apis/status.ts";
+export type { KvOperation, TransactionResult } from "./daemon/embed/apis/transactions.ts";
+export type * from "./daemon/embed/apis/types.ts";
+export type {
+  Deployment,
+  ObjectChange,
+  Project,
+  WorkloadApi,
+  WorkloadTask,
+} from "./daemon/embed/apis/workloads.ts";
+export { Client } from "./daemon/embed/client.ts";
+export type { ElectionOptions } from "./daemon/embed/election.ts";
+export type { Lock, LockOptions } from "./daemon/embed/lock.ts";
+export type { Registration, RegistrationOptions } from "./daemon/embed/registration.ts";
+export type { Instance, Resolver, ResolverOptions } from "./daemon/embed/resolver.ts";
+export type { KeyUpdate } from "./daemon/embed/update.ts";
+export type { WatchOptions, WatchRequest } from "./daemon/embed/watch.ts";
+export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
+export type { JsonValue } from "./lib/util/json.ts";

@@ -9,7 +9,7 @@ export const WRITE_CLASSES = {
   data: {
     title: "New data",
     outcome: "507",
-    writes: "Everything else, including the state of a semaphore",
+    writes: "Everything else",
   },
   upkeep: { title: "Upkeep", outcome: "Uses the reserve" },
 } as const;
@@ -17,9 +17,13 @@ export const WRITE_CLASSES = {
 /** The purposes that divide the reserve, and the callers that divide each purpose's share. */
 export const UPKEEP_PURPOSES = {
   elections: {
-    writes:
-      "Sessions, locks, and `DIR/leader/ID` while `DIR/lock` is held with the value `ID`, up to 4 KiB each",
+    writes: "Sessions and locks, up to 4 KiB each",
     callers: "Each token, and its nodes and sessions",
+  },
+  takeovers: {
+    writes:
+      "For a minute after a request to lock `DIR/KEY`, keys of up to 4 KiB in `DIR` or one level below it",
+    callers: "Each token, and its directories",
   },
   registrations: {
     writes: "Agents' new services and checks, and long check output",

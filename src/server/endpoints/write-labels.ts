@@ -12,31 +12,40 @@ import type { ServerContext } from "../context.ts";
 import { MAX_ELECTION_WRITE_BYTES, MAX_SHORT_OUTPUT_LENGTH } from "../quota/limits.ts";
 import { findCheck, findNode, findService, type StateStore } from "../state/index.ts";
 
-type LabelContext = Pick<ServerContext, "state" | "settings">;
+type LabelContext = Pick<ServerContext, "state" | "settings" | "quota">;
 
-const LEADER_DIRECTORY = "/leader/";
+/** Returns the caller of a request. Without ACLs, a client can send any token, so there is none. */
+function getCaller({ settings }: LabelContext, token: string): string {
+  return settings.access?.enabled ? token : "";
+}
 
-/** Labels a session or a lock. Without ACLs, a client can send any token, so it names no caller. */
+/** Labels a session or a lock. */
 export function labelElection(
-  { settings }: LabelContext,
+  context: LabelContext,
   token: string,
   owner: string,
   bytes: number,
 ): WriteLabel {
   if (bytes > MAX_ELECTION_WRITE_BYTES) return DATA_WRITE;
-  return labelUpkeep("elections", settings.access?.enabled ? token : "", owner.toLowerCase());
+  return labelUpkeep("elections", getCaller(context, token), owner.toLowerCase());
 }
 
+/** Labels a KV operation, and records a lock for the labels of later writes. */
 export function labelKvOp(
   context: LabelContext,
   op: KvWriteOp | KvReadOp,
   token: string,
 ): WriteLabel {
   if (!("value" in op)) return DATA_WRITE;
-  const isLock = op.verb === "lock" || op.verb === "unlock";
-  const session = isLock ? op.session : findAnnouncedSession(context.state, op.key);
-  if (session === "") return DATA_WRITE;
-  return labelElection(context, token, session, op.key.length + op.value.length);
+  const bytes = op.key.length + op.value.length;
+  if (bytes > MAX_ELECTION_WRITE_BYTES) return DATA_WRITE;
+  const { recentLocks } = context.quota;
+  if (op.verb === "lock") recentLocks.record(op.key);
+  if (op.verb === "lock" || op.verb === "unlock")
+    return labelElection(context, token, op.session, bytes);
+  const directory = recentLocks.findDirectory(op.key);
+  if (directory === undefined) return DATA_WRITE;
+  return labelUpkeep("takeovers", getCaller(context, token), directory);
 }
 
 export function labelTxnOp(context: LabelContext, op: TxnOp, token: string): WriteLabel {
@@ -91,15 +100,4 @@ function labelCheck(
   // A status can be stored without its output, so output must not use up the node's share.
   const isLong = output.length > MAX_SHORT_OUTPUT_LENGTH;
   return isLong && label.class === "upkeep" ? labelUpkeep("registrations", "") : label;
-}
-
-/**
- * Returns the session whose election a key completes, or "". Programs such as Vault lock DIR/lock
- * with their ID as the value, and step down unless they can then write DIR/leader/ID.
- */
-function findAnnouncedSession(state: StateStore, key: string): string {
-  const at = key.lastIndexOf(LEADER_DIRECTORY);
-  if (at < 0) return "";
-  const lock = state.tables.kv.rows.get(`${key.slice(0, at)}/lock`);
-  return lock?.value === key.slice(at + LEADER_DIRECTORY.length) ? lock.session : "";
 }

@@ -37,6 +37,9 @@ export const CALLER_SHARE_RATIO = 0.5;
 export const ROWS_PER_SWEEP = 8;
 /** Size up to which a session, or a key with its value, can belong to a leader election. */
 export const MAX_ELECTION_WRITE_BYTES = 4 * 1024;
+/** How long after a lock the writes beside it count as a part of the election. */
+export const TAKEOVER_WINDOW_MS = 60_000;
+export const MAX_RECENT_LOCKS = 1024;
 /** Length up to which a check's output is a part of its status. */
 export const MAX_SHORT_OUTPUT_LENGTH = 64;
 /**

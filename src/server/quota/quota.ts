@@ -28,6 +28,7 @@ import { type Charge, QuotaLedger, type Reservation, type SizeLimit } from "./le
 import { MEMORY_LIMIT_ID, MemoryLimit, type StoreQuotaOptions } from "./memory-limit.ts";
 import { type NetDecision, NonGrowingWrites } from "./non-growing-writes.ts";
 import { PrefixLimit } from "./prefix-limit.ts";
+import { RecentLocks } from "./recent-locks.ts";
 import { TenantShare } from "./tenant-share.ts";
 
 type ConditionalBody = CommandBodies[ConditionalCommandType];
@@ -39,6 +40,7 @@ type ConditionalBody = CommandBodies[ConditionalCommandType];
 export class StoreQuota implements Disposable {
   readonly memory: MemoryLimit;
   readonly tenants: TenantShare;
+  readonly recentLocks: RecentLocks;
   readonly #options: StoreQuotaOptions;
   readonly #disk: DiskLimit;
   readonly #ledger = new QuotaLedger((row) => this.#listLimits(row));
@@ -63,6 +65,7 @@ export class StoreQuota implements Disposable {
       () => this.#plainBytes + this.#ledger.getTotal(MEMORY_LIMIT_ID),
     );
     this.tenants = new TenantShare(state, this.memory);
+    this.recentLocks = new RecentLocks(clock);
     this.#disk = new DiskLimit(state, raft, clock);
     this.#nonGrowing = new NonGrowingWrites(raft, clock);
     const size = metrics.gauge("store.size_bytes", "Estimated memory of the store in bytes");

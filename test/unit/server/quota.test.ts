@@ -403,14 +403,32 @@ describe("the store quota", () => {
     assert.ok(await writeKey(bench, lock("lock/other", "x".repeat(3000)), "other"));
   });
 
+  it("admits small keys beside a lock for a minute, within the directory's share", async (t) => {
+    await using bench = new Bench();
+    populate(bench);
+    bench.fill(QUOTA_BYTES);
+    const write = (name: string, bytes = 3000) => writeKey(bench, set(name, "x".repeat(bytes)));
+    assert.equal(await write("pool/.lock"), false);
+    for (const name of ["pool/contender", "flood/lock", "root"])
+      assert.ok(await writeKey(bench, lock(name, "")));
+    for (let at = 0; await write(`flood/${at}`); at++);
+    assert.ok(await write("pool/.lock"));
+    for (const name of ["pool/a/b/c", "pools/a", "other"]) assert.equal(await write(name), false);
+    assert.equal(await write("pool/large", 5000), false);
+    const { clock } = bench.context.platform;
+    const later = clock.now() + 60_000;
+    t.mock.method(clock, "now", () => later);
+    assert.equal(await write("pool/late"), false);
+  });
+
   for (const ratio of [1, 1.09, 3])
     it(`keeps failovers working through floods and terms at ${ratio} times the quota`, async () => {
       await using bench = new Bench();
       populate(bench);
       bench.harness.node("n2");
       bench.fill(ratio * QUOTA_BYTES);
-      const advertise = (id: string): boolean => {
-        const op = { kind: "kv", op: set(`core/leader/${id}`, "address") } as const;
+      const advertise = (directory: string): boolean => {
+        const op = { kind: "kv", op: set(`${directory}/leader/id`, "address") } as const;
         return bench.admits("txn", { ops: [op] }, labelTxnOp(bench.context, op, ""));
       };
       for (let term = 1; term <= 4; term++) {
@@ -420,7 +438,7 @@ describe("the store quota", () => {
         assert.ok(await syncAgent(bench, { node: node("n2"), service: service(`web${term}`) }));
         assert.ok(await createSession(bench, "n2"));
         assert.ok(await writeKey(bench, lock("core/lock", "id")));
-        assert.deepEqual([advertise("id"), advertise("other")], [true, false]);
+        assert.deepEqual([advertise("core"), advertise("other")], [true, false]);
         const tags = Array(term).fill("active");
         assert.ok(await syncAgent(bench, { service: service("web", { tags }) }));
         assert.ok(await syncAgent(bench, { service: service("t1") }), "a task");

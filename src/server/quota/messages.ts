@@ -1,5 +1,8 @@
 import { formatMebibytes } from "../../lib/util/byte-size.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { type Explanation, explain } from "../../model/index.ts";
+
+const MIB = 1024 * 1024;
 
 /** The size of the store and the quota that applies to it. */
 export interface QuotaUsage {
@@ -9,13 +12,14 @@ export interface QuotaUsage {
   readonly server: string;
 }
 
+export function explainQuotaUsage({ sizeBytes, quotaBytes, server }: QuotaUsage): Explanation {
+  const [size, quota] = [(sizeBytes / MIB).toFixed(1), (quotaBytes / MIB).toFixed(1)];
+  return explain("store-quota", { size, quota, node: `"${server}"` });
+}
+
 /** Describes the usage and how to reduce it, in a sentence that lacks its first word, "the". */
-export function describeQuotaUsage({ sizeBytes, quotaBytes, server }: QuotaUsage): string {
-  return (
-    `store holds ${formatMebibytes(sizeBytes)}, and the quota of server "${server}" is ` +
-    `${formatMebibytes(quotaBytes)}. Delete data, or give the servers more memory or a higher ` +
-    "limits.store_quota_bytes"
-  );
+export function describeQuotaUsage(usage: QuotaUsage): string {
+  return explainQuotaUsage(usage).Text.slice("The ".length);
 }
 
 export function createQuotaError(usage: QuotaUsage): KvorumError {

@@ -1,5 +1,5 @@
-import { type ClusterProblem, explain, joinExplanations } from "../../model/index.ts";
-import { describeQuotaUsage } from "./messages.ts";
+import { type ClusterProblem, explain, joinExplanations, toProblemText } from "../../model/index.ts";
+import { explainQuotaUsage } from "./messages.ts";
 import type { StoreQuota } from "./quota.ts";
 
 /**
@@ -13,7 +13,7 @@ export function listQuotaProblems(quota: StoreQuota): readonly ClusterProblem[] 
     Severity: "warning",
     Service: "",
     Node: "",
-    Message: `The ${describeQuotaUsage(status)}`,
+    ...toProblemText(explainQuotaUsage(status)),
     Count: 1,
   };
   if (status.level === "full") return [{ ...warning, Code: "store-full", Severity: "critical" }];
@@ -23,8 +23,7 @@ export function listQuotaProblems(quota: StoreQuota): readonly ClusterProblem[] 
   const reasons = prefixes.map((prefix) => explain("store-prefix", { prefix }));
   if (name !== undefined) reasons.push(explain("store-tenant-share", { name }));
   if (reasons.length === 0) return [];
-  const Reason = joinExplanations(reasons);
-  return [{ ...warning, Message: Reason.Text, Reason }];
+  return [{ ...warning, ...toProblemText(joinExplanations(reasons)) }];
 }
 
 export function isQuotaProblem({ Code }: ClusterProblem): boolean {

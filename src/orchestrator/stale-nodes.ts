@@ -1,4 +1,5 @@
 import { sleepUnlessAborted } from "../lib/platform/index.ts";
+import { coalesceConcurrentCalls } from "../lib/util/async/coalesce-runs.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import { stripPrefixLength } from "../lib/util/net/subnet.ts";
 import {
@@ -37,8 +38,7 @@ export class StaleNodeFinder {
   readonly #signal: AbortSignal;
   /** The first check that each stale node failed. No search waits for it until it passes that. */
   #overdue: ReadonlyMap<string, RemovalCheck> = new Map();
-  #running: Promise<unknown> = Promise.resolve();
-  #queued: Promise<readonly NodeRow[]> | undefined;
+  readonly #requestSearch = coalesceConcurrentCalls(() => this.#search());
 
   /** `signal` aborts when the term ends. */
   constructor(context: OrchestratorContext, publishers: readonly Publisher[], signal: AbortSignal) {
@@ -55,15 +55,11 @@ export class StaleNodeFinder {
       await this.#sleep(RECOVERY_CHECK_INTERVAL_MS);
     // Read this first, so that the search covers the removal of everything that is not listed.
     const inUse = listInUse(this.#context.view(), nodeId);
-    // Callers that arrive during a search share the next one.
-    this.#queued ??= this.#running.then(() => this.#search());
-    this.#running = this.#queued.catch(() => undefined);
-    const others = (await this.#queued).filter(({ id }) => id !== nodeId);
+    const others = (await this.#requestSearch()).filter(({ id }) => id !== nodeId);
     return { nodes: others.map(({ id, status }) => ({ id, address: status.address })), inUse };
   }
 
   async #search(): Promise<readonly NodeRow[]> {
-    this.#queued = undefined;
     const { clock } = this.#context.platform;
     const checks = await Promise.all(this.#publishers.map((one) => one.createRemovalCheck()));
     const isCurrent: RemovalCheck = (...args) => checks.every((check) => check(...args));

@@ -8,6 +8,7 @@ import {
 } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
+import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage, KvorumError } from "../../../lib/util/errors.ts";
 import { stripPrefixLength } from "../../../lib/util/net/subnet.ts";
@@ -63,8 +64,8 @@ export class StaleNodeFence {
   #hasResponse = false;
   /** The addresses that the next check admits. */
   readonly #newAddresses: string[] = [];
-  #running: Promise<unknown> = Promise.resolve();
-  #queued: Promise<void> | undefined;
+  /** Resolves after a check that started after this call. */
+  readonly #requestCheck = coalesceConcurrentCalls(() => this.#check());
   #isWatching = false;
   #isCleared = false;
 
@@ -132,15 +133,7 @@ export class StaleNodeFence {
     return this.#state.ports.some((key) => !this.#heldPorts?.has(key));
   }
 
-  /** Resolves after a check that started after this call. Concurrent callers share it. */
-  #requestCheck(): Promise<void> {
-    this.#queued ??= this.#running.then(() => this.#check());
-    this.#running = this.#queued.catch(crashOnBug);
-    return this.#queued;
-  }
-
   async #check(): Promise<void> {
-    this.#queued = undefined;
     const admitted = this.#newAddresses.splice(0);
     const released = new Set(this.#state.ports.filter((key) => !this.#heldPorts?.has(key)));
     const response = await this.#fetch([]);

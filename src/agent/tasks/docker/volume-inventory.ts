@@ -1,6 +1,7 @@
 import { type DockerClient, followDockerEvents } from "../../../lib/docker-client/index.ts";
 import type { Clock, FileSystem, Logger } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
@@ -65,8 +66,11 @@ export class VolumeInventoryReporter {
   #scanned: ScanResult | undefined;
   /** The inventory that the leader has confirmed. */
   #stored: VolumeInventory | undefined;
-  #running: Promise<void> = Promise.resolve();
-  #queued: Promise<void> | undefined;
+  /**
+   * Lists the volumes again, and resolves once the leader has the result or the attempt has failed.
+   * A failed attempt is repeated in the background.
+   */
+  readonly refresh: () => Promise<void> = coalesceConcurrentCalls(() => this.#report());
   #timer: Disposable | undefined;
   #timerDueAt = Number.POSITIVE_INFINITY;
   /** The monotonic times at which sizes are wanted, and before which the engine is left alone. */
@@ -126,19 +130,6 @@ export class VolumeInventoryReporter {
       isDockerAnonymousName(name) &&
       (this.#assignedNames.has(name) || this.#anonymous.isKnown(name))
     );
-  }
-
-  /**
-   * Lists the volumes again, and resolves once the leader has the result or the attempt has failed.
-   * A failed attempt is repeated in the background.
-   */
-  refresh(): Promise<void> {
-    this.#queued ??= this.#running.then(() => {
-      this.#queued = undefined;
-      this.#running = this.#report();
-      return this.#running;
-    });
-    return this.#queued;
   }
 
   #refreshWithin(ms: number): void {

@@ -1,6 +1,7 @@
 import type { DockerClient } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger, RandomSource } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
+import { coalesceConcurrentCalls } from "../../../lib/util/async/coalesce-runs.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { asJsonObjects, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
@@ -43,8 +44,10 @@ export class VolumeKeeper {
   #mayHaveContainer = true;
   #hasUsedImage = false;
   #hasLeft = false;
-  #running: Promise<void> = Promise.resolve();
-  #queued: Promise<void> | undefined;
+  /** Reconciles after any run in progress. A failure is logged and retried. */
+  readonly #sync = coalesceConcurrentCalls(() =>
+    this.#reconcile().catch((error: unknown) => this.#handleFailure(error)),
+  );
   #timer: Disposable | undefined;
 
   constructor(scope: Scope, options: VolumeKeeperOptions) {
@@ -90,16 +93,6 @@ export class VolumeKeeper {
     this.#hasLeft = true;
     await this.#sync();
     if (this.#hasUsedImage) await removeSandboxImage(this.#options.engine).catch(crashOnBug);
-  }
-
-  /** Reconciles after any run in progress. A failure is logged and retried. */
-  #sync(): Promise<void> {
-    this.#queued ??= this.#running.then(() => {
-      this.#queued = undefined;
-      this.#running = this.#reconcile().catch((error: unknown) => this.#handleFailure(error));
-      return this.#running;
-    });
-    return this.#queued;
   }
 
   #handleFailure(error: unknown): void {

@@ -1,5 +1,5 @@
 import { timingSafeEqual } from "node:crypto";
-import { FairQueue } from "../lib/platform/index.ts";
+import type { FairQueue } from "../lib/platform/index.ts";
 import { appendToGroup } from "../lib/util/collections/maps.ts";
 import { KvorumError } from "../lib/util/errors.ts";
 import {
@@ -49,7 +49,8 @@ export class NodeAdmissionQueue {
   }
 
   /**
-   * Returns the agent's existing node or creates one. Rejects like `admitNode`, or with
+   * Returns the agent's existing node or creates one. Rejects with code `permission-denied` if the
+   * join secret is wrong or the node was removed, `unavailable` if the cluster is not ready, or
    * `too-many-requests`.
    */
   submit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
@@ -118,19 +119,6 @@ export class NodeAdmissionQueue {
     for (const { node, settle } of decided)
       settle(buildAdmissionResult(this.#context, after, { node, managers }));
   }
-}
-
-/**
- * Admits an agent to the cluster as a new node, or returns the agent's existing node. Rejects with
- * code `permission-denied` if the join secret is wrong or the node was removed, and with
- * `unavailable` if the cluster is not ready.
- */
-export function admitNode(
-  context: OrchestratorContext,
-  admission: NodeAdmissionRequest,
-): Promise<NodeAdmissionResult> {
-  const writes = new FairQueue("commits", context.platform.clock);
-  return new NodeAdmissionQueue(context, writes).submit(admission);
 }
 
 /**

@@ -7,7 +7,6 @@ import { NetworkCoordinateCache } from "./coordinates.ts";
 import {
   type DatagramMessage,
   estimateConvergenceMs,
-  estimateRttSeconds,
   type GossipAddress,
   type LamportClocks,
   type SerfQueryMessage,
@@ -239,11 +238,6 @@ export class GossipPool implements GossipService {
 
   coordinate(name: string = this.name): Coordinate | undefined {
     return name === this.name ? this.#coordinates.own : this.#coordinates.get(name);
-  }
-
-  rttSeconds(a: string, b: string = this.name): number | undefined {
-    const [one, other] = [this.coordinate(a), this.coordinate(b)];
-    return one === undefined || other === undefined ? undefined : estimateRttSeconds(one, other);
   }
 
   onMember(listener: (event: MemberEvent) => void | Promise<void>): Disposable {

@@ -265,8 +265,6 @@ export interface GossipService extends AsyncDisposable {
   readonly keys: KeyringOperations;
   /** Returns a member's last known coordinate, or this node's if `name` is omitted. */
   coordinate(name?: string): Coordinate | undefined;
-  /** Returns the estimated round-trip time between two members. `b` defaults to this node. */
-  rttSeconds(a: string, b?: string): number | undefined;
   /**
    * Subscribes to member events. Events are delivered in order, and each listener call is awaited
    * before the next one. Listeners must not throw.

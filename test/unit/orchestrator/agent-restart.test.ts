@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { NodeRow, SwarmSpec } from "../../../src/model/workload/index.ts";
-import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import {
   getNodeStatusCode,
   hasLeftCluster,
@@ -11,6 +10,7 @@ import {
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
 import { RoutingTablePublisher } from "../../../src/orchestrator/routing/routing-publisher.ts";
 import { ApiSwarm } from "./control/support.ts";
+import { admitNode } from "./support/admit-node.ts";
 
 const GRACE = { Labels: { [RESTART_GRACE_LABEL]: "4s" } };
 

@@ -3,9 +3,9 @@ import { describe, it } from "node:test";
 import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { encodeMessage, explain } from "../../../src/model/index.ts";
 import type { ServiceSpec, WorkloadChange } from "../../../src/model/workload/index.ts";
-import { admitNode } from "../../../src/orchestrator/admissions.ts";
 import { describeTask } from "../../../src/orchestrator/plan/why/describe-task.ts";
 import { StatusReportBatcher } from "../../../src/orchestrator/reports.ts";
+import { admitNode } from "./support/admit-node.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const replicas = (count: number): ServiceSpec["Mode"] => ({ Replicated: { Replicas: count } });

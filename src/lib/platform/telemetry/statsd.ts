@@ -17,7 +17,6 @@ export class StatsdSender implements MetricLineSender {
         readonly to: { readonly host: string; readonly port: number };
       }
     | undefined;
-  #opening = false;
   #closed = false;
   #hasWarned = false;
   #retry: Disposable | undefined;
@@ -53,8 +52,6 @@ export class StatsdSender implements MetricLineSender {
    * resolved again after that.
    */
   async #openSocket(): Promise<void> {
-    if (this.#opening || this.#closed) return;
-    this.#opening = true;
     const { network, clock, logger } = this.#deps;
     try {
       const { host, port } = parseAddress(this.#address);
@@ -78,8 +75,6 @@ export class StatsdSender implements MetricLineSender {
       this.#hasWarned = true; // Warn only once, because the outage may be long.
       if (!this.#closed)
         this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#openSocket());
-    } finally {
-      this.#opening = false;
     }
   }
 }

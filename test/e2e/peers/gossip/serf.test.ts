@@ -152,7 +152,10 @@ describe("interoperability with real Serf agents", () => {
   });
 
   test("estimates round-trip times on both sides", async () => {
-    await until("Kvorum has Serf's coordinate", () => (us.gossip.rttSeconds("one") ?? 0) > 0);
+    await until(
+      "Kvorum has Serf's coordinate",
+      () => (us.gossip.coordinate("one")?.height ?? 0) > 0,
+    );
     await until("Serf has Kvorum's coordinate", async () =>
       /rtt: [\d.]+ ms/.test(await one.command("rtt", "us", "one")),
     );

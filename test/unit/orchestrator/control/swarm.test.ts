@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { createCa } from "../../../../src/lib/pki/index.ts";
-import { admitNode } from "../../../../src/orchestrator/admissions.ts";
 import { omitStoreMetadata } from "../../../../src/orchestrator/plan/index.ts";
+import { admitNode } from "../support/admit-node.ts";
 import { ApiSwarm, type JsonResponse } from "./support.ts";
 
 async function createSwarm(): Promise<ApiSwarm> {

@@ -1,4 +1,5 @@
 import { type JsonObject, writeLargeJson } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import { jsonResponse } from "./responses/route-response.ts";
 import { NO_BODY, type Route, type RouteParameter, type RouteParameterKind } from "./route.ts";
 
@@ -43,9 +44,7 @@ function describeOperation(route: Route, path: string): JsonObject {
     summary: route.description,
     parameters: route.parameters.map(describeParameter),
     requestBody: describeBody(route),
-    responses: Object.fromEntries(
-      Object.entries(route.responses).map(([status, description]) => [status, { description }]),
-    ),
+    responses: mapValues(route.responses, (description) => ({ description })),
   };
 }
 

@@ -1,4 +1,5 @@
 import { asJsonObjects, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import type {
   EngineRequest,
   EngineResponse,
@@ -25,9 +26,7 @@ export function withDataPlaneState(
     ...network,
     Peers,
     Addresses: { ...addresses },
-    VirtualIPs: Object.fromEntries(
-      Object.entries(virtualIps).map(([ip, tasks]) => [ip, [...tasks]]),
-    ),
+    VirtualIPs: mapValues(virtualIps, (tasks) => [...tasks]),
   };
 }
 

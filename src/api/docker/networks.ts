@@ -10,6 +10,7 @@ import {
   type JsonObject,
   type JsonValue,
 } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import type { EngineRequest, EngineResponse } from "../../model/workload/index.ts";
 import { parseJsonBodyInSlices, readRequestBody } from "./body.ts";
 import { withDataPlaneState } from "./data-plane-state.ts";
@@ -273,13 +274,10 @@ function withEndpoints(services: JsonObject, containers: readonly JsonObject[]):
     ...task,
     EndpointID: endpoints.get(task["Name"]) ?? task["EndpointID"] ?? "",
   });
-  return Object.fromEntries(
-    Object.entries(services).map(([name, service]) => [
-      name,
-      isJsonObject(service)
-        ? { ...service, Tasks: asJsonObjects(service["Tasks"]).map(known) }
-        : service,
-    ]),
+  return mapValues(services, (service) =>
+    isJsonObject(service)
+      ? { ...service, Tasks: asJsonObjects(service["Tasks"]).map(known) }
+      : service,
   );
 }
 

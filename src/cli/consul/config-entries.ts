@@ -7,6 +7,7 @@ import {
   type JsonValue,
   writeJson,
 } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, withApiClient } from "../command-helpers.ts";
@@ -147,9 +148,7 @@ const LIST_FIELDS = new Set(
 /** Converts HCL blocks, which parse as lists, to objects unless the field is a list. */
 function mergeBlocks(value: JsonValue, field = ""): JsonValue {
   if (isJsonObject(value))
-    return Object.fromEntries(
-      Object.entries(value).map(([name, member = null]) => [name, mergeBlocks(member, name)]),
-    );
+    return mapValues(value, (member = null, name) => mergeBlocks(member, name));
   if (!isJsonArray(value)) return value;
   const items = value.map((item) => mergeBlocks(item));
   const isList = LIST_FIELDS.has(field.toLowerCase().replaceAll("_", ""));

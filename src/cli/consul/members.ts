@@ -1,4 +1,5 @@
 import { asString, isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
@@ -73,12 +74,7 @@ export const membersCommand: Command = {
 
 function parseMember(item: JsonObject, segment: string): Member {
   const rawTags = item["Tags"];
-  const tags = Object.fromEntries(
-    Object.entries(isJsonObject(rawTags) ? rawTags : {}).map(([name, value]) => [
-      name,
-      String(value),
-    ]),
-  );
+  const tags = mapValues(isJsonObject(rawTags) ? rawTags : {}, (value) => String(value));
   return {
     name: asString(item["Name"]),
     address: hostPort(asString(item["Addr"]), Number(item["Port"] ?? 0)),

@@ -1,4 +1,5 @@
 import { formatDurationMs } from "../../lib/util/duration.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import { ConfigError } from "./decode.ts";
 import type { ConfigReader } from "./reader.ts";
 import {
@@ -84,8 +85,6 @@ function readJwtMethod(reader: ConfigReader): AutoConfigAuthorization["method"] 
   const nonEmpty = Object.entries(method).filter(([, value]) => value.length !== 0);
   return {
     ...Object.fromEntries(nonEmpty),
-    ...Object.fromEntries(
-      Object.entries(leeways).map(([name, ms]) => [name, formatDurationMs(ms)]),
-    ),
+    ...mapValues(leeways, (ms) => formatDurationMs(ms)),
   };
 }

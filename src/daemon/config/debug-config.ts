@@ -1,5 +1,6 @@
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import { ConfigReader } from "./reader.ts";
 import type { GossipPoolSettings, RuntimeConfig } from "./runtime.ts";
 import { isSettingList, isSettingsTree, type SettingsTree, type SettingValue } from "./settings.ts";
@@ -153,9 +154,7 @@ function dns({
     DNSDomain: `${domain}.`,
     DNSNodeTTL: formatDurationMs(nodeTtlS * 1000),
     DNSPort: ports.dns,
-    DNSServiceTTL: Object.fromEntries(
-      Object.entries(serviceTtlS).map(([name, ttl]) => [name, formatDurationMs(ttl * 1000)]),
-    ),
+    DNSServiceTTL: mapValues(serviceTtlS, (ttl) => formatDurationMs(ttl * 1000)),
   };
 }
 
@@ -222,12 +221,7 @@ function prefixes(rules: readonly string[], sign: string): readonly string[] {
 function redact(value: SettingValue | readonly SettingsTree[]): JsonValue {
   if (isSettingList(value)) return value.map((item) => redact(item));
   if (!isSettingsTree(value)) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([key, inner]) => [
-      key,
-      SECRET_KEY.test(key) ? "hidden" : redact(inner),
-    ]),
-  );
+  return mapValues(value, (inner, key) => (SECRET_KEY.test(key) ? "hidden" : redact(inner)));
 }
 
 function formatAddress(address: string): string {

@@ -1,4 +1,5 @@
 import { tryParseDurationMs } from "../../lib/util/duration.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import { getIpFamily, joinHostPort, type ListenAddress, stripIpBrackets } from "./ip.ts";
 import type { ConfigReader } from "./reader.ts";
 import { DNS_SETTINGS, DNS_SOA_SETTINGS } from "./table/dns.ts";
@@ -39,12 +40,7 @@ function normalizeDomain(text: string): string {
 }
 
 function serviceTtls(reader: ConfigReader): Readonly<Record<string, number>> {
-  return Object.fromEntries(
-    Object.entries(reader.stringMap("dns_config.service_ttl")).map(([service, text]) => [
-      service,
-      seconds(ttlMs(text)),
-    ]),
-  );
+  return mapValues(reader.stringMap("dns_config.service_ttl"), (text) => seconds(ttlMs(text)));
 }
 
 /**

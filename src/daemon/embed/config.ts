@@ -1,4 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import {
   type ConfigFileSystem,
   type ConfigOverride,
@@ -74,12 +75,7 @@ export function loadConfigWithPorts(
   }: Pick<LoadedConfig, "request" | "free">,
   override?: ConfigOverride,
 ): Promise<RuntimeConfig> {
-  const ports = Object.fromEntries(
-    Object.entries(getPorts(settings)).map(([name, port]) => [
-      name,
-      port === 0 ? free[name] : port,
-    ]),
-  );
+  const ports = mapValues(getPorts(settings), (port, name) => (port === 0 ? free[name] : port));
   const virtualFiles = new Map<string, Settings>([
     // Disable containers by default, so that an embedded agent uses the host's Docker Engine only
     // if the caller configures it.

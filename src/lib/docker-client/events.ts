@@ -2,6 +2,7 @@ import { type Clock, sleepUnlessAborted } from "../platform/index.ts";
 import { Backoff } from "../util/async/backoff.ts";
 import { parseJson } from "../util/encoding/json-parse.ts";
 import { asJsonObject, isJsonObject, type JsonValue } from "../util/json.ts";
+import { mapValues } from "../util/objects.ts";
 import type { DockerClient } from "./engine.ts";
 import {
   EVENT_MAX_BYTES,
@@ -147,9 +148,7 @@ function parseEvent(value: JsonValue): EngineEvent | undefined {
     type,
     action,
     id: String(actor["ID"] ?? ""),
-    attributes: Object.fromEntries(
-      Object.entries(attributes).map(([name, one]) => [name, String(one)]),
-    ),
+    attributes: mapValues(attributes, (one) => String(one)),
     at: typeof timeNano === "bigint" || typeof timeNano === "number" ? BigInt(timeNano) : 0n,
   };
 }

@@ -27,3 +27,13 @@ export function omitUndefined<T>(
     Object.entries(fields).filter((entry): entry is [string, T] => entry[1] !== undefined),
   );
 }
+
+/** Returns an object with the same keys, and converted values. */
+export function mapValues<T, U>(
+  object: Readonly<Record<string, T>>,
+  convert: (value: T, key: string) => U,
+): Record<string, U> {
+  return Object.fromEntries(
+    Object.entries(object).map(([key, value]) => [key, convert(value, key)]),
+  );
+}

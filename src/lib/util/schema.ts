@@ -1,6 +1,7 @@
 import type { ByteString } from "./byte-string.ts";
 import { KvorumError } from "./errors.ts";
 import { flattenString } from "./flat-string.ts";
+import { mapValues } from "./objects.ts";
 
 /**
  * Validates plain data from disk or from another server and returns it typed. Throws `SchemaError`
@@ -89,12 +90,7 @@ export function list<T>(schema: Schema<T>): Schema<readonly T[]> {
 
 export function dictionary<T>(schema: Schema<T>): Schema<Readonly<Record<string, T>>> {
   return (value, path) =>
-    Object.fromEntries(
-      Object.entries(expectObject(value, path)).map(([key, each]) => [
-        key,
-        schema(each, `${path}.${key}`),
-      ]),
-    );
+    mapValues(expectObject(value, path), (each, key) => schema(each, `${path}.${key}`));
 }
 
 export function oneOf<T extends string>(...words: readonly T[]): Schema<T> {

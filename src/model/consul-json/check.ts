@@ -1,5 +1,6 @@
 import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import type { Check } from "../catalog.ts";
 import {
   type DecodedValue,
@@ -152,5 +153,5 @@ export function inferCheckType(checkDefinitionField: JsonObject | undefined): st
 }
 
 function headerJson(header: Readonly<Record<string, readonly string[] | undefined>>): JsonObject {
-  return Object.fromEntries(Object.entries(header).map(([name, values]) => [name, values ?? null]));
+  return mapValues(header, (values) => values ?? null);
 }

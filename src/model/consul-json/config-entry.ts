@@ -9,6 +9,7 @@ import {
   quoteJson,
   writeJson,
 } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import type { ConfigEntryRow } from "../config-entries.ts";
 import { decodeJson, goString, goStruct } from "./go-struct.ts";
 
@@ -91,9 +92,7 @@ function formatTimeouts(fields: string): string {
     if (isInteger && TIMEOUT_FIELDS.has(name)) return formatDuration(BigInt(value));
     if (isJsonArray(value)) return value.map((item) => visit(item));
     if (!isJsonObject(value) || OPAQUE_FIELDS.has(name)) return value;
-    return Object.fromEntries(
-      Object.entries(value).map(([field, member = null]) => [field, visit(member, field)]),
-    );
+    return mapValues(value, (member = null, field) => visit(member, field));
   };
   return writeJson(visit(parseJson(fields)));
 }

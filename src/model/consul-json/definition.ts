@@ -1,5 +1,6 @@
 import { durationToMs, formatDurationMs } from "../../lib/util/duration.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import type { CheckDefinition, ServiceDefinition } from "../agent.ts";
 import {
   type DecodedStruct,
@@ -15,7 +16,7 @@ import {
   goStruct,
   optional,
 } from "./go-struct.ts";
-import { encodePorts, portsField, toServicePorts } from "./ports.ts";
+import { encodePorts, portsField, toServicePorts, toTaggedAddresses } from "./ports.ts";
 import { proxySettingsField } from "./proxy.ts";
 import { TENANCY_FIELDS, unimplementedField, unsupportedMeshField } from "./unsupported.ts";
 
@@ -240,12 +241,7 @@ export function encodeServiceDefinition(definition: ServiceDefinition): JsonObje
     TaggedAddresses:
       tagged === undefined
         ? null
-        : Object.fromEntries(
-            Object.entries(tagged).map(([name, at]) => [
-              name,
-              { Address: at.address, Port: at.port },
-            ]),
-          ),
+        : mapValues(tagged, (at) => ({ Address: at.address, Port: at.port })),
     Meta: definition.meta ?? null,
     Port: definition.port,
     Ports: definition.ports && encodePorts(definition.ports),
@@ -266,14 +262,7 @@ function toServiceDefinition(decoded: DecodedValue<typeof serviceFields>): Servi
     name: decoded.Name,
     tags: decoded.Tags,
     address: decoded.Address,
-    taggedAddresses:
-      decoded.TaggedAddresses &&
-      Object.fromEntries(
-        Object.entries(decoded.TaggedAddresses).map(([name, at]) => [
-          name,
-          { address: at.Address, port: at.Port },
-        ]),
-      ),
+    taggedAddresses: decoded.TaggedAddresses && toTaggedAddresses(decoded.TaggedAddresses),
     meta: decoded.Meta,
     ...toServicePorts(decoded),
     socketPath: decoded.SocketPath,
@@ -314,9 +303,7 @@ function toCheckDefinition(
     status: decoded.Status,
     args: decoded.ScriptArgs ?? [],
     http: decoded.HTTP,
-    header: Object.fromEntries(
-      Object.entries(decoded.Header ?? {}).map(([name, values]) => [name, values ?? []]),
-    ),
+    header: mapValues(decoded.Header ?? {}, (values) => values ?? []),
     method: decoded.Method,
     body: decoded.Body,
     tcp: decoded.TCP,

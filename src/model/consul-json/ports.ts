@@ -1,6 +1,7 @@
 import { JsonDecodeError } from "../../lib/util/encoding/go-json.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
 import { type JsonObject, writeJson } from "../../lib/util/json.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import type { ServiceInstance, ServicePort } from "../catalog.ts";
 import { MAX_PORT } from "../limits.ts";
 import { goBool, goInt, goSlice, goString, goStruct } from "./go-struct.ts";
@@ -37,6 +38,12 @@ export function toServicePorts({
   if (port !== 0 && port !== defaultPort.port)
     throw new JsonDecodeError("Invalid Ports: Port must be omitted or equal the default port");
   return { port: defaultPort.port, ports };
+}
+
+export function toTaggedAddresses(
+  decoded: Readonly<Record<string, { readonly Address: string; readonly Port: number }>>,
+): ServiceInstance["taggedAddresses"] {
+  return mapValues(decoded, ({ Address, Port }) => ({ address: Address, port: Port }));
 }
 
 function validateNamedPorts(ports: readonly ServicePort[]): void {

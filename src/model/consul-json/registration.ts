@@ -15,7 +15,7 @@ import {
   optional,
   raftIndexField,
 } from "./go-struct.ts";
-import { portsField, toServicePorts } from "./ports.ts";
+import { portsField, toServicePorts, toTaggedAddresses } from "./ports.ts";
 import { connectSettingsField, proxySettingsField } from "./proxy.ts";
 import {
   TENANCY_FIELDS,
@@ -167,14 +167,7 @@ export function toServiceInstance(
     service: decoded.Service,
     tags: decoded.Tags,
     address: decoded.Address,
-    taggedAddresses:
-      decoded.TaggedAddresses &&
-      Object.fromEntries(
-        Object.entries(decoded.TaggedAddresses).map(([name, at]) => [
-          name,
-          { address: at.Address, port: at.Port },
-        ]),
-      ),
+    taggedAddresses: decoded.TaggedAddresses && toTaggedAddresses(decoded.TaggedAddresses),
     meta: decoded.Meta,
     ...toServicePorts(decoded),
     ...(decoded.SocketPath === "" ? {} : { socketPath: decoded.SocketPath }),

@@ -4,6 +4,7 @@ import { executeTemplate } from "../../lib/template/run.ts";
 import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
 import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import type { TaskRow } from "./rows.ts";
 import type { ContainerSpec, Labels, Mount } from "./spec.ts";
 
@@ -159,8 +160,7 @@ function expandEnvLine(line: string, expand: (text: string) => string): string {
 
 function expandMount(mount: Mount, expand: (text: string) => string): Mount {
   const { Source: source, VolumeOptions: volume } = mount;
-  const labels = (all: Labels): Labels =>
-    Object.fromEntries(Object.entries(all).map(([name, value]) => [name, expand(value)]));
+  const labels = (all: Labels): Labels => mapValues(all, (value) => expand(value));
   const driver = volume?.DriverConfig;
   return {
     ...mount,

@@ -1,4 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
+import { mapValues } from "../../lib/util/objects.ts";
 import { Re2Pattern } from "../../lib/util/re2-pattern.ts";
 import type { PreparedQuery } from "../../model/index.ts";
 import {
@@ -67,10 +68,7 @@ function mapStringFields(
     input: Readonly<Record<string, string>> | undefined,
     path: string,
   ): Readonly<Record<string, string>> | undefined =>
-    input &&
-    Object.fromEntries(
-      Object.entries(input).map(([key, value]) => [key, transform(value, `${path}[${key}]`)]),
-    );
+    input && mapValues(input, (value, key) => transform(value, `${path}[${key}]`));
   return {
     ...service,
     service: transform(service.service, "Service"),

@@ -1,4 +1,9 @@
-import { type ClusterProblem, explain, joinExplanations, toProblemText } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  explain,
+  joinExplanations,
+  toProblemText,
+} from "../../model/index.ts";
 import { explainQuotaUsage } from "./messages.ts";
 import type { StoreQuota } from "./quota.ts";
 

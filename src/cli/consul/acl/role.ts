@@ -1,4 +1,5 @@
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
+import { mapValues } from "../../../lib/util/objects.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
 import type { Command } from "../../command.ts";
 import { failCommand, withApiClient } from "../../command-helpers.ts";
@@ -101,15 +102,10 @@ export const roleUpdateCommand: Command = {
       const current = await client.json("GET", path);
       const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};
       const { Roles: none, ...grants } = buildAclGrants(flags);
-      const merged = Object.fromEntries(
-        Object.entries(grants).map(([name, added]) => [
-          name,
-          [
-            ...(isJsonArray(before[name] ?? null) ? (before[name] as readonly JsonObject[]) : []),
-            ...(added as readonly JsonObject[]),
-          ],
-        ]),
-      );
+      const merged = mapValues(grants, (added, name) => [
+        ...(isJsonArray(before[name] ?? null) ? (before[name] as readonly JsonObject[]) : []),
+        ...(added as readonly JsonObject[]),
+      ]);
       const body = {
         Name: flags.string("name") || toDisplayText(isJsonObject(current) ? current["Name"] : ""),
         Description: flags.string("description", toDisplayText(before["Description"])),

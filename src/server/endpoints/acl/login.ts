@@ -1,4 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
+import { mapValues } from "../../../lib/util/objects.ts";
 import { isValidIdentityName } from "../../../model/acl/index.ts";
 import type {
   AclBindingRuleRow,
@@ -77,9 +78,7 @@ function applyBindingRules(
   rules: readonly AclBindingRuleRow[],
   identity: LoginIdentity,
 ): AclPermissions & { readonly roles: AclPermissions["policies"] } {
-  const variables = Object.fromEntries(
-    Object.entries(identity.variables).map(([name, value]) => [name, value.toLowerCase()]),
-  );
+  const variables = mapValues(identity.variables, (value) => value.toLowerCase());
   const getBindNames = (type: AclBindingRuleRow["bindType"]): readonly string[] => {
     const names = rules
       .filter(({ bindType }) => bindType === type)

@@ -1,4 +1,5 @@
 import type { DeviceCounters, HostCounters } from "../../lib/platform/index.ts";
+import { omitUndefined } from "../../lib/util/objects.ts";
 import type { NodeMetric } from "../../model/index.ts";
 
 /** Returns a counter's increase per second, or `undefined` if it is new or has been reset. */
@@ -33,9 +34,7 @@ export function computeNodeMetrics(
     networkReceiveBytesPerSecond: sumRates(({ networkReceived }) => networkReceived),
     networkTransmitBytesPerSecond: sumRates(({ networkTransmitted }) => networkTransmitted),
   };
-  return Object.fromEntries(
-    Object.entries(metrics).filter((entry): entry is [string, number] => entry[1] !== undefined),
-  );
+  return omitUndefined(metrics);
 }
 
 /** Rounds to millionths of a core. */

@@ -1,5 +1,7 @@
 // Turns a translated project and the state of a cluster into one `ApplyRequest`. Performs no I/O.
+
 import { deepEqual } from "../../lib/util/deep-equal.ts";
+import { omitEmpty } from "../../lib/util/objects.ts";
 import {
   ANONYMOUS_VOLUMES_LABEL,
   type ApplyRequest,
@@ -43,12 +45,7 @@ import {
 import { UNKNOWN_SOURCE_LOCATION } from "./project/files.ts";
 import { getKeyLocation } from "./schema/source-info.ts";
 import { isTaskLive } from "./status.ts";
-import {
-  getServiceName,
-  omitEmpty,
-  STACK_NAMESPACE_LABEL,
-  withProjectLabel,
-} from "./translate/context.ts";
+import { getServiceName, STACK_NAMESPACE_LABEL, withProjectLabel } from "./translate/context.ts";
 import { isDockerSocket, isLocalVolume, isProjectMount } from "./translate/mounts.ts";
 import type { TranslatedProject, TranslatedService } from "./translate/project.ts";
 

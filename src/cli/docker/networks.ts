@@ -1,11 +1,11 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
+import { omitEmpty } from "../../lib/util/objects.ts";
 import type { FlagSet } from "../flags.ts";
 import type { DockerCommand } from "./command.ts";
 import { compareNaturally, truncateId } from "./display.ts";
 import { LIST_FLAGS, parseFilterFlags, printList } from "./format.ts";
 import { createInspectCommand, createRemoveCommand, SWARM_OBJECT_KINDS } from "./objects.ts";
-import { omitEmpty } from "./service-spec.ts";
 import { buildIpamConfigs } from "./spec/subnets.ts";
 import { parseKeyValuePairs } from "./spec/values.ts";
 

@@ -2,8 +2,9 @@ import type { Environment } from "../../api/client/index.ts";
 import { parseByteSize } from "../../lib/util/byte-size.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { withDefaultTag } from "../../lib/util/image-reference.ts";
-import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
+import type { JsonObject } from "../../lib/util/json.ts";
 import { normalizeCapabilities } from "../../lib/util/linux-capabilities.ts";
+import { omitEmpty } from "../../lib/util/objects.ts";
 import { splitShellWords } from "../../lib/util/shell-words.ts";
 import type { FlagSet } from "../flags.ts";
 import type { EngineApiClient } from "./engine-api.ts";
@@ -43,25 +44,6 @@ export function parseFlagValue<T>(flag: string, text: string, read: (text: strin
       error instanceof Error ? error.message : String(error),
     );
   }
-}
-
-/** Omits fields that are undefined, false or empty. */
-export function omitEmpty(
-  fields: Readonly<Record<string, JsonValue | undefined>>,
-): Record<string, JsonValue> {
-  return Object.fromEntries(
-    Object.entries(fields).filter(
-      (entry): entry is [string, JsonValue] => entry[1] !== undefined && !isEmpty(entry[1]),
-    ),
-  );
-}
-
-function isEmpty(value: JsonValue): boolean {
-  return (
-    value === "" ||
-    value === false ||
-    (typeof value === "object" && value !== null && Object.keys(value).length === 0)
-  );
 }
 
 interface ServiceSpecInput {

@@ -37,3 +37,16 @@ export function mapValues<T, U>(
     Object.entries(object).map(([key, value]) => [key, convert(value, key)]),
   );
 }
+
+type Present<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
+
+/** Omits the fields that are undefined, false, or an empty string, list or object. */
+export function omitEmpty<const T extends object>(fields: T): Present<T> {
+  const isEmpty = (value: unknown): boolean =>
+    typeof value === "object" && value !== null
+      ? Object.keys(value).length === 0
+      : value === undefined || value === false || value === "";
+  return Object.fromEntries(
+    Object.entries(fields).filter(([, value]) => !isEmpty(value)),
+  ) as Present<T>;
+}

@@ -1,10 +1,11 @@
 import { withDefaultTag } from "../../../lib/util/image-reference.ts";
 import { normalizeCapabilities } from "../../../lib/util/linux-capabilities.ts";
+import { omitEmpty } from "../../../lib/util/objects.ts";
 import type { ContainerSpec, Healthcheck } from "../../../model/workload/index.ts";
 import type { ComposeProject } from "../project/load.ts";
 import type { ComposeService } from "../schema/service.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
-import { omitEmpty, type ServiceTranslationContext, withProjectLabel } from "./context.ts";
+import { type ServiceTranslationContext, withProjectLabel } from "./context.ts";
 import { buildPrivileges } from "./isolation.ts";
 import { buildMounts, buildTmpfsLabels } from "./mounts.ts";
 import { buildSecretAndConfigRefs, type SecretAndConfigNames } from "./secrets-configs.ts";

@@ -61,16 +61,3 @@ export function getResourceName(
 export function withProjectLabel({ name }: ComposeProject, labels: Labels = {}): Labels {
   return { ...Object.fromEntries(Object.entries(labels)), [STACK_NAMESPACE_LABEL]: name };
 }
-
-type Present<T> = { [K in keyof T]?: Exclude<T[K], undefined> };
-
-/** Omits the fields that are undefined, false, or an empty string, list or object. */
-export function omitEmpty<const T extends object>(fields: T): Present<T> {
-  const isEmpty = (value: unknown): boolean =>
-    typeof value === "object" && value !== null
-      ? Object.keys(value).length === 0
-      : value === undefined || value === false || value === "";
-  return Object.fromEntries(
-    Object.entries(fields).filter(([, value]) => !isEmpty(value)),
-  ) as Present<T>;
-}

@@ -1,8 +1,8 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, omitEmpty } from "../../../lib/util/objects.ts";
 import type { Privileges, TaskSpec } from "../../../model/workload/index.ts";
 import { createComposeError } from "../diagnostics.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
-import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
+import type { ServiceTranslationContext } from "./context.ts";
 
 /**
  * Matches the `runtime` values that can be ignored without weakening isolation. Either the runtime

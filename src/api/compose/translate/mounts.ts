@@ -1,6 +1,6 @@
 import { parseByteSize } from "../../../lib/util/byte-size.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, omitEmpty } from "../../../lib/util/objects.ts";
 import {
   getTmpfsOptionsLabel,
   isTmpfsOption,
@@ -14,7 +14,6 @@ import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
   isExternalResource,
-  omitEmpty,
   type ServiceTranslationContext,
   withProjectLabel,
 } from "./context.ts";

@@ -1,4 +1,4 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, omitEmpty } from "../../../lib/util/objects.ts";
 import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/workload/index.ts";
 import { createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
 import { getNetworkModeService } from "../project/dependencies.ts";
@@ -7,7 +7,6 @@ import type { ComposeNetwork } from "../schema/file.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
-  omitEmpty,
   type ServiceTranslationContext,
   toObjectName,
   withProjectLabel,

@@ -1,4 +1,4 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, omitEmpty } from "../../../lib/util/objects.ts";
 import type {
   RestartPolicy,
   ServiceMode,
@@ -9,7 +9,7 @@ import { createComposeError } from "../diagnostics.ts";
 import type { ComposeUpdateConfig } from "../schema/deploy.ts";
 import type { ComposeService } from "../schema/service.ts";
 import { getKeyLocation } from "../schema/source-info.ts";
-import { omitEmpty, type ServiceTranslationContext } from "./context.ts";
+import type { ServiceTranslationContext } from "./context.ts";
 
 const NANO = 1e9;
 /** The kernel's default CFS period, in microseconds. */

@@ -1,7 +1,7 @@
 // Translates secrets and configs.
 import { scrypt } from "node:crypto";
 import { promisify } from "node:util";
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, omitEmpty } from "../../../lib/util/objects.ts";
 import {
   type ContainerSpec,
   type Labels,
@@ -15,7 +15,6 @@ import { getKeyLocation } from "../schema/source-info.ts";
 import {
   getResourceName,
   isExternalResource,
-  omitEmpty,
   type ServiceTranslationContext,
   toObjectName,
   withProjectLabel,

@@ -1,4 +1,4 @@
-import { getOwnEntry } from "../../../lib/util/objects.ts";
+import { getOwnEntry, omitEmpty } from "../../../lib/util/objects.ts";
 import {
   EXPOSED_PORTS_LABEL,
   isRestrictingRouteLabel,
@@ -15,7 +15,6 @@ import { getKeyLocation } from "../schema/source-info.ts";
 import { buildContainerSpec, buildInitContainers, getImageName } from "./container.ts";
 import {
   getServiceName,
-  omitEmpty,
   type ServiceTranslationContext,
   STACK_IMAGE_LABEL,
   withProjectLabel,

@@ -17,10 +17,12 @@ import { RoutineEventFilter } from "./routine-events.ts";
 export function createServerJournal({
   settings,
   platform: { clock },
-}: Pick<ServerOptions, "settings" | "platform">): Journal {
+  hub,
+}: Pick<ServerOptions, "settings" | "platform" | "hub">): Journal {
   return new Journal({
     id: Math.round(clock.wall()).toString(36),
     server: settings.nodeName,
+    changes: hub.state.changes,
     wall: () => Math.round(clock.wall()),
   });
 }
@@ -53,6 +55,10 @@ export function recordJournalEvents(
       journal.record({ kind: "leader", term, leader: name });
     }),
     members?.onEvent?.(record),
+    hub.state.changes.onAppend((position) => {
+      isReplayDone ||= raft.status().appliedIndex >= initialLastIndex;
+      if (isReplayDone) journal.recordKeyWrites(position);
+    }),
     hub.onEvents((events) => {
       isReplayDone ||= raft.status().appliedIndex >= initialLastIndex;
       for (const event of events) {
@@ -68,16 +74,9 @@ export function recordJournalEvents(
   };
 }
 
-/**
- * Prepares an event for the journal. Adds details such as the node name, and removes KV values if
- * `journal.keep_values` is off.
- */
-function prepareEvent({ state, settings }: ServerContext, what: JournalPayload): JournalPayload {
+/** Adds details to an event, such as the node name. */
+function prepareEvent({ state }: ServerContext, what: JournalPayload): JournalPayload {
   switch (what.kind) {
-    case "key":
-      return settings.journalValues === false
-        ? { ...what, value: undefined, before: undefined }
-        : what;
     case "task":
       return { ...what, node: state.workloads.view().nodes.get(what.node)?.agentName || what.node };
     case "deployment": {

@@ -197,6 +197,7 @@ function createContext({
     failedAfterMs: settings.failedAfterMs,
   });
   const memberList = new ClusterMemberList({ raft, inRaft, pool: members });
+  hub.state.changes.showsOldValues = settings.journalValues !== false;
   const logVersions = new LogVersionTracker(raft, hub.state);
   return {
     settings,
@@ -219,7 +220,7 @@ function createContext({
       wall: () => clock.wall(),
     }),
     logins: logins ?? NOOP_AUTH_METHOD_SERVICE,
-    journal: createServerJournal({ settings, platform }),
+    journal: createServerJournal({ settings, platform, hub }),
     logVersions,
     quota: new StoreQuota({ settings, platform, raft, state: hub.state, logVersions }),
     computedReads: new FairQueue("computed", clock),

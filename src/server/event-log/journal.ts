@@ -5,12 +5,20 @@ import {
   type JournalPayload,
   type JournalRequest,
 } from "../../model/index.ts";
-import { KeyEventRingBuffer } from "./key-event-buffer.ts";
+import type { ChangeLog } from "../state/index.ts";
+import { KeyEventIndex } from "./key-events.ts";
 import { MAX_JOURNAL_BUFFER_BYTES, MAX_JOURNAL_BUFFER_EVENTS } from "./limits.ts";
 import { JournalEventBuffer } from "./ring.ts";
 
+interface JournalOptions {
+  readonly id: string;
+  readonly server: string;
+  readonly wall: () => number;
+  readonly changes: ChangeLog;
+}
+
 /**
- * A bounded in-memory log of recent events. Key writes use a separate buffer so that a busy store
+ * A bounded in-memory log of recent events. Key writes stay in the change log, so that a busy store
  * does not evict rare events such as elections. Recording is cheap enough to run on every write.
  */
 export class Journal {
@@ -18,26 +26,32 @@ export class Journal {
   readonly id: string;
   readonly #server: string;
   readonly #wall: () => number;
-  readonly #keys = new KeyEventRingBuffer(MAX_JOURNAL_BUFFER_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
+  readonly #changes: ChangeLog;
+  readonly #keys: KeyEventIndex;
   readonly #others = new JournalEventBuffer(MAX_JOURNAL_BUFFER_EVENTS, MAX_JOURNAL_BUFFER_BYTES);
   readonly #waiters = new Set<() => void>();
   #last = 0;
 
-  constructor({
-    id,
-    server,
-    wall,
-  }: { readonly id: string; readonly server: string; readonly wall: () => number }) {
+  constructor({ id, server, wall, changes }: JournalOptions) {
+    this.#changes = changes;
+    this.#keys = new KeyEventIndex(changes);
     this.id = id;
     this.#server = server;
     this.#wall = wall;
   }
 
+  /** Records the key writes in the change log from `position` on. */
+  recordKeyWrites(position: number): void {
+    const now = this.#wall();
+    for (let at = position; at < this.#changes.end; at++)
+      if (this.#changes.get(at).kind !== "instance") this.#keys.push(++this.#last, now, at);
+    if (this.#waiters.size > 0) this.#wake();
+  }
+
   record(what: JournalPayload): void {
     // A `scale` event reserves the preceding ID for its `deployment` form. See `adaptScaleEvent`.
     this.#last += what.kind === "scale" ? 2 : 1;
-    if (what.kind === "key") this.#keys.push(this.#last, this.#wall(), what);
-    else this.#others.push({ id: this.#last, at: this.#wall(), what });
+    this.#others.push({ id: this.#last, at: this.#wall(), what });
     if (this.#waiters.size > 0) this.#wake();
   }
 
@@ -69,7 +83,7 @@ export class Journal {
       hasGap:
         !isSameJournal ||
         ((after > 0 || journal !== "") && buffers.some(({ dropped }) => dropped > after)),
-      events: values ? events : events.map(withoutValues),
+      events: values && this.#changes.showsOldValues ? events : events.map(withoutValues),
     };
   }
 

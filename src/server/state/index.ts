@@ -1,3 +1,4 @@
+export type { ChangeLog, KeyChange, TreeChange } from "./change-log.ts";
 export { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
 export { encodeCommand, getEntryLogVersion, isVersionDependentCommand } from "./command-codec.ts";
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";

@@ -1,6 +1,9 @@
 import { markActivity } from "../../lib/util/activity.ts";
 import { assert } from "../../lib/util/assert.ts";
 import type { AutopilotConfig, TxnOp, TxnResponse } from "../../model/index.ts";
+import { ChangeLog } from "./change-log.ts";
+import { recordInstanceChanges } from "./tables/instance-changes.ts";
+import { WATCH_TOPICS } from "./topics.ts";
 import { getRequiredLogVersion } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
@@ -89,6 +92,7 @@ export class StateStore implements TableReadContext {
   readonly acl = new AclReader(this);
   readonly configEntries = new ConfigEntryReader(this);
   readonly notifications = new NotificationReader(this);
+  readonly changes = new ChangeLog();
   /** The watch registry. Intended only for this module's table readers. */
   readonly hub = new WatchHub();
   readonly #options: StateStoreOptions;
@@ -97,6 +101,8 @@ export class StateStore implements TableReadContext {
   #lastIndex = 0;
   #catalogIndex = 0;
   #appliedBytes = 0;
+  /** Size of the command that is being applied. */
+  #commandBytes = 0;
   /**
    * The offset that is added to Raft indexes to obtain state indexes. It keeps state indexes
    * monotonic after restoring a snapshot whose index is higher than the Raft log's.
@@ -252,6 +258,7 @@ export class StateStore implements TableReadContext {
     const index = raftIndex + this.#indexOffset;
     assert(index > this.#lastIndex, "commands are applied once each, in order");
     this.#appliedBytes += data.byteLength;
+    this.#commandBytes = data.byteLength;
     const command = decodeCommand(data);
     if (command === undefined) {
       this.#lastIndex = index;
@@ -354,6 +361,7 @@ export class StateStore implements TableReadContext {
   #replace(tables: StateTables): void {
     this.#size = undefined;
     tables.objects.resourceHistory.startAt(this.#lastIndex);
+    this.changes.restartAt(this.#lastIndex);
     this.#tables = tables;
     this.#generation += 1;
     this.#catalogIndex = this.#lastIndex;
@@ -376,6 +384,8 @@ export class StateStore implements TableReadContext {
 
   *#restoreStep(index: number, step: RestoreStep): Steps<CommandResults["restore"]> {
     const staging = this.#staging;
+    // The restored state may need the memory of deleted rows.
+    this.changes.charge(this.#commandBytes);
     if (step.step === "begin") this.#staging = new StagedRestore(step.id);
     if (step.step === "begin" || staging?.id !== step.id) {
       this.#advanceTo(index, "restore");
@@ -430,7 +440,7 @@ export class StateStore implements TableReadContext {
       ? this.#tables.save()
       : undefined;
     let result: CommandResult = tryApply(tx, command);
-    if (tx.hasDeferred) {
+    if (tx.hasDeferred || tx.touchedInstances !== undefined) {
       assert(before !== undefined, "a command that defers work has a save point");
       const deferred = tryDeferred(tx, result);
       const step = runSomeSteps(deferred);
@@ -443,9 +453,16 @@ export class StateStore implements TableReadContext {
       if (before !== undefined) this.#tables.rollBack(before);
       return result;
     }
-    tx.commit(this.hub);
+    this.#commit(tx);
     if (tx.events.length > 0) this.#options.onEvents?.(tx.events);
     return result;
+  }
+
+  #commit(tx: WriteTx): void {
+    tx.commit(this.hub);
+    if (tx.changes.length === 0) return;
+    this.changes.append(tx, this.#commandBytes);
+    if (this.changes.progressIndex === tx.index) this.hub.changedTopic(WATCH_TOPICS.changeLog);
   }
 
   /**
@@ -476,7 +493,7 @@ export class StateStore implements TableReadContext {
         this.#options.onEvents?.(tx.events.slice(at, at + EVENTS_PER_APPLY_PART));
       }
       tables.rollBack(after);
-      tx.commit(this.hub);
+      this.#commit(tx);
     }
     this.#advanceTo(tx.index, type);
     return result;
@@ -514,6 +531,7 @@ function tryApply<T extends TableCommandType>(
 function* tryDeferred(tx: WriteTx, result: CommandResult): Steps<CommandResult> {
   try {
     yield* tx.runDeferred();
+    yield* recordInstanceChanges(tx);
     return result;
   } catch (error) {
     if (error instanceof CommandRejectedError) return toRejectedOutcome(error);

@@ -2,6 +2,8 @@
  * Watchable topics for everything other than KV keys. Writers notify the topics that readers watch.
  */
 export const WATCH_TOPICS = {
+  /** The change log's `progressIndex`. */
+  changeLog: "change log",
   nodes: "nodes",
   /** A node and its services. */
   node: (folded: string): string => `node ${folded}`,

@@ -1,3 +1,8 @@
+import type { ByteString } from "../../lib/util/byte-string.ts";
+import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
+import type { KvEntry, ServiceInstance } from "../../model/index.ts";
+import type { Change, KeyChange } from "./change-log.ts";
+import { buildCompoundKey } from "./tables/keys.ts";
 import type { StateEvent } from "./events.ts";
 import { MAX_NOTIFICATIONS_PER_COMMAND } from "./limits.ts";
 import type { Steps } from "./steps.ts";
@@ -18,8 +23,9 @@ export class WriteTx {
    */
   readonly recordedVersion: number;
   readonly events: StateEvent[] = [];
-  readonly #keys: string[] = [];
-  readonly #prefixes: string[] = [];
+  /** The entries that this command adds to the change log. */
+  readonly changes: Change[] = [];
+  touchedInstances: Map<string, ServiceInstance> | undefined;
   readonly #topics = new Set<string>();
   #deferred: Steps[] | undefined;
   /** Identifies the scans of a node's services that this command need not repeat. */
@@ -36,12 +42,24 @@ export class WriteTx {
     this.tables.indexes.rows.set(table, this.index);
   }
 
-  changedKey(key: string): void {
-    this.#keys.push(key);
+  changedKey(
+    key: ByteString,
+    before: KvEntry | undefined,
+    after: KvEntry | undefined,
+    cause?: KeyChange["cause"],
+  ): void {
+    this.changes.push({ kind: "key", key, before, after, cause });
   }
 
-  changedUnder(prefix: string): void {
-    this.#prefixes.push(prefix);
+  changedUnder(prefix: ByteString, deleted: FrozenTree<KvEntry>): void {
+    this.changes.push({ kind: "tree", prefix, before: deleted });
+  }
+
+  /** Notes a change to an instance, its node or its checks. See `recordInstanceChanges`. */
+  touchInstance(instance: ServiceInstance): void {
+    const key = buildCompoundKey(instance.service, instance.node, instance.id);
+    this.touchedInstances ??= new Map();
+    this.touchedInstances.set(key, instance);
   }
 
   /** Marks a topic as changed. Returns false if this command has already marked it. */
@@ -87,10 +105,12 @@ export class WriteTx {
 
   commit(hub: WatchHub): void {
     // A woken query that finds its index unchanged waits again, so waking all of them is safe.
-    if (this.#keys.length + this.#topics.size > MAX_NOTIFICATIONS_PER_COMMAND)
+    if (this.changes.length + this.#topics.size > MAX_NOTIFICATIONS_PER_COMMAND)
       return hub.invalidateAll();
-    for (const key of this.#keys) hub.changedKey(key);
-    for (const prefix of this.#prefixes) hub.changedUnder(prefix);
+    for (const change of this.changes) {
+      if (change.kind === "key") hub.changedKey(change.key);
+      else if (change.kind === "tree") hub.changedUnder(change.prefix);
+    }
     for (const topic of this.#topics) hub.changedTopic(topic);
   }
 }

@@ -234,6 +234,28 @@ export class CowTree<V> {
     };
   }
 
+  /** Returns a snapshot of the entries under a prefix, which keeps no other entry in memory. */
+  freezeUnder(prefix: string): FrozenTree<V> {
+    const end = getPrefixRangeEnd(prefix);
+    const slice = (node: TreeNode<V>): TreeNode<V> => {
+      const { keys, leaf } = node;
+      const from = leaf ? findLowerBound(keys, prefix) : findChildIndex(keys, prefix);
+      let to = keys.length;
+      if (end !== undefined) to = leaf ? findLowerBound(keys, end) : findChildIndex(keys, end) + 1;
+      const part = createTreeNode<V>(node.generation, leaf);
+      part.keys = keys.slice(from, to);
+      part.values = node.values.slice(from, to);
+      part.children = node.children
+        .slice(from, to)
+        .map((child, at) => (at === 0 || at === to - from - 1 ? slice(child) : child));
+      part.bytes = measureRange(part, 0, to - from, this.#measure);
+      return part;
+    };
+    const whole = this.freeze();
+    const root = collapse(slice(whole.root), this.#edition);
+    return CowTree.from({ ...whole, root, size: countEntries(root) }).freeze();
+  }
+
   save(): SavePoint<V> {
     this.#edition += 1;
     return { root: this.#root, size: this.#size };

@@ -60,7 +60,7 @@ export const SERVICES_TABLE: TableDefinition<ServiceInstance, "name" | "connect"
 };
 
 /** The fields that determine which services an instance belongs to. */
-export type ServiceNameFields = Pick<ServiceInstance, "service" | "connect" | "kind" | "proxy">;
+type ServiceNameFields = Pick<ServiceInstance, "service" | "connect" | "kind" | "proxy">;
 
 /**
  * Returns the name of the service that an instance serves over Connect. This is the instance's own

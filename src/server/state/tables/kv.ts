@@ -1,6 +1,5 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
-import { getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
 import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWriteOp } from "../../../model/index.ts";
@@ -92,18 +91,7 @@ export function deleteKey(tx: WriteTx, key: ByteString): void {
   if (entry === undefined) return;
   addTombstone(tx, key);
   tx.bump("kvs");
-  tx.changedKey(key);
-  tx.emit({
-    kind: "happened",
-    what: {
-      kind: "key",
-      key,
-      change: "delete",
-      index: tx.index,
-      value: undefined,
-      before: entry.value,
-    },
-  });
+  tx.changedKey(key, entry, undefined);
 }
 
 /** Sets a key. Keeps the session and resets the lock index to 0, as Consul 1.8.7 does. */
@@ -156,31 +144,16 @@ function deleteCas(
 function deleteTree(tx: WriteTx, prefix: ByteString): void {
   const { kv } = tx.tables;
   const locks = kv.by.session;
-  const before = locks.size === 0 ? undefined : kv.rows.freeze();
-  const deleted = kv.rows.deletePrefix(prefix);
-  if (deleted === 0) return;
-  if (before !== undefined) {
+  const deleted = kv.rows.freezeUnder(prefix);
+  if (kv.rows.deletePrefix(prefix) === 0) return;
+  if (locks.size > 0) {
     // Scan either the deleted entries or the locked ones, whichever are fewer.
-    const candidates =
-      deleted <= locks.size
-        ? before.entries(prefix, getPrefixRangeEnd(prefix))
-        : locks.freeze().entries();
+    const candidates = (deleted.size <= locks.size ? deleted : locks.freeze()).entries();
     tx.defer(unindexLocks(kv, candidates, prefix));
   }
   addTreeTombstone(tx, prefix);
   tx.bump("kvs");
-  tx.changedUnder(prefix);
-  tx.emit({
-    kind: "happened",
-    what: {
-      kind: "key",
-      key: prefix,
-      change: "delete-tree",
-      index: tx.index,
-      value: undefined,
-      before: undefined,
-    },
-  });
+  tx.changedUnder(prefix, deleted);
 }
 
 /**
@@ -224,20 +197,7 @@ function put(tx: WriteTx, old: KvEntry | undefined, entry: KvEntry): void {
   if (old !== undefined && isSameEntry(old, entry)) return;
   tx.tables.kv.put(entry);
   tx.bump("kvs");
-  tx.changedKey(entry.key);
-  const change =
-    (old?.session ?? "") === entry.session ? "set" : entry.session === "" ? "unlock" : "lock";
-  tx.emit({
-    kind: "happened",
-    what: {
-      kind: "key",
-      key: entry.key,
-      change,
-      index: tx.index,
-      value: entry.value,
-      before: old?.value,
-    },
-  });
+  tx.changedKey(entry.key, old, entry);
 }
 
 function isSameEntry(a: KvEntry, b: KvEntry): boolean {

@@ -2,7 +2,7 @@ import type { ServiceInstance } from "../../../model/index.ts";
 import { WATCH_TOPICS } from "../read-context.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
-import { getConnectServiceName, type ServiceNameFields } from "./definitions.ts";
+import { getConnectServiceName } from "./definitions.ts";
 import { buildCompoundKeyPrefix, normalizeNameCase } from "./keys.ts";
 import type { StateTables, TableName } from "./tables.ts";
 
@@ -42,7 +42,7 @@ type Part = "instances" | "checks";
 /** Advances a service's index after a change to its instances, their nodes or their checks. */
 export function bumpServiceIndex(
   tx: WriteTx,
-  instance: ServiceNameFields,
+  instance: ServiceInstance,
   part: Part = "instances",
 ): void {
   tx.tables.indexes.rows.set(indexName(instance.service), tx.index);
@@ -96,9 +96,9 @@ function* bumpServiceIndexesUnder(tx: WriteTx, prefix: string, part: Part): Step
   const bumpedNames = new Set<string>();
   for (const instance of tx.tables.services.rows.valuesUnder(prefix)) {
     if (bumpedNames.has(instance.service) && getConnectServiceName(instance) === undefined)
-      continue;
+      tx.touchInstance(instance);
+    else bumpServiceIndex(tx, instance, part);
     bumpedNames.add(instance.service);
-    bumpServiceIndex(tx, instance, part);
     yield 1;
   }
 }
@@ -169,7 +169,8 @@ export function getConnectServiceIndex(
   );
 }
 
-function recordServiceChange(tx: WriteTx, instance: ServiceNameFields, part: Part): void {
+function recordServiceChange(tx: WriteTx, instance: ServiceInstance, part: Part): void {
+  tx.touchInstance(instance);
   tx.tables.indexes.rows.set(INSTANCES, tx.index);
   tx.changedTopic(WATCH_TOPICS.allInstances);
   tx.changedTopic(WATCH_TOPICS.service(normalizeNameCase(instance.service)));

@@ -50,6 +50,7 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
     return;
   tables.services.put(instance);
   if (old !== undefined) {
+    tx.touchInstance(old);
     // Renaming an instance removes it from its old service. Consul 1.8.7 fails to advance that
     // service's index.
     if (normalizeNameCase(old.service) !== normalizeNameCase(instance.service))

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { JournalEvent, JournalPayload, JournalRequest } from "../../../../src/model/index.ts";
+import { ChangeLog } from "../../../../src/server/state/change-log.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
 import {
   EVENT_DEDUP_WINDOW_MS,
@@ -23,7 +24,7 @@ function failure(taskId: string, exitCode = 1): JournalPayload {
 }
 
 function createJournal(clock = { now: 0 }): Journal {
-  return new Journal({ id: "j", server: "n", wall: () => clock.now });
+  return new Journal({ id: "j", server: "n", wall: () => clock.now, changes: new ChangeLog() });
 }
 
 function read(journal: Journal, request: Partial<JournalRequest> = {}): readonly JournalEvent[] {

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import type { JournalPayload, JournalRequest } from "../../../../src/model/index.ts";
+import type { JournalPayload, JournalRequest, KvEntry } from "../../../../src/model/index.ts";
+import { CowTree } from "../../../../src/lib/util/collections/cow-tree.ts";
+import { type Change, ChangeLog } from "../../../../src/server/state/change-log.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
 
 const ALL: JournalRequest = {
@@ -15,26 +17,31 @@ const ALL: JournalRequest = {
 };
 const everything = (): boolean => true;
 
-function keyWriteEvent(key: string, index: number, value = "v"): JournalPayload {
-  return {
-    kind: "key",
-    key: utf8ToByteString(key),
-    change: "set",
-    index,
-    value: utf8ToByteString(value),
-    before: undefined,
-  };
+type Input = JournalPayload | { readonly index: number; readonly change: Change; readonly bytes: number };
+
+function keyWriteEvent(name: string, index: number, text = "v"): Input {
+  const [key, value] = [utf8ToByteString(name), utf8ToByteString(text)];
+  const after = { key, value, flags: 0n, lockIndex: 0, session: "", createIndex: 1, modifyIndex: index };
+  const change = { kind: "key", key, before: undefined, after } as const;
+  return { index, change, bytes: key.length + value.length };
 }
-function createJournal(...events: readonly JournalPayload[]): Journal {
-  const journal = new Journal({ id: "j", server: "n", wall: () => 7 });
-  for (const what of events) journal.record(what);
-  return journal;
+
+function createJournal(...events: readonly Input[]): Journal & { add(input: Input): void } {
+  const changes = new ChangeLog();
+  const journal = new Journal({ id: "j", server: "n", wall: () => 7, changes });
+  changes.onAppend((position) => journal.recordKeyWrites(position));
+  const add = (input: Input): void =>
+    "kind" in input
+      ? journal.record(input)
+      : changes.append({ index: input.index, changes: [input.change] }, input.bytes);
+  for (const input of events) add(input);
+  return Object.assign(journal, { add });
 }
 
 describe("Journal", () => {
   it("retains a rare event after many key writes and reports the gap in key events", () => {
     const journal = createJournal({ kind: "leader", term: 2, leader: "a" });
-    for (let index = 1; index <= 5_000; index++) journal.record(keyWriteEvent("k", index));
+    for (let index = 1; index <= 5_000; index++) journal.add(keyWriteEvent("k", index));
 
     assert.deepEqual(journal.read({ ...ALL, kinds: ["leader"] }, everything).events, [
       { id: 1, at: 7, what: { kind: "leader", term: 2, leader: "a" } },
@@ -59,14 +66,8 @@ describe("Journal", () => {
 
   it("returns the history of a key with values, including tree deletions", () => {
     const prefix = utf8ToByteString("a/");
-    const treeDeletion: JournalPayload = {
-      kind: "key",
-      key: prefix,
-      change: "delete-tree",
-      index: 3,
-      value: undefined,
-      before: undefined,
-    };
+    const before = new CowTree<KvEntry>().freeze();
+    const treeDeletion: Input = { index: 3, change: { kind: "tree", prefix, before }, bytes: 1 };
     const journal = createJournal(
       keyWriteEvent("a/b", 1, "one"),
       keyWriteEvent("a/bc", 2),
@@ -106,8 +107,8 @@ describe("Journal", () => {
       woken += 1;
     });
     journal.onNext(() => assert.fail("a disposed waiter was called"))[Symbol.dispose]();
-    journal.record(keyWriteEvent("k", 1));
-    journal.record(keyWriteEvent("k", 2));
+    journal.add(keyWriteEvent("k", 1));
+    journal.add(keyWriteEvent("k", 2));
     assert.equal(woken, 1);
   });
 });

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { KvReadOp, KvWriteOp, TxnOp } from "../../../../src/model/index.ts";
+import { KeyEventIndex } from "../../../../src/server/event-log/key-events.ts";
+import { ChangeLog } from "../../../../src/server/state/change-log.ts";
 import { applyKvWrite } from "../../../../src/server/state/tables/kv.ts";
 import { decodeKvRecord, KV_HEADER_BYTES } from "../../../../src/server/state/tables/kv-record.ts";
 import { WriteTx } from "../../../../src/server/state/tx.ts";
@@ -51,9 +53,14 @@ describe("a KV write", () => {
     ] as const) {
       const tx = new WriteTx(tables, ++index, 0);
       assert.equal(applyKvWrite(tx, write), true);
-      const changes = tx.events.map((event) =>
-        event.kind === "happened" && event.what.kind === "key" ? event.what.change : event.kind,
-      );
+      const log = new ChangeLog();
+      const journal = new KeyEventIndex(log);
+      log.append(tx, 0);
+      for (let at = 0; at < log.end; at++) journal.push(at, 0, at);
+      const changes = [
+        ...tx.events.map(({ kind }) => kind),
+        ...[...journal].map(({ what }) => what.kind === "key" && what.change),
+      ];
       assert.deepEqual([changes.join(), tx.hasDeferred], [expected, false]);
       assert.equal(tables.indexOf("kvs") === index, expected !== "");
       assert.equal(tables.indexOf("tombstones") === index, expected.startsWith("tombstone"));

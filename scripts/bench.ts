@@ -3,13 +3,13 @@
 //
 // Prints the median results after each section and again at the end. With --peer (a
 // Consul-compatible executable), both programs run in alternating rounds and the ratio Kvorum/peer
-// is printed. With --etcd, the `keys` section also measures etcd. Both default to the installed
-// program; `none` excludes it.
+// is printed. With --etcd, the `keys` and `streams` sections also measure etcd. Both default to the
+// installed program; `none` excludes it.
 //
 // With --page, a fixed selection runs beside Consul with default settings, and the results replace
 // the generated parts of docs/benchmarks.md and README.md.
 //
-// Sections (see bench/README.md): rates, costs, keys, waiting, locks, failover, start,
+// Sections (see bench/README.md): rates, costs, keys, streams, waiting, locks, failover, start,
 // gossip, million, pressure, migration,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
@@ -44,6 +44,7 @@ import { benchRates } from "./bench/rates.ts";
 import { type BenchResult, BenchResults, printTable, SECTION_PEERS } from "./bench/results.ts";
 import { benchScheduling } from "./bench/scheduling.ts";
 import { benchStart } from "./bench/start.ts";
+import { benchStreams } from "./bench/streams.ts";
 import { benchTraffic } from "./bench/traffic.ts";
 import { benchUsage, benchUsageQueries } from "./bench/usage.ts";
 import { benchVolumes } from "./bench/volumes.ts";
@@ -53,6 +54,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   rates: benchRates,
   costs: benchCosts,
   keys: benchKeys,
+  streams: benchStreams,
   waiting: benchWaiting,
   locks: benchLocks,
   failover: benchFailover,

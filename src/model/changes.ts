@@ -1,3 +1,7 @@
+import type { ByteString } from "../lib/util/byte-string.ts";
+import type { InstanceWithChecks } from "./catalog.ts";
+import type { KvEntry } from "./kv.ts";
+
 /**
  * Fields shared by the rows of all object tables, such as the ACL and orchestrator tables. Times
  * are Unix milliseconds.
@@ -49,4 +53,36 @@ export interface BatchWriteConflict {
    * already exists. `name`: another row has the same name.
    */
   readonly why: "stale" | "missing" | "exists" | "name";
+}
+
+/** The data that a change stream follows. */
+export type ChangeSubject =
+  | { readonly kind: "kv"; readonly prefix: ByteString }
+  | { readonly kind: "service"; readonly service: string };
+
+export type WatchedRow = KvEntry | InstanceWithChecks;
+
+export type ChangeOp =
+  | { readonly op: "set"; readonly row: WatchedRow }
+  | { readonly op: "delete-key"; readonly key: ByteString }
+  | { readonly op: "delete-tree"; readonly prefix: ByteString }
+  | { readonly op: "delete-instance"; readonly node: string; readonly id: string };
+
+/** The changes that one command made to a subject, in order. */
+export interface ChangeEvent {
+  readonly index: number;
+  readonly ops: readonly ChangeOp[];
+}
+
+/** Why the client of a change stream needs a listing. */
+export type ResetReason = "start" | "too-old" | "restored" | "permissions";
+
+export interface ChangePage {
+  /** The events are complete up to this index, from which the next read continues. */
+  readonly index: number;
+  readonly events: readonly ChangeEvent[];
+  /** Identifies the versions of the caller's token, roles and policies. */
+  readonly permissions: string;
+  /** Set if the changes up to `index` are not available. */
+  readonly reset?: ResetReason;
 }

@@ -4,6 +4,7 @@ import {
   byteStringSchema,
   bytesSchema,
   dictionary,
+  discriminatedUnion,
   finiteNumberSchema,
   list,
   nonNegativeIntSchema,
@@ -29,6 +30,7 @@ import type {
   ServiceInstance,
   ServiceWithNode,
 } from "./catalog.ts";
+import type { ChangePage, ChangeSubject } from "./changes.ts";
 import type { ConfigEntryInput, ConfigEntryRow } from "./config-entries.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "./coordinate.ts";
 import type {
@@ -239,6 +241,26 @@ export const RPC_METHODS = {
     KV_LIST,
     { prefix: byteStringSchema, separator: byteStringSchema, range: keyRange },
     returns<readonly ByteString[]>(),
+  ),
+
+  /**
+   * Returns the changes after an index. A caller that follows them passes the `permissions` of the
+   * previous page. Older servers reject this method with `not-found`.
+   */
+  "Changes.Read": defineMethod(
+    { ...KV_READ, readFloor: "changes" },
+    {
+      subject: discriminatedUnion<ChangeSubject>("kind", {
+        kv: record<ChangeSubject & { kind: "kv" }>({ kind: oneOf("kv"), prefix: byteStringSchema }),
+        service: record<ChangeSubject & { kind: "service" }>({
+          kind: oneOf("service"),
+          service: stringSchema,
+        }),
+      }),
+      after: nonNegativeIntSchema,
+      permissions: optional(stringSchema),
+    },
+    returns<ChangePage>(),
   ),
 
   "Session.Create": defineMethod(

@@ -34,6 +34,7 @@ export {
   allowHalfClosedClients,
   createUpgradeResponse,
   editResponseHead,
+  getChunkedSocket,
   isChunked,
   isKeptAlive,
   setKeptAlive,

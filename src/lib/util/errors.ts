@@ -74,6 +74,9 @@ export const LEADER_OVERLOADED_DETAIL = "leader-overloaded";
 /** The detail of a `no-leader` error from a server that does not handle any calls yet. */
 export const SERVER_STARTING_DETAIL = "server-starting";
 
+/** The `detail` of a read that requires an index which the cluster has not reached. */
+export const UNKNOWN_INDEX_DETAIL = "unknown-index";
+
 /** No leader is known. The message matches Consul's. */
 export class NoLeaderError extends KvorumError {
   override readonly name = "NoLeaderError";

@@ -3,10 +3,11 @@ import { convertLegacyRulesToPolicy, renderTemplatedPolicy } from "../../model/a
 import {
   type AclPolicyRow,
   type AclTokenRow,
+  ANONYMOUS_TOKEN_ID,
   MANAGEMENT_POLICY_ID,
   type ResolvedTokenPermissions,
 } from "../../model/index.ts";
-import type { StateStore } from "../state/index.ts";
+import type { StateStore, WatchSet } from "../state/index.ts";
 
 /**
  * Empty permissions, used for anonymous requests until the leader has created the anonymous token.
@@ -59,6 +60,31 @@ export function resolveTokenPermissions(
     ),
     expiresAt: token.expiresAt,
   };
+}
+
+/**
+ * Watches a token, its roles and its policies. Returns an ID that changes when one of them does, and
+ * an index that no such change exceeds.
+ */
+export function getPermissionsVersion(
+  { acl }: Pick<StateStore, "acl">,
+  accessorId: string,
+  watch: WatchSet | undefined,
+): { readonly id: string; readonly index: number } {
+  const token = acl.get("aclTokens", accessorId || ANONYMOUS_TOKEN_ID, watch);
+  const roles = (token.value?.roles ?? []).map(({ id }) => acl.get("aclRoles", id, watch));
+  const links = [token, ...roles].flatMap(({ value }) => value?.policies ?? []);
+  const policies = links.map(({ id }) => acl.get("aclPolicies", id, watch));
+  let index = 0;
+  let newestRow = 0;
+  let deletedRows = 0;
+  for (const { value, index: tableIndex } of [token, ...roles, ...policies]) {
+    // Only its table's index tells when a row was deleted.
+    index = Math.max(index, value?.modifyIndex ?? tableIndex);
+    newestRow = Math.max(newestRow, value?.modifyIndex ?? 0);
+    if (value === undefined) deletedRows += 1;
+  }
+  return { id: `${newestRow}.${links.length}.${deletedRows}`, index };
 }
 
 /**

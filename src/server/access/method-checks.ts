@@ -94,6 +94,12 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     filter: ({ authorizer }, keys) =>
       filterVisibleRows(keys, (key) => authorizer.allows("key", key, "read")),
   },
+  // The reader omits the changes that the token may not read.
+  "Changes.Read": {
+    authorize(requester, { subject }) {
+      if (subject.kind === "kv") listsKeys.authorize(requester, subject);
+    },
+  },
   "Session.Create": {
     authorize: ({ authorizer }, { session }) =>
       requirePermission(authorizer.allows("session", session.node, "write")),

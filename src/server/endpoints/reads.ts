@@ -25,6 +25,7 @@ import {
 } from "../state/index.ts";
 import { areWorkloadsActive, readWorkloadsActive } from "../workload-activation.ts";
 import { readAcl, readSelfToken } from "./acl/read.ts";
+import { readChanges } from "./changes.ts";
 import { readKubernetesEnabled, readNodePods } from "./kubelet.ts";
 import { readNamespace } from "./namespace.ts";
 import { readJoinTokenVersion } from "./node-tokens.ts";
@@ -69,6 +70,8 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
     state.kv.list(prefix, watch, range && withAclFilter(requester, range), scan),
   "KV.Keys": (state, { prefix, separator, range }, watch, scan, requester) =>
     state.kv.keys(prefix, separator, watch, range && withAclFilter(requester, range), scan),
+  "Changes.Read": (state, request, watch, _scan, requester) =>
+    readChanges(state, request, watch, requester),
   "Session.Get": (state, { id }, watch) => state.sessions.get(id, watch),
   "Session.List": (state, _request, watch, scan) => state.sessions.list(watch, scan),
   "Session.Node": (state, { node }, watch, scan) => state.sessions.node(node, watch, scan),

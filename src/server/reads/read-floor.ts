@@ -1,4 +1,4 @@
-import { KvorumError } from "../../lib/util/errors.ts";
+import { KvorumError, UNKNOWN_INDEX_DETAIL } from "../../lib/util/errors.ts";
 import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import {
   type MethodName,
@@ -6,8 +6,6 @@ import {
   type ReadOptions,
   RPC_METHODS,
 } from "../../model/index.ts";
-
-const UNKNOWN_INDEX_DETAIL = "unknown-index";
 
 /**
  * Makes an agent's reads monotonic. It remembers the highest index of the results that the agent

@@ -1,4 +1,4 @@
-export type { ChangeLog, KeyChange, TreeChange } from "./change-log.ts";
+export type { Change, ChangeLog, KeyChange, TreeChange } from "./change-log.ts";
 export { FIRST_EXPLICIT_LOG_VERSION } from "./cluster-version.ts";
 export { encodeCommand, getEntryLogVersion, isVersionDependentCommand } from "./command-codec.ts";
 export type { Command, CommandBodies, CommandResults, CommandType } from "./commands.ts";
@@ -12,7 +12,7 @@ export { LOG_VERSION } from "./log-version.ts";
 export { findRowNamespace } from "./objects/namespaces.ts";
 export { isTaskAssigned, listVolumeNodeIds } from "./objects/workloads.ts";
 export { PageScan } from "./page-scan.ts";
-export { isIndexDiscarded } from "./restore/discarded-indexes.ts";
+export { getRestoreIndex, isIndexDiscarded } from "./restore/discarded-indexes.ts";
 export { PRESERVE_MEMBERSHIP_LOG_VERSION } from "./restore/step.ts";
 export { measureKvEntry, measureValue } from "./size.ts";
 export {
@@ -36,5 +36,6 @@ export { findNode } from "./tables/nodes.ts";
 export { findService } from "./tables/services.ts";
 export { validateUuidFormat } from "./tables/session-id.ts";
 export type { WorkloadStateView } from "./tables/workload-reader.ts";
+export { WATCH_TOPICS } from "./topics.ts";
 export { isReadOnlyOp } from "./txn.ts";
 export { WatchSet } from "./watch.ts";

@@ -2,10 +2,10 @@ import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import type { KvEntry, ServiceInstance } from "../../model/index.ts";
 import type { Change, KeyChange } from "./change-log.ts";
-import { buildCompoundKey } from "./tables/keys.ts";
 import type { StateEvent } from "./events.ts";
 import { MAX_NOTIFICATIONS_PER_COMMAND } from "./limits.ts";
 import type { Steps } from "./steps.ts";
+import { buildCompoundKey } from "./tables/keys.ts";
 import type { StateTables, TableName } from "./tables/tables.ts";
 import type { WatchHub } from "./watch.ts";
 

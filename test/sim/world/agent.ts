@@ -12,6 +12,7 @@ import { KvorumError } from "../../../src/lib/util/errors.ts";
 import { asNodeId, type NodeId } from "../../../src/lib/util/ids.ts";
 import { generateUuid, type StateEventPublisher } from "../../../src/server/index.ts";
 import { getEntryLogVersion } from "../../../src/server/state/index.ts";
+import type { ChangeMirror } from "../../support/change-mirror.ts";
 import type { RaftInvariants } from "../checkers/raft-rules.ts";
 import { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
@@ -116,6 +117,14 @@ export class SimAgent implements WorldAgent, FaultTarget {
     const { host } = this;
     const socket = connect({ host, port: PORTS.http });
     return sendHttpRequest(scheduler, socket, { host, method, path, token, ...options });
+  }
+
+  follow(mirror: ChangeMirror, token: string): Promise<void> {
+    const { host } = this;
+    return mirror.connect(
+      { host, createConnection: () => connect({ host, port: PORTS.http }) },
+      token,
+    );
   }
 
   kubernetes(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult> {

@@ -14,6 +14,7 @@ import { archiveFeature, consulImportFeature } from "./operations/snapshots.ts";
 import { tenantsFeature } from "./operations/tenants.ts";
 import { slowTermsFeature } from "./slow-terms.ts";
 import { storeFeature } from "./store/feature.ts";
+import { mirrorsFeature } from "./store/mirrors.ts";
 import { prefixQuotaFeature } from "./store/prefix-quota.ts";
 import { volumesFeature } from "./volumes/feature.ts";
 import { FRONT_END_FEATURES } from "./workloads/feature.ts";
@@ -26,6 +27,7 @@ export const FEATURES: readonly Feature[] = [
   engineFeature,
   engineFaultsFeature,
   storeFeature,
+  mirrorsFeature,
   volumesFeature,
   registrationsFeature,
   ...FRONT_END_FEATURES,

@@ -4,6 +4,7 @@ import type { AgentProcessOptions } from "../../../src/daemon/lifecycle/start.ts
 import type { RunningClient, RunningServer } from "../../../src/daemon/roles/index.ts";
 import type { JsonValue } from "../../../src/lib/util/json.ts";
 import type { StateStore } from "../../../src/server/state/index.ts";
+import type { ChangeMirror } from "../../support/change-mirror.ts";
 import type { SimProcess } from "../engine/process.ts";
 import type { SimRandom } from "../engine/random.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
@@ -128,6 +129,8 @@ export interface WorldAgent {
   readonly server: RunningServer | undefined;
   /** Calls the HTTP API. Never rejects. */
   http(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult>;
+  /** Connects a mirror to its change stream. Resolves when the connection has ended. */
+  follow(mirror: ChangeMirror, token: string): Promise<void>;
   /** Calls a server's Kubernetes API with a bearer token. Never rejects. */
   kubernetes(method: string, path: string, options?: HttpRequestOptions): Promise<HttpResult>;
   /** Sends a DNS query. Resolves with `undefined` if the agent does not answer. */

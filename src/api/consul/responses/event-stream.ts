@@ -1,9 +1,9 @@
 import type { Writable } from "node:stream";
 import { constants, createGzip, type Gzip } from "node:zlib";
-import { type Clock, writeChunk } from "../../../lib/platform/index.ts";
+import { type Clock, getChunkedSocket, writeChunk } from "../../../lib/platform/index.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import { MAX_STREAM_BACKLOG_BYTES } from "../limits.ts";
-import type { EventStreamBody, EventStreamWriter } from "./route-response.ts";
+import type { EventStreamBody, EventStreamWriter, SharedChunk } from "./route-response.ts";
 
 /** Formats the last server-sent event of a stream that the agent ends. */
 export function formatStreamEndEvent(reason: string): string {
@@ -13,6 +13,10 @@ export function formatStreamEndEvent(reason: string): string {
 export const SLOW_CLIENT_EVENT = formatStreamEndEvent(
   "The client is reading too slowly; reconnect to resume",
 );
+
+export function createSharedChunk(text: string): SharedChunk {
+  return { text, framed: Buffer.from(`${Buffer.byteLength(text).toString(16)}\r\n${text}\r\n`) };
+}
 
 /** Creates a compressor that emits each chunk immediately, and is freed when `response` closes. */
 export function createStreamCompressor(response: Writable): Gzip {
@@ -69,6 +73,15 @@ class LiveResponse implements EventStreamWriter {
       this.#queued += text;
       if (this.#compressor.writableLength === 0) this.#compressQueued();
     }
+    return true;
+  }
+
+  writeShared({ text, framed }: SharedChunk): boolean {
+    const socket = getChunkedSocket(this.#response);
+    if (this.#ended || (socket ?? this.#response).writableNeedDrain) return false;
+    // A write to the response would frame the chunk again for each client, in four pieces.
+    if (socket === undefined) this.#response.write(text);
+    else socket.write(framed);
     return true;
   }
 

@@ -8,10 +8,19 @@ export interface StreamBody {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
+/** Text that is encoded once for many streams. */
+export interface SharedChunk {
+  readonly text: string;
+  /** The text as an HTTP/1.1 chunk. */
+  readonly framed: Buffer;
+}
+
 /** The output of a live stream. */
 export interface EventStreamWriter {
   /** Sends text. Returns false, and discards the text, if the client is too far behind. */
   write(text: string): boolean;
+  /** Like `write`, but accepts only a small backlog. The body must have `sharesChunks`. */
+  writeShared(chunk: SharedChunk): boolean;
   /**
    * Calls `run` once all written data has been compressed, or immediately if gzip is off. Producers
    * wait for this callback so that slow compression is not mistaken for a slow client.
@@ -33,6 +42,8 @@ export interface EventStreamWriter {
 
 /** A response body that is produced over time, such as a log or a stream of events. */
 export interface EventStreamBody {
+  /** Set if many clients receive the same bytes, which are therefore not compressed. */
+  readonly sharesChunks?: true;
   listen(sink: EventStreamWriter): Disposable;
 }
 

@@ -47,7 +47,8 @@ export async function setRouteResponse(
   { responseOptions, routeContext }: SendContext,
 ): Promise<void> {
   let body = formatBody(response, pretty);
-  const zip = body !== undefined && acceptsGzip(ctx.get("Accept-Encoding"));
+  const isShared = typeof body === "object" && "sharesChunks" in body;
+  const zip = body !== undefined && !isShared && acceptsGzip(ctx.get("Accept-Encoding"));
   if (zip && (typeof body === "string" || body instanceof Uint8Array) && body.length > 0)
     body = await compressWithCache(body);
   if (zip) ctx.set("Content-Encoding", "gzip");

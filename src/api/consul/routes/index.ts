@@ -17,6 +17,7 @@ import { keyringRoutes } from "./keyring.ts";
 import { kvRoutes } from "./kv.ts";
 import { applicationRoutes } from "./kvorum/applications.ts";
 import { backupRoutes } from "./kvorum/backups.ts";
+import { changeRoutes } from "./kvorum/changes.ts";
 import { composeRoutes } from "./kvorum/compose.ts";
 import { dockerEngineRoutes } from "./kvorum/engine.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
@@ -72,6 +73,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...eventRoutes,
   ...journalRoutes,
   ...watchRoutes,
+  ...changeRoutes,
   ...coordinateRoutes,
   ...dockerEngineRoutes,
   ...kubernetesRoutes,

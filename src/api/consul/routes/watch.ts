@@ -68,6 +68,7 @@ function isWatchable({ method, path, parameters }: Route): boolean {
     method === "GET" &&
     !path.startsWith("/v1/agent/") &&
     !path.startsWith("/v1/event/") &&
+    !path.startsWith("/v1/changes/") &&
     parameters.some(({ name }) => name === "index")
   );
 }

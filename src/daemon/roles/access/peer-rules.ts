@@ -64,6 +64,7 @@ export const PEER_AUTHORIZATION_RULES: {
   "KV.Get": open,
   "KV.List": open,
   "KV.Keys": open,
+  "Changes.Read": open,
   "Session.Create": open,
   "Session.Destroy": open,
   "Session.Renew": open,

@@ -1,4 +1,6 @@
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { Writable } from "node:stream";
 
 /** Makes a server respond to half-closed clients. Returns false if Node lacks the option. */
 export function allowHalfClosedClients(server: Server): boolean {
@@ -20,6 +22,12 @@ export function setKeptAlive(response: ServerResponse, isKept: boolean): void {
 /** Reports whether a response whose head has been written uses chunked encoding. */
 export function isChunked(response: ServerResponse): boolean {
   return response.chunkedEncoding;
+}
+
+/** Returns the socket of a response, if the caller can write framed chunks directly to it. */
+export function getChunkedSocket(response: Writable): Socket | undefined {
+  const { chunkedEncoding, socket } = response as Partial<ServerResponse>;
+  return chunkedEncoding === true && socket?.writable === true ? socket : undefined;
 }
 
 /**

@@ -14,6 +14,11 @@ export function recordRestore({ indexes }: StateTables, backupIndex: number, ind
   indexes.rows.set(RESTORE_KEY, index);
 }
 
+/** Returns the index of the last restore, or 0. */
+export function getRestoreIndex({ indexes }: StateTables): number {
+  return indexes.rows.get(RESTORE_KEY) ?? 0;
+}
+
 /** Reports whether a client got its index for this read from the state that a restore replaced. */
 export function isIndexDiscarded(
   { indexes }: StateTables,

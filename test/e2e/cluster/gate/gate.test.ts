@@ -68,7 +68,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     let text = "";
     for await (const chunk of response.body ?? []) {
       text += Buffer.from(chunk).toString();
-      if (/^data: .*\n/m.test(text)) break; // event streams never end
+      if (/^data: (?!\{"Reason").*\n/m.test(text)) break; // event streams never end
     }
     return `${response.status} ${text}`.trim();
   }

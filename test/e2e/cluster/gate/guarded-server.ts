@@ -28,7 +28,10 @@ export interface SampleTargets {
 
 export interface GuardedServer extends AsyncDisposable {
   readonly server: ServerProcess;
-  readonly ids: Readonly<Record<"session" | "query" | "node" | "task", string>>;
+  readonly ids: Readonly<Record<"session" | "query" | "node" | "task", string>> & {
+    /** The index at which the unprivileged token was created, before all other objects. */
+    readonly tokenIndex?: string;
+  };
   /** Sends a request with the management token. Throws on an error status. */
   manage<T>(method: string, path: string, body?: unknown): Promise<T>;
 }
@@ -88,7 +91,9 @@ async function populate(manage: GuardedServer["manage"]): Promise<GuardedServer[
   const first = (path: string): Promise<Created> =>
     until(`${path} is not empty`, async () => (await manage<Created[]>("GET", path))[0]);
   const node = await first("/v1/engine/nodes");
-  await manage("PUT", "/v1/acl/token", { SecretID: UNPRIVILEGED_TOKEN });
+  const token = await manage<{ CreateIndex: number }>("PUT", "/v1/acl/token", {
+    SecretID: UNPRIVILEGED_TOKEN,
+  });
   await manage("PUT", `/v1/kv/web/${MARK}`, MARK);
   await manage("PUT", "/v1/agent/service/register", {
     Name: "web",
@@ -114,6 +119,7 @@ async function populate(manage: GuardedServer["manage"]): Promise<GuardedServer[
     Service: { Service: "web" },
   });
   return {
+    tokenIndex: String(token.CreateIndex),
     node: node.ID,
     session: session.ID,
     query: query.ID,

@@ -32,6 +32,7 @@ export const OTHER_DENIALS: readonly (readonly [route: RegExp, answer: RegExp])[
   [/\/node-services\//, /^200 \{"Node":null,"Services":null\}$/],
   [/\/ui\/node\//, /^404$/],
   [/\/ui\/list\//, /^200 \{"Total":0,/],
+  [/\/changes\//, /^200 event: reset\n.*\n.*\n\nevent: synced/],
   [/\/watch$/, /"Status":403/],
 ];
 

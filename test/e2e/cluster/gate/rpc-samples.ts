@@ -175,6 +175,10 @@ export function buildRpcSample(
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Internal.Overview" && { service: "", workloads: true }),
+    ...(method === "Changes.Read" && {
+      subject: { kind: "kv", prefix: "" },
+      after: Number(ids.tokenIndex ?? 1),
+    }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),
   };
 }

@@ -118,7 +118,7 @@ describe("the API of current Consul", () => {
   });
 
   it("ignores query options that a read route does not support [slow]", async () => {
-    const streams = /engine|watch|monitor|snapshot|trace/;
+    const streams = /engine|watch|changes|monitor|snapshot|trace/;
     const reads = HTTP_API_ROUTES.filter(
       ({ method, path }) => method === "GET" && path.startsWith("/v1/") && !streams.test(path),
     );

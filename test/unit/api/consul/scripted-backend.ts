@@ -116,6 +116,10 @@ const DEFAULTS: Required<Script> = {
   "KV.Get": ({ key }) => ({ value: { ...ENTRY, key }, meta: META }),
   "KV.List": ({ prefix }) => ({ value: [{ ...ENTRY, key: prefix }], meta: META }),
   "KV.Keys": ({ prefix }) => ({ value: [prefix], meta: META }),
+  // A stream would never end, so respond like an older server.
+  "Changes.Read": () => {
+    throw new KvorumError("not-found", "Unknown method");
+  },
   "Session.Create": () => SESSION.id,
   "Session.Destroy": () => undefined,
   "Session.Renew": () => SESSION,

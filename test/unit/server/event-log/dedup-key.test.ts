@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { JournalEvent, JournalPayload, JournalRequest } from "../../../../src/model/index.ts";
-import { ChangeLog } from "../../../../src/server/state/change-log.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
 import {
   EVENT_DEDUP_WINDOW_MS,
   MAX_JOURNAL_BUFFER_EVENTS,
 } from "../../../../src/server/event-log/limits.ts";
+import { ChangeLog } from "../../../../src/server/state/change-log.ts";
 
 const DEPLOYED = { kind: "deployment", service: "db", change: "changed", message: "" } as const;
 const SCALED = {

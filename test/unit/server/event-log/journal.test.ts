@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import type { JournalPayload, JournalRequest, KvEntry } from "../../../../src/model/index.ts";
 import { CowTree } from "../../../../src/lib/util/collections/cow-tree.ts";
-import { type Change, ChangeLog } from "../../../../src/server/state/change-log.ts";
+import type { JournalPayload, JournalRequest, KvEntry } from "../../../../src/model/index.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
+import { type Change, ChangeLog } from "../../../../src/server/state/change-log.ts";
 
 const ALL: JournalRequest = {
   journal: "",
@@ -17,11 +17,21 @@ const ALL: JournalRequest = {
 };
 const everything = (): boolean => true;
 
-type Input = JournalPayload | { readonly index: number; readonly change: Change; readonly bytes: number };
+type Input =
+  | JournalPayload
+  | { readonly index: number; readonly change: Change; readonly bytes: number };
 
 function keyWriteEvent(name: string, index: number, text = "v"): Input {
   const [key, value] = [utf8ToByteString(name), utf8ToByteString(text)];
-  const after = { key, value, flags: 0n, lockIndex: 0, session: "", createIndex: 1, modifyIndex: index };
+  const after = {
+    key,
+    value,
+    flags: 0n,
+    lockIndex: 0,
+    session: "",
+    createIndex: 1,
+    modifyIndex: index,
+  };
   const change = { kind: "key", key, before: undefined, after } as const;
   return { index, change, bytes: key.length + value.length };
 }

@@ -150,7 +150,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/discovery-chain/*name /v1/openapi.json`),
   "is a stream of its own, with a limited backlog": words(`
     /v1/snapshot /v1/watch /v1/agent/monitor /v1/agent/journal /v1/backup/archive/*id
-    /v1/workload/logs/*id`),
+    /v1/workload/logs/*id /v1/changes/kv/*prefix /v1/changes/service/*service`),
   "belongs to the web UI or the orchestrator, whose tests cover its size": words(`
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
     /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster
@@ -195,7 +195,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   ],
   "has a limited number of rows": ["Notify.List", "Internal.LeaderProblems"],
   "returns the objects of its request": ["Kubernetes.Convert"],
-  "reads a history of limited length": ["Journal.Read", "Kubernetes.Changes"],
+  "reads a history of limited length": ["Journal.Read", "Changes.Read", "Kubernetes.Changes"],
   "describes the work of one node": [
     "Swarm.Assignments",
     "Swarm.Networks",

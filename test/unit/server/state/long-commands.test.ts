@@ -153,11 +153,12 @@ describe("a command that changes many rows", () => {
       assert.equal(harness.store.tables.indexes.rows.get(`service.name${at}`), harness.index);
   });
 
-  it("advances a service's index once, however many instances the node has", () => {
+  it("advances a service's index once, however many instances the node has", (t) => {
     const harness = createStore();
     for (let at = 0; at < ROWS; at++) harness.service(`s${at}`, { service: "api" });
-    const { parts } = applyInParts(harness, { type: "catalog.register", body: register("n1") });
-    assert.equal(parts, 1);
+    const { mock } = t.mock.method(harness.store.tables.indexes.rows, "set");
+    applyInParts(harness, { type: "catalog.register", body: register("n1") });
+    assert.equal(mock.calls.filter((call) => call.arguments[0] === "instances.api").length, 1);
     assert.equal(harness.store.tables.indexes.rows.get("instances.api"), harness.index);
   });
 

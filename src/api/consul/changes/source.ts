@@ -1,0 +1,79 @@
+import { toAwaitable } from "../../../lib/util/async/maybe-async.ts";
+import { KvorumError, UNKNOWN_INDEX_DETAIL } from "../../../lib/util/errors.ts";
+import { type PageStream, prependPages } from "../../../lib/util/page-stream.ts";
+import type {
+  ChangePage,
+  ChangeSubject,
+  MethodRequest,
+  ReadOptions,
+  RpcBackend,
+  WatchedRow,
+} from "../../../model/index.ts";
+import { STREAM_HEARTBEAT_MS } from "../limits.ts";
+
+/** A server that has not heard from a leader for this long stops serving a `stale` stream. */
+const MAX_STALE_MS = 5_000;
+
+type OnCancel = (cancel: () => void) => void;
+
+/** Reads one subject from the servers, with one token and consistency mode. */
+export class ChangeSource {
+  /** Equal for sources that return the same data. */
+  readonly id: string;
+  readonly #backend: RpcBackend;
+  readonly #subject: ChangeSubject;
+  readonly #options: ReadOptions;
+
+  constructor(backend: RpcBackend, subject: ChangeSubject, options: ReadOptions) {
+    this.#backend = backend;
+    this.#subject = subject;
+    this.#options = { ...options, minIndex: 0, maxWaitMs: STREAM_HEARTBEAT_MS, filter: "" };
+    this.id = JSON.stringify([subject, this.#options]);
+  }
+
+  /** Returns the changes after an index without waiting. For 0, returns the current index. */
+  read(after: number): Promise<ChangePage> {
+    const options = { ...this.#options, minAppliedIndex: after };
+    return this.#call({ subject: this.#subject, after, options });
+  }
+
+  /** Waits for the page that follows `previous`. It is empty if a heartbeat is due first. */
+  readNext(previous: ChangePage, onCancel: OnCancel): Promise<ChangePage> {
+    const { index: after, permissions } = previous;
+    const maxStaleMs = Math.min(this.#options.maxStaleMs ?? MAX_STALE_MS, MAX_STALE_MS);
+    const options = { ...this.#options, maxStaleMs, minIndex: after, minAppliedIndex: after };
+    return this.#call({ subject: this.#subject, after, permissions, options }, onCancel);
+  }
+
+  /** Returns all rows, and an index of at least `minAppliedIndex` at which they were current. */
+  async list(
+    minAppliedIndex: number,
+    onCancel: OnCancel,
+  ): Promise<{ readonly index: number; readonly pages: PageStream<readonly WatchedRow[]> }> {
+    const subject = this.#subject;
+    const options = { ...this.#options, minAppliedIndex, acceptsPages: true };
+    const unfiltered = { connect: false, tags: [], nodeMeta: {}, near: "", options };
+    const { value, meta, more } = await (subject.kind === "kv"
+      ? toAwaitable(this.#backend.call("KV.List", { prefix: subject.prefix, options }, onCancel))
+      : toAwaitable(
+          this.#backend.call(
+            "Health.ServiceNodes",
+            { service: subject.service, ...unfiltered },
+            onCancel,
+          ),
+        ));
+    const pages = prependPages<readonly WatchedRow[]>(value.length > 0 ? [value] : [], more);
+    return { index: Math.max(minAppliedIndex, meta.index), pages };
+  }
+
+  async #call(request: MethodRequest<"Changes.Read">, onCancel?: OnCancel): Promise<ChangePage> {
+    try {
+      return (await toAwaitable(this.#backend.call("Changes.Read", request, onCancel))).value;
+    } catch (error) {
+      const isFromOtherCluster =
+        error instanceof KvorumError && error.detail === UNKNOWN_INDEX_DETAIL;
+      if (!isFromOtherCluster || request.after === 0) throw error;
+      return { ...(await this.read(0)), reset: "restored" };
+    }
+  }
+}

@@ -1,0 +1,143 @@
+import { runPageStep } from "../../../lib/platform/index.ts";
+import { runInBackground } from "../../../lib/util/async/background.ts";
+import type { ChangePage, ResetReason } from "../../../model/index.ts";
+import type { EventStreamWriter } from "../responses/route-response.ts";
+import {
+  formatEndEvent,
+  formatIndexEvent,
+  formatListEvent,
+  formatPage,
+  formatResetEvent,
+} from "./events.ts";
+import { type ChangeBatch, ChangeFeed, type FeedOptions, type FeedSubscriber } from "./feed.ts";
+
+/** Bounds the batches that wait for a client. It gets older changes from the servers' log. */
+const MAX_PENDING_BYTES = 2 * 1024 * 1024;
+const MAX_PENDING_BATCHES = 1_024;
+
+/**
+ * One client's stream. While the client keeps up, it gets the feed's batches as they are. While it
+ * lists, resumes or reads slowly, it is served at its own pace until it reaches the feed.
+ */
+export class ChangeWatcher implements FeedSubscriber, Disposable {
+  readonly #options: FeedOptions;
+  readonly #sink: EventStreamWriter;
+  readonly #feed: ChangeFeed;
+  #state: "behind" | "live" | "closed" = "behind";
+  /** The client has been sent every change up to this index. */
+  #index: number;
+  /** Set if the client needs a listing, which must be at least as new as `index`. */
+  #reset: { readonly reason: ResetReason; readonly index: number } | undefined;
+  #pending: ChangeBatch[] = [];
+  #pendingBytes = 0;
+  #cancelListing: (() => void) | undefined;
+
+  /** Starts the stream after `index`, or with a listing if that is 0. */
+  constructor(options: FeedOptions, sink: EventStreamWriter, index: number) {
+    this.#options = options;
+    this.#sink = sink;
+    this.#index = index;
+    this.#feed = ChangeFeed.subscribe(options, this);
+    runInBackground(this.#start(), (error) => this.fail(error));
+  }
+
+  deliver(batch: ChangeBatch): void {
+    const { after, page, chunk } = batch;
+    const isNext = this.#state === "live" && after === this.#index && page.reset === undefined;
+    if (isNext && this.#sink.writeShared(chunk)) {
+      this.#index = page.index;
+      return;
+    }
+    if (page.reset === undefined) {
+      this.#pending.push(batch);
+      this.#pendingBytes += chunk.framed.length;
+      while (this.#pendingBytes > MAX_PENDING_BYTES || this.#pending.length > MAX_PENDING_BATCHES)
+        this.#takePending();
+    } else {
+      this.#reset = { reason: page.reset, index: page.index };
+      this.#pending = [];
+      this.#pendingBytes = 0;
+    }
+    if (this.#state !== "live") return;
+    this.#state = "behind";
+    runInBackground(this.#catchUp(), (error) => this.fail(error));
+  }
+
+  fail(error: unknown): void {
+    this.#sink.end(formatEndEvent(error));
+  }
+
+  [Symbol.dispose](): void {
+    this.#state = "closed";
+    this.#feed.unsubscribe(this);
+    this.#cancelListing?.();
+  }
+
+  /** Whether the listing or page that is being sent has become useless. */
+  get #isInterrupted(): boolean {
+    return this.#state === "closed" || this.#reset !== undefined;
+  }
+
+  async #start(): Promise<void> {
+    const { head, source } = this.#options;
+    // The servers also validate an index that is not behind, because it may be another cluster's.
+    do await this.#sendPage(this.#index === 0 ? head : await source.read(this.#index));
+    while (!this.#isInterrupted && this.#index < head.index);
+    await this.#send(() => formatIndexEvent("synced", this.#index));
+    await this.#catchUp();
+  }
+
+  async #catchUp(): Promise<void> {
+    while (this.#state === "behind") {
+      const next = this.#pending[0];
+      if (this.#reset !== undefined) {
+        await this.#sendListing(this.#reset.reason, this.#reset.index);
+      } else if (this.#index < (next?.after ?? this.#feed.index)) {
+        await this.#sendPage(await this.#options.source.read(this.#index));
+      } else if (next !== undefined) {
+        this.#takePending();
+        await this.#sendPage(next.page);
+      } else {
+        this.#state = "live";
+      }
+    }
+  }
+
+  #takePending(): void {
+    this.#pendingBytes -= this.#pending.shift()?.chunk.framed.length ?? 0;
+  }
+
+  async #sendListing(reason: ResetReason, minIndex: number): Promise<void> {
+    const { source, writeRow } = this.#options;
+    this.#reset = undefined;
+    await this.#send(() => formatResetEvent(reason));
+    if (this.#isInterrupted) return;
+    const listing = await source.list(minIndex, (cancel) => {
+      this.#cancelListing = cancel;
+    });
+    this.#cancelListing = undefined;
+    using pages = listing.pages;
+    while (!this.#isInterrupted) {
+      const rows = await pages.next();
+      if (rows === undefined) break;
+      await this.#send(() => formatListEvent(rows, writeRow));
+    }
+    this.#index = listing.index;
+    await this.#send(() => formatIndexEvent("synced", listing.index));
+  }
+
+  async #sendPage(page: ChangePage): Promise<void> {
+    if (page.reset !== undefined) this.#reset ??= { reason: page.reset, index: page.index };
+    await this.#send(() => formatPage(page, this.#index, this.#options.writeRow));
+    this.#index = Math.max(this.#index, page.index);
+  }
+
+  /** Encodes events in the shared time slice, and waits until the client has accepted them. */
+  async #send(format: () => string): Promise<void> {
+    if (this.#isInterrupted) return;
+    const { clock } = this.#options;
+    const bytes = await runPageStep(clock, () => Buffer.from(format()));
+    if (this.#isInterrupted) return;
+    await this.#sink.writeAndWait(bytes, clock).catch(() => this.#sink.abort());
+  }
+}

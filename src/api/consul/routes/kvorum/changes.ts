@@ -1,0 +1,77 @@
+import { KvorumError } from "../../../../lib/util/errors.ts";
+import type { ChangeSubject } from "../../../../model/index.ts";
+import { RequestAccessPolicy } from "../../access-policy.ts";
+import { createBadRequestError } from "../../errors.ts";
+import { parseReadOptions, READ_PARAMETERS } from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import type { RouteResponse } from "../../responses/route-response.ts";
+import {
+  NO_BODY,
+  pathParam,
+  queryParam,
+  type Route,
+  type RouteContext,
+  type RouteParameter,
+} from "../../route.ts";
+import { requirePathParam } from "../catalog.ts";
+
+/** A client that sends one of these would mistake the stream for a filtered one. */
+const SELECTION_PARAMETERS = ["tag", "passing", "filter", "node-meta", "near"];
+
+const STREAM_PARAMETERS: readonly RouteParameter[] = [
+  queryParam("index", "integer", "Resume after this index, instead of listing the current state"),
+  { name: "Last-Event-ID", in: "header", kind: "integer", description: "Overrides `index`" },
+  ...READ_PARAMETERS.filter(({ name }) => name === "dc" || name === "stale"),
+];
+
+const RESPONSES = {
+  200: "Server-sent events: `reset` and `list` for the current state, `synced`, then a `change` for each transaction, `progress` while nothing changes, and `end` with an error",
+  400: "A parameter is invalid",
+  501: "A server is too old to stream changes",
+};
+
+export const changeRoutes: readonly Route[] = [
+  {
+    method: "GET",
+    path: "/v1/changes/kv/*prefix",
+    description: "Stream the keys under a prefix, and then each change to them",
+    parameters: [pathParam("prefix", "The key prefix, which may be empty"), ...STREAM_PARAMETERS],
+    body: NO_BODY,
+    responses: RESPONSES,
+    handle: (call, context) => streamChanges(call, context, { kind: "kv", prefix: call.rest }),
+  },
+  {
+    method: "GET",
+    path: "/v1/changes/service/*service",
+    description: "Stream a service's instances with their checks, and then each change to them",
+    parameters: [pathParam("service", "The service's name"), ...STREAM_PARAMETERS],
+    body: NO_BODY,
+    responses: RESPONSES,
+    handle(call, context) {
+      const service = requirePathParam(call, "service name").toLowerCase();
+      return streamChanges(call, context, { kind: "service", service });
+    },
+  },
+];
+
+async function streamChanges(
+  call: HttpApiRequest,
+  context: RouteContext,
+  subject: ChangeSubject,
+): Promise<RouteResponse> {
+  // `block_endpoints` that predate these routes must keep hiding the data.
+  const listPath = call.path.replace("/changes/", subject.kind === "kv" ? "/" : "/health/");
+  if (new RequestAccessPolicy(context.config).blocks(listPath))
+    throw new KvorumError("permission-denied", "Endpoint is blocked by agent configuration");
+  const selection = SELECTION_PARAMETERS.find((name) => call.query.has(name));
+  if (selection !== undefined)
+    throw createBadRequestError(
+      `A change stream does not support "${selection}": filter in the client`,
+    );
+  const options = parseReadOptions(call, context);
+  const lastId = call.header("last-event-id");
+  if (!/^\d{0,15}$/.test(lastId)) throw createBadRequestError("Last-Event-ID must be an index");
+  const minIndex = lastId === "" ? options.minIndex : Number(lastId);
+  const { openChangeStream } = await import("../../changes/open.ts");
+  return openChangeStream(context, subject, { ...options, minIndex });
+}

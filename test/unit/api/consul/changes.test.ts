@@ -1,0 +1,119 @@
+import assert from "node:assert/strict";
+import { after, before, describe, it, type TestContext } from "node:test";
+import { startHttpServer } from "../../../../src/api/consul/index.ts";
+import { KvorumError } from "../../../../src/lib/util/errors.ts";
+import { Scope } from "../../../../src/lib/util/scope.ts";
+import { ChangeMirror } from "../../../support/change-mirror.ts";
+import { until } from "../../../support/until.ts";
+import { TestCluster } from "../../server/cluster.ts";
+import { testOptions } from "./scripted-backend.ts";
+
+describe("/v1/changes [slow]", () => {
+  const scope = new Scope();
+  let cluster: TestCluster;
+  let port = 0;
+  before(async () => {
+    cluster = scope.use(await TestCluster.start(1));
+    const options = testOptions(cluster.leader.backend, { blockEndpoints: ["/v1/kv/blocked"] });
+    const server = await startHttpServer({ ...options, listenAddresses: ["127.0.0.1:0"] });
+    port = Number(scope.use(server).addresses[0]?.split(":").at(-1));
+  });
+  after(() => scope[Symbol.asyncDispose]());
+
+  const send = (path: string, init?: RequestInit) =>
+    fetch(`http://127.0.0.1:${port}/v1/${path}`, init);
+  const waitFor = (isDone: () => boolean) => until(String(isDone), isDone, 30_000, 2);
+  async function put(path: string, body: string | Uint8Array = ""): Promise<void> {
+    const response = await send(path, { method: "PUT", body });
+    assert.equal(response.status, 200, await response.text());
+  }
+  async function follow(t: TestContext, path: string, index = 0): Promise<ChangeMirror> {
+    const mirror = Object.assign(new ChangeMirror(path), { index });
+    void mirror.connect({ host: "127.0.0.1", port });
+    t.after(() => mirror.disconnect());
+    await waitFor(() => mirror.isSynced);
+    return mirror;
+  }
+
+  it("sends a transaction as one event, to live and resumed streams alike", async (t) => {
+    await put("kv/a/old");
+    const live = await follow(t, "kv/a/");
+    const { index } = live;
+    const sets = ["a/é", "ab", "a/2"].map((Key) => ({ KV: { Verb: "set", Key } }));
+    await put("txn", JSON.stringify([{ KV: { Verb: "delete-tree", Key: "a" } }, ...sets]));
+    await waitFor(() => live.changes.length > 0);
+    assert.deepEqual(
+      live.changes[0]?.map(({ Op }) => Op),
+      ["delete-tree", "set", "set"],
+    );
+    assert.deepEqual(live.list, await (await send("kv/a/?recurse")).json());
+    const resumed = await follow(t, "kv/a/", index);
+    assert.deepEqual([resumed.resets, resumed.changes], [[], live.changes]);
+  });
+
+  it("keeps one query open for all watchers of a service, until the last one leaves", async (t) => {
+    const { backend, state } = cluster.leader;
+    const mirrors = await Promise.all(
+      ["web", "web", "WEB"].map((name) => follow(t, `service/${name}`)),
+    );
+    const { mock } = t.mock.method(backend, "call");
+    const instance = { Node: "n", Address: "192.0.2.1", Service: { Service: "web" } };
+    await put("catalog/register", JSON.stringify(instance));
+    await waitFor(() => mirrors.every(({ rows }) => rows.size === 1));
+    const reads = mock.calls.filter((call) => call.arguments[0] === "Changes.Read");
+    assert.ok(reads.length < mirrors.length, `${reads.length} reads`);
+    const { watched } = state.hub;
+    for (const mirror of mirrors) mirror.disconnect();
+    await waitFor(() => state.hub.watched < watched);
+  });
+
+  it("lists again for a reader that falls out of the log, without delaying others", async (t) => {
+    const [slow, fast] = [await follow(t, "kv/big/"), await follow(t, "kv/big/")];
+    slow.response?.pause();
+    for (let at = 1; at <= 64; at++) {
+      await put(`kv/big/${at % 4}`, Buffer.alloc(500_000, at));
+      await waitFor(() => fast.changes.length === at);
+    }
+    slow.response?.resume();
+    await waitFor(() => slow.index >= fast.index);
+    assert.deepEqual([slow.resets, fast.resets], [["start", "too-old"], ["start"]]);
+    assert.deepEqual(slow.list, fast.list);
+  });
+
+  it("lists again after a restore, and for an index that the cluster never had", async (t) => {
+    const archive = await (await send("snapshot")).arrayBuffer();
+    await put("kv/r/lost");
+    const live = await follow(t, "kv/r/");
+    const { index } = live;
+    await put("snapshot", new Uint8Array(archive));
+    await waitFor(() => live.resets.length === 2 && live.isSynced);
+    assert.deepEqual([live.resets, live.list], [["start", "restored"], []]);
+    for (const from of [index, 1e12])
+      assert.deepEqual((await follow(t, "kv/r/", from)).resets, ["restored"]);
+  });
+
+  it("rejects invalid and blocked requests", async () => {
+    for (const path of [
+      "changes/service/",
+      "changes/service/web?passing",
+      "changes/kv/?index=x",
+      "watch?on=changes/kv/a",
+    ])
+      assert.equal((await send(path)).status, 400, path);
+    assert.equal((await send("changes/kv/blocked/")).status, 403);
+  });
+
+  it("reports status 501 when it meets an older server", async (t) => {
+    const live = await follow(t, "kv/old/");
+    const { backend } = cluster.leader;
+    const call = backend.call.bind(backend);
+    t.mock.method(backend, "call", (...args: Parameters<typeof call>) =>
+      args[0] === "Changes.Read"
+        ? Promise.reject(new KvorumError("not-found", "Unknown method"))
+        : call(...args),
+    );
+    assert.equal((await send("changes/kv/old/")).status, 501);
+    await put("kv/old/1");
+    await waitFor(() => live.status === 501);
+  });
+});

@@ -69,7 +69,15 @@ function mustRunAgain(key: string, row: ServiceRow, options: LifecycleOptions): 
     return state === "failed" || (state === "completed" && isDue && !isScheduled);
   }
   const hasExited = state === "failed" || (state === "completed" && hasExitedReplica(row, current));
-  return hasFailedUpdate || (hasExited && !skipsExited);
+  return hasFailedUpdate || isStoppedInFailedUpdate(row, current) || (hasExited && !skipsExited);
+}
+
+/** Reports whether starting a stopped service would bring back replicas of an earlier revision. */
+function isStoppedInFailedUpdate(row: ServiceRow, { tasks }: NamespaceContents): boolean {
+  const { spec, specIndex, updateStatus: update } = row;
+  if (!spec.Suspended || !update?.state.endsWith("paused") || update.awaitsPromotion) return false;
+  const stopped = tasks.filter((task) => task.serviceId === row.id && task.isResumable);
+  return listNewestTasks(stopped).some((task) => task.specIndex !== specIndex);
 }
 
 /** Reports whether a replica of a service has exited, and will not restart by itself. */

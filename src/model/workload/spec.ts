@@ -305,6 +305,8 @@ export interface UpdateConfig {
    * or is evicted.
    */
   readonly Manual?: boolean;
+  /** Holds an update that has a `Budget`, so that every revision keeps its size. */
+  readonly Paused?: boolean;
 }
 
 export interface EndpointSpec {

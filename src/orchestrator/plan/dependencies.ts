@@ -1,3 +1,4 @@
+import { isUpdatePaused } from "./updates/update-status.ts";
 import { type Explanation, explain } from "../../model/index.ts";
 import {
   getServiceView,
@@ -43,8 +44,12 @@ export function findBlockingDependency(
 ): BlockingDependency | undefined {
   const { dependencies } = getServiceView(service.spec);
   if (dependencies.length === 0 || hasBegun(view, service, slots)) return undefined;
+  const isResuming = view
+    .tasksOfService(service.id)
+    .filter(createCurrentTest(view, service))
+    .some(({ isResumable }) => isResumable);
   for (const dependency of dependencies) {
-    const progress = getProgress(view, dependency);
+    const progress = getProgress(view, dependency, isResuming);
     if (progress === "reached" || (progress !== "waiting" && dependency.Optional === true))
       continue;
     const reason = explain(`awaits-${GOALS[dependency.Condition]}`, {
@@ -90,10 +95,16 @@ function createCurrentTest(
 function getProgress(
   view: WorkloadStateView,
   { Service, Condition }: ServiceDependency,
+  isResuming: boolean,
 ): "reached" | "waiting" | "missing" | "failed" {
   const service = view.services.get(view.idOf("services", Service) ?? "");
   if (service === undefined) return "missing";
-  const tasks = view.tasksOfService(service.id).filter(createCurrentTest(view, service));
+  const all = view.tasksOfService(service.id);
+  // A stopped service returns to the revisions that it ran with, even if their update is paused.
+  const isServing = (task: TaskRow): boolean => shouldTaskRun(task) && isTaskReady(task);
+  if (isResuming && Condition !== "completed" && isUpdatePaused(service) && all.some(isServing))
+    return "reached";
+  const tasks = all.filter(createCurrentTest(view, service));
   const isLost = (task: TaskRow): boolean =>
     isTaskNodeUnreachable(task, view.nodes.get(task.nodeId));
   const hasReached = (task: TaskRow): boolean => {
@@ -159,7 +170,7 @@ function isAwaitingUpdate(
   return new Set(nodeIds).size > currentSlots;
 }
 
-function hasFailed({ job, updateStatus }: ServiceRow): boolean {
-  const isPaused = updateStatus?.state === "paused" || updateStatus?.state === "rollback_paused";
-  return job?.failedAt !== undefined || (isPaused && updateStatus.awaitsPromotion !== true);
+function hasFailed(service: ServiceRow): boolean {
+  const hasFailedUpdate = isUpdatePaused(service) && !service.updateStatus?.awaitsPromotion;
+  return service.job?.failedAt !== undefined || hasFailedUpdate;
 }

@@ -1,3 +1,4 @@
+import type { RevisionSize } from "./updates/revision-sizes.ts";
 import { type Explanation, encodeMessage, type WriteLabel } from "../../model/index.ts";
 import {
   getServiceView,
@@ -73,8 +74,10 @@ export class ServiceDraft {
   readonly planState: PlanState;
   /** Describes the dependency that the current spec waits for, if any. */
   unmetDependency: Explanation | undefined;
-  /** An outdated task, if the update waits for room. Empty slots then get this task's version. */
-  heldVersion: TaskRow | undefined;
+  /** Whether the update waits for room in the store. */
+  isUpdateHeld = false;
+  /** Set once this plan adds a replica during a rollout. */
+  revisionSizes: readonly RevisionSize[] | undefined;
   #awaitsRoom = false;
   #newSlotCount = 0;
   #service: ServiceRow;
@@ -199,7 +202,7 @@ export class ServiceDraft {
 
   /** Whether outdated tasks must stay, because the current spec waits for a dependency or room. */
   get isUpdateBlocked(): boolean {
-    return this.unmetDependency !== undefined || this.heldVersion !== undefined;
+    return this.unmetDependency !== undefined || this.isUpdateHeld;
   }
 
   /** Returns whether a task matches the service's current spec. */

@@ -1,3 +1,4 @@
+import { hasRevisionSizes, isBetweenRevisions, splitByRevision } from "./updates/revision-sizes.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { explain } from "../../model/index.ts";
 import { isTaskReady, listSlotStorageTemplates, type TaskRow } from "../../model/workload/index.ts";
@@ -21,8 +22,16 @@ const PREPARED = getTaskStateRank("ready");
  * prepared, and the new task starts afterwards.
  */
 export function planTaskHandover(draft: ServiceDraft): void {
-  for (const [, slot] of draft.openSlots())
-    for (const chain of splitByJobRun(slot)) handOver(draft, chain);
+  for (const [key, slot] of draft.openSlots()) {
+    if (!isBetweenRevisions(draft, slot)) {
+      for (const chain of splitByJobRun(slot)) handOver(draft, chain);
+      continue;
+    }
+    const [current, outdated] = splitByRevision(draft, slot);
+    handOver(draft, draft.view.update.isPaused ? current : [...current, ...outdated]);
+    const [, remaining] = splitByRevision(draft, draft.slot(key));
+    handOver(draft, remaining);
+  }
 }
 
 function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
@@ -38,7 +47,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const healthy = older.find(
     (task) =>
       isRunning(task) &&
-      (isSurplus || draft.isCurrent(task)) &&
+      (draft.isCurrent(task) || (isSurplus && !isBetweenRevisions(draft, chain))) &&
       draft.getFitness(task).kind === "good",
   );
   if (
@@ -159,6 +168,8 @@ function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
   for (const other of draft.slot(getSlotKey(task))) {
     if (other.id === task.id || isTaskTerminal(other)) continue;
     if (draft.view.update.kind === "budget" && shouldTaskRun(other)) continue;
+    const isSuccessor = hasRevisionSizes(draft) && draft.isCurrent(other) && !draft.isCurrent(task);
+    if (isSuccessor && !isStopFirst(draft, task) && !isStopFirst(draft, other)) continue;
     // Two active runs of a job do not block each other, because the overlap policy allowed both.
     if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
       continue;

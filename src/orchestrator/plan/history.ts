@@ -1,3 +1,5 @@
+import type { SlotTaskList } from "./service-tasks.ts";
+import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity } from "./identity.ts";
@@ -50,12 +52,24 @@ export function reapTasks(draft: ServiceDraft): void {
       if (
         (needsRoom && !isOfRun && task !== predecessor) ||
         task.desiredState === "remove" ||
+        hidesSuccessor(draft, task, slot) ||
         getTaskStateRank(task.status.state) < ASSIGNED ||
         retained > (isOfRun && keepsRun ? MAX_TASK_HISTORY : limit)
       )
         draft.delete(task);
     }
   }
+}
+
+/**
+ * Reports whether a task of an earlier revision was created after the task that took over from it.
+ * Readers take the newest task of a slot for its replica, so such a task is not kept as history.
+ */
+function hidesSuccessor(draft: ServiceDraft, task: TaskRow, slot: SlotTaskList): boolean {
+  const wanted = slot.filter(shouldTaskRun);
+  const isSuccessor = (other: TaskRow): boolean =>
+    other.specIndex > task.specIndex && slot.indexOf(other) > slot.indexOf(task);
+  return hasRevisionSizes(draft) && wanted.length > 0 && wanted.every(isSuccessor);
 }
 
 /**

@@ -24,8 +24,9 @@ export function dropSupersededTasks(draft: ServiceDraft): void {
   for (const [, slot] of draft.openSlots()) {
     for (const task of slot.filter(needsScheduling)) {
       if (draft.isCurrent(task) || isExemptFromUpdate(draft.service, task)) continue;
-      if (!slot.some((other) => other.specIndex === task.specIndex && isTaskScheduled(other)))
-        stopOutdatedTask(draft, task);
+      const hasStarted = (other: TaskRow): boolean =>
+        other.specIndex === task.specIndex && isTaskScheduled(other);
+      if (!draft.slots().some(([, tasks]) => tasks.some(hasStarted))) stopOutdatedTask(draft, task);
     }
   }
 }
@@ -40,6 +41,7 @@ export function addUpdatedTask(
     slot: outdated.slot,
     nodeId: outdated.slot === 0 ? outdated.nodeId : "",
     desiredState,
+    isUpdated: true,
     by: getUpdateCause(draft),
     message: explain("follows-update", { task: outdated.id, version: draft.service.specIndex }),
   });

@@ -1,3 +1,6 @@
+import { checkAvailable } from "./availability.ts";
+import { isEvicted } from "./eviction.ts";
+import { hasRevisionSizes, isBetweenRevisions, isRollingOut, splitByRevision, staysInRevision } from "./updates/revision-sizes.ts";
 import {
   type Explanation,
   explain,
@@ -9,7 +12,7 @@ import { getTaskView, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
-import { addTask, mustKeepSpecVersion } from "./new-task.ts";
+import { addTask } from "./new-task.ts";
 import type { TaskPlacementStatus } from "./placement/placement-checker.ts";
 import {
   buildRestartHistory,
@@ -26,8 +29,9 @@ import { requiresLocalVolumeNode } from "./volumes/volumes.ts";
  * Without `replacesEnded`, the tasks that have ended wait for a later plan.
  */
 export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
-  for (const [, slot] of draft.openSlots()) {
-    for (const chain of splitByJobRun(slot)) {
+  for (const [key, slot] of draft.openSlots()) {
+    replaceEvictedInRollout(draft, slot);
+    for (const chain of splitByReplica(draft, draft.slot(key))) {
       const [newest, ...older] = chain.filter(shouldTaskRun);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;
       for (const task of older)
@@ -39,6 +43,42 @@ export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
       else if (newest.slot !== 0 && newest.networkTaskId === undefined)
         relocateTask(draft, newest, draft.getFitness(newest));
     }
+  }
+}
+
+/** Splits a slot's tasks into the sequences that each need a task of their own. */
+function splitByReplica(draft: ServiceDraft, slot: SlotTaskList): readonly SlotTaskList[] {
+  if (!isBetweenRevisions(draft, slot)) return splitByJobRun(slot);
+  const revisions = splitByRevision(draft, slot);
+  return canTakeOver(draft, revisions[0]) ? [revisions.flat()] : revisions;
+}
+
+function canTakeOver(draft: ServiceDraft, current: SlotTaskList): boolean {
+  return !draft.view.update.isPaused && current.some((task) => checkAvailable(draft, task));
+}
+
+/** Replaces an evicted task whose slot is not refilled, because another revision shares it. */
+function replaceEvictedInRollout(draft: ServiceDraft, slot: SlotTaskList): void {
+  if (!hasRevisionSizes(draft) || !isRollingOut(draft)) return;
+  const [current, outdated] = splitByRevision(draft, slot);
+  const [successor, predecessor] = [current, outdated].map(
+    (tasks) => tasks.find(shouldTaskRun) ?? tasks.slice(0, 1).find(isEvicted),
+  );
+  if (successor === undefined || predecessor === undefined || canTakeOver(draft, current)) return;
+  const sharedSince = Math.max(successor.createIndex, predecessor.createIndex);
+  // A rollout that is not paused adds the successor again by itself.
+  for (const task of draft.view.update.isPaused ? [predecessor, successor] : [predecessor]) {
+    if (!isEvicted(task) || task.reason === undefined || task.modifyIndex <= sharedSince) continue;
+    // The eviction must not count again after the rollout has removed the replacement.
+    draft.put({ ...task, reason: { ...task.reason, by: "restart" } });
+    addTask(draft, {
+      slot: task.slot,
+      nodeId: task.slot === 0 ? task.nodeId : "",
+      desiredState: "running",
+      replaces: task,
+      by: "restart",
+      message: explain("follows", { task: task.id }),
+    });
   }
 }
 
@@ -95,7 +135,8 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
     nodeId: task.slot === 0 ? task.nodeId : "",
     desiredState: "ready",
     notBefore: delayMs > 0 ? now + delayMs : undefined,
-    restarts: mustKeepSpecVersion(draft, task)
+    replaces: task,
+restarts: staysInRevision(draft, task)
       ? buildRestartHistory(task, draft.service, now)
       : undefined,
     by: "restart",
@@ -147,7 +188,8 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
   addTask(draft, {
     slot: task.slot,
     desiredState: fitness.kind === "lost" || startFirst ? "running" : "ready",
-    restarts: mustKeepSpecVersion(draft, task) ? task.restarts : undefined,
+    replaces: task,
+restarts: staysInRevision(draft, task) ? task.restarts : undefined,
     by,
     message: explain("follows-moved", { task: task.id, reason: message }),
   });

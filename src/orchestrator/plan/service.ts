@@ -15,7 +15,6 @@ import { dropSupersededTasks } from "./replace-task.ts";
 import { planReplicas } from "./replicated.ts";
 import { planRestarts } from "./restart.ts";
 import { holdUpdateWithoutRoom } from "./updates/held-update.ts";
-import { recreateOutdatedReplicas } from "./updates/outdated-replicas.ts";
 import { planSurgeRollingUpdate, stopTasksForRecreate } from "./updates/surge-update.ts";
 import { planUpdate } from "./updates/update.ts";
 import { getCurrentStrategy } from "./updates/update-config.ts";
@@ -67,7 +66,6 @@ function planServiceTasks(draft: ServiceDraft): void {
   const { mode } = draft.view;
   dropSupersededTasks(draft);
   replaceOrphanedSidecars(draft);
-  recreateOutdatedReplicas(draft);
   planRestarts(draft);
   if (mode.kind === "replicated") planReplicas(draft, mode.replicas);
   else planGlobalService(draft);

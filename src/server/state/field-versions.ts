@@ -133,6 +133,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     "Mode.ReplicatedJob.UntilSuccess",
   ]),
   ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
+  ...declareKept(7, UPDATE_CONFIGS, ["Paused"]),
   "services/job.failedAt": [3, "keep"],
   "services/lastAutoscale": [3, "keep"],
   ...declareRequired(4, ["services/"], ["imageVolumes", "adoptedVolumes", "searchedPaths"]),

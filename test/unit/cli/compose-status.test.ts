@@ -184,10 +184,9 @@ describe("a service whose update has failed, while its old replica runs", () => 
     assert.match(err, /Service shop_db failed: update paused: exit 1/);
   });
 
-  it("is not restarted", async () => {
-    const { code, err } = await compose("restart db", project);
-    assert.equal(code, 1);
-    assert.match(err, /^Cannot restart shop_db: its last update failed/);
+  it("is restarted, because its replicas keep their revision", async () => {
+    const { actions } = await compose("restart db", project);
+    assert.deepEqual(actions, ["restart"]);
   });
 });
 

@@ -230,7 +230,7 @@ async function restartServices(
   services: readonly ServiceRow[],
 ): Promise<number> {
   const edits = await publishEditedFiles(call, selection, services);
-  for (const row of services) checkRestartIsSafe(row, selection.contents, edits.has(row));
+  for (const row of edits.keys()) checkEditIsSafe(row, selection.contents);
   if (edits.size > 0) {
     // A new version waits for its dependencies, so a failed one would keep the service down.
     const contents = await readNamespace(call.api, selection.name);
@@ -266,18 +266,17 @@ async function stopAndDeploy(
 }
 
 /**
- * Throws if a restart would replace working replicas with a version that has failed. An edit
- * supersedes a version that changed only the copied files.
+ * Throws if deploying edited files would replace working replicas with a version that has failed.
+ * An edit supersedes a version that changed only the copied files.
  */
-function checkRestartIsSafe(
+function checkEditIsSafe(
   row: ServiceRow,
   { tasks }: NamespaceContents,
-  isEdited: boolean,
 ): void {
   const { Name } = row.spec;
   const isAtRisk = tasks
     .filter((task) => task.serviceId === row.id && isTaskRunning(task))
-    .some(({ spec }) => !(isEdited && differsOnlyInFiles(spec, getServiceView(row.spec).taskSpec)));
+    .some(({ spec }) => !differsOnlyInFiles(spec, getServiceView(row.spec).taskSpec));
   if (isAtRisk && getServiceProgress(row, tasks).hasFailedUpdate)
     throw new BadRequestError(
       `Cannot restart ${Name}: its last update failed, and a restart would replace the running replicas with that version; fix it and run kvorum compose up -d, or run kvorum service rollback ${Name}`,

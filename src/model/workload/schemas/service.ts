@@ -158,6 +158,7 @@ const updateConfig = record<UpdateConfig>({
   Budget: optional(record({ MaxSurge: uint64NumberSchema, MaxUnavailable: uint64NumberSchema })),
   Recreate: optionalBooleanSchema,
   Manual: optionalBooleanSchema,
+  Paused: optionalBooleanSchema,
   MinReady: optionalUintSchema,
   Partition: optionalUintSchema,
 });

@@ -57,6 +57,8 @@ interface UpdateRules {
   readonly partition: number;
   /** If true, a slot gets the new version only when its task ends. */
   readonly isManual: boolean;
+  /** If true, a user holds the update, and no replica changes its revision. */
+  readonly isPaused: boolean;
   /** If true, all old tasks stop before any new one is created. */
   readonly recreates: boolean;
 }
@@ -157,6 +159,7 @@ function toUpdateRules(config: UpdateConfig): UpdateRules {
     minReadyMs: (config.MinReady ?? 0) / 1e6,
     partition: config.Partition ?? 0,
     isManual: config.Manual === true,
+    isPaused: config.Paused === true,
     recreates: config.Recreate === true,
   };
 }

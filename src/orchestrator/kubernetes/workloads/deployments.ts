@@ -74,7 +74,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
       Mode: { Replicated: { Replicas: replicas } },
       UpdateConfig: buildUpdateConfig(
         spec,
-        spec.strategy.type === "Recreate" ? { Recreate: true } : { Budget: budget },
+        spec.strategy.type === "Recreate" ? { Recreate: true } : { Budget: budget, ...(spec.paused && { Paused: true }) },
       ),
     },
   });
@@ -84,7 +84,9 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     return { controller: set, template: set.spec.template };
   });
   const failures = listReplicaFailures(pass);
-  updateSet(pass, current, live, { replicas, failures });
+  const updated = filterByRevision(live, getHash(current)).length;
+  const size = Math.min(replicas, Math.max(updated, replicas - (live.length - updated)));
+  updateSet(pass, current, live, { replicas: size, failures });
   for (const [age, set] of older.entries()) {
     const remaining = filterByRevision(live, getHash(set)).length;
     const isExpired = age >= spec.revisionHistoryLimit && remaining === 0;
@@ -105,7 +107,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     observedGeneration,
     ...omitZeroCounters({
       ...counts,
-      updatedReplicas: isCurrent ? filterByRevision(live, getHash(current)).length : 0,
+      updatedReplicas: isCurrent ? updated : 0,
       unavailableReplicas: Math.max(spec.replicas, counts.replicas) - counts.availableReplicas,
     }),
   };
@@ -150,9 +152,10 @@ function selectRevision(
     };
   reportQuotaRefusal(pass, deployment);
   updateSet(pass, desired, [], { replicas: spec.replicas, failures: [] });
+  const running = findService(pass, deployment)?.spec.Mode.Replicated?.Replicas;
   return {
     current: newest,
-    replicas: Math.min(spec.replicas, newest.spec.replicas),
+    replicas: Math.min(spec.replicas, running ?? newest.spec.replicas),
     observedGeneration: status?.observedGeneration ?? 0,
   };
 }

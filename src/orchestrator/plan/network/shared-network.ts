@@ -1,5 +1,6 @@
 // Schedules each sidecar on the node of its owner, the service whose network namespace it joins.
 
+import { orderBySuccession, staysInRevision } from "../updates/revision-sizes.ts";
 import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getServiceView,
@@ -9,7 +10,7 @@ import {
 } from "../../../model/workload/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { SIDECAR_DATA_RECHECK_MS } from "../limits.ts";
-import { addTask, mustKeepSpecVersion } from "../new-task.ts";
+import { addTask } from "../new-task.ts";
 import { getTaskRequirements, type TaskRequirements } from "../placement/task-requirements.ts";
 import { splitByJobRun } from "../restart.ts";
 import { hasRunningContainer, isTaskTerminal, shouldTaskRun } from "../states.ts";
@@ -77,7 +78,7 @@ export function replaceOrphanedSidecars(draft: ServiceDraft): void {
     return !("error" in paired) && paired.slot === task.slot;
   };
   for (const chain of draft.slots().flatMap(([, slot]) => splitByJobRun(slot))) {
-    const wanted = chain.filter(shouldTaskRun);
+    const wanted = orderBySuccession(draft, chain).filter(shouldTaskRun);
     for (const task of wanted.filter((one) => isOrphaned(one) || isMispaired(one))) {
       const message = isOrphaned(task)
         ? explain("network-owner-ended")
@@ -90,7 +91,8 @@ export function replaceOrphanedSidecars(draft: ServiceDraft): void {
         slot: task.slot,
         nodeId: task.slot === 0 ? task.nodeId : "",
         desiredState: "ready",
-        restarts: mustKeepSpecVersion(draft, task) ? task.restarts : undefined,
+        replaces: task,
+restarts: staysInRevision(draft, task) ? task.restarts : undefined,
       });
     }
   }

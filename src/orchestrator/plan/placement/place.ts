@@ -73,7 +73,8 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
   }
   if (groups.size === 0) return;
   const failures = buildNodeFailurePredicate(draft);
-  for (const group of groups.values()) {
+  // The newest revision goes first, so that deleting an old task makes room for a stuck rollout.
+  for (const [, group] of [...groups].sort(([a], [b]) => b - a)) {
     yield;
     if (group.some((task) => affectsNextPlacement(draft, task)))
       yield* placeOneByOne(draft, group, failures);

@@ -24,7 +24,7 @@ export function holdUpdateWithoutRoom(draft: ServiceDraft): void {
   const isUpdated = (task: TaskRow): boolean => shouldTaskRun(task) && draft.isCurrent(task);
   const { recreates } = getCurrentStrategy(service);
   if (recreates && draft.slots().some(([, slot]) => slot.some(isUpdated))) return;
-  draft.heldVersion = outdated[0];
+  draft.isUpdateHeld = true;
   draft.awaitRoom(context.now + QUOTA_RETRY_DELAY_MS);
 }
 

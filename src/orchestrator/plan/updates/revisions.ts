@@ -20,6 +20,7 @@ import {
   isUpdateForced,
   type SpecChangeKind,
   withModeOf,
+  withRunStateOf,
 } from "./spec-changes.ts";
 
 export interface RevisionContext {
@@ -50,7 +51,8 @@ export function buildNewService(
 
 /**
  * Returns the service with a new spec. The old spec is added to the version history unless only the
- * replica count changed. A new update or job run starts only if the workload changed.
+ * replica count or the run state changed. A new update or job run starts only if the workload
+ * changed.
  */
 export function applyServiceSpecUpdate(
   service: ServiceRow,
@@ -58,12 +60,14 @@ export function applyServiceSpecUpdate(
   context: RevisionContext,
 ): ServiceRow {
   const change = classifySpecChange(service.spec, spec);
-  const isScaledOnly = deepEqual(withModeOf(service.spec, spec), spec);
+  const before = withRunStateOf(service.spec, spec);
+  const isScaledOnly = deepEqual(withModeOf(before, spec), spec);
+  const isRunStateOnly = deepEqual(before, spec) && !deepEqual(service.spec, spec);
   const specIndex = change === "none" ? service.specIndex : nextSpecIndex(service);
   const isStillPromoted = change === "scheduling" && service.promotedIndex === service.specIndex;
   return {
     ...service,
-    ...asPrevious(service),
+    ...(isRunStateOnly ? {} : asPrevious(service)),
     spec,
     specIndex,
     ...(isStillPromoted ? { promotedIndex: specIndex } : {}),
@@ -95,7 +99,7 @@ export function rollBackService(
   if (version !== undefined)
     target = withVersion(service, version, context.at, isHealthy(service, context));
   else if (number === undefined && previousSpec !== undefined)
-    target = { ...service, spec: previousSpec, specIndex: previousSpecIndex };
+    target = { ...service, spec: withRunStateOf(previousSpec, service.spec), specIndex: previousSpecIndex };
   else return undefined;
   const updateStatus = createUpdateStatus(
     "rollback_started",
@@ -284,7 +288,7 @@ function withVersion(
 ): ServiceRow {
   return {
     ...service,
-    spec: withModeOf(version.spec, service.spec),
+    spec: withRunStateOf(withModeOf(version.spec, service.spec), service.spec),
     specIndex: nextSpecIndex(service),
     versions: addVersion(service, at, wasHealthy),
   };

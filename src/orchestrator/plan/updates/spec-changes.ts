@@ -49,6 +49,12 @@ export function withModeOf(spec: ServiceSpec, other: ServiceSpec): ServiceSpec {
   return { ...spec, Mode: other.Mode };
 }
 
+/** Returns `spec`, stopped if `other` is. Whether a service is stopped is not part of a revision. */
+export function withRunStateOf(spec: ServiceSpec, { Suspended }: ServiceSpec): ServiceSpec {
+  const { Suspended: _suspended, ...revision } = spec;
+  return Suspended === undefined ? revision : { ...revision, Suspended };
+}
+
 export function haveSamePlacement(a: TaskSpec, b: TaskSpec): boolean {
   return deepEqual(omitEmpty(a.Placement), omitEmpty(b.Placement));
 }

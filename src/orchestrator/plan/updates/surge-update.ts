@@ -7,7 +7,6 @@ import { isNodeSchedulable } from "../placement/filters.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import { getSlotKey, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
 import { hasSlotExhaustedRestarts, isTaskTerminal, shouldTaskRun } from "../states.ts";
-import { wasRecreated } from "./outdated-replicas.ts";
 import { getCurrentStrategy, isExemptFromUpdate } from "./update-config.ts";
 import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
 
@@ -62,6 +61,7 @@ export function planSurgeRollingUpdate(draft: ServiceDraft, strategy: BudgetStra
     return;
   }
   beginUpdate(draft);
+  if (strategy.isPaused) return;
   const { maxSurge, maxUnavailable } = strategy;
   const budget: RemainingBudget = {
     surge: maxSurge - surging.length,
@@ -90,9 +90,7 @@ function startReplacement(
 ): boolean {
   const serving =
     slot.outdated.find((task) => checkAvailable(draft, task)) ??
-    slot.outdated.find((task) => hasBeenReady(task) || wasRecreated(draft, task));
-  // Tasks that are stored in one write have no order, so the new task waits for the next plan.
-  if (serving?.modifyIndex === 0) return false;
+    slot.outdated.find((task) => hasBeenReady(task) || wasCreatedInUpdate(draft, task));
   const surges = serving !== undefined && budget.surge > 0;
   if (serving === undefined) budget.unavailable -= 1;
   else if (!surges && !spend(budget, slot)) return false;
@@ -103,6 +101,12 @@ function startReplacement(
   if (!isOccupied && !isBlockedByLowerOrdinal(draft, slot.newest.slot))
     addUpdatedTask(draft, slot.newest, "running");
   return surges;
+}
+
+/** Reports whether an outdated task may be unready only because it has just been created. */
+function wasCreatedInUpdate({ service, view }: ServiceDraft, task: TaskRow): boolean {
+  const startedAt = service.updateStatus?.startedAt;
+  return view.identity === "none" && startedAt !== undefined && task.createdAt >= startedAt;
 }
 
 function stopRemaining(draft: ServiceDraft, { outdated }: SlotProgress): void {

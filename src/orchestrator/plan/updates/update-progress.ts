@@ -1,3 +1,4 @@
+import { hasRevisionSizes, orderBySuccession } from "./revision-sizes.ts";
 import {
   type BatchStrategy,
   getContainerView,
@@ -51,7 +52,7 @@ export function computeUpdateProgress(
   let watchUntil = 0;
   for (const [, slot] of slots) {
     const newest =
-      slot.find(shouldTaskRun) ??
+      orderBySuccession(draft, slot).find(shouldTaskRun) ??
       (hasSlotExhaustedRestarts(slot)
         ? slot.find(({ desiredState }) => desiredState !== "remove")
         : undefined);
@@ -75,6 +76,8 @@ export function computeUpdateProgress(
   }
   const works = (slot: SlotTaskList): number =>
     slot.some((task) => shouldTaskRun(task) && isTaskReady(task)) ? 1 : 0;
+  // Compose scales down from the highest slot, so the replicas that remain are updated last.
+  if (hasRevisionSizes(draft)) outdated.sort(([a], [b]) => (b?.slot ?? 0) - (a?.slot ?? 0));
   return {
     outdated: outdated.sort((a, b) => works(a) - works(b)),
     renewed,

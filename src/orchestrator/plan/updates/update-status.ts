@@ -8,6 +8,11 @@ export function isUpdating({ updateStatus }: ServiceRow): boolean {
   return updateStatus?.state === "updating" || updateStatus?.state === "rollback_started";
 }
 
+/** Reports whether a failure or its canaries have paused an update or a rollback. */
+export function isUpdatePaused({ updateStatus }: ServiceRow): boolean {
+  return updateStatus?.state === "paused" || updateStatus?.state === "rollback_paused";
+}
+
 /** Records the start of an update, unless one is in progress. */
 export function beginUpdate(draft: ServiceDraft): void {
   if (isUpdating(draft.service)) return;

@@ -1,3 +1,4 @@
+import { isBetweenRevisions, orderBySuccession } from "./revision-sizes.ts";
 import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
 import {
   type BatchStrategy,
@@ -9,16 +10,16 @@ import type { ServiceDraft } from "../draft.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "../limits.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import type { SlotTaskList } from "../service-tasks.ts";
-import { isRunning, shouldTaskRun } from "../states.ts";
+import { isRunning, isTaskLive, shouldTaskRun } from "../states.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
-import { beginUpdate, completeUpdate, isUpdating } from "./update-status.ts";
+import { beginUpdate, completeUpdate, isUpdatePaused, isUpdating } from "./update-status.ts";
 
 /** Performs a rolling update of outdated tasks. Pauses or rolls back if new tasks fail. */
 export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
   const { service, context } = draft;
-  const { state, startedAt = context.now } = service.updateStatus ?? {};
-  if (state === "paused" || state === "rollback_paused") return dropUnfinished(draft);
+  const { startedAt = context.now } = service.updateStatus ?? {};
+  if (isUpdatePaused(service)) return dropUnfinished(draft);
   const isInProgress = isUpdating(service);
   const slots = !isInProgress && draft.areSettledCurrent ? draft.openSlots() : draft.slots();
   const progress = computeUpdateProgress(
@@ -63,11 +64,11 @@ function replace(draft: ServiceDraft, slot: SlotTaskList, { order }: BatchStrate
 
 /**
  * Cancels the unfinished replacements of a paused update in slots where the old task is still
- * running.
+ * running, or is being replaced within its revision.
  */
 function dropUnfinished(draft: ServiceDraft): void {
   for (const [, slot] of draft.slots()) {
-    const [newest, ...older] = slot.filter(shouldTaskRun);
+    const [newest, ...older] = orderBySuccession(draft, slot).filter(shouldTaskRun);
     if (
       newest === undefined ||
       hasBeenReady(newest) ||
@@ -76,7 +77,8 @@ function dropUnfinished(draft: ServiceDraft): void {
         newest.reason?.by !== "restart")
     )
       continue;
-    if (older.some((task) => isRunning(task) && draft.getFitness(task).kind === "good"))
+    const canServe = isBetweenRevisions(draft, slot) ? isTaskLive : isRunning;
+    if (older.some((task) => canServe(task) && draft.getFitness(task).kind === "good"))
       draft.stop(newest, { by: "update", message: explain("update-is-paused") });
   }
 }

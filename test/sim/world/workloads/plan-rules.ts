@@ -2,7 +2,6 @@
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import {
   getTaskReadyTime,
-  isTaskReady,
   type NodeRow,
   type ServiceRow,
   type TaskRow,
@@ -67,6 +66,7 @@ export class PlanRules {
   *#checkDecision(decision: Decision, old: TaskRow | undefined): Violations {
     const { task } = decision;
     if (old === undefined) yield* checkCreation(decision);
+    if (old === undefined) yield* checkRevision(decision);
     if (isPlaced(task) && (old === undefined || !isPlaced(old))) {
       yield* checkPlacement(decision);
       yield* checkSurge(decision);
@@ -93,13 +93,7 @@ export class PlanRules {
     const isRequested = task.reason?.by === "user" || task.reason?.by === "rebalance";
     const hasOwnRules = service.job ?? task.networkTaskId ?? task.volumes;
     const slot = listSlot(basis, task).filter(shouldTaskRun);
-    // In a stalled update, an evicted task returns with its old version and displaces an unready one.
-    const evicted = listSlot(basis, task).filter(
-      ({ reason }) => reason?.by === "user" && !isTaskReady(task),
-    );
-    const isOutdated = [...slot, ...evicted].some(
-      ({ specIndex }) => specIndex !== service.specIndex,
-    );
+    const isOutdated = slot.some(({ specIndex }) => specIndex !== service.specIndex);
     const wasEdited = (this.#changes.get(service.id) ?? 0) > (this.#origins.get(task.id) ?? 0);
     if (isRequested || hasOwnRules || isOutdated || wasEdited) return;
     if (!slot.some((each) => this.#wasDisturbed(basis, each)))
@@ -137,6 +131,23 @@ function* checkCreation({ task, basis, service, after }: Decision): Violations {
   const lower = basis.tasksOfService(service.id).filter(({ slot }) => slot < task.slot);
   const serving = lower.filter((each) => isServing(basis, each));
   if (Identity === "ordered" && serving.length < task.slot - 1) yield "was created out of order";
+}
+
+/** In a Compose service or a Deployment, only a running rollout gives a replica another revision. */
+function* checkRevision({ task, basis, service }: Decision): Violations {
+  const { Owner, UpdateConfig } = service.spec;
+  const hasSizes = Owner?.FrontEnd === "compose" || Owner?.Kind === "Deployment";
+  if (!hasSizes || service.job !== undefined || UpdateConfig?.Recreate === true) return;
+  if (task.reason?.by === "update" || task.reason?.by === "rollback") {
+    const isPaused = UpdateConfig?.Paused ?? service.updateStatus?.state.endsWith("paused");
+    if (isPaused === true) yield "was created by a paused rollout";
+    return;
+  }
+  const replicas = listSlot(basis, task).filter(({ nodeId }) => nodeId !== "");
+  const last = replicas.toSorted((a, b) => b.createIndex - a.createIndex)[0];
+  const isReplacement = replicas.some(shouldTaskRun) || last?.reason?.by === "user";
+  const images = listSlot(basis, task).map(({ spec }) => getImage(spec));
+  if (isReplacement && !images.includes(getImage(task.spec))) yield "left the revision of its replica";
 }
 
 /** A task's node accepts it, has its memory and host ports free, and runs no task that repels it. */

@@ -41,3 +41,50 @@ it("keeps maxSurge and the available pods when a rollout supersedes an unfinishe
   );
   assert.deepEqual(images.sort(), ["web:1", "web:2", "web:3"]);
 });
+
+const strategy = { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
+
+/** Returns the desired and the actual number of pods of each ReplicaSet, by image. */
+function getSizes(swarm: KubeSwarm): object {
+  const sizes = swarm
+    .list("ReplicaSet")
+    .map(({ spec, status }) => [spec.template.spec.containers[0]?.image, [spec.replicas, status?.replicas]]);
+  return Object.fromEntries(sizes);
+}
+
+it("holds the size of each revision while a Deployment is paused [slow]", async () => {
+  await using swarm = await KubeSwarm.start();
+  const deploy = async (image: string, paused: boolean, ms: number): Promise<void> => {
+    const spec = { replicas: 4, minReadySeconds: 2, strategy, paused };
+    swarm.apply("Deployment", "web", buildWorkload(image, spec));
+    await swarm.run(ms);
+  };
+  await deploy("web:1", false, 4_000);
+  await deploy("web:2", false, 500);
+  await deploy("web:2", true, 6_000);
+  const held = { "web:1": [4, 4], "web:2": [1, 1] };
+  assert.deepEqual(getSizes(swarm), held);
+  for (const images of [["web:1"], ["web:2"], ["web:1", "web:2"]]) {
+    const others = swarm.list("Pod").filter(({ spec }) => !images.includes(spec.containers[0]?.image ?? ""));
+    const kept = others.map(({ metadata }) => metadata.name);
+    for (const name of swarm.names("Pod")) if (!kept.includes(name)) swarm.delete("Pod", name);
+    await swarm.run(4_000);
+    assert.deepEqual(getSizes(swarm), held);
+    assert.ok(kept.every((name) => swarm.get("Pod", name)));
+  }
+  await deploy("web:2", false, 12_000);
+  assert.deepEqual(getSizes(swarm), { "web:1": [0, 0], "web:2": [4, 4] });
+});
+
+it("scales the revisions of a stalled rollout in proportion [slow]", async () => {
+  const ready: Behaviour["ready"] = ({ spec }) => spec.ContainerSpec?.Image !== "web:2";
+  await using swarm = await KubeSwarm.start({ behaviour: { ready } });
+  for (const [image, replicas] of [["web:1", 2], ["web:2", 2], ["web:2", 6]] as const) {
+    swarm.apply("Deployment", "web", buildWorkload(image, { replicas, strategy }));
+    await swarm.run(2_000);
+  }
+  assert.deepEqual(getSizes(swarm), { "web:1": [5, 5], "web:2": [2, 2] });
+  swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 6, strategy }));
+  await swarm.run(2_000);
+  assert.deepEqual(getSizes(swarm), { "web:1": [6, 6], "web:2": [0, 0] });
+});

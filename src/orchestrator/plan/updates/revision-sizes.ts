@@ -1,0 +1,122 @@
+// Each revision has its own size: only a rollout moves a replica to another revision. Sizes are
+// derived from the tasks, and a revision is represented by any one of its tasks.
+import type { TaskRow } from "../../../model/workload/index.ts";
+import type { ServiceDraft } from "../draft.ts";
+import { isEvicted } from "../eviction.ts";
+import { isTaskScheduled } from "../placement/node-loads.ts";
+import { getSlotKey, type SlotTaskList } from "../service-tasks.ts";
+import { shouldTaskRun } from "../states.ts";
+import { haveSameWorkload } from "./spec-changes.ts";
+import { isBelowPartition } from "./update-config.ts";
+import { isUpdatePaused, isUpdating } from "./update-status.ts";
+
+export interface RevisionSize {
+  readonly sample: TaskRow;
+  /** Number of replicas before the plan added any. */
+  readonly replicas: number;
+  added: number;
+}
+
+/**
+ * Reports whether a service's revisions have sizes: those of Compose services and rolling
+ * Deployments. Swarm and the other Kubernetes workloads define a task's end as an update step.
+ */
+export function hasRevisionSizes({ service, view }: ServiceDraft): boolean {
+  if (view.isJob || view.update.recreates) return false;
+  if (service.spec.Owner?.FrontEnd === "compose") return true;
+  return view.update.kind === "budget" && view.identity === "none" && !view.isGlobal;
+}
+
+/** Reports whether the replacement of a task belongs to the same revision. */
+export function staysInRevision(draft: ServiceDraft, task: TaskRow): boolean {
+  if (draft.isCurrent(task)) return true;
+  if (draft.view.isJob) return false;
+  if (task.slot !== 0 && isBelowPartition(draft.service, task)) return true;
+  const stoppedBy = shouldTaskRun(task) ? undefined : task.reason?.by;
+  // A stopped replica serves nothing, so a rollout moves it at once, unless it is paused.
+  if (stoppedBy === "scale") return hasRevisionSizes(draft) && isUpdatePaused(draft.service);
+  if (draft.isUpdateBlocked) return true;
+  if (!hasRevisionSizes(draft) || stoppedBy === "update" || stoppedBy === "rollback") return false;
+  // A task that a finished rollout has left alone differs only in its placement or credentials.
+  return isRollingOut(draft) || !haveSameWorkload(task.spec, draft.view.taskSpec);
+}
+
+/**
+ * Returns a task of the earlier revision that a slot's next task belongs to, or `undefined` for the
+ * current revision. `replaced` defaults to the slot's last task.
+ */
+export function chooseRevision(
+  draft: ServiceDraft,
+  position: Pick<TaskRow, "slot" | "nodeId">,
+  replaced = findLastReplica(draft, draft.slot(getSlotKey(position))),
+): TaskRow | undefined {
+  if (replaced !== undefined && !staysInRevision(draft, replaced)) return undefined;
+  const isPartitioned = position.slot !== 0 && isBelowPartition(draft.service, position);
+  const sample = replaced ?? (isPartitioned ? draft.slot(1)[0] : growRevision(draft));
+  return sample === undefined || draft.isCurrent(sample) ? undefined : sample;
+}
+
+/**
+ * Splits the tasks of a slot into those of the current revision and the others. A slot has a
+ * replica of each while a rollout moves it.
+ */
+export function splitByRevision(
+  draft: ServiceDraft,
+  slot: SlotTaskList,
+): readonly [current: SlotTaskList, outdated: SlotTaskList] {
+  return [
+    slot.filter((task) => draft.isCurrent(task)),
+    slot.filter((task) => !draft.isCurrent(task)),
+  ];
+}
+
+/** Reports whether a rollout is moving a slot, which then counts toward both revisions. */
+export function isBetweenRevisions(draft: ServiceDraft, slot: SlotTaskList): boolean {
+  if (slot.length < 2 || !hasRevisionSizes(draft) || !isRollingOut(draft)) return false;
+  return splitByRevision(draft, slot).every((tasks) => tasks.some(shouldTaskRun));
+}
+
+/** Orders a slot's tasks so that each one takes over from those after it. */
+export function orderBySuccession(draft: ServiceDraft, slot: SlotTaskList): SlotTaskList {
+  return isBetweenRevisions(draft, slot) ? splitByRevision(draft, slot).flat() : slot;
+}
+
+/** Returns the task that an empty slot lost last. Of two lost together, the outdated one served. */
+function findLastReplica(draft: ServiceDraft, slot: SlotTaskList): TaskRow | undefined {
+  const getStopIndex = (task: TaskRow): number => task.reason?.index ?? task.modifyIndex;
+  const [current, outdated] = splitByRevision(draft, slot);
+  return [...outdated, ...current]
+    .filter((task) => task.desiredState === "shutdown")
+    .filter((task) => isTaskScheduled(task) || isEvicted(task))
+    .sort((a, b) => getStopIndex(b) - getStopIndex(a))[0];
+}
+
+export function isRollingOut({ service }: ServiceDraft): boolean {
+  return isUpdating(service) || isUpdatePaused(service);
+}
+
+/** Assigns a new replica to a revision, so that the revisions keep their proportions. */
+function growRevision(draft: ServiceDraft): TaskRow | undefined {
+  if (!draft.isUpdateHeld && !(hasRevisionSizes(draft) && isRollingOut(draft))) return undefined;
+  draft.revisionSizes ??= measureRevisions(draft);
+  // This is the Sainte-Laguë method, which rounds each share to the nearest number.
+  const getPriority = ({ replicas, added }: RevisionSize): number =>
+    replicas / (replicas + added + 0.5);
+  const [next] = draft.revisionSizes.toSorted((a, b) => getPriority(b) - getPriority(a));
+  if (next !== undefined) next.added += 1;
+  return next?.sample;
+}
+
+/** Returns the sizes of the revisions that can grow, oldest first. */
+function measureRevisions(draft: ServiceDraft): readonly RevisionSize[] {
+  const sizes = new Map<number, RevisionSize>();
+  for (const [, slot] of draft.slots()) {
+    for (const tasks of splitByRevision(draft, slot)) {
+      const sample = tasks.find(shouldTaskRun);
+      if (sample === undefined || (draft.isUpdateHeld && draft.isCurrent(sample))) continue;
+      const replicas = (sizes.get(sample.specIndex)?.replicas ?? 0) + 1;
+      sizes.set(sample.specIndex, { sample, replicas, added: 0 });
+    }
+  }
+  return [...sizes.values()].sort((a, b) => a.sample.specIndex - b.sample.specIndex);
+}

@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { isTaskReady, type ServiceSpec } from "../../../../src/model/workload/index.ts";
+import type { FakeSwarm } from "../support/fake-swarm.ts";
+import {
+  budget,
+  countReady,
+  createSwarm,
+  evict,
+  listActive,
+  listImagesBySlot,
+  replicas,
+  updateConfig,
+} from "../support/workloads.ts";
+
+const LOSSES: Record<string, (swarm: FakeSwarm) => void> = {
+  "an eviction": (swarm) => {
+    for (const task of listActive(swarm, "web").filter(isTaskReady)) evict(swarm, task);
+  },
+  "a node failure": (swarm) => {
+    swarm.nodes.get("n1")?.die();
+    swarm.setMemberStatus("n1", "failed");
+  },
+};
+
+describe("a budgeted update to a broken version", () => {
+  for (const [loss, lose] of Object.entries(LOSSES))
+    for (const [count, surge, unavailable] of [
+      [1, 1, 0],
+      [4, 1, 1],
+      [3, 0, 1],
+    ] as const)
+      it(`keeps ${count - unavailable} of ${count} replicas ready after ${loss}`, async () => {
+        await using swarm = createSwarm(1);
+        swarm.addService("web", { ...replicas(count), UpdateConfig: budget(surge, unavailable) });
+        await swarm.run(2_000);
+        swarm.addNode("n2");
+        swarm.setImage("web", "broken");
+        await swarm.run(2_000);
+        const before = new Set(listActive(swarm, "web").map(({ id }) => id));
+        lose(swarm);
+        await swarm.run(20_000);
+        const recreated = listActive(swarm, "web").filter(({ id }) => !before.has(id));
+        assert.equal(recreated.filter(isTaskReady).length, count - unavailable);
+        assert.equal(listActive(swarm, "web").length, count + surge);
+        swarm.setImage("web", "app:2");
+        await swarm.run(6_000);
+        assert.deepEqual(listImagesBySlot(swarm, "web"), Array(count).fill("app:2"));
+      });
+});
+
+const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
+
+/** Starts three replicas, and then an update to `image`. The image `exits` fails at once. */
+async function startUpdate(spec: Partial<ServiceSpec>, image: string) {
+  const crashed = new Set<string>();
+  const swarm = createSwarm(1, {
+    ends: (task) =>
+      crashed.has(task.id) || task.spec.ContainerSpec?.Image === "exits" ? "failed" : undefined,
+  });
+  swarm.addService("web", { ...replicas(3), ...spec });
+  await swarm.run(6_000);
+  swarm.addNode("n2");
+  swarm.setImage("web", image);
+  await swarm.run(2_000);
+  const crash = (): void => {
+    for (const { id } of listActive(swarm, "web").filter(isTaskReady)) crashed.add(id);
+  };
+  return Object.assign(swarm, { crash });
+}
+
+describe("a Compose service whose update does not finish", () => {
+  for (const [Order, image, ready] of [
+    ["start-first", "exits", 3],
+    ["start-first", "broken", 3],
+    ["stop-first", "exits", 2],
+  ] as const)
+    for (const loss of ["a crash", ...Object.keys(LOSSES)])
+      it(`keeps ${ready} old replicas after ${loss} (${Order}, ${image}) [slow]`, async () => {
+        await using swarm = await startUpdate({ Owner, UpdateConfig: updateConfig({ Order }) }, image);
+        const before = new Set(listActive(swarm, "web").map(({ id }) => id));
+        (LOSSES[loss] ?? swarm.crash)(swarm);
+        await swarm.run(20_000);
+        const replaced = listActive(swarm, "web").filter(({ id }) => !before.has(id));
+        assert.equal(replaced.filter(isTaskReady).length, ready);
+        swarm.setImage("web", "app:2");
+        await swarm.run(12_000);
+        assert.deepEqual(listImagesBySlot(swarm, "web"), Array(3).fill("app:2"));
+      });
+
+  it("returns with its old replicas after a stop, and scales in proportion", async () => {
+    await using swarm = await startUpdate({ Owner }, "exits");
+    const readyCounts: number[] = [];
+    for (const edit of [{ Suspended: true }, { Suspended: false }, replicas(6), replicas(1)]) {
+      swarm.setService("web", edit);
+      await swarm.run(2_000);
+      readyCounts.push(countReady(swarm, "web"));
+    }
+    assert.deepEqual(readyCounts, [0, 2, 4, 1]);
+  });
+});
+
+it("a Swarm service replaces a crashed task with the version of its paused update", async () => {
+  await using swarm = await startUpdate({}, "exits");
+  swarm.crash();
+  await swarm.run(2_000);
+  assert.equal(countReady(swarm, "web"), 0);
+});
+
+for (const version of [undefined, 1])
+  it(`a rollback to version ${version ?? "previous"} runs it, although it was stopped when replaced`, async () => {
+    await using swarm = await startUpdate({ Owner }, "app:1");
+    swarm.setService("web", { Suspended: true });
+    swarm.setImage("web", "app:2");
+    swarm.setService("web", { Suspended: false });
+    await swarm.run(4_000);
+    swarm.rollBack("web", version);
+    await swarm.run(4_000);
+    assert.deepEqual(listImagesBySlot(swarm, "web"), Array(3).fill("app:1"));
+  });

@@ -378,6 +378,10 @@ export interface TaskRow extends Row {
   readonly labels?: Labels;
   /** The annotations of the task's pod, if one of its files shows them. */
   readonly annotations?: Labels;
+  /** Among equally ready tasks, scaling down removes the one with the lowest cost. Defaults to 0. */
+  readonly deletionCost?: number;
+  /** Keeps a new task unscheduled until the admission webhooks have reviewed its pod. */
+  readonly needsAdmission?: boolean;
   /** Increases with each change to the labels, annotations or grace period that the node needs. */
   readonly edits?: number;
   /** The `ServiceRow.specIndex` that the task was created from. */

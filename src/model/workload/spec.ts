@@ -37,6 +37,8 @@ export interface ServiceSpec extends Annotations {
   readonly Identity?: "ordered" | "parallel";
   /** Stops all tasks and creates none, but keeps the task history and a job's progress. */
   readonly Suspended?: boolean;
+  /** Set if the service only holds a pod that this controller has released. It creates no tasks. */
+  readonly ReleasedBy?: { readonly Kind: string; readonly Name: string; readonly Uid: string };
 }
 
 export interface ServiceDependency {

@@ -1,6 +1,6 @@
 import { buildResourceId, explain, listResources } from "../../model/index.ts";
 import type { KubeObject, PodTemplateSpec } from "../../model/kubernetes/index.ts";
-import type { TaskSpec } from "../../model/workload/index.ts";
+import type { TaskRow, TaskSpec } from "../../model/workload/index.ts";
 import { recordCreationFailure } from "./events.ts";
 import { findEnforcedPolicy, formatPolicy } from "./pod-security/policy.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -9,9 +9,8 @@ import { mountApiAccess } from "./translate/api-access.ts";
 import type { PodSource } from "./translate/task.ts";
 import { CONFIGURATION_KINDS } from "./webhooks/matching.ts";
 import {
-  type MutatedTemplate,
+  type AdmittedPods, admitPods, type TemplateRequest,
   reviewTemplate,
-  reviewWithoutWebhooks,
 } from "./webhooks/pod-templates.ts";
 import type { Review } from "./webhooks/review-queue.ts";
 
@@ -26,27 +25,53 @@ export function admitTemplate(
 ): { readonly mutated?: PodTemplateSpec } | undefined {
   // A Pod that a client has created was admitted with that request.
   if (workload.kind === "Pod") return {};
-  const review = reviewRevision(pass, workload, pod);
+  const review = reviewTemplate(pass.reviews.templates, pass.id, buildRequest(pass, workload, pod), pass.now);
   if (review.kind === "admitted") return review.result ? { mutated: review.result } : {};
-  for (const kind of CONFIGURATION_KINDS) pass.subscribe(INDEXES.kind(kind, ""));
-  pass.subscribe(TOPICS.spec(buildResourceId("Namespace", "", pass.namespace)));
-  pass.scheduleAt(review.retryAt);
-  if (review.refusal !== undefined)
-    recordCreationFailure(pass, workload, explain("pods-refused", { text: review.refusal }).Text);
+  followReview(pass, workload, review);
   return undefined;
 }
 
-function reviewRevision(
+/** Passes the pods of new tasks through the webhooks, and returns those that are admitted so far. */
+export function reviewNewPods(
+  pass: ReconcileContext,
+  workload: KubeObject,
+  pods: readonly (readonly [TaskRow, PodSource])[],
+): AdmittedPods | undefined {
+  if (pods.length === 0) return undefined;
+  const queue = pass.reviews.pods;
+  const requests = new Map(
+    pods.map(([task, pod]) => [task.id, { ...buildRequest(pass, workload, pod), task }]),
+  );
+  const key = [...requests].map(([id, request]) => id + request.key).join();
+  const review = queue.review(pass.id, key, pass.now, () => admitPods(queue.context, requests));
+  followReview(pass, workload, review);
+  return review.kind === "admitted" ? review.result : undefined;
+}
+
+/** Repeats the pass when a review may have another outcome, and reports a refusal. */
+function followReview(
+  pass: ReconcileContext,
+  workload: KubeObject,
+  review: Review<unknown>,
+): void {
+  for (const kind of CONFIGURATION_KINDS) pass.subscribe(INDEXES.kind(kind, ""));
+  pass.subscribe(TOPICS.spec(buildResourceId("Namespace", "", pass.namespace)));
+  if (review.kind === "admitted") return;
+  pass.scheduleAt(review.retryAt);
+  if (review.refusal !== undefined)
+    recordCreationFailure(pass, workload, explain("pods-refused", { text: review.refusal }).Text);
+}
+
+function buildRequest(
   pass: ReconcileContext,
   workload: KubeObject,
   { template, revision, instance }: PodSource,
-): Review<MutatedTemplate> {
+): TemplateRequest {
   const policy = findEnforcedPolicy(pass.peek("Namespace", pass.namespace));
   const generateName = `${instance.Prefix}-`;
   const rows = CONFIGURATION_KINDS.flatMap((kind) => listResources(pass.view.resources, kind));
-  if (rows.length === 0) return reviewWithoutWebhooks({ template, generateName, policy });
   const versions = rows.map(({ modifyIndex }) => modifyIndex);
-  const request = {
+  return {
     workload,
     // Injectors copy the mount of the service account token to their own containers.
     template: { ...template, spec: mountApiAccess(pass, template.spec) },
@@ -54,7 +79,6 @@ function reviewRevision(
     policy,
     key: [workload.metadata.uid, revision, policy && formatPolicy(policy), ...versions].join(),
   };
-  return reviewTemplate(pass.reviews.templates, pass.id, request, pass.now);
 }
 
 /** Returns the template that a task runs, if webhooks have changed that of its workload. */

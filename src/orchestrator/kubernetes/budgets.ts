@@ -1,5 +1,5 @@
 import { type Pod, resolvePercentage } from "../../model/kubernetes/index.ts";
-import { isTerminating, setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
+import { isTerminating, mergeConditions, toConditionStatus } from "./objects.ts";
 import { isPodFinished, isPodReady } from "./pod-status.ts";
 import { findPodTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -28,7 +28,7 @@ export function* reconcileDisruptionBudget(pass: ReconcileContext): Steps {
   pass.put({
     ...budget,
     status: {
-      conditions: setConditionTransitionTimes([allowed], budget.status?.conditions, pass.now),
+      ...mergeConditions([allowed], budget.status, [], pass.now),
       observedGeneration,
       expectedPods,
       currentHealthy,

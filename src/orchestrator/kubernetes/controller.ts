@@ -90,6 +90,7 @@ export class KubernetesController {
     };
     this.#reviews = {
       templates: new ReviewQueue(context, enqueue),
+      pods: new ReviewQueue(context, enqueue),
       deletions: new ReviewQueue(context, enqueue),
     };
     this.#queue.add(CLUSTER_ID);
@@ -100,6 +101,7 @@ export class KubernetesController {
     const wake = this.#wake;
     signal.addEventListener("abort", wake.call);
     using _templates = this.#reviews.templates;
+    using _pods = this.#reviews.pods;
     using _deletions = this.#reviews.deletions;
     using _ports = this.#index.ports?.watchPortErrors((key) => {
       const [port, protocol = ""] = key.split("/");
@@ -169,9 +171,11 @@ export class KubernetesController {
     const startedAt = clock.now();
     const pass = new ReconcileContext(batch, this.#index, this.#reviews, id);
     pass.wasOverQuota = this.#quotaWaits.delete(id);
+    pass.logVersion = this.#context.logVersion();
     pass.quotaWaits = this.#quotaWaits;
     if (batch.get(id) === undefined) {
       this.#reviews.templates.forget(id);
+      this.#reviews.pods.forget(id);
       this.#reviews.deletions.forget(id);
     }
     batch.beginPass();

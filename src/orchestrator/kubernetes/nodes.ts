@@ -16,7 +16,7 @@ import { MAX_REPLICAS_PER_NODE } from "../control/limits.ts";
 import { omitStoreMetadata } from "../plan/index.ts";
 import {
   hashValue,
-  setConditionTransitionTimes,
+  mergeConditions,
   toConditionStatus,
   withAnnotation,
   withMetadata,
@@ -103,11 +103,7 @@ function buildNode(pass: ReconcileContext, row: NodeRow, name: string): Node {
     status: {
       capacity,
       allocatable: capacity,
-      conditions: setConditionTransitionTimes(
-        [diskPressure, ready],
-        existing?.status?.conditions,
-        pass.now,
-      ),
+      ...mergeConditions([diskPressure, ready], existing?.status, [], pass.now),
       addresses: [
         { type: "InternalIP", address: row.status.address },
         { type: "Hostname", address: name },

@@ -116,6 +116,22 @@ export function setConditionTransitionTimes(
   });
 }
 
+/**
+ * Returns the `conditions` field of a status: the controller's own, followed by those of other
+ * writers. `optionalTypes` lists the controller's types that may be absent from `own`.
+ */
+export function mergeConditions(
+  own: readonly Condition[],
+  previous: { readonly conditions?: readonly Condition[] } | undefined,
+  optionalTypes: readonly string[],
+  now: number,
+): { readonly conditions?: readonly Condition[] } {
+  const stored = previous?.conditions ?? [];
+  const foreign = stored.filter(({ type }) => !optionalTypes.includes(type) && !findCondition(own, type));
+  const conditions = [...setConditionTransitionTimes(own, stored, now), ...foreign];
+  return conditions.length > 0 ? { conditions } : {};
+}
+
 export function toConditionStatus(holds: boolean): "True" | "False" {
   return holds ? "True" : "False";
 }

@@ -1,15 +1,19 @@
+import { isTaskLive } from "../plan/index.ts";
 import { getResourceId } from "../../model/index.ts";
 import {
+  type AnyKubeObject,
   isResourceKind,
   type KubeObject,
   type OwnerReference,
   type Pod,
 } from "../../model/kubernetes/index.ts";
-import { getInstanceName, type ServiceRow } from "../../model/workload/index.ts";
+import { getInstanceName, type ServiceRow, type TaskRow } from "../../model/workload/index.ts";
 import { findController, isTerminating } from "./objects.ts";
 import { findPodTask, isPodOfTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 import type { Steps } from "./steps.ts";
+
+const RELEASE_LOG_VERSION = 7;
 
 /** The kinds of workloads that can take over the service of a deleted workload. */
 const ADOPTING_KINDS = [
@@ -38,7 +42,7 @@ export function* removeUnusedServices(pass: ReconcileContext): Steps {
       owner?.kind === "Pod" ? finalizers !== undefined : finalizers?.includes("orphan");
     if (hasActiveOwner(pass, service) || isHeld) continue;
     const isKept = (pod: Pod): boolean =>
-      findController(pod) === undefined || isAwaitingAdoption(pass, pod);
+      findController(pod) === undefined || isAwaitingRelease(pass, pod) || isAwaitingAdoption(pass, pod);
     if (yield* hasPod(pass, service, isKept)) continue;
     pass.write({ table: "services", seen: service.modifyIndex, delete: service.id });
   }
@@ -75,6 +79,17 @@ export function isDeploymentRevision(object: KubeObject): boolean {
   return controller?.kind === "Deployment" && !controller.apiVersion.includes(".");
 }
 
+/** Reports whether a pod of a deleted workload has another owner, and so gets its own service. */
+function isAwaitingRelease(pass: ReconcileContext, pod: Pod): boolean {
+  const task = findPodTask(pass, pod);
+  return (pod.metadata.ownerReferences?.length ?? 0) > 1 && task !== undefined && canRelease(pass, task);
+}
+
+/** A StatefulSet releases no pod, because the replacement would have the same name and volumes. */
+export function canRelease({ logVersion }: ReconcileContext, task: TaskRow): boolean {
+  return logVersion >= RELEASE_LOG_VERSION && task.spec.Instance?.Suffix === "id" && isTaskLive(task);
+}
+
 /** Reports whether a pod belongs to a workload that has no service yet. */
 function isAwaitingAdoption(pass: ReconcileContext, pod: Pod): boolean {
   const controller = resolveOwner(pass, findController(pod));
@@ -90,10 +105,10 @@ function isAwaitingAdoption(pass: ReconcileContext, pod: Pod): boolean {
   );
 }
 
-function resolveOwner(
+export function resolveOwner(
   pass: ReconcileContext,
   reference: Pick<OwnerReference, "kind" | "name" | "uid"> | undefined,
-): KubeObject | undefined {
+): AnyKubeObject | undefined {
   if (reference === undefined || !isResourceKind(reference.kind)) return undefined;
   const owner = pass.getSpec(reference.kind, reference.name);
   return owner?.metadata.uid === reference.uid ? owner : undefined;

@@ -22,7 +22,7 @@ import {
 } from "../../model/workload/index.ts";
 import { isTaskTerminal, needsScheduling } from "../plan/index.ts";
 import { CLAIM_BINDING_GRACE_MS } from "./limits.ts";
-import { setConditionTransitionTimes, toConditionStatus } from "./objects.ts";
+import { mergeConditions, toConditionStatus } from "./objects.ts";
 import { getTaskImage } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
 
@@ -34,6 +34,8 @@ const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   "start-failed": "RunContainerError",
   backoff: "CrashLoopBackOff",
 };
+
+const OWN_CONDITIONS = ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled"];
 
 const UNREADY_REASONS: Readonly<Record<string, string>> = {
   Succeeded: "PodCompleted",
@@ -62,19 +64,19 @@ export function buildPodStatus(
   pod: Pod,
   task: TaskRow | undefined,
 ): PodStatus {
-  const withTransitionTimes = (conditions: readonly Condition[]): readonly Condition[] =>
-    setConditionTransitionTimes(conditions, pod.status?.conditions, pass.now);
+  const withConditions = (own: readonly Condition[]): Pick<PodStatus, "conditions"> =>
+    mergeConditions(own, pod.status, OWN_CONDITIONS, pass.now);
   const base = { qosClass: getQosClass(pod.spec) };
   if (task === undefined || needsScheduling(task)) {
     const message = task?.status.error;
-    if (!message || mayAwaitClaims(pass, pod, task)) return { ...base, phase: "Pending" };
+    if (!message || mayAwaitClaims(pass, pod, task)) return { ...base, phase: "Pending", ...withConditions([]) };
     const unschedulable = {
       type: "PodScheduled",
       status: "False",
       reason: "Unschedulable",
       message,
     } as const;
-    return { ...base, phase: "Pending", conditions: withTransitionTimes([unschedulable]) };
+    return { ...base, phase: "Pending", ...withConditions([unschedulable]) };
   }
   const node = pass.getNode(task.nodeId);
   const isUnreachable = isTaskNodeUnreachable(task, node);
@@ -111,7 +113,7 @@ export function buildPodStatus(
       reason: "DeadlineExceeded",
       message: "The pod ran longer than activeDeadlineSeconds",
     }),
-    conditions: withTransitionTimes([
+    ...withConditions([
       { type: "PodReadyToStartContainers", status: toConditionStatus(hasSandbox) },
       {
         type: "Initialized",

@@ -1,3 +1,5 @@
+import { releasePod } from "./workloads/pod-owners.ts";
+import { recordCreationFailure } from "./events.ts";
 import { deriveUid } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
@@ -20,6 +22,7 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import {
+  awaitsAdmission,
   evictTask,
   isTaskLive,
   isTaskTerminal,
@@ -46,6 +49,8 @@ import { reportMissingToken } from "./service-accounts.ts";
 import type { Steps } from "./steps.ts";
 import { getTaskRevision } from "./workloads/template-revision.ts";
 import { syncService } from "./workloads/workloads.ts";
+
+const DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
 
 /** The owner and contents of the Pod object for a task. */
 export interface PodOwnerAndTemplate {
@@ -77,6 +82,7 @@ export function* syncPods(
   const live: TaskRow[] = [];
   for (const task of tasks) {
     yield;
+    if (awaitsAdmission(task)) continue;
     const name = getInstanceName(task) ?? task.id;
     let pod = pass.getSpec("Pod", name);
     if (!isTaskLive(task) && !isFinishedJobTask(task)) {
@@ -93,8 +99,10 @@ export function* syncPods(
       // The quota may refuse the Pod of a pending task again, so the status must not count it yet.
       if (pass.wasOverQuota) continue;
     }
+    if (!isControllerCreatedPod(pod) && !isTerminating(pod))
+      recordCreationFailure(pass, getOrigin(task).controller, `pods "${name}" already exists`);
     // The previous pod with this name may still be terminating.
-    if (!isRunBy(pod, task)) continue;
+    if (!isRunBy(pod, task) || isDeclaredFailed(pod, task)) continue;
     // Do not wait for the pod's own pass, or the workload's status would be ahead of its pods.
     if (!isPodStatusCurrent(pass, pod, task) && !pass.deferIfFull(tasks.length))
       pod = updatePod(pass, pod, task);
@@ -104,6 +112,11 @@ export function* syncPods(
     if (isTaskLive(task)) live.push(task);
   }
   return live;
+}
+
+/** Reports whether a client has set the phase of a running pod to `Failed`, to have it replaced. */
+function isDeclaredFailed({ status }: Pod, task: TaskRow): boolean {
+  return status?.phase === "Failed" && isTaskLive(task);
 }
 
 /** Reports whether a pod belongs to a task and is not terminating. */
@@ -206,15 +219,17 @@ function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined):
 }
 
 /**
- * Copies a pod's labels to its task, because Services select tasks. Annotations can be large, so
- * they are copied only if a file of the task shows them.
+ * Copies a pod's labels and deletion cost to its task, for Services and the planner. Annotations
+ * can be large, so they are copied only if a file of the task shows them.
  */
 function syncTaskMetadata(pass: ReconcileContext, { metadata }: Pod, task: TaskRow): void {
   const { labels = {}, annotations = {} } = metadata;
   const shown = (task.spec.Volumes ?? []).flatMap(({ Files = [] }) =>
     Files.flatMap(({ Metadata }) => Metadata ?? []),
   );
+  const deletionCost = Number.parseInt(annotations[DELETION_COST_ANNOTATION] ?? "", 10) || 0;
   const changes = {
+    ...(deletionCost !== (task.deletionCost ?? 0) && { deletionCost }),
     ...(!deepEqual(labels, getTaskLabels(task)) && { labels }),
     ...(shown.includes("annotations") &&
       !deepEqual(annotations, task.annotations) && { annotations }),
@@ -243,9 +258,12 @@ function deleteStrandedPod(pass: ReconcileContext, pod: Pod, task: TaskRow): voi
 
 function reconcileDerivedPod(pass: ReconcileContext, stored: Pod): void {
   const task = findPodTask(pass, stored);
+  if (task !== undefined && isDeclaredFailed(stored, task) && !isTerminating(stored))
+ return pass.delete(stored);
   const pod = task === undefined ? stored : updatePod(pass, stored, task);
   if (!isTerminating(pod)) {
     if (task === undefined || !(isTaskLive(task) || isFinishedJobTask(task))) pass.delete(pod);
+    else releasePod(pass, pod, task);
     return;
   }
   if (task !== undefined) stopTask(pass, pod, task);

@@ -26,12 +26,13 @@ import type { OwnedTable } from "./owned-rows.ts";
 import type { Steps } from "./steps.ts";
 import type { StoreIndex } from "./store-index.ts";
 import { INDEXES, type IndexKey, ROW_INDEXES, type SelectedKind, TOPICS } from "./topics.ts";
-import type { MutatedTemplate } from "./webhooks/pod-templates.ts";
+import type { AdmittedPods, MutatedTemplate } from "./webhooks/pod-templates.ts";
 import type { ReviewQueue } from "./webhooks/review-queue.ts";
 
 /** The queues are separate, so that the deletion of a large namespace does not delay rollouts. */
 export interface ReviewQueues {
   readonly templates: ReviewQueue<MutatedTemplate>;
+  readonly pods: ReviewQueue<AdmittedPods>;
   readonly deletions: ReviewQueue<void>;
 }
 
@@ -56,6 +57,8 @@ export class ReconcileContext extends ObjectEditor {
   creationFailure: string | undefined;
   /** Whether the quota refused a part of the batch that held the object's previous changes. */
   wasOverQuota = false;
+  /** The log version that all servers can read. */
+  logVersion = 0;
   /** The services whose tasks wait for room. A change queues the owner of the service. */
   quotaWaits: Pick<QuotaWaits, "isWaiting"> | undefined;
   readonly #initialSize: number;

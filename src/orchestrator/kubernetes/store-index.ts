@@ -108,7 +108,8 @@ export class StoreIndex {
     for (const { key, before, after } of diffRows(previous?.tasks, view.tasks)) {
       this.#reindex(key, listTaskKeys(before), listTaskKeys(after));
       this.#listener.fire(TOPICS.task(key));
-      this.#listener.fire(TOPICS.tasksOfService((after ?? before)?.serviceId ?? ""));
+      for (const serviceId of new Set([before?.serviceId, after?.serviceId]))
+ if (serviceId !== undefined) this.#listener.fire(TOPICS.tasksOfService(serviceId));
       yield;
     }
   }

@@ -8,7 +8,7 @@ import {
   measureValue,
   type WorkloadStateView,
 } from "../../server/state/index.ts";
-import { isScaling } from "../plan/index.ts";
+import { fitsInPlace, isScaling } from "../plan/index.ts";
 import type { ChangeBatch } from "./change-batch.ts";
 import { MAX_NEUTRAL_MANAGED_FIELDS_BYTES } from "./limits.ts";
 import { isTerminating } from "./objects.ts";
@@ -55,8 +55,12 @@ function isProgress(
     const old = view.services.get(change.put.id);
     return old !== undefined && isScaling(change.put.spec, old.spec);
   }
+  if (change.table === "tasks") {
+    const old = view.tasks.get(change.put.id);
+    return old !== undefined && fitsInPlace(change.put.spec, old.spec);
+  }
   if (change.table !== "resources")
-    return change.seen !== 0 && ["clusters", "nodes", "tasks", "volumes"].includes(change.table);
+    return change.seen !== 0 && ["clusters", "nodes", "volumes"].includes(change.table);
   const { id, object } = change.put;
   const task = view.tasks.get(object.metadata.annotations?.[TASK_ID_ANNOTATION] ?? "");
   // These Pods are bounded, because the nodes can run only so many tasks.

@@ -30,8 +30,8 @@ export interface PlanContext {
   readonly now: number;
   /** The store index that the plan is based on. */
   readonly index: number;
-  /** The store as of `index`. Only a sidecar and its owner read each other's rows from it. */
-  readonly view: Pick<WorkloadStateView, "services" | "tasks" | "idOf" | "tasksOfService">;
+  /** The store as of `index`. Only for the rows of sidecars and their owners, and for webhooks. */
+  readonly view: Pick<WorkloadStateView, "services" | "tasks" | "resources" | "idOf" | "tasksOfService">;
   readonly quotaWaits?: QuotaWaits | undefined;
   /** Reports whether the quota has room for `count` changes like this one. */
   readonly hasRoom?:

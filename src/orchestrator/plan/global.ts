@@ -13,14 +13,7 @@ import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";
  * cannot run elsewhere.
  */
 export function planGlobalService(draft: ServiceDraft): void {
-  for (const [, slot] of draft.slots()) {
-    for (const task of slot) {
-      if (!shouldTaskRun(task)) continue;
-      const fitness = draft.getFitness(task);
-      if (fitness.kind === "moving" || (fitness.kind === "lost" && fitness.gone))
-        draft.stop(task, getRelocationCause(fitness));
-    }
-  }
+  stopDisplacedTasks(draft);
   for (const node of listEligibleNodes(draft)) {
     const slot = draft.slot(node.id);
     if (slot.some(shouldTaskRun) || hasSlotExhaustedRestarts(slot) || isSlotOccupied(draft, slot))
@@ -44,4 +37,16 @@ export function listEligibleNodes({ view, planState }: ServiceDraft): readonly N
   for (const { node } of planState.nodeLoads.hosts())
     if (isNodeSchedulable(node, placement) && allows(node)) nodes.push(node);
   return nodes;
+}
+
+/** Stops the tasks that must leave their node, without replacing them. */
+export function stopDisplacedTasks(draft: ServiceDraft): void {
+  for (const [, slot] of draft.slots()) {
+    for (const task of slot) {
+      if (!shouldTaskRun(task)) continue;
+      const fitness = draft.getFitness(task);
+      if (fitness.kind === "moving" || (fitness.kind === "lost" && fitness.gone))
+        draft.stop(task, getRelocationCause(fitness));
+    }
+  }
 }

@@ -63,3 +63,6 @@ export { describeContainers } from "./why/containers.ts";
 export { describeTask } from "./why/describe-task.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";
+export { awaitsAdmission } from "./states.ts";
+export { hasJobTaskFailed } from "./job-failures.ts";
+export { fitsInPlace } from "./write-labels.ts";

@@ -1,6 +1,6 @@
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
-import { explain } from "../../model/index.ts";
+import { explain, findPart, readMessage } from "../../model/index.ts";
 import type { ServiceView, TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { MAX_JOB_BACKOFF_MS, MIN_JOB_BACKOFF_MS } from "./limits.ts";
@@ -17,7 +17,10 @@ export function enforceFailureLimit(draft: ServiceDraft): boolean {
     .map(([, slot]) => slot.filter(({ jobIteration }) => jobIteration === job.iteration));
   if (job.failedAt === undefined) {
     const failures = slots.reduce((sum, slot) => sum + countFailures(slot), 0);
-    if (failures <= (limit ?? 0)) return false;
+    // Earlier releases replaced deleted pods without counting them. An upgrade must not fail a job.
+    const isNewFailure = slots.some(([newest]) => newest !== undefined && hasJobTaskFailed(newest));
+    const deletions = isNewFailure ? slots.flat().filter(wasDeletedUnfinished).length : 0;
+    if (failures + deletions <= (limit ?? 0)) return false;
     draft.changeService({ job: { ...job, failedAt: draft.context.now } });
   }
   for (const task of slots.flat())
@@ -51,6 +54,16 @@ export function mayStartJobTasks(draft: ServiceDraft): boolean {
 
 function getLatestEnd(tasks: readonly TaskRow[]): number {
   return tasks.reduce((latest, { status }) => Math.max(latest, status.at), 0);
+}
+
+/** Reports whether a task counts as a failure of its job. */
+export function hasJobTaskFailed(task: TaskRow): boolean {
+  return hasFailed(task) || wasDeletedUnfinished(task);
+}
+
+function wasDeletedUnfinished(task: TaskRow): boolean {
+  const isDeleted = task.reason !== undefined && findPart(readMessage(task.reason), "evicted") !== undefined;
+  return isDeleted && task.status.state !== "complete" && !hasFailed(task);
 }
 
 function hasFailed({ status }: TaskRow): boolean {

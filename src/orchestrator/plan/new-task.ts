@@ -1,9 +1,10 @@
-import { type Explanation, encodeMessage } from "../../model/index.ts";
+import { type Explanation, encodeMessage, listResources } from "../../model/index.ts";
 import {
   listTaskPorts,
   type TaskDecisionSource,
   type TaskRestartHistory,
   type TaskRow,
+  type TaskSpec,
   type TaskState,
 } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
@@ -33,6 +34,7 @@ export function addTask(
   const { context, service } = draft;
   const { now, index } = context;
   const retained = isUpdated ? undefined : chooseRevision(draft, { slot, nodeId }, replaces);
+  const spec = retained?.spec ?? draft.view.taskSpec;
   const task: TaskRow = {
     id: context.newId(),
     createIndex: 0,
@@ -42,7 +44,7 @@ export function addTask(
     serviceId: service.id,
     slot,
     nodeId,
-    spec: retained?.spec ?? draft.view.taskSpec,
+    spec,
     serviceName: service.spec.Name,
     serviceLabels: service.spec.Labels,
     specIndex: retained?.specIndex ?? service.specIndex,
@@ -65,7 +67,17 @@ export function addTask(
     notBefore,
     reason: { kind: "pending", at: now, index, by, ...encodeMessage(message) },
     ...(restarts === undefined ? {} : { restarts }),
+    ...(needsAdmission(draft, spec) && { needsAdmission: true }),
   };
   draft.put(task);
   return task;
+}
+
+/** Reports whether webhooks may refuse a workload's new pod, or give it another spec than this. */
+function needsAdmission({ service, context }: ServiceDraft, spec: TaskSpec): boolean {
+  const { FrontEnd, Kind } = service.spec.Owner ?? {};
+  if (FrontEnd !== "kubernetes" || Kind === "Pod") return false;
+  const kinds = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"] as const;
+  const hasWebhooks = kinds.some((kind) => listResources(context.view.resources, kind).length > 0);
+  return hasWebhooks || spec.AdmittedTemplate !== undefined;
 }

@@ -15,7 +15,7 @@ import {
 import { NetworkAllocator } from "./network/networks.ts";
 import { IngressPortRegistry } from "./network/published-ports.ts";
 import { NodeLoadTracker } from "./placement/node-loads.ts";
-import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { awaitsAdmission, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
 import { VolumeRegistry } from "./volumes/volume-objects.ts";
 
 /**
@@ -128,7 +128,7 @@ export class PlanState {
  * tasks do not count, since they put no load on a node.
  */
 function countStarting(task: TaskRow | undefined, by: TaskDecisionSource): 0 | 1 {
-  if (task?.reason?.by !== by || !shouldTaskRun(task)) return 0;
+  if (task?.reason?.by !== by || !shouldTaskRun(task) || awaitsAdmission(task)) return 0;
   return isRunning(task) || task.status.state === "pending" ? 0 : 1;
 }
 

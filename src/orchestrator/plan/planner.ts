@@ -201,7 +201,7 @@ export class Planner {
         if (
           getTaskView(after.spec).isSubjectToAffinity &&
           isTaskScheduled(after) &&
-          (old === undefined || !isTaskScheduled(old))
+          (old === undefined || !isTaskScheduled(old) || !deepEqual(old.labels, after.labels))
         )
           woken.add(this.#awaitingNeighbor);
       }
@@ -248,6 +248,7 @@ export class Planner {
    */
   #requiresReplan(before: TaskRow, after: TaskRow): boolean {
     if (isEvicted(after) && !isEvicted(before)) return true;
+    if (before.needsAdmission !== after.needsAdmission) return true;
     if (!hasProgressed(before, after)) return false;
     if (before.status.state === after.status.state) return this.#awaitingStart.has(after.serviceId);
     if (isTaskTerminal(after) || (after.desiredState === "ready" && after.status.state === "ready"))
@@ -266,6 +267,11 @@ export class Planner {
   }
 
   #indexTask(before: TaskRow | undefined, after: TaskRow | undefined): void {
+    // A released pod's task moves to another service.
+    if (before !== undefined && after !== undefined && before.serviceId !== after.serviceId) {
+      this.#indexTask(before, undefined);
+      for (const { serviceId } of [before, after]) this.#queue.add(serviceId);
+    }
     const serviceId = (after ?? before)?.serviceId ?? "";
     const tasks = this.#tasks.get(serviceId) ?? new ServiceTaskIndex();
     if (before !== undefined && (after === undefined || getSlotKey(before) !== getSlotKey(after)))

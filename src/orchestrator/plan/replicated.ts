@@ -55,7 +55,8 @@ function chooseFreeSlots(
 
 /**
  * Removes surplus slots when scaling down. Slots without a running task go first, then slots
- * without a ready task, then slots on the nodes that run the most replicas. A stateful service
+ * without a ready task, then those with the lowest deletion cost, then slots on the nodes that run
+ * the most replicas. A stateful service
  * always loses its highest-numbered slots, so users can predict which data remains. So does a
  * Compose service, whose replicas are addressed by number and paired with sidecars by number.
  */
@@ -75,14 +76,14 @@ function removeSurplus(
         shouldTaskRun(other) && isRunning(other) && draft.getFitness(other).kind !== "lost",
     );
     const idle = Number(running.length === 0) + Number(!running.some(isTaskReady));
-    return { slot, number: Number(key), idle, load };
+    return { slot, number: Number(key), idle, cost: task?.deletionCost ?? 0, load };
   });
   const byNumberOnly =
     draft.service.spec.Owner?.FrontEnd === "compose" ||
     isStateful(draft.service) ||
     draft.view.task.storage.some((storage) => storage.kind === "persistent" && storage.perSlot);
   ranked.sort(
-    (a, b) => (byNumberOnly ? 0 : b.idle - a.idle || b.load - a.load) || b.number - a.number,
+    (a, b) => (byNumberOnly ? 0 : b.idle - a.idle || a.cost - b.cost || b.load - a.load) || b.number - a.number,
   );
   for (const { slot } of ranked.slice(0, count)) {
     for (const task of slot)

@@ -1,6 +1,6 @@
 import { explain } from "../../model/index.ts";
 import type { ServiceDraft } from "./draft.ts";
-import { planGlobalService } from "./global.ts";
+import { planGlobalService, stopDisplacedTasks } from "./global.ts";
 import { planTaskHandover } from "./handover.ts";
 import { reapTasks } from "./history.ts";
 import { stopTasksInSlots } from "./identity.ts";
@@ -37,6 +37,7 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   const hasNewBindings = yield* recordVolumeBindings(draft);
   const hasNewVolumes = yield* recordVolumes(draft);
   planEndpoint(draft);
+  if (draft.view.holdsReleasedTask) return yield* planReleasedTask(draft);
   holdUpdateWithoutRoom(draft);
   if (isSuspended)
     stopTasksInSlots(draft, draft.slots(), { by: "scale", message: explain("service-suspended") });
@@ -51,6 +52,13 @@ export function* planService(draft: ServiceDraft): Generator<void, void> {
   // Do not delete old tasks until new volume bindings are stored. If the write conflicts, the
   // bindings must be derived from those tasks again.
   if (!hasNewBindings && !hasNewVolumes) reapTasks(draft);
+}
+
+/** Runs a task that its controller has released, until it must leave its node. */
+function* planReleasedTask(draft: ServiceDraft): Generator<void, void> {
+  stopDisplacedTasks(draft);
+  yield* placeTasks(draft);
+  planTaskHandover(draft);
 }
 
 function planJobTasks(draft: ServiceDraft): void {

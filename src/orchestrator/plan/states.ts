@@ -53,3 +53,8 @@ export function hasSlotExhaustedRestarts(slot: readonly TaskRow[]): boolean {
   const last = slot.find(({ desiredState }) => desiredState !== "remove");
   return last !== undefined && !shouldTaskRun(last) && last.reason?.by === "policy";
 }
+
+/** Reports whether a task waits for webhooks. A leader of an earlier release schedules it at once. */
+export function awaitsAdmission({ needsAdmission, status }: TaskRow): boolean {
+  return needsAdmission === true && status.state === "new";
+}

@@ -213,8 +213,8 @@ export class VersionedRoutingTable {
     for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
       if (after === undefined || isTaskTerminal(after) || hasStartedAgain(old, after))
         this.#leaving.delete(key);
-      if (after === undefined && old !== undefined) this.#removeTask(old);
-      else if (after !== undefined && (isSelectable(old) || isSelectable(after)))
+      if (old !== undefined && old.serviceId !== after?.serviceId) this.#removeTask(old);
+      if (after !== undefined && (isSelectable(old) || isSelectable(after)))
         this.#readTask(view, after, old);
       this.#readTaskPorts(view, key, after);
       yield;

@@ -134,6 +134,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ]),
   ...declareRequired(3, UPDATE_CONFIGS, ["Budget", "Recreate", "MinReady", "Partition", "Manual"]),
   ...declareKept(7, UPDATE_CONFIGS, ["Paused"]),
+  ...declareRequired(7, SERVICE_SPECS, ["ReleasedBy"]),
   "services/job.failedAt": [3, "keep"],
   "services/lastAutoscale": [3, "keep"],
   ...declareRequired(4, ["services/"], ["imageVolumes", "adoptedVolumes", "searchedPaths"]),
@@ -151,6 +152,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),
   "tasks/labels": [3, "reject"],
   "tasks/annotations": [5, "keep"],
+  ...declareKept(7, ["tasks/"], ["deletionCost", "needsAdmission"]),
   "tasks/edits": [5, "omit"],
   ...declareKept(5, ["tasks/status.containers."], ["imageId", "lastExit.output"]),
   ...declareKept(5, TASK_SPECS, [

@@ -199,4 +199,5 @@ export const serviceSpecSchema = record<ServiceSpec>({
   ),
   Identity: optional(oneOf("ordered", "parallel")),
   Suspended: optionalBooleanSchema,
+  ReleasedBy: () => undefined,
 });

@@ -19,6 +19,7 @@ export interface ServiceView {
   readonly isGlobal: boolean;
   readonly identity: "none" | "ordered" | "parallel";
   readonly isSuspended: boolean;
+  readonly holdsReleasedTask: boolean;
   readonly update: UpdateStrategy;
   readonly rollback: UpdateStrategy;
   /** The spec that new tasks store. */
@@ -100,6 +101,7 @@ export const getServiceView = memoizeByObject((spec: ServiceSpec): ServiceView =
     isGlobal: mode.kind === "global" || mode.kind === "global-job",
     identity: spec.Identity ?? "none",
     isSuspended: spec.Suspended === true,
+    holdsReleasedTask: spec.ReleasedBy !== undefined,
     update,
     // A budget also applies to rollbacks.
     rollback: update.kind === "budget" ? update : toBatchStrategy(spec.RollbackConfig),

@@ -9,3 +9,5 @@ export const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 export const CONVERSION_TIMEOUT_MS = 20_000;
 /** Maximum number of pod templates, and of deletions, under review at once. */
 export const MAX_RUNNING_REVIEWS = 16;
+/** Maximum number of pods of one workload that a review sends, one after the other. */
+export const MAX_PODS_PER_REVIEW = 16;

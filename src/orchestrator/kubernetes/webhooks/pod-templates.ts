@@ -1,3 +1,6 @@
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getInstanceName, type TaskRow } from "../../../model/workload/index.ts";
+import type { WebhookContext } from "./client.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type AnyKubeObject,
@@ -21,19 +24,24 @@ import { Admission } from "./admission.ts";
 import { CONTROLLER_USER, type Review, type ReviewQueue } from "./review-queue.ts";
 
 /** A revision of a workload's pod template, as the controller would create a pod from it. */
-interface TemplateRequest {
+export interface TemplateRequest {
   readonly workload: KubeObject;
   readonly template: PodTemplateSpec;
   readonly generateName: string;
   readonly policy: PodSecurityPolicy | undefined;
   /** Changes with the template, the policy or a webhook, which makes an earlier result useless. */
   readonly key: string;
+  /** The new task to review. Absent for the review of the revision itself. */
+  readonly task?: TaskRow;
 }
 
 type PolicyRequest = Pick<TemplateRequest, "template" | "generateName" | "policy">;
 
 /** The template with the patches of webhooks, or `undefined` if none changed it. */
 export type MutatedTemplate = PodTemplateSpec | undefined;
+
+/** The outcomes of the pods that the webhooks have admitted, by task ID. */
+export type AdmittedPods = ReadonlyMap<string, MutatedTemplate>;
 
 /** Sends one pod per revision of a workload to the admission webhooks, and returns the outcome. */
 export function reviewTemplate(
@@ -42,23 +50,51 @@ export function reviewTemplate(
   request: TemplateRequest,
   now: number,
 ): Review<MutatedTemplate> {
-  const admission = new Admission(queue.context, {
+  const admission = createAdmission(queue.context, request);
+  if (!admission.hasWebhooks) return reviewWithoutWebhooks(request);
+  return queue.review(id, request.key, now, () => admitPod(admission, request));
+}
+
+/** Sends each pod to the webhooks, and returns the admitted ones. Rejects if all are refused. */
+export async function admitPods(
+  context: WebhookContext,
+  requests: ReadonlyMap<string, TemplateRequest>,
+): Promise<AdmittedPods> {
+  const admitted = new Map<string, MutatedTemplate>();
+  let refusal: unknown;
+  for (const [id, request] of requests) {
+    try {
+      admitted.set(id, await admitPod(createAdmission(context, request), request));
+    } catch (error) {
+      crashOnBug(error);
+      refusal = error;
+    }
+  }
+  if (admitted.size === 0) throw refusal;
+  return admitted;
+}
+
+/** Returns the name of a StatefulSet's pod. Other pods get theirs after admission. */
+function getPodName({ task }: TemplateRequest): string | undefined {
+  return task?.spec.Instance?.Suffix === "ordinal" ? getInstanceName(task) : undefined;
+}
+
+function createAdmission(context: WebhookContext, request: TemplateRequest): Admission {
+  return new Admission(context, {
     kind: "Pod",
     operation: "CREATE",
     apiVersions: ["v1"],
     namespace: request.workload.metadata.namespace ?? "",
-    name: "",
+    name: getPodName(request) ?? "",
     before: undefined,
     dryRun: false,
     user: CONTROLLER_USER,
     codec: { show: async (pod) => ({ ...pod }), restore: async (patched) => decodePod(patched) },
   });
-  if (!admission.hasWebhooks) return reviewWithoutWebhooks(request);
-  return queue.review(id, request.key, now, () => admitPod(admission, request));
 }
 
 /** Checks a template that no webhook can change against the Pod Security policy. */
-export function reviewWithoutWebhooks(request: PolicyRequest): Review<MutatedTemplate> {
+function reviewWithoutWebhooks(request: PolicyRequest): Review<MutatedTemplate> {
   const refusal = findPolicyError(request.template.spec, request)?.message;
   if (refusal === undefined) return { kind: "admitted" };
   return { kind: "waiting", retryAt: Number.POSITIVE_INFINITY, refusal };
@@ -81,16 +117,25 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
   const pod = decodePod({
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { generateName, namespace, labels, annotations, ownerReferences },
+    metadata: { name: getPodName(request), generateName, namespace, labels, annotations, ownerReferences },
     spec: { serviceAccountName: "default", ...template.spec },
   });
   const mutated = decodePod(await admission.mutate(pod));
   const isChanged = !deepEqual(mutated, pod);
   if (isChanged) await checkMutation(pod, mutated);
-  const error = findPolicyError(mutated.spec, request);
+  const { name: _name, ...metadata } = mutated.metadata;
+  const result = isChanged ? { metadata, spec: mutated.spec } : undefined;
+  // Pod Security does not keep a revision that it has admitted from replacing its pods.
+  const isKnown = request.task !== undefined && runsTemplate(request.task, result);
+  const error = isKnown ? undefined : findPolicyError(mutated.spec, request);
   if (error !== undefined) throw error;
   await admission.validate(mutated);
-  return isChanged ? { metadata: mutated.metadata, spec: mutated.spec } : undefined;
+  return result;
+}
+
+/** Reports whether a task's spec was translated from the same outcome of a review. */
+export function runsTemplate({ spec }: TaskRow, mutated: MutatedTemplate): boolean {
+  return spec.AdmittedTemplate === (mutated && JSON.stringify(mutated));
 }
 
 function decodePod(input: unknown): Pod {

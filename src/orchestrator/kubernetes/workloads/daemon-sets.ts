@@ -47,6 +47,7 @@ export function* reconcileDaemonSet(pass: ReconcileContext, set: DaemonSet): Ste
   const newest = [...updated, ...live.filter(({ nodeId }) => !updatedNodes.has(nodeId))];
   const counts = countPods(pass, newest, spec.minReadySeconds);
   const status = {
+    ...(set.status?.conditions && { conditions: set.status.conditions }),
     observedGeneration: metadata.generation ?? 0,
     desiredNumberScheduled: desired,
     currentNumberScheduled: counts.replicas,

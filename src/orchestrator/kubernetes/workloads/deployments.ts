@@ -14,7 +14,7 @@ import {
   findCondition,
   isTerminating,
   omitZeroCounters,
-  setConditionTransitionTimes,
+  mergeConditions,
   toConditionStatus,
   toControllerReference,
   withAnnotation,
@@ -61,6 +61,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     }
   }
   const older = history.filter((set) => getHash(set) !== getHash(current));
+  const olderByHash = new Map(older.toReversed().map((set) => [getHash(set), set]));
   const budget = resolveSurgeAndUnavailable(spec.strategy.rollingUpdate, spec.replicas, "down");
   const tasks = yield* syncService(pass, {
     object: deployment,
@@ -69,6 +70,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
       revision: getHash(current),
       instance: { Prefix: current.metadata.name, Suffix: "id" },
     },
+    findOldTemplate: (task) => olderByHash.get(getTaskRevision(task.spec) ?? "")?.spec.template,
     replace: "always",
     service: {
       Mode: { Replicated: { Replicas: replicas } },
@@ -78,7 +80,6 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
       ),
     },
   });
-  const olderByHash = new Map(older.toReversed().map((set) => [getHash(set), set]));
   const live = yield* syncPods(pass, tasks, (task) => {
     const set = olderByHash.get(getTaskRevision(task.spec) ?? "") ?? current;
     return { controller: set, template: set.spec.template };
@@ -121,7 +122,7 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
     ...withAnnotation(deployment, REVISION_ANNOTATION, number),
     status: {
       ...status,
-      conditions: setConditionTransitionTimes(conditions, deployment.status?.conditions, pass.now),
+      ...mergeConditions(conditions, deployment.status, ["ReplicaFailure"], pass.now),
     },
   });
 }
@@ -169,8 +170,8 @@ function reportUnstarted(pass: ReconcileContext, deployment: Deployment, name = 
     buildProgress(pass, deployment, status, { name, isNewRevision: false }),
     ...listReplicaFailures(pass),
   ];
-  const timed = setConditionTransitionTimes(conditions, deployment.status?.conditions, pass.now);
-  pass.put({ ...deployment, status: { ...status, conditions: timed } });
+  const merged = mergeConditions(conditions, deployment.status, ["ReplicaFailure"], pass.now);
+  pass.put({ ...deployment, status: { ...status, ...merged } });
 }
 
 function* adoptReplicaSets(pass: ReconcileContext, deployment: Deployment): Steps {

@@ -15,7 +15,7 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../../model/workload/index.ts";
-import { isTaskLive, isTaskTerminal } from "../../plan/index.ts";
+import { hasJobTaskFailed, isTaskLive, isTaskTerminal } from "../../plan/index.ts";
 import { deleteIfAdmitted } from "../admitted-deletions.ts";
 import { recordEvent } from "../events.ts";
 import { EVENT_TTL_MS } from "../limits.ts";
@@ -24,7 +24,7 @@ import {
   findController,
   isTerminating,
   omitZeroCounters,
-  setConditionTransitionTimes,
+  mergeConditions,
   toConditionStatus,
 } from "../objects.ts";
 import { findService } from "../orphans.ts";
@@ -90,7 +90,7 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
     controller: job,
     template: isIndexed ? withIndexMetadata(template, task) : template,
   }));
-  const succeeded = countTasks(tasks, "complete");
+  const succeeded = tasks.filter(({ status }) => status.state === "complete").length;
   const startTime =
     spec.suspend === true ? undefined : (job.status?.startTime ?? formatTime(pass.now));
   const hasFailed = service?.job?.failedAt !== undefined;
@@ -105,9 +105,7 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
   }
   const conditions = buildConditions(job, outcome);
   const status = {
-    ...(conditions.length > 0 && {
-      conditions: setConditionTransitionTimes(conditions, job.status?.conditions, pass.now),
-    }),
+    ...mergeConditions(conditions, job.status, [], pass.now),
     ...(isIndexed && succeeded > 0 && { completedIndexes: formatCompletedIndexes(tasks) }),
     terminating: tasks.filter((task) => !isTaskLive(task) && !isTaskTerminal(task)).length,
     ...(startTime && { startTime }),
@@ -119,7 +117,7 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
       active: live.length,
       succeeded: Math.max(succeeded, job.status?.succeeded ?? 0),
       failed: Math.max(
-        countTasks(tasks, "failed") + countTasks(tasks, "rejected"),
+        tasks.filter(hasJobTaskFailed).length,
         job.status?.failed ?? 0,
       ),
     }),
@@ -159,10 +157,6 @@ function formatCompletedIndexes(tasks: readonly TaskRow[]): string {
     return last === first ? first : `${first}${last === first + 1 ? "," : "-"}${last}`;
   });
   return runs.join(",");
-}
-
-function countTasks(tasks: readonly TaskRow[], state: TaskRow["status"]["state"]): number {
-  return tasks.filter(({ status }) => status.state === state).length;
 }
 
 function withIndexMetadata(template: PodTemplateSpec, task: TaskRow): PodTemplateSpec {

@@ -1,3 +1,4 @@
+import { adoptPods } from "./pod-owners.ts";
 import {
   type Condition,
   type Container,
@@ -8,7 +9,7 @@ import {
   type ReplicationController,
 } from "../../../model/kubernetes/index.ts";
 import { getTaskLabels, type TaskRow } from "../../../model/workload/index.ts";
-import { omitZeroCounters, setConditionTransitionTimes } from "../objects.ts";
+import { omitZeroCounters, mergeConditions } from "../objects.ts";
 import { getTaskImage } from "../pod-tasks.ts";
 import { countPods, syncPods } from "../pods.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
@@ -25,6 +26,7 @@ export function* reconcileReplicaSet(
   set: ReplicaSet | ReplicationController,
 ): Steps {
   const { template, replicas } = set.spec;
+  const adopted = yield* adoptPods(pass, set);
   const tasks = yield* syncService(pass, {
     object: set,
     pod: {
@@ -34,7 +36,7 @@ export function* reconcileReplicaSet(
     },
     replace: "always",
     service: {
-      Mode: { Replicated: { Replicas: replicas } },
+      Mode: { Replicated: { Replicas: replicas - adopted.count } },
       UpdateConfig: buildUpdateConfig(set.spec, { Manual: true }),
     },
   });
@@ -42,7 +44,8 @@ export function* reconcileReplicaSet(
     controller: set,
     template: withTaskImages(template, task),
   }));
-  pass.put({ ...set, status: buildReplicaStatus(pass, set, live, listReplicaFailures(pass)) });
+  const counted = [...live, ...adopted.tasks];
+  pass.put({ ...set, status: buildReplicaStatus(pass, set, counted, listReplicaFailures(pass)) });
 }
 
 /** Shows a task's own images, because it runs an unrecorded template while a new one is refused. */
@@ -90,8 +93,6 @@ export function buildReplicaStatus(
     observedGeneration: metadata.generation ?? 0,
     ...omitZeroCounters({ ...counts, fullyLabeledReplicas: fullyLabeled.length }),
     replicas: counts.replicas,
-    ...(conditions.length > 0 && {
-      conditions: setConditionTransitionTimes(conditions, status?.conditions, pass.now),
-    }),
+    ...mergeConditions(conditions, status, ["ReplicaFailure"], pass.now),
   };
 }

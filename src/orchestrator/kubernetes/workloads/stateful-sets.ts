@@ -30,6 +30,10 @@ export function* reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet):
       revision,
       instance: { Prefix: metadata.name, Suffix: "ordinal" },
     },
+    findOldTemplate: (task) =>
+      withTemplateLabels(buildTemplate(set, findTaskTemplate(pass, set, task), ""), {
+        [REVISION_LABEL]: `${metadata.name}-${getTaskRevision(task.spec)}`,
+      }),
     replace: "always",
     awaitsRevision: !isRevisionStored(pass, set),
     service: {
@@ -60,6 +64,7 @@ export function* reconcileStatefulSet(pass: ReconcileContext, set: StatefulSet):
     ? updateRevision
     : (set.status?.currentRevision ?? updateRevision);
   const status = {
+    ...(set.status?.conditions && { conditions: set.status.conditions }),
     observedGeneration: metadata.generation ?? 0,
     ...omitZeroCounters({
       readyReplicas: counts.readyReplicas,

@@ -1,8 +1,10 @@
+import { MAX_PODS_PER_REVIEW } from "../webhooks/limits.ts";
+import { type MutatedTemplate, runsTemplate } from "../webhooks/pod-templates.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   getWorkloadServiceName,
   type KubeObject,
-  NAME_SUFFIX_ANNOTATION,
+  NAME_SUFFIX_ANNOTATION, type PodTemplateSpec,
 } from "../../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
@@ -11,8 +13,8 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../../model/workload/index.ts";
-import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata } from "../../plan/index.ts";
-import { admitTemplate } from "../admitted-templates.ts";
+import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata, awaitsAdmission, shouldTaskRun } from "../../plan/index.ts";
+import { admitTemplate, reviewNewPods } from "../admitted-templates.ts";
 import { recordCreationFailure, recordEvent, reportQuotaRefusal } from "../events.ts";
 import { MAX_LABEL_LENGTH } from "../limits.ts";
 import { hashValue, toObjectOwner } from "../objects.ts";
@@ -40,6 +42,8 @@ export interface Workload {
   readonly replace: keyof typeof REPLACEMENT_FIELDS;
   /** Whether the template's ControllerRevision is not stored yet. Later Pods are built from it. */
   readonly awaitsRevision?: boolean;
+  /** Returns the template of a task of an earlier revision, if it is recorded. */
+  readonly findOldTemplate?: (task: TaskRow) => PodTemplateSpec | undefined;
   /** Overrides for the translated task spec. */
   readonly adjust?: (task: TaskSpec) => TaskSpec;
 }
@@ -53,6 +57,7 @@ export function* syncService(
     findService(pass, workload.object) ?? (yield* findOrphanedService(pass, workload.object));
   const tasks = row === undefined ? [] : pass.listTasks(row.id);
   const spec = yield* buildServiceSpec(pass, workload, row);
+  if (row !== undefined) yield* admitTasks(pass, workload, row, tasks);
   if (row !== undefined && pass.quotaWaits?.isWaiting(row.id))
     reportQuotaRefusal(pass, workload.object, true);
   if (spec === undefined || deepEqual(row?.spec, spec)) return tasks;
@@ -84,7 +89,7 @@ function* buildServiceSpec(
   workload: Workload,
   row: ServiceRow | undefined,
 ): Steps<ServiceSpec | undefined> {
-  const { object, pod, service, replace, adjust = (task) => task } = workload;
+  const { object, pod, service } = workload;
   const header = {
     Name: row?.spec.Name ?? chooseServiceName(pass, object),
     Labels: {},
@@ -107,7 +112,52 @@ function* buildServiceSpec(
   const admitted = admitTemplate(pass, object, pod);
   if (admitted === undefined)
     return row && pass.creationFailure !== undefined ? scaleStoredSpec(row, workload) : undefined;
-  const { mutated } = admitted;
+  const translated = yield* translateAdmitted(pass, workload, admitted.mutated);
+  return translated && { ...header, ...translated };
+}
+
+/** Hands new tasks to the scheduler once the webhooks have admitted their pods. */
+function* admitTasks(
+  pass: ReconcileContext,
+  workload: Workload,
+  service: ServiceRow,
+  tasks: readonly TaskRow[],
+): Steps {
+  const admit = ({ needsAdmission: _needed, ...task }: TaskRow): void =>
+    pass.write({ table: "tasks", seen: task.modifyIndex, put: omitStoreMetadata(task) });
+  const waiting = tasks.filter((task) => awaitsAdmission(task) && shouldTaskRun(task));
+  // Earlier revisions go first, so that refused pods of a rollout do not hold up their replicas.
+  waiting.sort((a, b) => a.specIndex - b.specIndex || a.createIndex - b.createIndex);
+  const pods: (readonly [TaskRow, PodSource])[] = [];
+  for (const task of waiting.slice(0, MAX_PODS_PER_REVIEW)) {
+    const revision = getTaskRevision(task.spec) ?? "";
+    const isCurrent = revision === workload.pod.revision;
+    const template = isCurrent ? workload.pod.template : workload.findOldTemplate?.(task);
+    const instance = task.spec.Instance ?? workload.pod.instance;
+    // Without the template, the review of the task's revision stands.
+    if (template === undefined) admit(task);
+    else pods.push([task, { template, revision, instance }]);
+  }
+  const admitted = reviewNewPods(pass, workload.object, pods);
+  for (const [task, pod] of pods.filter(([{ id }]) => admitted?.has(id))) {
+    const mutated = admitted?.get(task.id);
+    if (runsTemplate(task, mutated)) {
+      admit(task);
+      continue;
+    }
+    const translated = yield* translateAdmitted(pass, { ...workload, pod }, mutated);
+    if (translated === undefined) continue;
+    const problem = findFatalProblem(pass, { ...service.spec, ...translated });
+    if (problem !== undefined) recordCreationFailure(pass, workload.object, problem);
+    else admit({ ...task, spec: translated.TaskTemplate, ports: translated.EndpointSpec?.Ports ?? [] });
+  }
+}
+
+function* translateAdmitted(
+  pass: ReconcileContext,
+  { pod, replace, adjust = (task) => task }: Workload,
+  mutated: MutatedTemplate,
+): Steps<Pick<ServiceSpec, "TaskTemplate" | "EndpointSpec"> | undefined> {
   const translated = yield* translatePod(pass, { ...pod, template: mutated ?? pod.template });
   if (translated === undefined) return undefined;
   const TaskTemplate = {
@@ -115,7 +165,7 @@ function* buildServiceSpec(
     ...REPLACEMENT_FIELDS[replace],
     ...(mutated && { AdmittedTemplate: JSON.stringify(mutated) }),
   };
-  return { ...header, ...translated, TaskTemplate };
+  return { ...translated, TaskTemplate };
 }
 
 /**
@@ -131,7 +181,7 @@ function scaleStoredSpec({ spec }: ServiceRow, { service }: Workload): ServiceSp
  * Returns the name for a workload's service, with a suffix if the name is taken, too long, or not
  * its creator's to register.
  */
-function chooseServiceName(
+export function chooseServiceName(
   { namespace, view }: ReconcileContext,
   { metadata }: KubeObject,
 ): string {
@@ -143,7 +193,7 @@ function chooseServiceName(
   return base.slice(0, MAX_LABEL_LENGTH - suffix.length) + suffix;
 }
 
-function createService(pass: ReconcileContext, spec: ServiceSpec): void {
+export function createService(pass: ReconcileContext, spec: ServiceSpec): void {
   const put = buildNewService(generateSwarmId(pass.random), spec, pass.now);
   pass.write({ table: "services", seen: 0, put });
 }

@@ -48,13 +48,14 @@ export class AffinityIndex {
     this.#nodes = nodes;
   }
 
-  add({ spec, serviceId, specIndex, nodeId, desiredState }: TaskRow, sign: 1 | -1): void {
-    const task = getTaskView(spec);
-    if (!task.isSubjectToAffinity) return;
+  add({ spec, serviceId, specIndex, nodeId, desiredState, labels }: TaskRow, sign: 1 | -1): void {
+    const view = getTaskView(spec);
+    if (!view.isSubjectToAffinity) return;
+    const task = labels === undefined ? view : { ...view, labels };
     const { namespace } = task;
     const groups = this.#groupsByNamespace.get(namespace) ?? new Map<string, TaskGroup>();
     const isStopping = !shouldTaskRun({ desiredState });
-    const key = `${serviceId} ${specIndex} ${isStopping}`;
+    const key = JSON.stringify([serviceId, specIndex, isStopping, labels, spec.AdmittedTemplate]);
     const group = groups.get(key) ?? { task, isStopping, countsByNode: new Map<string, number>() };
     const count = (group.countsByNode.get(nodeId) ?? 0) + sign;
     if (count > 0) group.countsByNode.set(nodeId, count);

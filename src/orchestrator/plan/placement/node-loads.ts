@@ -1,3 +1,4 @@
+import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type GenericResource,
   getTaskView,
@@ -193,11 +194,13 @@ export class NodeLoadTracker {
 
 /**
  * Returns whether two versions of a task's row use the same resources. The spec and ports need no
- * comparison, because they are immutable.
+ * comparison, because they are immutable once the task is scheduled.
  */
 function hasSameUsage(before: TaskRow, after: TaskRow): boolean {
   return (
     before.nodeId === after.nodeId &&
+    before.serviceId === after.serviceId &&
+    deepEqual(before.labels, after.labels) &&
     before.desiredState === after.desiredState &&
     isTaskScheduled(before) &&
     isTaskScheduled(after) &&

@@ -26,7 +26,7 @@ import {
 import { listRemoteVolumeNames } from "../plan-state.ts";
 import { findResumedTask } from "../resume.ts";
 import { getSlotKey } from "../service-tasks.ts";
-import { isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { awaitsAdmission, isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { listEmptyStartWarnings } from "../volumes/volume-deletions.ts";
 import {
   type DataLocation,
@@ -60,21 +60,23 @@ const UNUSABLE_COPIES = joinExplanations([explain("copies-unusable"), explain("s
  * scheduled as a group.
  */
 export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
-  const groups = new Map<number, TaskRow[]>();
+  const groups = new Map<string, TaskRow[]>();
   for (const [, tasks] of draft.openSlots()) {
     for (const task of tasks) {
-      if (!needsScheduling(task)) continue;
+      if (!needsScheduling(task) || awaitsAdmission(task)) continue;
       if (awaitsDependency(draft, task)) {
         markPending(draft, task, {}, draft.unmetDependency);
         continue;
       }
-      appendToGroup(groups, task.specIndex, task);
+      // Webhooks can give the pods of one revision different specs.
+      appendToGroup(groups, `${task.specIndex} ${task.spec.AdmittedTemplate}`, task);
     }
   }
   if (groups.size === 0) return;
   const failures = buildNodeFailurePredicate(draft);
   // The newest revision goes first, so that deleting an old task makes room for a stuck rollout.
-  for (const [, group] of [...groups].sort(([a], [b]) => b - a)) {
+  const ordered = [...groups.values()].sort(([a], [b]) => (b?.specIndex ?? 0) - (a?.specIndex ?? 0));
+  for (const group of ordered) {
     yield;
     if (group.some((task) => affectsNextPlacement(draft, task)))
       yield* placeOneByOne(draft, group, failures);

@@ -375,14 +375,16 @@ describe("admission webhooks", () => {
     await until("the old revision is gone", async () => (await listItems(sets)).length === 1);
   });
 
-  it("inject a container into a workload's pods with one call per revision", async () => {
+  it("inject a container into each of a workload's pods, even if they skipped its revision", async () => {
     let calls = 0;
+    let isDown = true;
     const injector = hooks.serve(() => {
+      if (isDown) return { allowed: true };
       calls += 1;
       return allowWithPatch({
         op: "add",
         path: "/spec/containers/-",
-        value: { name: "agent", image: "agent" },
+        value: { name: "agent", image: `agent:${calls}` },
       });
     });
     await configure(MUTATING, buildWebhook(injector, ["pods"]));
@@ -392,17 +394,14 @@ describe("admission webhooks", () => {
     );
     const path = `${CORE}/pods?labelSelector=app=injected`;
     await until("both pods exist", async () => (await listItems(path)).length === 2);
-    const callsForRevision = calls;
-    await api.patch(`${APPS}/deployments/injected/scale`, { spec: { replicas: 3 } });
-    await until("the third pod exists", async () => (await listItems(path)).length === 3);
-    assert.equal(calls, callsForRevision);
-    for (const pod of await listItems(path))
-      assert.equal(toArrayOrEmpty(getNestedField(pod, "spec.containers")).length, 2);
+    isDown = false;
+    await api.patch(`${APPS}/deployments/injected/scale`, { spec: { replicas: 4 } });
+    await until("four pods exist", async () => (await listItems(path)).length === 4);
+    const sizes = (await listItems(path)).map((pod) => toArrayOrEmpty(getNestedField(pod, "spec.containers")).length);
+    assert.deepEqual(sizes.sort(), [1, 1, 2, 2]);
     const tasks = [...cluster.leader.state.workloads.view().tasks.entries()];
-    assert.deepEqual(
-      tasks.map(([, { spec }]) => spec.Sidecars?.[0]?.Image),
-      ["agent", "agent", "agent"],
-    );
+    const images = tasks.flatMap(([, { spec }]) => spec.Sidecars?.[0]?.Image ?? []);
+    assert.equal(new Set(images).size, 2);
   });
 
   it("cannot give a workload's pods host access, and stop blocking it once they are removed", async () => {

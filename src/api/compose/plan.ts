@@ -430,8 +430,13 @@ function warnAboutClientAddress(
 export function planCleanup(name: string, current: NamespaceContents): ApplyRequest {
   const specs = current.services.flatMap((row) => [row.spec, ...listRollbackSpecs(row)]);
   // A replica of an unfinished update is replaced with its own spec.
-  const wanted = current.tasks.filter(({ desiredState }) => ["ready", "running"].includes(desiredState));
-  const tasks = [...specs.map(({ TaskTemplate }) => TaskTemplate), ...wanted.map(({ spec }) => spec)];
+  const wanted = current.tasks.filter(({ desiredState }) =>
+    ["ready", "running"].includes(desiredState),
+  );
+  const tasks = [
+    ...specs.map(({ TaskTemplate }) => TaskTemplate),
+    ...wanted.map(({ spec }) => spec),
+  ];
   const labeled = new Set(
     specs.flatMap(({ Labels }) => ROUTE_SECRET_LABELS.map((label) => Labels[label])),
   );

@@ -9,8 +9,10 @@ import { mountApiAccess } from "./translate/api-access.ts";
 import type { PodSource } from "./translate/task.ts";
 import { CONFIGURATION_KINDS } from "./webhooks/matching.ts";
 import {
-  type AdmittedPods, admitPods, type TemplateRequest,
+  type AdmittedPods,
+  admitPods,
   reviewTemplate,
+  type TemplateRequest,
 } from "./webhooks/pod-templates.ts";
 import type { Review } from "./webhooks/review-queue.ts";
 
@@ -25,7 +27,12 @@ export function admitTemplate(
 ): { readonly mutated?: PodTemplateSpec } | undefined {
   // A Pod that a client has created was admitted with that request.
   if (workload.kind === "Pod") return {};
-  const review = reviewTemplate(pass.reviews.templates, pass.id, buildRequest(pass, workload, pod), pass.now);
+  const review = reviewTemplate(
+    pass.reviews.templates,
+    pass.id,
+    buildRequest(pass, workload, pod),
+    pass.now,
+  );
   if (review.kind === "admitted") return review.result ? { mutated: review.result } : {};
   followReview(pass, workload, review);
   return undefined;
@@ -49,11 +56,7 @@ export function reviewNewPods(
 }
 
 /** Repeats the pass when a review may have another outcome, and reports a refusal. */
-function followReview(
-  pass: ReconcileContext,
-  workload: KubeObject,
-  review: Review<unknown>,
-): void {
+function followReview(pass: ReconcileContext, workload: KubeObject, review: Review<unknown>): void {
   for (const kind of CONFIGURATION_KINDS) pass.subscribe(INDEXES.kind(kind, ""));
   pass.subscribe(TOPICS.spec(buildResourceId("Namespace", "", pass.namespace)));
   if (review.kind === "admitted") return;

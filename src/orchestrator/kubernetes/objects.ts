@@ -127,7 +127,9 @@ export function mergeConditions(
   now: number,
 ): { readonly conditions?: readonly Condition[] } {
   const stored = previous?.conditions ?? [];
-  const foreign = stored.filter(({ type }) => !optionalTypes.includes(type) && !findCondition(own, type));
+  const foreign = stored.filter(
+    ({ type }) => !optionalTypes.includes(type) && !findCondition(own, type),
+  );
   const conditions = [...setConditionTransitionTimes(own, stored, now), ...foreign];
   return conditions.length > 0 ? { conditions } : {};
 }

@@ -1,4 +1,3 @@
-import { isTaskLive } from "../plan/index.ts";
 import { getResourceId } from "../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -8,6 +7,7 @@ import {
   type Pod,
 } from "../../model/kubernetes/index.ts";
 import { getInstanceName, type ServiceRow, type TaskRow } from "../../model/workload/index.ts";
+import { isTaskLive } from "../plan/index.ts";
 import { findController, isTerminating } from "./objects.ts";
 import { findPodTask, isPodOfTask } from "./pod-tasks.ts";
 import type { ReconcileContext } from "./reconcile-context.ts";
@@ -42,7 +42,9 @@ export function* removeUnusedServices(pass: ReconcileContext): Steps {
       owner?.kind === "Pod" ? finalizers !== undefined : finalizers?.includes("orphan");
     if (hasActiveOwner(pass, service) || isHeld) continue;
     const isKept = (pod: Pod): boolean =>
-      findController(pod) === undefined || isAwaitingRelease(pass, pod) || isAwaitingAdoption(pass, pod);
+      findController(pod) === undefined ||
+      isAwaitingRelease(pass, pod) ||
+      isAwaitingAdoption(pass, pod);
     if (yield* hasPod(pass, service, isKept)) continue;
     pass.write({ table: "services", seen: service.modifyIndex, delete: service.id });
   }
@@ -82,12 +84,16 @@ export function isDeploymentRevision(object: KubeObject): boolean {
 /** Reports whether a pod of a deleted workload has another owner, and so gets its own service. */
 function isAwaitingRelease(pass: ReconcileContext, pod: Pod): boolean {
   const task = findPodTask(pass, pod);
-  return (pod.metadata.ownerReferences?.length ?? 0) > 1 && task !== undefined && canRelease(pass, task);
+  return (
+    (pod.metadata.ownerReferences?.length ?? 0) > 1 && task !== undefined && canRelease(pass, task)
+  );
 }
 
 /** A StatefulSet releases no pod, because the replacement would have the same name and volumes. */
 export function canRelease({ logVersion }: ReconcileContext, task: TaskRow): boolean {
-  return logVersion >= RELEASE_LOG_VERSION && task.spec.Instance?.Suffix === "id" && isTaskLive(task);
+  return (
+    logVersion >= RELEASE_LOG_VERSION && task.spec.Instance?.Suffix === "id" && isTaskLive(task)
+  );
 }
 
 /** Reports whether a pod belongs to a workload that has no service yet. */

@@ -35,7 +35,13 @@ const WAIT_REASONS: Readonly<Record<ContainerWaitReason, string>> = {
   backoff: "CrashLoopBackOff",
 };
 
-const OWN_CONDITIONS = ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled"];
+const OWN_CONDITIONS = [
+  "PodReadyToStartContainers",
+  "Initialized",
+  "Ready",
+  "ContainersReady",
+  "PodScheduled",
+];
 
 const UNREADY_REASONS: Readonly<Record<string, string>> = {
   Succeeded: "PodCompleted",
@@ -69,7 +75,8 @@ export function buildPodStatus(
   const base = { qosClass: getQosClass(pod.spec) };
   if (task === undefined || needsScheduling(task)) {
     const message = task?.status.error;
-    if (!message || mayAwaitClaims(pass, pod, task)) return { ...base, phase: "Pending", ...withConditions([]) };
+    if (!message || mayAwaitClaims(pass, pod, task))
+      return { ...base, phase: "Pending", ...withConditions([]) };
     const unschedulable = {
       type: "PodScheduled",
       status: "False",

@@ -1,5 +1,3 @@
-import { releasePod } from "./workloads/pod-owners.ts";
-import { recordCreationFailure } from "./events.ts";
 import { deriveUid } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
@@ -30,6 +28,7 @@ import {
   shouldTaskRun,
 } from "../plan/index.ts";
 import { findAdmittedTemplate } from "./admitted-templates.ts";
+import { recordCreationFailure } from "./events.ts";
 import { PROPAGATION_FINALIZERS } from "./garbage.ts";
 import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
 import {
@@ -47,6 +46,7 @@ import { findPodTask, isControllerCreatedPod, isPodOfTask } from "./pod-tasks.ts
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reportMissingToken } from "./service-accounts.ts";
 import type { Steps } from "./steps.ts";
+import { releasePod } from "./workloads/pod-owners.ts";
 import { getTaskRevision } from "./workloads/template-revision.ts";
 import { syncService } from "./workloads/workloads.ts";
 
@@ -259,7 +259,7 @@ function deleteStrandedPod(pass: ReconcileContext, pod: Pod, task: TaskRow): voi
 function reconcileDerivedPod(pass: ReconcileContext, stored: Pod): void {
   const task = findPodTask(pass, stored);
   if (task !== undefined && isDeclaredFailed(stored, task) && !isTerminating(stored))
- return pass.delete(stored);
+    return pass.delete(stored);
   const pod = task === undefined ? stored : updatePod(pass, stored, task);
   if (!isTerminating(pod)) {
     if (task === undefined || !(isTaskLive(task) || isFinishedJobTask(task))) pass.delete(pod);

@@ -109,7 +109,7 @@ export class StoreIndex {
       this.#reindex(key, listTaskKeys(before), listTaskKeys(after));
       this.#listener.fire(TOPICS.task(key));
       for (const serviceId of new Set([before?.serviceId, after?.serviceId]))
- if (serviceId !== undefined) this.#listener.fire(TOPICS.tasksOfService(serviceId));
+        if (serviceId !== undefined) this.#listener.fire(TOPICS.tasksOfService(serviceId));
       yield;
     }
   }

@@ -1,4 +1,3 @@
-import { isUpdatePaused } from "./updates/update-status.ts";
 import { type Explanation, explain } from "../../model/index.ts";
 import {
   getServiceView,
@@ -14,6 +13,7 @@ import { isTaskScheduled } from "./placement/node-loads.ts";
 import { groupBySlot, type SlotTaskList } from "./service-tasks.ts";
 import { hasSlotExhaustedRestarts, shouldTaskRun } from "./states.ts";
 import { TaskSpecMatcher } from "./updates/spec-matcher.ts";
+import { isUpdatePaused } from "./updates/update-status.ts";
 
 const GOALS = { started: "start", ready: "ready", completed: "completion" } as const;
 

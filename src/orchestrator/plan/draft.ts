@@ -1,4 +1,3 @@
-import type { RevisionSize } from "./updates/revision-sizes.ts";
 import { type Explanation, encodeMessage, type WriteLabel } from "../../model/index.ts";
 import {
   getServiceView,
@@ -22,6 +21,7 @@ import {
 } from "./service-tasks.ts";
 import { isRunning } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
+import type { RevisionSize } from "./updates/revision-sizes.ts";
 import { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 
 /** The planner's external inputs. */
@@ -31,7 +31,10 @@ export interface PlanContext {
   /** The store index that the plan is based on. */
   readonly index: number;
   /** The store as of `index`. Only for the rows of sidecars and their owners, and for webhooks. */
-  readonly view: Pick<WorkloadStateView, "services" | "tasks" | "resources" | "idOf" | "tasksOfService">;
+  readonly view: Pick<
+    WorkloadStateView,
+    "services" | "tasks" | "resources" | "idOf" | "tasksOfService"
+  >;
   readonly quotaWaits?: QuotaWaits | undefined;
   /** Reports whether the quota has room for `count` changes like this one. */
   readonly hasRoom?:

@@ -1,4 +1,3 @@
-import { hasRevisionSizes, isBetweenRevisions, splitByRevision } from "./updates/revision-sizes.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import { explain } from "../../model/index.ts";
 import { isTaskReady, listSlotStorageTemplates, type TaskRow } from "../../model/workload/index.ts";
@@ -13,6 +12,7 @@ import { splitByJobRun } from "./restart.ts";
 import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
+import { hasRevisionSizes, isBetweenRevisions, splitByRevision } from "./updates/revision-sizes.ts";
 
 const PREPARED = getTaskStateRank("ready");
 

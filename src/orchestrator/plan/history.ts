@@ -1,11 +1,10 @@
-import type { SlotTaskList } from "./service-tasks.ts";
-import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 import type { TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { holdsSlotIdentity } from "./identity.ts";
 import { getFailureLimit } from "./job-failures.ts";
 import { MAX_TASK_HISTORY, TASK_ORPHAN_TIMEOUT_MS } from "./limits.ts";
 import { findResumedTask } from "./resume.ts";
+import type { SlotTaskList } from "./service-tasks.ts";
 import {
   getTaskStateRank,
   hasSlotExhaustedRestarts,
@@ -13,6 +12,7 @@ import {
   isTaskTerminal,
   shouldTaskRun,
 } from "./states.ts";
+import { hasRevisionSizes } from "./updates/revision-sizes.ts";
 
 const ASSIGNED = getTaskStateRank("assigned");
 

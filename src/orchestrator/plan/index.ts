@@ -1,5 +1,6 @@
 export { findBlockingDependency } from "./dependencies.ts";
 export { evictTask } from "./eviction.ts";
+export { hasJobTaskFailed } from "./job-failures.ts";
 export * from "./labels.ts";
 export {
   DYNAMIC_PORT_RANGE_END,
@@ -38,6 +39,7 @@ export {
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "./slow-start.ts";
 export {
+  awaitsAdmission,
   getTaskStateRank,
   hasRunningContainer,
   hasSlotExhaustedRestarts,
@@ -63,6 +65,4 @@ export { describeContainers } from "./why/containers.ts";
 export { describeTask } from "./why/describe-task.ts";
 export { type ExplanationSubject, explainPlacement } from "./why/explain.ts";
 export { explainPortRouting } from "./why/port.ts";
-export { awaitsAdmission } from "./states.ts";
-export { hasJobTaskFailed } from "./job-failures.ts";
 export { fitsInPlace } from "./write-labels.ts";

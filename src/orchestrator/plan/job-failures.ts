@@ -62,7 +62,8 @@ export function hasJobTaskFailed(task: TaskRow): boolean {
 }
 
 function wasDeletedUnfinished(task: TaskRow): boolean {
-  const isDeleted = task.reason !== undefined && findPart(readMessage(task.reason), "evicted") !== undefined;
+  const isDeleted =
+    task.reason !== undefined && findPart(readMessage(task.reason), "evicted") !== undefined;
   return isDeleted && task.status.state !== "complete" && !hasFailed(task);
 }
 

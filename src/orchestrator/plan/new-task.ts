@@ -29,7 +29,17 @@ interface NewTask {
 /** Adds a task to a slot, in the revision that its replica belongs to. */
 export function addTask(
   draft: ServiceDraft,
-  { slot, nodeId = "", desiredState, notBefore, restarts, replaces, isUpdated, by, message }: NewTask,
+  {
+    slot,
+    nodeId = "",
+    desiredState,
+    notBefore,
+    restarts,
+    replaces,
+    isUpdated,
+    by,
+    message,
+  }: NewTask,
 ): TaskRow {
   const { context, service } = draft;
   const { now, index } = context;

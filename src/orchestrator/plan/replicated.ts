@@ -83,7 +83,9 @@ function removeSurplus(
     isStateful(draft.service) ||
     draft.view.task.storage.some((storage) => storage.kind === "persistent" && storage.perSlot);
   ranked.sort(
-    (a, b) => (byNumberOnly ? 0 : b.idle - a.idle || a.cost - b.cost || b.load - a.load) || b.number - a.number,
+    (a, b) =>
+      (byNumberOnly ? 0 : b.idle - a.idle || a.cost - b.cost || b.load - a.load) ||
+      b.number - a.number,
   );
   for (const { slot } of ranked.slice(0, count)) {
     for (const task of slot)

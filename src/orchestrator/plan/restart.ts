@@ -1,6 +1,3 @@
-import { checkAvailable } from "./availability.ts";
-import { isEvicted } from "./eviction.ts";
-import { hasRevisionSizes, isBetweenRevisions, isRollingOut, splitByRevision, staysInRevision } from "./updates/revision-sizes.ts";
 import {
   type Explanation,
   explain,
@@ -9,7 +6,9 @@ import {
   readError,
 } from "../../model/index.ts";
 import { getTaskView, type TaskRow } from "../../model/workload/index.ts";
+import { checkAvailable } from "./availability.ts";
 import type { ServiceDraft } from "./draft.ts";
+import { isEvicted } from "./eviction.ts";
 import { holdsSlotIdentity, isBlockedByLowerOrdinal } from "./identity.ts";
 import { FAILOVER_RECHECK_DELAY_MS } from "./limits.ts";
 import { addTask } from "./new-task.ts";
@@ -22,6 +21,13 @@ import {
 } from "./restart-policy.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
 import { isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
+import {
+  hasRevisionSizes,
+  isBetweenRevisions,
+  isRollingOut,
+  splitByRevision,
+  staysInRevision,
+} from "./updates/revision-sizes.ts";
 import { requiresLocalVolumeNode } from "./volumes/volumes.ts";
 
 /**
@@ -29,9 +35,9 @@ import { requiresLocalVolumeNode } from "./volumes/volumes.ts";
  * Without `replacesEnded`, the tasks that have ended wait for a later plan.
  */
 export function planRestarts(draft: ServiceDraft, replacesEnded = true): void {
-  for (const [key, slot] of draft.openSlots()) {
+  for (const [, slot] of draft.openSlots()) {
     replaceEvictedInRollout(draft, slot);
-    for (const chain of splitByReplica(draft, draft.slot(key))) {
+    for (const chain of splitByReplica(draft, slot)) {
       const [newest, ...older] = chain.filter(shouldTaskRun);
       if (newest === undefined || chain.some(isCompletedJobTask)) continue;
       for (const task of older)
@@ -136,7 +142,7 @@ function replaceEndedTask(draft: ServiceDraft, task: TaskRow): void {
     desiredState: "ready",
     notBefore: delayMs > 0 ? now + delayMs : undefined,
     replaces: task,
-restarts: staysInRevision(draft, task)
+    restarts: staysInRevision(draft, task)
       ? buildRestartHistory(task, draft.service, now)
       : undefined,
     by: "restart",
@@ -189,7 +195,7 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
     slot: task.slot,
     desiredState: fitness.kind === "lost" || startFirst ? "running" : "ready",
     replaces: task,
-restarts: staysInRevision(draft, task) ? task.restarts : undefined,
+    restarts: staysInRevision(draft, task) ? task.restarts : undefined,
     by,
     message: explain("follows-moved", { task: task.id, reason: message }),
   });

@@ -1,8 +1,8 @@
-import { staysInRevision } from "./updates/revision-sizes.ts";
 import { differsOnlyInFiles, type TaskRow } from "../../model/workload/index.ts";
 import type { ServiceDraft } from "./draft.ts";
 import { hasTaskEverStarted } from "./liveness.ts";
 import type { SlotTaskList } from "./service-tasks.ts";
+import { staysInRevision } from "./updates/revision-sizes.ts";
 
 /**
  * Returns the task whose files the slot's next task should start with. This is the last task that
@@ -13,6 +13,7 @@ export function findResumedTask(draft: ServiceDraft, slot: SlotTaskList): TaskRo
   if (!slot.some(({ isResumable }) => isResumable)) return undefined;
   const last = slot.find(hasTaskEverStarted);
   if (last?.isResumable !== true || last.desiredState === "remove") return undefined;
-  const isUnchanged = staysInRevision(draft, last) || differsOnlyInFiles(last.spec, draft.view.taskSpec);
+  const isUnchanged =
+    staysInRevision(draft, last) || differsOnlyInFiles(last.spec, draft.view.taskSpec);
   return isUnchanged ? last : undefined;
 }

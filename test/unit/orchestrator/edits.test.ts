@@ -142,7 +142,7 @@ const TASK_WORKLOAD: Required<Omit<TaskSpec, "ContainerSpec" | "Placement" | "Ad
 const HARMLESS: Record<
   Exclude<
     keyof ServiceSpec,
-    "Name" | "Networks" | "Namespace" | "Owner" | "Identity" | "Suspended"
+    "Name" | "Networks" | "Namespace" | "Owner" | "Identity" | "Suspended" | "ReleasedBy"
   >,
   Readonly<Record<string, Edit>>
 > = {

@@ -269,10 +269,7 @@ async function stopAndDeploy(
  * Throws if deploying edited files would replace working replicas with a version that has failed.
  * An edit supersedes a version that changed only the copied files.
  */
-function checkEditIsSafe(
-  row: ServiceRow,
-  { tasks }: NamespaceContents,
-): void {
+function checkEditIsSafe(row: ServiceRow, { tasks }: NamespaceContents): void {
   const { Name } = row.spec;
   const isAtRisk = tasks
     .filter((task) => task.serviceId === row.id && isTaskRunning(task))

@@ -1,6 +1,4 @@
 import { crashOnBug } from "../../../lib/util/assert.ts";
-import { getInstanceName, type TaskRow } from "../../../model/workload/index.ts";
-import type { WebhookContext } from "./client.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type AnyKubeObject,
@@ -17,10 +15,12 @@ import {
   getSchemaForKind,
   normalizeObject,
 } from "../../../model/kubernetes/schema/index.ts";
+import { getInstanceName, type TaskRow } from "../../../model/workload/index.ts";
 import { toControllerReference, withMetadata } from "../objects.ts";
 import type { PodSecurityPolicy } from "../pod-security/policy.ts";
 import { describeViolations } from "../pod-security/standards.ts";
 import { Admission } from "./admission.ts";
+import type { WebhookContext } from "./client.ts";
 import { CONTROLLER_USER, type Review, type ReviewQueue } from "./review-queue.ts";
 
 /** A revision of a workload's pod template, as the controller would create a pod from it. */
@@ -117,7 +117,14 @@ async function admitPod(admission: Admission, request: TemplateRequest): Promise
   const pod = decodePod({
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { name: getPodName(request), generateName, namespace, labels, annotations, ownerReferences },
+    metadata: {
+      name: getPodName(request),
+      generateName,
+      namespace,
+      labels,
+      annotations,
+      ownerReferences,
+    },
     spec: { serviceAccountName: "default", ...template.spec },
   });
   const mutated = decodePod(await admission.mutate(pod));

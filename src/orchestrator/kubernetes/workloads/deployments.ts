@@ -13,8 +13,8 @@ import { recordEvent, reportQuotaRefusal } from "../events.ts";
 import {
   findCondition,
   isTerminating,
-  omitZeroCounters,
   mergeConditions,
+  omitZeroCounters,
   toConditionStatus,
   toControllerReference,
   withAnnotation,
@@ -76,7 +76,9 @@ export function* reconcileDeployment(pass: ReconcileContext, deployment: Deploym
       Mode: { Replicated: { Replicas: replicas } },
       UpdateConfig: buildUpdateConfig(
         spec,
-        spec.strategy.type === "Recreate" ? { Recreate: true } : { Budget: budget, ...(spec.paused && { Paused: true }) },
+        spec.strategy.type === "Recreate"
+          ? { Recreate: true }
+          : { Budget: budget, ...(spec.paused && { Paused: true }) },
       ),
     },
   });

@@ -23,8 +23,8 @@ import {
   findCondition,
   findController,
   isTerminating,
-  omitZeroCounters,
   mergeConditions,
+  omitZeroCounters,
   toConditionStatus,
 } from "../objects.ts";
 import { findService } from "../orphans.ts";
@@ -116,10 +116,7 @@ export function* reconcileJob(pass: ReconcileContext, job: Job): Steps {
     ...omitZeroCounters({
       active: live.length,
       succeeded: Math.max(succeeded, job.status?.succeeded ?? 0),
-      failed: Math.max(
-        tasks.filter(hasJobTaskFailed).length,
-        job.status?.failed ?? 0,
-      ),
+      failed: Math.max(tasks.filter(hasJobTaskFailed).length, job.status?.failed ?? 0),
     }),
   };
   pass.put({ ...job, status });

@@ -10,7 +10,13 @@ import {
 } from "../../../model/kubernetes/index.ts";
 import type { ServiceRow, TaskRow } from "../../../model/workload/index.ts";
 import { isTaskLive, omitStoreMetadata } from "../../plan/index.ts";
-import { findController, isTerminating, toControllerReference, toObjectOwner, withMetadata } from "../objects.ts";
+import {
+  findController,
+  isTerminating,
+  toControllerReference,
+  toObjectOwner,
+  withMetadata,
+} from "../objects.ts";
 import { canRelease, findService, resolveOwner } from "../orphans.ts";
 import { isPodFinished } from "../pod-status.ts";
 import { findPodTask, isControllerCreatedPod } from "../pod-tasks.ts";
@@ -59,7 +65,8 @@ function mustRelease(pass: ReconcileContext, pod: Pod, task: TaskRow): boolean {
 function followFormerController(pass: ReconcileContext, pod: Pod, { spec }: ServiceRow): void {
   const { Kind: kind = "", Name: name = "", Uid: uid = "" } = spec.ReleasedBy ?? {};
   const controller = resolveOwner(pass, { kind, name, uid });
-  const selector = controller && !isTerminating(controller) ? getPodSelector(controller) : undefined;
+  const selector =
+    controller && !isTerminating(controller) ? getPodSelector(controller) : undefined;
   if (matchesSelector(selector, pod.metadata.labels)) pass.delete(pod);
   else pass.put(withoutOwner(pod, uid));
 }
@@ -77,7 +84,8 @@ export function* adoptPods(
   const selector = getPodSelector(set);
   const adopted: Pod[] = [];
   for (const pod of (yield* pass.listControlled("Pod", set)).filter(isAdoptable)) {
-    if (!matchesSelector(selector, pod.metadata.labels)) pass.put(withoutOwner(pod, set.metadata.uid));
+    if (!matchesSelector(selector, pod.metadata.labels))
+      pass.put(withoutOwner(pod, set.metadata.uid));
     else if (adopted.length < set.spec.replicas) adopted.push(pod);
     else pass.delete(pod);
     yield;
@@ -112,5 +120,8 @@ function getPodSelector(controller: AnyKubeObject): LabelSelector | undefined {
 function withoutOwner(pod: Pod, uid: string): Pod {
   const { ownerReferences: all = [], ...metadata } = pod.metadata;
   const ownerReferences = all.filter((reference) => reference.uid !== uid);
-  return { ...pod, metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) } };
+  return {
+    ...pod,
+    metadata: { ...metadata, ...(ownerReferences.length > 0 && { ownerReferences }) },
+  };
 }

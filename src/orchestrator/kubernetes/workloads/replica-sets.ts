@@ -1,4 +1,3 @@
-import { adoptPods } from "./pod-owners.ts";
 import {
   type Condition,
   type Container,
@@ -9,12 +8,13 @@ import {
   type ReplicationController,
 } from "../../../model/kubernetes/index.ts";
 import { getTaskLabels, type TaskRow } from "../../../model/workload/index.ts";
-import { omitZeroCounters, mergeConditions } from "../objects.ts";
+import { mergeConditions, omitZeroCounters } from "../objects.ts";
 import { getTaskImage } from "../pod-tasks.ts";
 import { countPods, syncPods } from "../pods.ts";
 import type { ReconcileContext } from "../reconcile-context.ts";
 import type { Steps } from "../steps.ts";
 import { buildUpdateConfig } from "../translate/update.ts";
+import { adoptPods } from "./pod-owners.ts";
 import { getTemplateRevision } from "./template-revision.ts";
 import { syncService } from "./workloads.ts";
 

@@ -1,10 +1,9 @@
-import { MAX_PODS_PER_REVIEW } from "../webhooks/limits.ts";
-import { type MutatedTemplate, runsTemplate } from "../webhooks/pod-templates.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   getWorkloadServiceName,
   type KubeObject,
-  NAME_SUFFIX_ANNOTATION, type PodTemplateSpec,
+  NAME_SUFFIX_ANNOTATION,
+  type PodTemplateSpec,
 } from "../../../model/kubernetes/index.ts";
 import {
   generateSwarmId,
@@ -13,7 +12,13 @@ import {
   type TaskRow,
   type TaskSpec,
 } from "../../../model/workload/index.ts";
-import { applyServiceSpecUpdate, buildNewService, omitStoreMetadata, awaitsAdmission, shouldTaskRun } from "../../plan/index.ts";
+import {
+  applyServiceSpecUpdate,
+  awaitsAdmission,
+  buildNewService,
+  omitStoreMetadata,
+  shouldTaskRun,
+} from "../../plan/index.ts";
 import { admitTemplate, reviewNewPods } from "../admitted-templates.ts";
 import { recordCreationFailure, recordEvent, reportQuotaRefusal } from "../events.ts";
 import { MAX_LABEL_LENGTH } from "../limits.ts";
@@ -24,6 +29,8 @@ import type { Steps } from "../steps.ts";
 import { restoreServiceLinks } from "../translate/service-links.ts";
 import { type PodSource, translatePod } from "../translate/task.ts";
 import { findFatalProblem, findRuleViolation } from "../validation.ts";
+import { MAX_PODS_PER_REVIEW } from "../webhooks/limits.ts";
+import { type MutatedTemplate, runsTemplate } from "../webhooks/pod-templates.ts";
 import { getTaskRevision } from "./template-revision.ts";
 
 const REPLACEMENT_FIELDS = {
@@ -149,7 +156,12 @@ function* admitTasks(
     if (translated === undefined) continue;
     const problem = findFatalProblem(pass, { ...service.spec, ...translated });
     if (problem !== undefined) recordCreationFailure(pass, workload.object, problem);
-    else admit({ ...task, spec: translated.TaskTemplate, ports: translated.EndpointSpec?.Ports ?? [] });
+    else
+      admit({
+        ...task,
+        spec: translated.TaskTemplate,
+        ports: translated.EndpointSpec?.Ports ?? [],
+      });
   }
 }
 

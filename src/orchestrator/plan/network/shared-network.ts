@@ -1,6 +1,5 @@
 // Schedules each sidecar on the node of its owner, the service whose network namespace it joins.
 
-import { orderBySuccession, staysInRevision } from "../updates/revision-sizes.ts";
 import { type Explanation, explain } from "../../../model/index.ts";
 import {
   getServiceView,
@@ -14,6 +13,7 @@ import { addTask } from "../new-task.ts";
 import { getTaskRequirements, type TaskRequirements } from "../placement/task-requirements.ts";
 import { splitByJobRun } from "../restart.ts";
 import { hasRunningContainer, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { orderBySuccession, staysInRevision } from "../updates/revision-sizes.ts";
 import { type DataLocation, locateTaskData } from "../volumes/volume-placement.ts";
 import { countReplicas } from "../volumes/volume-search.ts";
 
@@ -92,7 +92,7 @@ export function replaceOrphanedSidecars(draft: ServiceDraft): void {
         nodeId: task.slot === 0 ? task.nodeId : "",
         desiredState: "ready",
         replaces: task,
-restarts: staysInRevision(draft, task) ? task.restarts : undefined,
+        restarts: staysInRevision(draft, task) ? task.restarts : undefined,
       });
     }
   }

@@ -75,7 +75,9 @@ export function* placeTasks(draft: ServiceDraft): Generator<void, void> {
   if (groups.size === 0) return;
   const failures = buildNodeFailurePredicate(draft);
   // The newest revision goes first, so that deleting an old task makes room for a stuck rollout.
-  const ordered = [...groups.values()].sort(([a], [b]) => (b?.specIndex ?? 0) - (a?.specIndex ?? 0));
+  const ordered = [...groups.values()].sort(
+    ([a], [b]) => (b?.specIndex ?? 0) - (a?.specIndex ?? 0),
+  );
   for (const group of ordered) {
     yield;
     if (group.some((task) => affectsNextPlacement(draft, task)))

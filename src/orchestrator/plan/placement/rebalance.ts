@@ -35,7 +35,13 @@ export function planRebalancing(draft: ServiceDraft): void {
   const node = move.from.node.description?.Hostname || move.from.node.id;
   const reason = explain("more-room", { node });
   const message = explain("follows-moved", { task: move.task.id, reason });
-  addTask(draft, { slot: move.task.slot, desiredState: "running", replaces: move.task, by: "rebalance", message });
+  addTask(draft, {
+    slot: move.task.slot,
+    desiredState: "running",
+    replaces: move.task,
+    by: "rebalance",
+    message,
+  });
 }
 
 /**

@@ -99,7 +99,11 @@ export function rollBackService(
   if (version !== undefined)
     target = withVersion(service, version, context.at, isHealthy(service, context));
   else if (number === undefined && previousSpec !== undefined)
-    target = { ...service, spec: withRunStateOf(previousSpec, service.spec), specIndex: previousSpecIndex };
+    target = {
+      ...service,
+      spec: withRunStateOf(previousSpec, service.spec),
+      specIndex: previousSpecIndex,
+    };
   else return undefined;
   const updateStatus = createUpdateStatus(
     "rollback_started",

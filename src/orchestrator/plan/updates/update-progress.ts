@@ -1,4 +1,3 @@
-import { hasRevisionSizes, orderBySuccession } from "./revision-sizes.ts";
 import {
   type BatchStrategy,
   getContainerView,
@@ -12,6 +11,7 @@ import type { ServiceDraft } from "../draft.ts";
 import { endedWithinMonitorPeriod } from "../restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "../service-tasks.ts";
 import { hasSlotExhaustedRestarts, isRunning, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { hasRevisionSizes, orderBySuccession } from "./revision-sizes.ts";
 import { isExemptFromUpdate } from "./update-config.ts";
 
 /**

@@ -1,4 +1,3 @@
-import { isBetweenRevisions, orderBySuccession } from "./revision-sizes.ts";
 import { type Explanation, encodeMessage, explain } from "../../../model/index.ts";
 import {
   type BatchStrategy,
@@ -11,6 +10,7 @@ import { DEFAULT_UPDATE_DEADLINE_MS } from "../limits.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
 import type { SlotTaskList } from "../service-tasks.ts";
 import { isRunning, isTaskLive, shouldTaskRun } from "../states.ts";
+import { isBetweenRevisions, orderBySuccession } from "./revision-sizes.ts";
 import { rollBackFailedUpdate } from "./revisions.ts";
 import { computeUpdateProgress } from "./update-progress.ts";
 import { beginUpdate, completeUpdate, isUpdatePaused, isUpdating } from "./update-status.ts";

@@ -147,7 +147,8 @@ function* checkRevision({ task, basis, service }: Decision): Violations {
   const last = replicas.toSorted((a, b) => b.createIndex - a.createIndex)[0];
   const isReplacement = replicas.some(shouldTaskRun) || last?.reason?.by === "user";
   const images = listSlot(basis, task).map(({ spec }) => getImage(spec));
-  if (isReplacement && !images.includes(getImage(task.spec))) yield "left the revision of its replica";
+  if (isReplacement && !images.includes(getImage(task.spec)))
+    yield "left the revision of its replica";
 }
 
 /** A task's node accepts it, has its memory and host ports free, and runs no task that repels it. */

@@ -397,7 +397,9 @@ describe("admission webhooks", () => {
     isDown = false;
     await api.patch(`${APPS}/deployments/injected/scale`, { spec: { replicas: 4 } });
     await until("four pods exist", async () => (await listItems(path)).length === 4);
-    const sizes = (await listItems(path)).map((pod) => toArrayOrEmpty(getNestedField(pod, "spec.containers")).length);
+    const sizes = (await listItems(path)).map(
+      (pod) => toArrayOrEmpty(getNestedField(pod, "spec.containers")).length,
+    );
     assert.deepEqual(sizes.sort(), [1, 1, 2, 2]);
     const tasks = [...cluster.leader.state.workloads.view().tasks.entries()];
     const images = tasks.flatMap(([, { spec }]) => spec.Sidecars?.[0]?.Image ?? []);

@@ -39,16 +39,25 @@ describe("a client's change to a pod [slow]", () => {
       swarm.delete(kind, "web");
       await swarm.run(1_000);
       assert.deepEqual(swarm.names("Pod"), [name]);
-      assert.deepEqual(listContainers(swarm).map((id) => before.includes(id)), [true]);
+      assert.deepEqual(
+        listContainers(swarm).map((id) => before.includes(id)),
+        [true],
+      );
       swarm.delete("Pod", name);
       await swarm.run(1_000);
-      assert.deepEqual([swarm.names("Pod"), swarm.view.services.size, swarm.view.tasks.size], [[], 0, 0]);
+      assert.deepEqual(
+        [swarm.names("Pod"), swarm.view.services.size, swarm.view.tasks.size],
+        [[], 0, 0],
+      );
     });
 
     it(`keeps other writers' conditions on a ${kind} and its pod`, async () => {
       await using swarm = await start(kind, fields);
       const conditions = [{ type: "Checked", status: "True" }];
-      for (const [each, name] of [[kind, "web"], ["Pod", swarm.pod.name]] as const) {
+      for (const [each, name] of [
+        [kind, "web"],
+        ["Pod", swarm.pod.name],
+      ] as const) {
         swarm.apply(each, name, { status: { ...swarm.get(each, name)?.status, conditions } });
         await swarm.run(300);
         assert.deepEqual(swarm.get(each, name)?.status?.conditions?.slice(-1), conditions);
@@ -100,9 +109,15 @@ describe("a client's change to a pod [slow]", () => {
 
   it("decides by its deletion cost which pod remains", async () => {
     await using swarm = await start("Deployment", buildWorkload("web:1", { replicas: 4 }));
-    const last = swarm.tasks(swarm.view.idOf("services", "web") ?? "").find(({ slot }) => slot === 4);
-    const name = swarm.names("Pod").find((each) => last?.id.endsWith(each.slice(-7))) ?? assert.fail();
-    const annotations = { ...swarm.get("Pod", name)?.metadata.annotations, "controller.kubernetes.io/pod-deletion-cost": "5" };
+    const last = swarm
+      .tasks(swarm.view.idOf("services", "web") ?? "")
+      .find(({ slot }) => slot === 4);
+    const name =
+      swarm.names("Pod").find((each) => last?.id.endsWith(each.slice(-7))) ?? assert.fail();
+    const annotations = {
+      ...swarm.get("Pod", name)?.metadata.annotations,
+      "controller.kubernetes.io/pod-deletion-cost": "5",
+    };
     swarm.apply("Pod", name, {}, { annotations });
     await swarm.run(300);
     swarm.apply("Deployment", "web", buildWorkload("web:1", { replicas: 1 }));
@@ -112,7 +127,10 @@ describe("a client's change to a pod [slow]", () => {
 
   it("attracts a pending pod by a new label", async () => {
     await using swarm = await start("Deployment", buildWorkload("web:1"));
-    const term = { labelSelector: { matchLabels: { role: "main" } }, topologyKey: "kubernetes.io/hostname" };
+    const term = {
+      labelSelector: { matchLabels: { role: "main" } },
+      topologyKey: "kubernetes.io/hostname",
+    };
     const affinity = { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
     swarm.apply("Pod", "near", buildTemplate("near", { affinity }));
     await swarm.run(500);

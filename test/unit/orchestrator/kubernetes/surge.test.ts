@@ -48,7 +48,10 @@ const strategy = { rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
 function getSizes(swarm: KubeSwarm): object {
   const sizes = swarm
     .list("ReplicaSet")
-    .map(({ spec, status }) => [spec.template.spec.containers[0]?.image, [spec.replicas, status?.replicas]]);
+    .map(({ spec, status }) => [
+      spec.template.spec.containers[0]?.image,
+      [spec.replicas, status?.replicas],
+    ]);
   return Object.fromEntries(sizes);
 }
 
@@ -65,7 +68,9 @@ it("holds the size of each revision while a Deployment is paused [slow]", async 
   const held = { "web:1": [4, 4], "web:2": [1, 1] };
   assert.deepEqual(getSizes(swarm), held);
   for (const images of [["web:1"], ["web:2"], ["web:1", "web:2"]]) {
-    const others = swarm.list("Pod").filter(({ spec }) => !images.includes(spec.containers[0]?.image ?? ""));
+    const others = swarm
+      .list("Pod")
+      .filter(({ spec }) => !images.includes(spec.containers[0]?.image ?? ""));
     const kept = others.map(({ metadata }) => metadata.name);
     for (const name of swarm.names("Pod")) if (!kept.includes(name)) swarm.delete("Pod", name);
     await swarm.run(4_000);
@@ -79,7 +84,11 @@ it("holds the size of each revision while a Deployment is paused [slow]", async 
 it("scales the revisions of a stalled rollout in proportion [slow]", async () => {
   const ready: Behaviour["ready"] = ({ spec }) => spec.ContainerSpec?.Image !== "web:2";
   await using swarm = await KubeSwarm.start({ behaviour: { ready } });
-  for (const [image, replicas] of [["web:1", 2], ["web:2", 2], ["web:2", 6]] as const) {
+  for (const [image, replicas] of [
+    ["web:1", 2],
+    ["web:2", 2],
+    ["web:2", 6],
+  ] as const) {
     swarm.apply("Deployment", "web", buildWorkload(image, { replicas, strategy }));
     await swarm.run(2_000);
   }

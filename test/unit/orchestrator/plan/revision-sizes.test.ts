@@ -10,6 +10,7 @@ import {
   listActive,
   listImagesBySlot,
   replicas,
+  template,
   updateConfig,
 } from "../support/workloads.ts";
 
@@ -58,7 +59,7 @@ async function startUpdate(spec: Partial<ServiceSpec>, image: string) {
     ends: (task) =>
       crashed.has(task.id) || task.spec.ContainerSpec?.Image === "exits" ? "failed" : undefined,
   });
-  swarm.addService("web", { ...replicas(3), ...spec });
+  swarm.addService("web", { ...replicas(3), TaskTemplate: template(), ...spec });
   await swarm.run(6_000);
   swarm.addNode("n2");
   swarm.setImage("web", image);
@@ -77,7 +78,10 @@ describe("a Compose service whose update does not finish", () => {
   ] as const)
     for (const loss of ["a crash", ...Object.keys(LOSSES)])
       it(`keeps ${ready} old replicas after ${loss} (${Order}, ${image}) [slow]`, async () => {
-        await using swarm = await startUpdate({ Owner, UpdateConfig: updateConfig({ Order }) }, image);
+        await using swarm = await startUpdate(
+          { Owner, UpdateConfig: updateConfig({ Order }) },
+          image,
+        );
         const before = new Set(listActive(swarm, "web").map(({ id }) => id));
         (LOSSES[loss] ?? swarm.crash)(swarm);
         await swarm.run(20_000);
@@ -88,7 +92,7 @@ describe("a Compose service whose update does not finish", () => {
         assert.deepEqual(listImagesBySlot(swarm, "web"), Array(3).fill("app:2"));
       });
 
-  it("returns with its old replicas after a stop, and scales in proportion", async () => {
+  it("returns with its old replicas after a stop, and scales in proportion [slow]", async () => {
     await using swarm = await startUpdate({ Owner }, "exits");
     const readyCounts: number[] = [];
     for (const edit of [{ Suspended: true }, { Suspended: false }, replicas(6), replicas(1)]) {
@@ -108,8 +112,10 @@ it("a Swarm service replaces a crashed task with the version of its paused updat
 });
 
 for (const version of [undefined, 1])
-  it(`a rollback to version ${version ?? "previous"} runs it, although it was stopped when replaced`, async () => {
-    await using swarm = await startUpdate({ Owner }, "app:1");
+  it(`a rollback to version ${version ?? "previous"} runs it, although it was stopped when replaced [slow]`, async () => {
+    await using swarm = createSwarm(1);
+    swarm.addService("web", { ...replicas(3), TaskTemplate: template(), Owner });
+    await swarm.run(6_000);
     swarm.setService("web", { Suspended: true });
     swarm.setImage("web", "app:2");
     swarm.setService("web", { Suspended: false });

@@ -10,7 +10,7 @@
 // the generated parts of docs/benchmarks.md and README.md.
 //
 // Sections (see bench/README.md): rates, costs, keys, streams, waiting, locks, failover, start,
-// gossip, million, pressure, migration,
+// gossip, million, expiry, pressure, migration,
 // growth-keys, growth-services, growth-sessions, growth-values, discovery, flips,
 // agents, dns, planning, scheduling, traffic, lost-requests, encryption, policies, ingress,
 // kubernetes, volumes, usage, usage-queries.
@@ -24,6 +24,7 @@ import { benchCosts } from "./bench/cpu-cost.ts";
 import { benchDiscovery } from "./bench/discovery.ts";
 import { benchDns } from "./bench/dns.ts";
 import { benchEncryption } from "./bench/encryption.ts";
+import { benchExpiry } from "./bench/expiry.ts";
 import { benchFailover } from "./bench/failover.ts";
 import { benchFlips } from "./bench/flips.ts";
 import { benchGossip } from "./bench/gossip.ts";
@@ -61,6 +62,7 @@ const SECTIONS: Readonly<Record<string, (bench: BenchContext) => Promise<void>>>
   start: benchStart,
   gossip: benchGossip,
   million: benchMillion,
+  expiry: benchExpiry,
   pressure: benchPressure,
   migration: benchMigration,
   ...GROWTH_SECTIONS,

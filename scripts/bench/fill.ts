@@ -13,7 +13,7 @@ export function keyName(directory: string, n: number): string {
 
 /**
  * Writes keys `from` up to `keys` in transactions, with incompressible values. Returns the elapsed
- * seconds.
+ * seconds. `expiresAt` is a time of `performance.now`.
  */
 export async function fill(
   server: ServerProcess,
@@ -22,7 +22,13 @@ export async function fill(
     from = 0,
     keys,
     valueBytes,
-  }: { readonly from?: number; readonly keys: number; readonly valueBytes: number },
+    expiresAt,
+  }: {
+    readonly from?: number;
+    readonly keys: number;
+    readonly valueBytes: number;
+    readonly expiresAt?: number;
+  },
 ): Promise<number> {
   const pool = Buffer.from(crypto.getRandomValues(new Uint8Array(POOL_BYTES)));
   const valueFor = (n: number): string =>
@@ -38,9 +44,15 @@ export async function fill(
       const first = next;
       next += BATCH;
       const count = Math.min(BATCH, keys - first);
+      const ExpiresAfter = expiresAt && `${Math.ceil(expiresAt - performance.now())}ms`;
       const body = JSON.stringify(
         Array.from({ length: count }, (_, at) => ({
-          KV: { Verb: "set", Key: keyName(directory, first + at), Value: valueFor(first + at) },
+          KV: {
+            Verb: "set",
+            Key: keyName(directory, first + at),
+            Value: valueFor(first + at),
+            ExpiresAfter,
+          },
         })),
       );
       const response = await server.api.requestWithRetry("PUT", "/v1/txn", {

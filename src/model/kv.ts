@@ -15,6 +15,13 @@ export interface KvEntry {
   readonly session: string;
   readonly createIndex: number;
   readonly modifyIndex: number;
+  /** The key's lifetime after its last write. Other keys lack the property, which saves memory. */
+  readonly expiresAfterMs?: number;
+}
+
+export interface KeyLifetime {
+  readonly expiresAfterMs: number;
+  readonly remainingMs: number;
 }
 
 /** A single KV write. `cas` with index 0 succeeds only if the key does not exist. */
@@ -24,6 +31,7 @@ export type KvWriteOp =
       readonly key: ByteString;
       readonly value: Uint8Array;
       readonly flags: bigint;
+      readonly expiresAfterMs?: number | undefined;
     }
   | {
       readonly verb: "cas";
@@ -31,6 +39,7 @@ export type KvWriteOp =
       readonly value: Uint8Array;
       readonly flags: bigint;
       readonly index: number;
+      readonly expiresAfterMs?: number | undefined;
     }
   | {
       readonly verb: "lock";

@@ -45,7 +45,7 @@ import type {
 import type { KeyringPoolResponse } from "./gossip.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./journal.ts";
 import { KUBELET_METHODS } from "./kubelet-methods.ts";
-import type { KeyRange, KvEntry } from "./kv.ts";
+import type { KeyLifetime, KeyRange, KvEntry } from "./kv.ts";
 import { defineMethod, type MethodFlow, returns, writeOptionsSchema } from "./method.ts";
 import {
   ACL_READ,
@@ -229,7 +229,17 @@ export const RPC_METHODS = {
   ...TRANSFER_METHODS,
   ...DELIVERY_METHODS,
   ...USAGE_METHODS,
-  "KV.Apply": defineMethod(URGENT_WRITE, { write: kvWriteSchema }, returns<boolean>()),
+  /** With `wantsIndex`, returns the write's index instead of true, unless a server is older. */
+  "KV.Apply": defineMethod(
+    URGENT_WRITE,
+    { write: kvWriteSchema, wantsIndex: optional(booleanSchema) },
+    returns<boolean | number>(),
+  ),
+  "KV.Lifetime": defineMethod(
+    LEADER_QUERY,
+    { key: byteStringSchema },
+    returns<KeyLifetime | undefined>(),
+  ),
   "KV.Get": defineMethod(KV_READ, { key: byteStringSchema }, returns<KvEntry | undefined>()),
   "KV.List": defineMethod(
     KV_LIST,

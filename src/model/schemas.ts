@@ -173,9 +173,10 @@ type Verb<T extends { readonly verb: string }, V extends T["verb"]> = Extract<
 >;
 const key = byteStringSchema;
 const value = { key, value: bytesSchema, flags: uint64Schema };
+const expiresAfterMs = optional(nonNegativeIntSchema);
 const writes: { readonly [V in KvWriteOp["verb"]]: Schema<Verb<KvWriteOp, V>> } = {
-  set: record({ verb: oneOf("set"), ...value }),
-  cas: record({ verb: oneOf("cas"), ...value, index: integerSchema }),
+  set: record({ verb: oneOf("set"), ...value, expiresAfterMs }),
+  cas: record({ verb: oneOf("cas"), ...value, index: integerSchema, expiresAfterMs }),
   lock: record({ verb: oneOf("lock"), ...value, session: stringSchema }),
   unlock: record({ verb: oneOf("unlock"), ...value, session: stringSchema }),
   delete: record({ verb: oneOf("delete"), key }),

@@ -49,6 +49,8 @@ export class CommandTimers implements CommandObserver {
     switch (type) {
       case "kv.write":
         return this.#getTimer("kvs", body.verb);
+      case "kv.expire":
+        return this.#getTimer("kvs", "expire");
       case "kv.reap":
       case "kv.compact":
       case "catalog.reap":

@@ -165,10 +165,11 @@ export class RemoteExec implements AsyncDisposable {
     value: Uint8Array,
   ): Promise<boolean> {
     const key = utf8ToByteString(posix.join(prefix, session, this.#options.nodeName, name));
-    return this.#options.backend.call("KV.Apply", {
+    const result = await this.#options.backend.call("KV.Apply", {
       write: { verb: "lock", key, value, flags: 0n, session },
       options: { datacenter: "", token: "" },
     });
+    return result !== false;
   }
 }
 

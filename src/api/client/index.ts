@@ -31,13 +31,18 @@ export {
   StatusError,
   TransportError,
 } from "./errors.ts";
+export { callExpiryRoute } from "./expiry.ts";
 export {
   decodeKvPair,
   type Indexed,
   type KvCallOptions,
   KvClient,
+  type KvExpiry,
+  type KvPage,
+  type KvPageOptions,
   type KvPair,
   type KvReadOptions,
+  validateKey,
 } from "./kv.ts";
 export { acquireLock } from "./lock/acquire.ts";
 export type { HeldLock } from "./lock/held-lock.ts";

@@ -11,6 +11,7 @@ import {
   type Query,
 } from "./client.ts";
 import { TransportError } from "./errors.ts";
+import { callExpiryRoute } from "./expiry.ts";
 import { readAhead } from "./read-ahead.ts";
 import { parseArrayInBatches } from "./split-array.ts";
 
@@ -26,6 +27,8 @@ export interface KvPair {
   readonly lockIndex: number;
   readonly createIndex: number;
   readonly modifyIndex: number;
+  /** The lifetime of a key that expires, such as `30s`, in reads with the `expiry` option. */
+  readonly expiresAfter?: string;
 }
 
 /** A result and the index for the next blocking query. */
@@ -43,10 +46,31 @@ export interface KvReadOptions extends KvCallOptions {
   readonly wait?: string;
   readonly consistent?: boolean;
   readonly stale?: boolean;
+  /** Includes `expiresAfter` in the entries. */
+  readonly expiry?: boolean;
+}
+
+export interface KvPageOptions extends KvReadOptions {
+  /** Maximum number of results, or 0 for all. */
+  readonly limit: number;
+  /** The page starts after this key. */
+  readonly after?: string | undefined;
+}
+
+export interface KvPage<T> extends Indexed<readonly T[]> {
+  /** The `after` of the next page, or `undefined` on the last one. */
+  readonly next: string | undefined;
+}
+
+export interface KvExpiry {
+  readonly expiresAfter: string;
+  readonly remainingMs: number;
 }
 
 const CALL_OPTIONS = ["signal", "timeoutMs", "datacenter"];
-const READ_OPTIONS = [...CALL_OPTIONS, "index", "wait", "consistent", "stale"];
+const READ_OPTIONS = [...CALL_OPTIONS, "index", "wait", "consistent", "stale", "expiry"];
+const LIFETIME_NAMES = ["expiresAfter", "expires-after"];
+const WRITE_OPTIONS = [...CALL_OPTIONS, "cas", "expiresAfter"];
 const WRITE_PARAMETERS = ["cas", "flags", "acquire", "release", "recurse", "dc", "token"];
 
 /** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
@@ -86,12 +110,34 @@ export class KvClient {
     return { value: value.filter((key) => typeof key === "string"), index };
   }
 
+  /** Like `list`, but returns one page. Pages with equal indexes show the same state. */
+  listPage(prefix: string, options: KvPageOptions): Promise<KvPage<KvPair>> {
+    return this.#readPage(prefix, { recurse: true }, options, decodeKvPair);
+  }
+
+  /** Like `keys`, but returns one page. */
+  keysPage(prefix: string, separator: string, options: KvPageOptions): Promise<KvPage<string>> {
+    return this.#readPage(prefix, { keys: true, separator }, options, asString);
+  }
+
+  /** Returns a key's lifetime and its remainder, or `undefined` if it is missing or permanent. */
+  async expiry(key: string, options: KvCallOptions = {}): Promise<KvExpiry | undefined> {
+    const request = { ...options, query: { dc: options.datacenter } };
+    const response = await callExpiryRoute(this.#client, "GET", buildKvUrlPath(key), request);
+    if (response.status !== 200) throw createStatusError(response);
+    const found = parseSingleJsonValue(response.body.toString("utf8"));
+    if (!isJsonObject(found)) return undefined;
+    const remainingMs = Number(found["RemainingMs"]);
+    return { expiresAfter: asString(found["ExpiresAfter"]), remainingMs };
+  }
+
   /** Like `list`, but yields the entries in batches as they arrive, so that any number fits. */
   async *streamList(
     prefix: string,
-    options: KvCallOptions = {},
+    options: KvCallOptions & Pick<KvReadOptions, "expiry"> = {},
   ): AsyncGenerator<readonly KvPair[]> {
-    for await (const batch of this.#stream(prefix, { recurse: true }, options))
+    const { expiry, ...callOptions } = options;
+    for await (const batch of this.#stream(prefix, { recurse: true, expiry }, callOptions))
       yield batch.map(decodeKvPair);
   }
 
@@ -106,44 +152,66 @@ export class KvClient {
       yield batch.filter((key) => typeof key === "string");
   }
 
-  /** Writes a key. Returns false if a condition (cas, acquire or release) was not met. */
+  /**
+   * Writes a key. Returns false if a condition (cas, acquire or release) was not met. With
+   * `expiresAfter`, rejects without writing if the agent or a server is too old for it.
+   *
+   * Example: `await client.kv.put("workers/a", "idle", { expiresAfter: "30s" });`
+   */
   async put(
     key: string,
     value: Uint8Array | string,
     query: Query = {},
     options: KvCallOptions = {},
   ): Promise<boolean> {
+    return (await this.putIndexed(key, value, query, options)).value;
+  }
+
+  /** Like `put`, with the key's modify index. That is "0" if it failed or an agent is older. */
+  async putIndexed(
+    key: string,
+    value: Uint8Array | string,
+    query: Query = {},
+    options: KvCallOptions = {},
+  ): Promise<Indexed<boolean>> {
     validateKey(key);
-    const response = await this.#client.ask("PUT", buildKvUrlPath(key), {
-      ...this.#buildWriteOptions(query, options),
-      body: value,
-    });
-    return response.body.toString().includes("true");
+    const path = buildKvUrlPath(key);
+    const request = { ...this.#buildWriteOptions(query, options), body: value };
+    if (request.query?.["expires-after"] === undefined)
+      return parseWriteResponse(await this.#client.ask("PUT", path, request));
+    return parseWriteResponse(await callExpiryRoute(this.#client, "PUT", path, request));
   }
 
   /** Deletes a key, or a prefix with `recurse`. Returns false if `cas` did not match. */
   async delete(key: string, query: Query = {}, options: KvCallOptions = {}): Promise<boolean> {
-    const response = await this.#client.ask(
-      "DELETE",
-      buildKvUrlPath(key),
-      this.#buildWriteOptions(query, options),
-    );
-    return response.body.toString().includes("true");
+    return (await this.deleteIndexed(key, query, options)).value;
+  }
+
+  /** Like `delete`, with the index of the deletion. See `putIndexed`. */
+  async deleteIndexed(
+    key: string,
+    query: Query = {},
+    options: KvCallOptions = {},
+  ): Promise<Indexed<boolean>> {
+    const request = this.#buildWriteOptions(query, options);
+    return parseWriteResponse(await this.#client.ask("DELETE", buildKvUrlPath(key), request));
   }
 
   /** Combines the arguments of a write. Callers often confuse the query and the options. */
   #buildWriteOptions(query: Query, options: KvCallOptions): CallOptions {
-    const { signal, timeoutMs, datacenter, recurse, ...rest } = query as Query & KvCallOptions;
-    warnOfUnknownFields("The query of a write", rest, WRITE_PARAMETERS);
-    warnOfUnknownFields("The last argument of a write", options, [...CALL_OPTIONS, "cas"]);
+    const { signal, timeoutMs, datacenter, recurse, expiresAfter, ...rest } = query as Query &
+      KvCallOptions;
+    warnOfUnknownFields("The query of a write", rest, [...WRITE_PARAMETERS, ...LIFETIME_NAMES]);
+    warnOfUnknownFields("The last argument of a write", options, WRITE_OPTIONS);
     // The API recurses if the parameter is present, whatever its value.
     const isRecursive = recurse === "" || (Boolean(recurse) && !/^(0|false)$/i.test(`${recurse}`));
     const { cas, datacenter: dc = datacenter } = options as Query;
+    const lifetime = expiresAfter ?? (options as Query)["expiresAfter"];
     return {
       signal,
       timeoutMs,
       ...options,
-      query: { cas, dc, recurse: isRecursive, ...rest },
+      query: { cas, dc, recurse: isRecursive, "expires-after": lifetime, ...rest },
     };
   }
 
@@ -171,21 +239,47 @@ export class KvClient {
     }
   }
 
+  async #readPage<T>(
+    prefix: string,
+    query: Query,
+    { limit, after = "", ...options }: KvPageOptions,
+    decode: (row: JsonValue) => T,
+  ): Promise<KvPage<T>> {
+    const range = { limit: limit === 0 ? undefined : limit, after };
+    const response = await this.#sendRead(prefix, { ...query, ...range }, options);
+    const { value, index } = parseKvResponse(response);
+    const getKey = (row: JsonValue): string => asString(isJsonObject(row) ? row["Key"] : row);
+    // Consul and older agents ignore the range.
+    const start = Buffer.from(after);
+    const remaining = value.filter((row) => Buffer.from(getKey(row)).compare(start) > 0);
+    const rows = remaining.slice(0, range.limit);
+    const cursor = response.headers["x-kvorum-next"];
+    const hasMore = cursor !== undefined || rows.length < remaining.length;
+    const next = hasMore ? getKey(rows.at(-1) ?? "") : undefined;
+    // The decoded name would sort elsewhere, and the next page would skip or repeat keys.
+    if (next?.includes("\ufffd") && !cursor?.includes(encodeURIComponent("\ufffd")))
+      throw new BadRequestError("The page ends at a key that is not UTF-8. Use another limit");
+    return { value: rows.map((row) => decode(row)), index, next };
+  }
+
   async #read(
     key: string,
     query: Query,
     options: KvReadOptions,
   ): Promise<Indexed<readonly JsonValue[]>> {
+    return parseKvResponse(await this.#sendRead(key, query, options));
+  }
+
+  #sendRead(key: string, query: Query, options: KvReadOptions): Promise<Answer> {
     warnOfUnknownFields("A read of keys", options, READ_OPTIONS);
     const { index, wait, datacenter, signal, timeoutMs } = options;
     const consistent = options.consistent === true;
     const stale = !consistent && (options.stale ?? "stale" in this.#client.readQuery);
-    const response = await this.#client.call("GET", buildKvUrlPath(key), {
-      query: { ...query, index, wait, consistent, stale, dc: datacenter },
+    return this.#client.call("GET", buildKvUrlPath(key), {
+      query: { ...query, index, wait, consistent, stale, dc: datacenter, expiry: options.expiry },
       signal,
       timeoutMs,
     });
-    return parseKvResponse(response);
   }
 }
 
@@ -193,6 +287,12 @@ export class KvClient {
 export function validateKey(key: string): void {
   if (key.startsWith("/"))
     throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
+}
+
+function parseWriteResponse(response: Answer): Indexed<boolean> {
+  if (response.status !== 200) throw createStatusError(response);
+  const index = String(response.headers["x-kvorum-index"] ?? "0");
+  return { value: response.body.toString().includes("true"), index };
 }
 
 /** Returns the rows of a read, or none after a 404. Throws `StatusError` for other failures. */
@@ -217,5 +317,6 @@ export function decodeKvPair(value: JsonValue): KvPair {
     lockIndex: Number(from["LockIndex"] ?? 0),
     createIndex: Number(from["CreateIndex"] ?? 0),
     modifyIndex: Number(from["ModifyIndex"] ?? 0),
+    ...("ExpiresAfter" in from && { expiresAfter: asString(from["ExpiresAfter"]) }),
   };
 }

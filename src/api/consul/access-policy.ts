@@ -23,7 +23,10 @@ export class RequestAccessPolicy {
   }
 
   blocks(path: string): boolean {
-    return this.#blocked.length > 0 && this.#blocked.some((prefix) => path.startsWith(prefix));
+    if (this.#blocked.length === 0) return false;
+    // A rule for keys or transactions also covers their other path.
+    const original = path.replace(/^\/v1\/expiry\//, "/v1/");
+    return this.#blocked.some((prefix) => path.startsWith(prefix) || original.startsWith(prefix));
   }
 
   /**

@@ -28,7 +28,7 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   // Routes used by applications. Each query in a watch stream is authorized separately, according
   // to its own route.
   [
-    / \/v1\/(kv|txn|session|catalog|health|query|status|coordinate|event|watch|changes|openapi\.json)(\/|$)/,
+    / \/v1\/(kv|txn|expiry|session|catalog|health|query|status|coordinate|event|watch|changes|openapi\.json)(\/|$)/,
     open,
   ],
   [

@@ -17,7 +17,7 @@ export const kvExportCommand: Command = {
       async (client) => {
         // The latest entry is held back until it is known whether a comma follows it.
         let last: string | undefined;
-        for await (const pairs of new KvClient(client).streamList(prefix)) {
+        for await (const pairs of new KvClient(client).streamList(prefix, { expiry: true })) {
           const lines: string[] = [];
           for (const pair of pairs) {
             lines.push(last === undefined ? "[" : `${last},`);
@@ -32,7 +32,8 @@ export const kvExportCommand: Command = {
   },
 };
 
-function formatEntry({ key, flags, value }: KvPair): string {
-  const json = writeJson({ key, flags, value: value.toString("base64") });
+function formatEntry({ key, flags, value, expiresAfter }: KvPair): string {
+  const lifetime = expiresAfter === undefined ? {} : { expiresAfter };
+  const json = writeJson({ key, flags, value: value.toString("base64"), ...lifetime });
   return `\t${indentJson(json, "\t", { depth: 1 })}`;
 }

@@ -1,4 +1,5 @@
-import { KvClient, type KvPair } from "../../api/client/index.ts";
+import { KvClient, type KvPage, type KvPair } from "../../api/client/index.ts";
+import { formatDurationMs } from "../../lib/util/duration.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
@@ -19,14 +20,20 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
     $ kvorum kv get -keys config/`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
+    { name: "after", kind: "string", help: "With -recurse or -keys, starts after this key." },
     { name: "base64", kind: "bool", help: "Prints values in base64." },
-    { name: "detailed", kind: "bool", help: "Also prints the indexes, flags and session." },
+    {
+      name: "detailed",
+      kind: "bool",
+      help: "Also prints the indexes, flags, session and lifetime.",
+    },
     { ...JSON_FORMAT_FLAG, help: "Output format: table (default), or json with -keys." },
     {
       name: "keys",
       kind: "bool",
       help: "Prints the names of the keys under the prefix, up to the next separator.",
     },
+    { name: "limit", kind: "uint", help: "With -recurse or -keys, prints at most this many keys." },
     NAMESPACE_FLAG,
     { name: "recurse", kind: "bool", help: "Prints all keys under the prefix with their values." },
     {
@@ -40,6 +47,8 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
     if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArgsError(flags, "1"));
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
     if (key === "" && !many) return failCommand(terminal, "Error! Missing KEY argument");
+    if (isPaged(flags) && !many)
+      return failCommand(terminal, "Use -limit and -after with -recurse or -keys");
     const isJson = wantsJson(flags);
     if (isJson && !flags.bool("keys"))
       return failCommand(terminal, 'Use -format=json with -keys, or "kvorum kv export" for values');
@@ -48,20 +57,56 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
       async (client) => {
         const kv = new KvClient(client);
         if (many) {
-          const count = flags.bool("keys")
-            ? await printKeys(kv.streamKeys(key, flags.string("separator", "/")), isJson, terminal)
-            : await printAll(kv.streamList(key), flags, terminal);
+          const count = await printPrefix(kv, key, flags, terminal);
           if (count === 0) await explainEmptyPrefix(client, terminal, key);
           return 0;
         }
-        const { value: pair } = await kv.get(key);
+        const { value: pair } = await kv.get(key, { expiry: flags.bool("detailed") });
         if (pair === undefined) return failCommand(terminal, `Error! No key exists at: ${key}`);
+        const expiry = pair.expiresAfter === undefined ? undefined : await kv.expiry(key);
+        if (expiry) terminal.print(`ExpiresIn        ${formatDurationMs(expiry.remainingMs)}`);
         printOne(pair, flags, terminal);
         return 0;
       },
     );
   },
 };
+
+function isPaged(flags: FlagSet): boolean {
+  return flags.has("limit") || flags.has("after");
+}
+
+/** Prints the keys under a prefix, or one page of them, and returns their number. */
+function printPrefix(
+  kv: KvClient,
+  key: string,
+  flags: FlagSet,
+  terminal: Terminal,
+): Promise<number> {
+  const page = { limit: Number(flags.big("limit") ?? 0), after: flags.string("after") };
+  if (flags.bool("keys")) {
+    const separator = flags.string("separator", "/");
+    const names = isPaged(flags)
+      ? streamPage(kv.keysPage(key, separator, page), terminal)
+      : kv.streamKeys(key, separator);
+    return printKeys(names, wantsJson(flags), terminal);
+  }
+  const expiry = flags.bool("detailed");
+  const pairs = isPaged(flags)
+    ? streamPage(kv.listPage(key, { ...page, expiry }), terminal)
+    : kv.streamList(key, { expiry });
+  return printAll(pairs, flags, terminal);
+}
+
+/** Yields the rows of a page, and then says on standard error how to get the next one. */
+async function* streamPage<T>(
+  page: Promise<KvPage<T>>,
+  terminal: Terminal,
+): AsyncGenerator<readonly T[]> {
+  const { value, next } = await page;
+  yield value;
+  if (next !== undefined) terminal.error("More keys follow. Pass the last one as -after");
+}
 
 function printOne(pair: KvPair, flags: FlagSet, terminal: Terminal): void {
   if (flags.bool("detailed")) printDetails(pair, flags, terminal);
@@ -125,6 +170,7 @@ function printDetails(pair: KvPair, flags: FlagSet, terminal: Terminal): void {
     ["ModifyIndex", String(pair.modifyIndex)],
     ["Session", pair.session === "" ? "-" : pair.session],
   ];
+  if (pair.expiresAfter !== undefined) terminal.print(`ExpiresAfter     ${pair.expiresAfter}`);
   for (const [name, value] of rows) terminal.print(`${name.padEnd(17)}${value}`);
   if (pair.value.length === 0) terminal.print("Value");
   else printValue("Value            ", pair, flags, terminal);

@@ -1,5 +1,4 @@
 import { existsSync } from "node:fs";
-import { KvClient } from "../../api/client/index.ts";
 import { JsonSyntaxError, parseJsonFile } from "../../lib/util/encoding/json-parse.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { FileError } from "../../lib/util/file-error.ts";
@@ -7,23 +6,20 @@ import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.t
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import { decodeBase64 } from "../base64.ts";
 import type { Command } from "../command.ts";
-import {
-  failCommand,
-  formatTooManyArgsError,
-  reportCommandError,
-  withApiClient,
-} from "../command-helpers.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import { type ImportedKey, importKeys } from "../import-keys.ts";
 import { readTextArgument } from "../input.ts";
 
 interface Entry {
   readonly key: string;
   readonly flags: bigint;
   readonly value: string;
+  readonly expiresAfter: string | undefined;
 }
 
 export const kvImportCommand: Command = {
   usage: "kv import [options] DATA",
-  help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json",
+  help: "Imports keys from the output of kv export. DATA is a JSON string, @FILE, or - for standard input:\n\n    $ kvorum kv import @config.json\n\nThe whole input is validated first, and then written in order, in transactions of up to 64 keys. After a failure, the command reports which keys were written.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     NAMESPACE_FLAG,
@@ -50,27 +46,19 @@ export const kvImportCommand: Command = {
         return failCommand(terminal, `Cannot unmarshal data: ${error.message}`);
       throw error;
     }
-    return withApiClient(
-      { flags, terminal, errorPrefix: "Error! Failed writing data" },
-      async (client) => {
-        const kv = new KvClient(client);
-        for (const { key: exportedKey, flags: kvFlags, value } of entries) {
-          const key = addPrefix(flags.string("prefix"), exportedKey);
-          const bytes = tryDecodeBase64(value);
-          if (bytes instanceof BadRequestError)
-            return failCommand(
-              terminal,
-              `Error base 64 decoding value for key ${key}: ${bytes.message}`,
-            );
-          try {
-            await kv.put(key, bytes, kvFlags === 0n ? {} : { flags: kvFlags });
-          } catch (error) {
-            return reportCommandError(error, `Error! Failed writing data for key ${key}`, terminal);
-          }
-          terminal.print(`Imported: ${key}`);
-        }
-        return 0;
-      },
+    const writes: ImportedKey[] = [];
+    for (const entry of entries) {
+      const key = addPrefix(flags.string("prefix"), entry.key);
+      const value = tryDecodeBase64(entry.value);
+      if (value instanceof BadRequestError)
+        return failCommand(
+          terminal,
+          `Error base 64 decoding value for key ${key}: ${value.message}`,
+        );
+      writes.push({ key, value, flags: entry.flags, expiresAfter: entry.expiresAfter });
+    }
+    return withApiClient({ flags, terminal, errorPrefix: "Error! Failed writing data" }, (client) =>
+      importKeys(client, writes, terminal),
     );
   },
 };
@@ -97,6 +85,7 @@ function readEntries(text: string): readonly Entry[] {
       key: parseStringField(getField("key"), "key"),
       flags: parseFlagsField(getField("flags")),
       value: parseStringField(getField("value"), "value"),
+      expiresAfter: parseStringField(getField("expiresafter"), "expiresAfter") || undefined,
     };
   });
 }
@@ -112,7 +101,7 @@ function parseStringField(value: JsonValue | undefined, name: string): string {
 
 function parseFlagsField(value: JsonValue | undefined): bigint {
   if (value === undefined || value === null) return 0n;
-  if (typeof value === "bigint" && value >= 0n) return value;
+  if (typeof value === "bigint" && value >= 0n && value < 2n ** 64n) return value;
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return BigInt(value);
   throw new BadRequestError(
     `json: cannot unmarshal ${typeof value} into Go struct field Entry.flags of type uint64`,

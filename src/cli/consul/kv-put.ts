@@ -24,6 +24,12 @@ export const kvPutCommand: Command = {
       kind: "bool",
       help: "Writes only if the key has not changed since -modify-index.",
     },
+    { name: "detailed", kind: "bool", help: "Also prints the key's new ModifyIndex." },
+    {
+      name: "expires-after",
+      kind: "string",
+      help: "Deletes the key after this time, such as 30s.",
+    },
     { name: "flags", kind: "uint", help: "Application-defined number to store with the key." },
     { name: "modify-index", kind: "uint", help: "The ModifyIndex that -cas expects." },
     NAMESPACE_FLAG,
@@ -53,8 +59,11 @@ export const kvPutCommand: Command = {
     return withApiClient(
       { flags, terminal, errorPrefix: "Error! Failed writing data" },
       async (client) => {
-        const written = await new KvClient(client).put(key, value, buildPutQuery(flags));
-        return report(key, written, flags, terminal);
+        const written = await new KvClient(client).putIndexed(key, value, buildPutQuery(flags));
+        const code = report(key, written.value, flags, terminal);
+        if (written.value && flags.bool("detailed"))
+          terminal.print(`ModifyIndex      ${written.index === "0" ? "-" : written.index}`);
+        return code;
       },
     );
   },
@@ -67,7 +76,8 @@ async function readValue(data: string, flags: FlagSet, terminal: Terminal): Prom
 
 function buildPutQuery(flags: FlagSet): Query {
   const kvFlags = flags.big("flags") ?? 0n;
-  const common: Query = kvFlags === 0n ? {} : { flags: kvFlags };
+  const expiresAfter = flags.has("expires-after") ? flags.string("expires-after") : undefined;
+  const common: Query = { flags: kvFlags === 0n ? undefined : kvFlags, expiresAfter };
   if (flags.bool("cas")) return { ...common, cas: flags.big("modify-index") };
   if (flags.bool("acquire")) return { ...common, acquire: flags.string("session") };
   return flags.bool("release") ? { ...common, release: flags.string("session") } : common;

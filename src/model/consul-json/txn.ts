@@ -1,7 +1,9 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { createTypeMismatchError } from "../../lib/util/encoding/go-json.ts";
 import { quoteGoString } from "../../lib/util/encoding/go-quote.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
+import { parseKeyLifetimeMs } from "../../lib/util/net/key-lifetime.ts";
 import { getCatalogNodeError, getServiceInstanceError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
@@ -39,6 +41,7 @@ const kvOp = goStruct("api.KVTxnOp", {
   Flags: goUint64,
   Index: raftIndexField,
   Session: goString,
+  ExpiresAfter: optional(goString),
 });
 const node = goStruct("api.Node", {
   Partition: unsupportedEnterpriseField,
@@ -103,7 +106,7 @@ const CATALOG_VERBS: readonly string[] = [
 /**
  * Decodes a `/v1/txn` body. Empty operations are dropped, and an unknown verb becomes an operation
  * that fails. `datacenter` is the default for nodes that do not specify one. Throws
- * `JsonDecodeError`.
+ * `JsonDecodeError`, or `BadRequestError` for an invalid lifetime.
  */
 export function decodeTxn(body: JsonValue, datacenter: string): TxnBody {
   if (body !== null && !isJsonArray(body))
@@ -120,10 +123,17 @@ function isWrite(decoded: DecodedTxnOp): boolean {
 }
 
 function toTxnOp(decoded: DecodedTxnOp, datacenter: string): TxnOp | undefined {
-  if (decoded.KV !== undefined) return toKvOp(decoded.KV);
+  if (decoded.KV !== undefined) return addLifetime(toKvOp(decoded.KV), decoded.KV.ExpiresAfter);
   if (decoded.Node !== undefined) return toNodeOp(decoded.Node, datacenter);
   if (decoded.Service !== undefined) return toServiceOp(decoded.Service);
   return decoded.Check === undefined ? undefined : toCheckOp(decoded.Check);
+}
+
+function addLifetime(op: TxnOp, lifetime: string | undefined): TxnOp {
+  if (lifetime === undefined || op.kind !== "kv") return op;
+  if (op.op.verb !== "set" && op.op.verb !== "cas")
+    throw new BadRequestError(`ExpiresAfter applies to set and cas, not to ${op.op.verb}`);
+  return { kind: "kv", op: { expiresAfterMs: parseKeyLifetimeMs(lifetime), ...op.op } };
 }
 
 function toKvOp(decoded: NonNullable<DecodedTxnOp["KV"]>): TxnOp {

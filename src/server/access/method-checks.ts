@@ -84,6 +84,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
     authorize: ({ authorizer }, { key }) =>
       requirePermission(authorizer.allows("key", key, "read")),
   },
+  "KV.Lifetime": {
+    authorize: ({ authorizer }, { key }) =>
+      requirePermission(authorizer.allows("key", key, "read")),
+  },
   "KV.List": {
     ...listsKeys,
     filter: ({ authorizer }, entries) =>

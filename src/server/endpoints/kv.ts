@@ -18,7 +18,13 @@ import { propose, type ServerContext, unwrapWriteOutcome } from "../context.ts";
 import { LARGE_TXN_READ_BYTES, MAX_TXN_READ_BYTES } from "../limits.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import type { ReadStreamLimiter } from "../reads/read-streams.ts";
-import { isReadOnlyOp, PageScan, READ_PAGE_BYTES, type StateStore } from "../state/index.ts";
+import {
+  type CommandResults,
+  isReadOnlyOp,
+  PageScan,
+  READ_PAGE_BYTES,
+  type StateStore,
+} from "../state/index.ts";
 import { splitBySize } from "./assemble.ts";
 import { normalizeTxn } from "./registration.ts";
 import { labelKvOp, labelTxnOp } from "./write-labels.ts";
@@ -29,8 +35,8 @@ const RESULT_OVERHEAD_BYTES = 128;
 /** Applies a KV write. Returns false if its condition fails or the key is under lock-delay. */
 export async function applyKv(
   context: ServerContext,
-  { write, options }: MethodRequest<"KV.Apply">,
-): Promise<boolean> {
+  { write, options, wantsIndex }: MethodRequest<"KV.Apply">,
+): Promise<boolean | number> {
   if (write.verb !== "delete-tree" && write.key === "")
     throw new KvorumError("internal", "Must provide key");
   const delayed = getLockDelayedKey(context, write);
@@ -43,17 +49,19 @@ export async function applyKv(
   const { clock } = context.platform;
   const startedAt = clock.now();
   const label = labelKvOp(context, write, options.token);
-  const applied =
+  const outcome =
     write.verb === "lock"
-      ? await applyLock(context, write, label)
-      : unwrapWriteOutcome(await propose(context, "kv.write", write, label));
+      ? await applyLock(context, write, label, options.token)
+      : await propose(context, "kv.write", write, label, options.token);
+  const isApplied = unwrapWriteOutcome(outcome);
+  const result = wantsIndex === true ? (outcome.index ?? isApplied) : isApplied;
   context.metrics.kvApply.observe(clock.now() - startedAt);
-  if (write.verb !== "unlock") return applied;
+  if (write.verb !== "unlock") return result;
   // Wake the waiters before replying. Otherwise the previous holder would always reacquire the lock
   // first.
   await new Promise<void>((resolve) => clock.soon(resolve));
   context.lockHandover.recordRelease(context.state.kv.get(write.key).value, write.session);
-  return applied;
+  return result;
 }
 
 /** Applies a transaction. Large results are returned in pages if the caller accepts those. */
@@ -77,19 +85,23 @@ async function applyLock(
   context: ServerContext,
   write: KvWriteOp & { readonly verb: "lock" },
   label: WriteLabel,
-): Promise<boolean> {
+  token: string,
+): Promise<CommandResults["kv.write"]> {
   await context.lockHandover.waitForTurn(write.session, context.state.kv.get(write.key).value);
   const isUnavailable = (): boolean =>
     context.state.kv.wouldFailCondition(write) || context.lockDelays.isDelayed(write.key);
-  return context.lockAttempts.run(
+  let outcome: CommandResults["kv.write"] = { kind: "done", value: false };
+  await context.lockAttempts.run(
     write.key,
     async () => {
       if (needsBarrier(context, [write])) await context.raft.readBarrier();
       if (isUnavailable()) return false;
-      return unwrapWriteOutcome(await propose(context, "kv.write", write, label));
+      outcome = await propose(context, "kv.write", write, label, token);
+      return unwrapWriteOutcome(outcome);
     },
     isUnavailable,
   );
+  return outcome;
 }
 
 /**

@@ -11,6 +11,7 @@ import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
 import type { CoordinateUpdateBatcher } from "../leader/coordinate-batch.ts";
+import type { KeyExpiry } from "../leader/key-expiry.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import type { LeaderTaskRunner } from "../leader/tasks.ts";
 import type { OnDemandNotifier } from "../notifications.ts";
@@ -58,6 +59,7 @@ export type LeaderMethodName = MethodsWith<{ by: "leader" }>;
 export interface LeaderDeps extends OrchestratorDeps {
   readonly leaderTasks: LeaderTaskRunner;
   readonly timers: SessionTimers;
+  readonly keyExpiry: KeyExpiry;
   readonly autopilot: Autopilot;
   readonly coordinates: CoordinateUpdateBatcher;
   readonly replicator: AclReplicator;
@@ -98,6 +100,7 @@ type LeaderEndpoints = { readonly [M in LeaderMethodName]: LeaderEndpoint<M> };
 /** A method of the orchestrator needs an entry only if the server adds a step of its own. */
 const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<LeaderEndpoints> = {
   "KV.Apply": ({ context }, request) => applyKv(context, request),
+  "KV.Lifetime": ({ keyExpiry }, { key }) => keyExpiry.readLifetime(key),
   "Txn.Apply": ({ context, streams }, request) => applyTxn(context, streams, request),
   "Session.Create": ({ context }, request) => createSession(context, request),
   "Session.Destroy": ({ context }, request) => destroySession(context, request),

@@ -23,6 +23,7 @@ import { ServerAddressUpdater } from "./addresses.ts";
 import { Autopilot } from "./autopilot.ts";
 import { gateTaskOnLogVersion, raiseClusterVersion } from "./cluster-version.ts";
 import { CoordinateUpdateBatcher } from "./coordinate-batch.ts";
+import { KeyExpiry } from "./key-expiry.ts";
 import { MemberReconciler } from "./reconcile-members.ts";
 import { SessionTimers } from "./session-ttl.ts";
 import { LeaderTaskRunner } from "./tasks.ts";
@@ -50,6 +51,7 @@ export function startLeaderTasks(
   const replicator = new AclReplicator(context, datacenters);
   const timers = new SessionTimers(context, rpc.deadlines);
   const tombstones = new TombstoneGc(context);
+  const keyExpiry = new KeyExpiry(context);
   const autopilot = new Autopilot(context);
   const addresses = new ServerAddressUpdater(context);
   const members = new MemberReconciler(context);
@@ -62,6 +64,10 @@ export function startLeaderTasks(
         return timers.cancel(event.id);
       case "tombstone":
         return tombstones.hint(event.index);
+      case "key-timer":
+        return keyExpiry.recordWrite();
+      case "expiry-clock":
+        return keyExpiry.setClock(event.clockMs);
       case "lock-freed":
         return; // `StateEventPublisher` tracks lock delays on every server.
       case "happened":
@@ -81,6 +87,7 @@ export function startLeaderTasks(
       { name: "restores", start: () => abortAbandonedRestore(context) },
       { name: "session timers", start: (term) => timers.start(term) },
       { name: "tombstones", start: (term) => tombstones.start(term) },
+      { name: "key expiry", start: (term) => keyExpiry.start(term) },
       { name: "removals", start: (term) => startRemovalTombstoneGc(context, term) },
       { name: "addresses", start: (term) => addresses.start(term) },
       { name: "coordinates", start: (term) => coordinates.start(term) },
@@ -126,6 +133,7 @@ export function startLeaderTasks(
     hub.onReplaced(() => {
       if (leaderTasks.term !== undefined) restoredInTerm = context.raft.status().term;
       tombstones.reset();
+      keyExpiry.setClock();
       leaderTasks.restart();
     }),
   );
@@ -133,6 +141,7 @@ export function startLeaderTasks(
     context,
     leaderTasks,
     timers,
+    keyExpiry,
     autopilot,
     coordinates,
     orchestrator,

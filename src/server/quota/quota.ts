@@ -198,7 +198,7 @@ export class StoreQuota implements Disposable {
   #reservePlain(write: KvWriteOp): number | undefined {
     if (!("value" in write)) return 0;
     for (const { prefix } of this.#prefixes) if (write.key.startsWith(prefix)) return undefined;
-    const bytes = measureKvEntry(write.key, write.value);
+    const bytes = measureKvEntry(write.key, write);
     if (!this.memory.isFarBelowQuota(bytes)) return undefined;
     this.#plainBytes += bytes;
     return bytes;

@@ -5,6 +5,7 @@ import type { RestoreStep } from "./restore/step.ts";
 import { AUTOPILOT_COMMANDS } from "./tables/autopilot.ts";
 import { COORDINATE_COMMANDS } from "./tables/coordinates.ts";
 import { KV_COMMANDS } from "./tables/kv.ts";
+import { KV_EXPIRY_COMMANDS } from "./tables/kv-expiry.ts";
 import { KV_TOMBSTONE_COMMANDS } from "./tables/kv-tombstones.ts";
 import { QUERY_COMMANDS } from "./tables/queries.ts";
 import { CATALOG_COMMANDS } from "./tables/register.ts";
@@ -14,6 +15,7 @@ import { TXN_COMMANDS } from "./txn.ts";
 /** The commands that change tables. The store itself applies `restore` and `version.raise`. */
 export const STATE_MACHINE_COMMANDS = {
   ...KV_COMMANDS,
+  ...KV_EXPIRY_COMMANDS,
   ...KV_TOMBSTONE_COMMANDS,
   ...SESSION_COMMANDS,
   ...CATALOG_COMMANDS,

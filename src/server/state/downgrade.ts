@@ -24,7 +24,9 @@ const VERSIONED_ROOTS: ReadonlySet<string> = new Set(
  * command itself.
  */
 export function hasVersionedFields(type: string): boolean {
-  return VERSIONED_ROOTS.has(type);
+  // Plain writes must not wait for a new leader to learn the version. An agent asks for the version
+  // before it sends a lifetime.
+  return type !== "kv.write" && VERSIONED_ROOTS.has(type);
 }
 
 /**

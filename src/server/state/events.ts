@@ -17,6 +17,9 @@ export type StateEvent =
   | ({ readonly kind: "lock-freed" } & LockDelay)
   | { readonly kind: "session-created"; readonly session: Session }
   | { readonly kind: "session-ended"; readonly id: string }
+  /** A key was written with a lifetime. */
+  | { readonly kind: "key-timer" }
+  | { readonly kind: "expiry-clock"; readonly clockMs: number }
   /** Tombstones were created at this index. `kv.reap` deletes them later. */
   | { readonly kind: "tombstone"; readonly index: number }
   /** An event to record in the journal. */

@@ -91,6 +91,14 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["ports"],
   ),
 
+  // Keys
+  ...declareRequired(
+    7,
+    ["catalog.kv/", "kv.write/", "txn/ops.op.", "txn.remove/ops.op."],
+    ["expiresAfterMs"],
+  ),
+  ...declareRequired(7, ["catalog.keyTimers/"], ["key", "index", "deadlineMs"]),
+
   // Transactions
   ...declareRequired(3, ["txn/", "txn.remove/"], ["ops.op.verb=get-or-empty"]),
 

@@ -30,6 +30,7 @@ export { type CommandObserver, StateStore } from "./store.ts";
 export { findCheck } from "./tables/checks.ts";
 export { INTERNAL_CONFIG_KIND } from "./tables/config-entry-reader.ts";
 export { getSessionCheckIds } from "./tables/definitions.ts";
+export { listDueTimers, readExpiryClock } from "./tables/kv-expiry.ts";
 export type { AclFilteredKeyRange } from "./tables/kv-reader.ts";
 export { TOMBSTONE_COMPACTION_LOG_VERSION } from "./tables/kv-tombstones.ts";
 export { findNode } from "./tables/nodes.ts";

@@ -8,6 +8,8 @@
 const TREE_ENTRY_BYTES = 64;
 /** Overhead of one KV entry: the row object, its flags and its value's string header. */
 const KV_ENTRY_BYTES = 128;
+/** Overhead of a lifetime: its field and the timer's row, without the timer's copy of the key. */
+const KEY_TIMER_BYTES = 192;
 const STRING_BYTES = 24;
 const BOXED_NUMBER_BYTES = 16;
 const OBJECT_BYTES = 56;
@@ -33,8 +35,14 @@ export function measureIndexEntry(key: string): number {
   return TREE_ENTRY_BYTES + key.length;
 }
 
-export function measureKvEntry(key: string, value: { readonly length: number }): number {
-  return TREE_ENTRY_BYTES + KV_ENTRY_BYTES + key.length + value.length;
+interface KvContent {
+  readonly value: { readonly length: number };
+  readonly expiresAfterMs?: number | undefined;
+}
+
+export function measureKvEntry(key: string, { value, expiresAfterMs }: KvContent): number {
+  const timerBytes = expiresAfterMs === undefined ? 0 : KEY_TIMER_BYTES + key.length;
+  return TREE_ENTRY_BYTES + KV_ENTRY_BYTES + key.length + value.length + timerBytes;
 }
 
 /** Returns the size of a row of plain data and its primary key. */

@@ -19,6 +19,7 @@ export function formatSnapshotRecord({ name, body }: SnapshotRecord): JsonValue 
     LockIndex: entry.lockIndex,
     CreateIndex: entry.createIndex,
     ModifyIndex: entry.modifyIndex,
+    ...(entry.expiresAfterMs !== undefined && { ExpiresAfterMs: entry.expiresAfterMs }),
   };
 }
 

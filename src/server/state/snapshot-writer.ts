@@ -1,7 +1,7 @@
 import { encodeMsgpack } from "../../lib/util/encoding/msgpack.ts";
 import type { KvEntry } from "../../model/index.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
-import { KV_HEADER_BYTES } from "./tables/kv-record.ts";
+import { KV_HEADER_BYTES, KV_LIFETIME_BYTES } from "./tables/kv-record.ts";
 
 /**
  * A record header is a one-byte type and a four-byte big-endian length. The body is MessagePack,
@@ -46,8 +46,9 @@ export class SnapshotChunkWriter {
   }
 
   addKv(record: number, entry: KvEntry): void {
-    const { key, value, session } = entry;
-    const head = this.#begin(record, KV_HEADER_BYTES + key.length + value.length + session.length);
+    const { key, value, session, expiresAfterMs } = entry;
+    const size = KV_HEADER_BYTES + key.length + value.length + session.length;
+    const head = this.#begin(record, size + (expiresAfterMs === undefined ? 0 : KV_LIFETIME_BYTES));
     const to = this.#buffer;
     to.writeUInt32BE(key.length, head);
     to.writeUInt32BE(value.length, head + 4);
@@ -61,6 +62,7 @@ export class SnapshotChunkWriter {
     to.write(key, texts, "latin1");
     to.write(value, texts + key.length, "latin1");
     if (session !== "") to.write(session, texts + key.length + value.length, "latin1");
+    if (expiresAfterMs !== undefined) to.writeDoubleBE(expiresAfterMs, head + size);
   }
 
   /** Returns the bytes written since the last call. The caller owns the buffer. */

@@ -378,7 +378,7 @@ export class StateStore implements TableReadContext {
 
   #advanceTo(index: number, type: CommandType): void {
     this.#lastIndex = index;
-    if (type !== "kv.write" && type !== "kv.reap" && type !== "kv.compact")
+    if (type !== "kv.write" && type !== "kv.reap" && type !== "kv.compact" && type !== "kv.expire")
       this.#catalogIndex = index;
   }
 

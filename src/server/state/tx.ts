@@ -30,6 +30,8 @@ export class WriteTx {
   #deferred: Steps[] | undefined;
   /** Identifies the scans of a node's services that this command need not repeat. */
   serviceScans: Set<string> | undefined;
+  /** The modify index of the last key that this command wrote without changing it. */
+  unchangedKeyIndex: number | undefined;
 
   constructor(tables: StateTables, index: number, recordedVersion: number) {
     this.recordedVersion = recordedVersion;

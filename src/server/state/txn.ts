@@ -30,7 +30,7 @@ export const TXN_COMMANDS = {
     number: 7,
     since: 0,
     body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(txnOpSchema) }),
-    apply: (tx, { ops }) => runTxn(tx, ops),
+    apply: (tx, { ops }) => applyTxn(tx, ops),
   }),
   /**
    * A transaction that also records a tombstone for each service or check that it deletes, as
@@ -43,9 +43,14 @@ export const TXN_COMMANDS = {
       ops: list(txnOpSchema),
       at: integerSchema,
     }),
-    apply: (tx, { ops, at }) => runTxn(tx, ops, at),
+    apply: (tx, { ops, at }) => applyTxn(tx, ops, at),
   }),
 };
+
+function applyTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): TxnResponse {
+  const { results, errors } = runTxn(tx, ops, removedAt);
+  return errors.length > 0 ? { results, errors } : { results, errors, index: tx.index };
+}
 
 /**
  * Runs the operations in order, each seeing the effects of earlier ones. Continues after a failure
@@ -75,7 +80,7 @@ export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): 
       yield 1;
     }
   }
-  // KV operations defer only the cleanup of the lock index, on which none of their results depend.
+  // KV operations defer only the cleanup of locks and timers, on which no result depends.
   // It can therefore run last, and a failed transaction can skip it.
   const isKvOnly = ops.every(({ kind }) => kind === "kv" || kind === "refused");
   for (const [opIndex, op] of ops.entries()) {

@@ -13,6 +13,7 @@ import { operatorFeature } from "./operations/operator.ts";
 import { archiveFeature, consulImportFeature } from "./operations/snapshots.ts";
 import { tenantsFeature } from "./operations/tenants.ts";
 import { slowTermsFeature } from "./slow-terms.ts";
+import { expiryFeature } from "./store/expiry.ts";
 import { storeFeature } from "./store/feature.ts";
 import { mirrorsFeature } from "./store/mirrors.ts";
 import { prefixQuotaFeature } from "./store/prefix-quota.ts";
@@ -28,6 +29,7 @@ export const FEATURES: readonly Feature[] = [
   engineFaultsFeature,
   storeFeature,
   mirrorsFeature,
+  expiryFeature,
   volumesFeature,
   registrationsFeature,
   ...FRONT_END_FEATURES,

@@ -40,7 +40,7 @@ describe("kv get", () => {
   it("prints all metadata with -detailed, including flags above 2^53", async () => {
     const response = `[{"LockIndex":2,"Key":"a","Flags":18446744073709551615,"Value":"MQ==","Session":"s-1","CreateIndex":7,"ModifyIndex":9}]`;
     const { out } = await runWithAgent(
-      [{ request: "GET /v1/kv/a", answer: response }],
+      [{ request: "GET /v1/kv/a?expiry=", answer: response }],
       ["kv", "get", "-detailed", "a"],
     );
     assert.equal(
@@ -234,6 +234,13 @@ describe("kv put", () => {
     );
   });
 
+  it("fails if the agent would ignore a lifetime", async () => {
+    const script = [{ request: "PUT /v1/expiry/kv/k?expires-after=5s", status: 404 }];
+    const { code, err } = await runWithAgent(script, ["kv", "put", "-expires-after=5s", "k"]);
+    assert.equal(code, 1);
+    assert.match(err, /does not support keys that expire/);
+  });
+
   it("percent-encodes special characters in the key", async () => {
     await runWithAgent(
       [{ request: "PUT /v1/kv/%C3%A4%20%3F%25%23/b/", answer: "true" }],
@@ -302,7 +309,7 @@ describe("kv export and import", () => {
     assert.equal(
       (
         await runWithAgent(
-          [{ request: "GET /v1/kv/d?recurse=", answer: response }],
+          [{ request: "GET /v1/kv/d?expiry=&recurse=", answer: response }],
           ["kv", "export", "/d"],
         )
       ).out,
@@ -311,7 +318,7 @@ describe("kv export and import", () => {
     assert.equal(
       (
         await runWithAgent(
-          [{ request: "GET /v1/kv/d?recurse=", status: 404 }],
+          [{ request: "GET /v1/kv/d?expiry=&recurse=", status: 404 }],
           ["kv", "export", "d"],
         )
       ).out,
@@ -319,10 +326,34 @@ describe("kv export and import", () => {
     );
   });
 
+  it("reports which keys were written when an import fails", async () => {
+    const input = JSON.stringify(Array.from({ length: 67 }, (_, at) => ({ key: `k${at}` })));
+    const txn = { request: "PUT /v1/txn" };
+    const start = [{ request: "PUT /v1/kv/k0?cas=9007199254740991", answer: "false" }, txn];
+    const run = (...rest: readonly Exchange[]) =>
+      runWithAgent([...start, ...rest], ["kv", "import", input]);
+    const denied = await run(
+      { ...txn, status: 409 },
+      { request: "PUT /v1/kv/k64", answer: "true" },
+      { request: "PUT /v1/kv/k65", status: 403 },
+    );
+    assert.match(denied.out, /Imported: k64\n$/);
+    assert.match(denied.err, /for key k65: .*\nImported the first 65 of 67 keys.\n/);
+    const unknown = await run({ ...txn, status: 500 });
+    assert.match(unknown.err, /first 64 of 67 keys. The next 3 may have been written/);
+    assert.deepEqual([denied.code, unknown.code], [1, 1]);
+  });
+
   it("imports exported entries", async () => {
     const script = [
-      { request: "PUT /v1/kv/d/", body: "", answer: "true" },
-      { request: "PUT /v1/kv/d/x%26?flags=18446744073709551615", body: "1", answer: "true" },
+      {
+        request: "PUT /v1/kv/d/x%26?cas=9007199254740991&flags=18446744073709551615",
+        answer: "false",
+      },
+      {
+        request: "PUT /v1/txn",
+        body: '[{"KV":{"Verb":"set","Key":"d/","Value":"","Flags":0}},{"KV":{"Verb":"set","Key":"d/x\\u0026","Value":"MQ==","Flags":18446744073709551615}}]',
+      },
     ];
     assert.equal(
       (await runWithAgent(script, ["kv", "import", "-"], { input: exported })).out,

@@ -22,7 +22,7 @@ describe("synchronous read fast path", () => {
     assert.ok(found);
     return found;
   };
-  const put = async (node: RunningServer, name: string, value: string): Promise<boolean> =>
+  const put = async (node: RunningServer, name: string, value: string): Promise<unknown> =>
     node.backend.call("KV.Apply", {
       write: { verb: "set", key: utf8ToByteString(name), value: Buffer.from(value), flags: 0n },
       options: WRITE,

@@ -35,7 +35,7 @@ describe("a follower that lags behind the leader", () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  const put = async (value: string): Promise<boolean> =>
+  const put = async (value: string): Promise<unknown> =>
     cluster.leader.backend.call("KV.Apply", {
       write: { verb: "set", key, value: Buffer.from(value), flags: 0n },
       options: write,

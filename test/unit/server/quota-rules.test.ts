@@ -41,7 +41,7 @@ describe("the quota's rules", () => {
         const label = owner.length === 1 ? labelUpkeep("workloads", owner) : DATA_WRITE;
         const name = `${owner}/${random.int(60)}`;
         const op = random.int(6) === 0 ? remove(name) : put(name, random.int(40_000));
-        const added = ("value" in op ? measureKvEntry(name, op.value) : 0) - rows.bytesAt(name);
+        const added = ("value" in op ? measureKvEntry(name, op) : 0) - rows.bytesAt(name);
         const fitsPrefix = owner !== "app" || rows.bytesUnder("app/") + added <= PREFIX_BYTES;
         const fits = fitsPrefix && bench.sizeBytes + added <= QUOTA_BYTES;
         const passed = await (random.int(2) === 0

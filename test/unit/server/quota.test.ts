@@ -89,6 +89,7 @@ const AT_QUOTA: {
       { ...set("old", "x".repeat(5_000)), verb: "unlock", session: SESSION },
     ],
   },
+  "kv.expire": { admitted: [{ clockMs: 1, appliedIndex: 1, limit: 1 }] },
   "kv.compact": { admitted: [{ upTo: 1, from: "" }] },
   "kv.reap": { admitted: [{ upTo: 1 }] },
   txn: {

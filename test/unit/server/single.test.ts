@@ -26,7 +26,7 @@ describe("a single server", () => {
   });
   after(() => cluster[Symbol.asyncDispose]());
 
-  const put = async (name: string, value: string): Promise<boolean> =>
+  const put = async (name: string, value: string): Promise<unknown> =>
     node.backend.call("KV.Apply", {
       write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n },
       options: WRITE,
@@ -48,7 +48,7 @@ describe("a single server", () => {
       },
       options: WRITE,
     });
-  const lock = async (name: string, id: string): Promise<boolean> =>
+  const lock = async (name: string, id: string): Promise<unknown> =>
     node.backend.call("KV.Apply", {
       write: { verb: "lock", key: key(name), value: Buffer.from("x"), flags: 0n, session: id },
       options: WRITE,

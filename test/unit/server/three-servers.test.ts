@@ -8,7 +8,7 @@ import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
 const key = utf8ToByteString;
-const put = async (node: RunningServer, name: string, value: string): Promise<boolean> =>
+const put = async (node: RunningServer, name: string, value: string): Promise<unknown> =>
   node.backend.call("KV.Apply", {
     write: { verb: "set", key: key(name), value: Buffer.from(value), flags: 0n },
     options: WRITE,

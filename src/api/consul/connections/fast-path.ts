@@ -26,7 +26,14 @@ import { normalizeRequestHeaders } from "./normalize-headers.ts";
 import { formatProtocolError } from "./protocol-errors.ts";
 
 /** High-traffic paths that the fast path serves. Their only streams are large lists. */
-const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/", "/v1/health/"];
+const FAST_PATH_PREFIXES = [
+  "/v1/kv/",
+  "/v1/txn",
+  "/v1/session/",
+  "/v1/catalog/",
+  "/v1/health/",
+  "/v1/expiry/",
+];
 
 /**
  * Serves simple requests without node:http, at half the cost. If a socket read contains anything

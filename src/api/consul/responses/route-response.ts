@@ -142,3 +142,8 @@ export function buildQueryMetaHeaders(meta: ReadMeta): string[] {
   ];
   return meta.filteredByAcls === true ? headers.concat(FILTERED_BY_ACLS_HEADERS) : headers;
 }
+
+/** Returns the header with a write's index, if the servers reported one. */
+export function buildWriteHeaders(index: number | boolean | undefined): readonly string[] {
+  return typeof index === "number" ? ["X-Kvorum-Index", String(index)] : NO_HEADERS;
+}

@@ -1,8 +1,10 @@
 import { type MaybeAsync, mapWhenReady } from "../../../lib/util/async/maybe-async.ts";
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
+import { formatDurationMs } from "../../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { flattenString } from "../../../lib/util/flat-string.ts";
 import { quoteJsonBytes } from "../../../lib/util/json.ts";
+import { parseKeyLifetimeMs } from "../../../lib/util/net/key-lifetime.ts";
 import {
   type KvEntry,
   KvListCache,
@@ -12,6 +14,7 @@ import {
   writeKvKeyList,
   writeSingleKvEntryList,
 } from "../../../model/index.ts";
+import { requireKeyExpiry } from "../connections/upgrade.ts";
 import { type KeyListFormat, parseKeyRange, respondWithKeys } from "../key-pages.ts";
 import {
   CHUNKED_BODY_LIMIT_MULTIPLIER,
@@ -31,12 +34,12 @@ import {
 import type { HttpApiRequest } from "../request.ts";
 import {
   buildQueryMetaHeaders,
+  buildWriteHeaders,
   bytesResponse,
   emptyResponse,
   FALSE_RESPONSE,
   jsonResponse,
   type RouteResponse,
-  TRUE_RESPONSE,
 } from "../responses/route-response.ts";
 import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../route.ts";
 
@@ -50,6 +53,10 @@ const KEY_NAMES: KeyListFormat<ByteString> = {
   writeRow: quoteJsonBytes,
   writeWhole: writeKvKeyList,
   maxWholeRows: MAX_WHOLE_KEY_LIST_ROWS,
+};
+const ENTRIES_WITH_EXPIRY: KeyListFormat<KvEntry> = {
+  getKey: ({ key }) => key,
+  writeRow: writeEntryWithExpiry,
 };
 /**
  * Headers that prevent browsers from rendering a raw KV value as a web page with the agent's
@@ -85,6 +92,7 @@ const kvGetRoute: Route = {
       "text",
       "With `recurse` or `keys`: return only keys that sort after this one, such as X-Kvorum-Next from the previous page",
     ),
+    queryParam("expiry", "presence", "Add ExpiresAfter to the entries of keys that expire"),
     queryParam("raw", "presence", "Return the raw value instead of JSON"),
     ...READ_PARAMETERS,
   ],
@@ -117,6 +125,7 @@ function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteRe
   if (!recurse) requireKey(rest);
   rejectNamespaceParam(call);
   if (recurse) {
+    const format = query.has("expiry") ? ENTRIES_WITH_EXPIRY : createEntriesFormat(rest);
     const range = parseKeyRange(call);
     return mapWhenReady(
       readListFromBackend(call, context, "KV.List", {
@@ -124,12 +133,13 @@ function kvRead(call: HttpApiRequest, context: RouteContext): MaybeAsync<RouteRe
         ...(range && { range }),
         options,
       }),
-      (found) => respondWithKeys(context, found, range, createEntriesFormat(rest)),
+      (found) => respondWithKeys(context, found, range, format),
     );
   }
+  const respond = query.has("expiry") ? entryWithExpiryResponse : entryResponse;
   return mapWhenReady(
     readFromBackendSyncOrAsync(call, context, "KV.Get", { key: flattenString(rest), options }),
-    query.has("raw") ? rawResponse : entryResponse,
+    query.has("raw") ? rawResponse : respond,
   );
 }
 
@@ -167,6 +177,34 @@ function entryResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse
     : jsonResponse(writeSingleKvEntryList(value), buildQueryMetaHeaders(meta));
 }
 
+function entryWithExpiryResponse(read: MethodResponse<"KV.Get">): RouteResponse {
+  if (read.value === undefined) return entryResponse(read);
+  return jsonResponse(`[${writeEntryWithExpiry(read.value)}]`, buildQueryMetaHeaders(read.meta));
+}
+
+function writeEntryWithExpiry(entry: KvEntry): string {
+  const json = writeKvEntry(entry);
+  if (entry.expiresAfterMs === undefined) return json;
+  return `${json.slice(0, -1)},"ExpiresAfter":"${formatDurationMs(entry.expiresAfterMs)}"}`;
+}
+
+const kvLifetimeRoute: Route = {
+  method: "GET",
+  path: "/v1/expiry/kv/*key",
+  description: "Read a key's lifetime and how much of it remains",
+  parameters: [pathParam("key", "The key, which may contain slashes"), ...WRITE_PARAMETERS],
+  body: NO_BODY,
+  responses: { 200: "ExpiresAfter and RemainingMs, or null if the key is missing or permanent" },
+  async handle(call, context) {
+    const request = { key: requireKey(call.rest), options: parseWriteOptions(call, context) };
+    await requireKeyExpiry(call, context);
+    const lifetime = await context.backend.call("KV.Lifetime", request);
+    if (lifetime === undefined) return jsonResponse("null");
+    const ExpiresAfter = formatDurationMs(lifetime.expiresAfterMs);
+    return jsonResponse(JSON.stringify({ ExpiresAfter, RemainingMs: lifetime.remainingMs }));
+  },
+};
+
 const kvPutRoute: Route = {
   method: "PUT",
   path: "/v1/kv/*key",
@@ -179,6 +217,7 @@ const kvPutRoute: Route = {
       "integer",
       "Write only if the key's ModifyIndex equals this value. With 0, write only if the key does not exist",
     ),
+    queryParam("expires-after", "duration", "Delete the key this long after its last write"),
     queryParam("acquire", "text", "Acquire the key's lock for this session"),
     queryParam("release", "text", "Release the key's lock held by this session"),
     ...WRITE_PARAMETERS,
@@ -195,8 +234,9 @@ const kvPutRoute: Route = {
       `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`,
   },
   responses: {
-    200: "true if the key was written, otherwise false",
+    200: "true if the key was written, otherwise false. X-Kvorum-Index has its ModifyIndex",
     400: "A parameter is invalid",
+    409: "The key is locked, and cannot expire",
     413: "The value is too large",
   },
   async handle(call, context) {
@@ -205,12 +245,13 @@ const kvPutRoute: Route = {
     const key = requireKey(call.rest);
     if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
     rejectConflictingParams(call, ["acquire", "cas", "release"]);
-    const write = parseKvWrite(key, call);
+    const write = addLifetime(parseKvWrite(key, call), call);
+    if ("expiresAfterMs" in write) await requireKeyExpiry(call, context);
     const options = parseWriteOptions(call, context);
     const done = await context.writes.run(call, options.datacenter, () =>
-      context.backend.call("KV.Apply", { write, options }),
+      context.backend.call("KV.Apply", { write, wantsIndex: true, options }),
     );
-    return done ? TRUE_RESPONSE : FALSE_RESPONSE;
+    return done ? jsonResponse("true", buildWriteHeaders(done)) : FALSE_RESPONSE;
   },
 };
 
@@ -226,7 +267,7 @@ const kvDeleteRoute: Route = {
   ],
   body: NO_BODY,
   responses: {
-    200: "true if the key was deleted or did not exist, otherwise false",
+    200: "true if the key was deleted or did not exist, otherwise false. X-Kvorum-Index has the write's index",
     400: "A parameter is invalid",
   },
   async handle(call, context) {
@@ -243,13 +284,26 @@ const kvDeleteRoute: Route = {
         : { verb: "delete", key };
     const done = await context.backend.call("KV.Apply", {
       write,
+      wantsIndex: true,
       options: parseWriteOptions(call, context),
     });
-    return done ? TRUE_RESPONSE : FALSE_RESPONSE;
+    return done ? jsonResponse("true", buildWriteHeaders(done)) : FALSE_RESPONSE;
   },
 };
 
-export const kvRoutes: readonly Route[] = [kvGetRoute, kvPutRoute, kvDeleteRoute];
+const kvExpiringPutRoute: Route = {
+  ...kvPutRoute,
+  path: "/v1/expiry/kv/*key",
+  description: "Write a key. Agents that would ignore `expires-after` lack this route",
+};
+
+export const kvRoutes: readonly Route[] = [
+  kvGetRoute,
+  kvPutRoute,
+  kvDeleteRoute,
+  kvLifetimeRoute,
+  kvExpiringPutRoute,
+];
 
 function requireKey(key: ByteString): ByteString {
   if (key === "") throw new BadRequestError("Missing key name");
@@ -265,6 +319,13 @@ function parseKvWrite(key: ByteString, call: HttpApiRequest): KvWriteOp {
   if (query.has("release"))
     return { verb: "unlock", key, value, flags, session: query.get("release") };
   return { verb: "set", key, value, flags };
+}
+
+function addLifetime(write: KvWriteOp, { query }: HttpApiRequest): KvWriteOp {
+  if (!query.has("expires-after")) return write;
+  if (write.verb !== "set" && write.verb !== "cas")
+    throw new BadRequestError("A lock cannot have expires-after. Give its session a TTL instead");
+  return { expiresAfterMs: parseKeyLifetimeMs(query.get("expires-after")), ...write };
 }
 
 function parseCasIndex(call: HttpApiRequest): number {

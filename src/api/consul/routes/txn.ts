@@ -10,7 +10,7 @@ import {
   writeTxnResult,
 } from "../../../model/index.ts";
 import { decodeBody } from "../body.ts";
-import { requireUpgradedServers } from "../connections/upgrade.ts";
+import { requireKeyExpiry, requireUpgradedServers } from "../connections/upgrade.ts";
 import { addLiveAgentWarning } from "../live-agent.ts";
 import {
   parseReadOptions,
@@ -19,76 +19,92 @@ import {
   readListFromBackend,
 } from "../reads.ts";
 import { type ListFormat, respondWithList, selectListRows } from "../responses/list-response.ts";
-import { buildQueryMetaHeaders, jsonResponse } from "../responses/route-response.ts";
+import {
+  buildQueryMetaHeaders,
+  buildWriteHeaders,
+  jsonResponse,
+} from "../responses/route-response.ts";
 import type { Route, RouteContext } from "../route.ts";
 
 /** Maximum number of operations per transaction, as in Consul. */
 const MAX_OPS = 128;
 
-export const txnRoutes: readonly Route[] = [
-  {
-    method: "PUT",
-    path: "/v1/txn",
-    description: "Apply a list of operations atomically",
-    parameters: READ_PARAMETERS,
-    body: {
-      kind: "collect",
-      type: "application/json",
-      description: "A list of operations: KV, Node, Service, Check",
-      limit: (config) => ({ announced: bodyLimit(config), collected: bodyLimit(config) }),
-      tooLarge: (size, limit) =>
-        `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#txn_max_req_len.`,
-    },
-    responses: {
-      200: "The results. X-Kvorum-Warning is set if a modified node has a live agent",
-      400: "The request body is invalid",
-      409: "The transaction was rolled back; the body lists the errors",
-      413: "The request is too large, has too many operations, or both writes and reads more than 64 MiB",
-    },
-    async handle(call, context) {
-      const request = decodeBody(
-        call.body,
-        (body) => decodeTxn(body, context.config.datacenter),
-        "Failed to parse body: ",
-      );
-      if (request.requestedCount > MAX_OPS)
-        throw new KvorumError(
-          "too-large",
-          `Transaction contains too many operations (${request.requestedCount} > ${MAX_OPS})`,
-        );
-      for (const op of request.ops) rejectLargeValue(op, context);
-      const feature = request.ops.map(getNewerFeature).find((name) => name !== undefined);
-      if (feature !== undefined) await requireUpgradedServers(call, context, feature);
-      if (request.writes) {
-        const options = parseWriteOptions(call, context);
-        const paged = { datacenter: options.datacenter, token: options.token, acceptsPages: true };
-        const { results, errors, more } = await context.writes.run(call, options.datacenter, () =>
-          context.backend.call("Txn.Apply", { ops: request.ops, options: paged }),
-        );
-        if (errors.length > 0) return jsonResponse(formatTxnErrors(errors, ""), [], 409);
-        return addLiveAgentWarning(
-          respondWithList(context, { value: results, more }, createResultsFormat(""), []),
-          context,
-          writtenNodes(request.ops),
-          options,
-        );
-      }
-      const options = { ...parseReadOptions(call, context), minIndex: 0 };
-      const read = await readListFromBackend(call, context, "Txn.Read", {
-        ops: request.ops,
-        options,
-      });
-      const { value, meta } = read;
-      const metaFields = `,"Index":0,"LastContact":${Math.trunc(meta.lastContactMs) * 1_000_000},"KnownLeader":${meta.knownLeader},"ConsistencyLevel":""`;
-      // Transactions do not support blocking, so the index header is omitted.
-      const headers = buildQueryMetaHeaders(meta).slice(2);
-      if (value.errors.length > 0)
-        return jsonResponse(formatTxnErrors(value.errors, metaFields), headers, 409);
-      const results = selectListRows(read, (page) => page.results);
-      return respondWithList(context, results, createResultsFormat(metaFields), headers);
-    },
+const txnRoute: Route = {
+  method: "PUT",
+  path: "/v1/txn",
+  description: "Apply a list of operations atomically",
+  parameters: READ_PARAMETERS,
+  body: {
+    kind: "collect",
+    type: "application/json",
+    description:
+      "A list of operations: KV, Node, Service, Check. KV set and cas take ExpiresAfter, such as 30s",
+    limit: (config) => ({ announced: bodyLimit(config), collected: bodyLimit(config) }),
+    tooLarge: (size, limit) =>
+      `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#txn_max_req_len.`,
   },
-];
+  responses: {
+    200: "The results. X-Kvorum-Index has a write's index. X-Kvorum-Warning is set if a modified node has a live agent",
+    400: "The request body is invalid",
+    409: "The transaction was rolled back; the body lists the errors",
+    413: "The request is too large, has too many operations, or both writes and reads more than 64 MiB",
+  },
+  async handle(call, context) {
+    const request = decodeBody(
+      call.body,
+      (body) => decodeTxn(body, context.config.datacenter),
+      "Failed to parse body: ",
+    );
+    if (request.requestedCount > MAX_OPS)
+      throw new KvorumError(
+        "too-large",
+        `Transaction contains too many operations (${request.requestedCount} > ${MAX_OPS})`,
+      );
+    for (const op of request.ops) rejectLargeValue(op, context);
+    const feature = request.ops.map(getNewerFeature).find((name) => name !== undefined);
+    if (feature !== undefined) await requireUpgradedServers(call, context, feature);
+    if (request.ops.some((op) => op.kind === "kv" && "expiresAfterMs" in op.op))
+      await requireKeyExpiry(call, context);
+    if (request.writes) {
+      const options = parseWriteOptions(call, context);
+      const paged = { datacenter: options.datacenter, token: options.token, acceptsPages: true };
+      const { results, errors, more, index } = await context.writes.run(
+        call,
+        options.datacenter,
+        () => context.backend.call("Txn.Apply", { ops: request.ops, options: paged }),
+      );
+      if (errors.length > 0) return jsonResponse(formatTxnErrors(errors, ""), [], 409);
+      const headers = buildWriteHeaders(index);
+      return addLiveAgentWarning(
+        respondWithList(context, { value: results, more }, createResultsFormat(""), headers),
+        context,
+        writtenNodes(request.ops),
+        options,
+      );
+    }
+    const options = { ...parseReadOptions(call, context), minIndex: 0 };
+    const read = await readListFromBackend(call, context, "Txn.Read", {
+      ops: request.ops,
+      options,
+    });
+    const { value, meta } = read;
+    const metaFields = `,"Index":0,"LastContact":${Math.trunc(meta.lastContactMs) * 1_000_000},"KnownLeader":${meta.knownLeader},"ConsistencyLevel":""`;
+    // Transactions do not support blocking, so the index header is omitted.
+    const headers = buildQueryMetaHeaders(meta).slice(2);
+    if (value.errors.length > 0)
+      return jsonResponse(formatTxnErrors(value.errors, metaFields), headers, 409);
+    const results = selectListRows(read, (page) => page.results);
+    return respondWithList(context, results, createResultsFormat(metaFields), headers);
+  },
+};
+
+const expiringTxnRoute: Route = {
+  ...txnRoute,
+  path: "/v1/expiry/txn",
+  description: "Apply a transaction. Agents that would ignore `ExpiresAfter` lack this route",
+};
+
+export const txnRoutes: readonly Route[] = [txnRoute, expiringTxnRoute];
 
 /** If an operation uses a feature that older servers do not support, returns the feature's name. */
 function getNewerFeature(op: TxnOp): string | undefined {

@@ -2,6 +2,7 @@
 
 import {
   type Client,
+  callExpiryRoute,
   createStatusError,
   type Indexed,
   type Query,
@@ -41,6 +42,8 @@ export interface ApiRequest {
   readonly otherStatuses?: readonly number[];
   /** Set for requests that keep a session or a registration alive. */
   readonly urgent?: boolean;
+  /** Set if the body gives a key a lifetime, which an older agent must not ignore. */
+  readonly hasLifetime?: boolean;
 }
 
 /**
@@ -49,21 +52,25 @@ export interface ApiRequest {
  */
 export async function send<T>(
   client: Client,
-  { method, path, query = {}, body, otherStatuses = [], urgent }: ApiRequest,
+  { method, path, query = {}, body, otherStatuses = [], urgent, hasLifetime }: ApiRequest,
   { signal, timeoutMs }: RequestOptions,
 ): Promise<Indexed<T>> {
-  const response = await client.call(method, path, {
+  const options = {
     query,
     urgent,
     ...(body !== undefined && { body: encodeBody(body) }),
     ...(signal !== undefined && { signal }),
     ...(timeoutMs !== undefined && { timeoutMs }),
-  });
+  };
+  const response = await (hasLifetime
+    ? callExpiryRoute(client, method, path, options)
+    : client.call(method, path, options));
   const isJson = response.headers["content-type"]?.startsWith("application/json") === true;
   if (response.status !== 200 && !(isJson && otherStatuses.includes(response.status)))
     throw createStatusError(response);
   const value = isJson ? parseSingleJsonValue(response.body.toString("utf8")) : null;
-  return { value: value as T, index: String(response.headers["x-consul-index"] ?? "0") };
+  const index = response.headers["x-consul-index"] ?? response.headers["x-kvorum-index"] ?? "0";
+  return { value: value as T, index: String(index) };
 }
 
 /** The fields of `ReadOptions` that every read supports. */

@@ -10,7 +10,7 @@ import {
 } from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
-import { write } from "./request.ts";
+import { send } from "./request.ts";
 
 interface WriteFields {
   readonly value: Uint8Array | string;
@@ -23,17 +23,17 @@ export type KvOperation = { readonly key: string } & (
   | { readonly verb: "delete" | "delete-tree" }
   | { readonly verb: "check-index" | "delete-cas"; readonly index: number }
   | { readonly verb: "check-session"; readonly session: string }
-  | ({ readonly verb: "set" } & WriteFields)
-  | ({ readonly verb: "cas"; readonly index: number } & WriteFields)
+  | ({ readonly verb: "set"; readonly expiresAfter?: string } & WriteFields)
+  | ({ readonly verb: "cas"; readonly index: number; readonly expiresAfter?: string } & WriteFields)
   | ({ readonly verb: "lock" | "unlock"; readonly session: string } & WriteFields)
 );
 
 /**
  * In `entries`, only reads include the value. Deletions produce no entry, and neither do keys that
- * the token may not read.
+ * the token may not read. `index` is that of the write, or "0" if unknown. It is not enumerable.
  */
 export type TransactionResult =
-  | { readonly committed: true; readonly entries: readonly KvPair[] }
+  | { readonly committed: true; readonly entries: readonly KvPair[]; readonly index?: string }
   | {
       readonly committed: false;
       /** `operation` is the position of the failed step. */
@@ -46,7 +46,7 @@ interface TransactionResponse {
 }
 
 const ROLLED_BACK_STATUS = 409;
-const OPERATION_FIELDS = ["verb", "key", "value", "flags", "index", "session"];
+const OPERATION_FIELDS = ["verb", "key", "value", "flags", "index", "session", "expiresAfter"];
 const WRITE_VERBS = ["set", "cas", "lock", "unlock"];
 
 /** Applies all operations or none. A failed condition is a result, not an error. */
@@ -59,10 +59,19 @@ export async function runTransaction(
   const query = { dc: options.datacenter };
   const body = operations.map(encodeOperation);
   const request = { path: "/v1/txn", query, body, otherStatuses: [ROLLED_BACK_STATUS] };
-  const { Results, Errors } = await write<TransactionResponse>(client, request, options);
+  const hasLifetime = operations.some((operation) => getLifetime(operation) !== undefined);
+  const put = { ...request, method: "PUT", hasLifetime } as const;
+  const { value, index } = await send<TransactionResponse>(client, put, options);
+  const { Results, Errors } = value;
   const errors = (Errors ?? []).map(({ OpIndex, What }) => ({ operation: OpIndex, message: What }));
   if (errors.length > 0) return { committed: false, errors };
-  return { committed: true, entries: (Results ?? []).map(({ KV }) => decodeKvPair(KV)) };
+  const entries = (Results ?? []).map(({ KV }) => decodeKvPair(KV));
+  // Existing programs compare and serialize the result, so the index stays out of both.
+  return Object.defineProperty({ committed: true, entries }, "index", { value: index });
+}
+
+function getLifetime(operation: KvOperation): string | undefined {
+  return "expiresAfter" in operation ? operation.expiresAfter : undefined;
 }
 
 /** Throws `BadRequestError` for a step that would otherwise select all keys or empty a value. */
@@ -88,6 +97,7 @@ function encodeOperation(operation: KvOperation, position: number): object {
       Key: operation.key,
       ...("index" in operation && { Index: operation.index }),
       ...("session" in operation && { Session: operation.session }),
+      ...(getLifetime(operation) !== undefined && { ExpiresAfter: getLifetime(operation) }),
       ...("value" in operation && {
         Value: toBytes(operation.value).toString("base64"),
         Flags: operation.flags ?? 0,

@@ -62,6 +62,7 @@ export const PEER_AUTHORIZATION_RULES: {
 } = {
   "KV.Apply": open,
   "KV.Get": open,
+  "KV.Lifetime": open,
   "KV.List": open,
   "KV.Keys": open,
   "Changes.Read": open,

@@ -56,6 +56,7 @@ const estimateBatch: Estimator<{ readonly changes: readonly ObjectChange[] }> = 
 
 const ESTIMATORS: { readonly [T in CommandType]: Estimator<CommandBodies[T]> } = {
   "kv.write": (tables, op) => [estimateKvOp(tables, op)],
+  "kv.expire": addsNothing,
   "kv.reap": addsNothing,
   "kv.compact": addsNothing,
   txn: estimateTxn,
@@ -102,7 +103,7 @@ export function estimateGrowth<T extends CommandType>(
 /** Ignores the index entry of a lock, so that an existing key can always be locked. */
 function estimateKvOp({ kv }: StateTables, op: KvWriteOp | KvReadOp): RowGrowth | undefined {
   if (!("value" in op)) return undefined;
-  const bytes = measureKvEntry(op.key, op.value) - kv.rows.bytesAt(op.key);
+  const bytes = measureKvEntry(op.key, op) - kv.rows.bytesAt(op.key);
   return { table: "kv", tree: kv.rows, key: op.key, bytes };
 }
 

@@ -3,6 +3,7 @@
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import type { Steps } from "../steps.ts";
 import { markTombstonesRestored } from "../tables/catalog-tombstones.ts";
+import { fenceExpiryClock } from "../tables/kv-expiry.ts";
 import type { SnapshotTable } from "../tables/table.ts";
 import type { StateTables } from "../tables/tables.ts";
 import { listRows, type Restore, type RestoreOptions } from "./context.ts";
@@ -36,6 +37,7 @@ type StoreTableName = {
 
 const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
   kv: "backup",
+  keyTimers: fenceExpiryClock,
   tombstones: "backup",
   prefixIndexes: "backup",
   sessions: "backup",

@@ -184,7 +184,7 @@ export const KV_TABLE: TableDefinition<KvEntry, "session"> = {
   /** Indexed by the session that holds the lock. */
   by: { session: ({ session, key }) => (session === "" ? NONE : [buildCompoundKey(session, key)]) },
   weigh: ({ modifyIndex }) => modifyIndex,
-  measure: (key, { value }) => measureKvEntry(key, value),
+  measure: measureKvEntry,
 };
 
 /** Records of catalog removals, keyed by node, kind and ID. */

@@ -8,6 +8,8 @@ import type { KvEntry } from "../../../model/index.ts";
  * flags, lockIndex, createIndex and modifyIndex (8 bytes each, indexes as doubles).
  */
 export const KV_HEADER_BYTES = 44;
+/** Size of the lifetime, a double that ends the record of a key that expires. */
+export const KV_LIFETIME_BYTES = 8;
 
 /**
  * Decodes a KV record. The key, value and session follow the header in that order. Throws
@@ -20,13 +22,14 @@ export function decodeKvRecord(body: Uint8Array): KvEntry {
   const keyEnd = KV_HEADER_BYTES + row.readUInt32BE(0);
   const valueEnd = keyEnd + row.readUInt32BE(4);
   const sessionEnd = valueEnd + row.readUInt32BE(8);
-  if (sessionEnd !== row.length)
+  const hasLifetime = sessionEnd + KV_LIFETIME_BYTES === row.length;
+  if (sessionEnd !== row.length && !hasLifetime)
     throw new KvorumError(
       "corrupt",
       "Cannot read snapshot: the field lengths of a KV record do not match its size",
     );
   const flags = row.readBigUInt64BE(12);
-  return {
+  const entry: KvEntry = {
     key: row.toString("latin1", KV_HEADER_BYTES, keyEnd) as ByteString,
     value: row.toString("latin1", keyEnd, valueEnd) as ByteString,
     // Share one `0n` instance among all entries.
@@ -36,6 +39,7 @@ export function decodeKvRecord(body: Uint8Array): KvEntry {
     createIndex: readInteger(row, 28),
     modifyIndex: readInteger(row, 36),
   };
+  return hasLifetime ? { expiresAfterMs: readInteger(row, sessionEnd), ...entry } : entry;
 }
 
 /**

@@ -18,8 +18,12 @@ import type { KvWriteOp } from "../../../model/index.ts";
 export function packKvWrite(write: KvWriteOp): readonly unknown[] {
   switch (write.verb) {
     case "set":
+      if (write.expiresAfterMs !== undefined)
+        return [8, write.key, write.value, packFlags(write), write.expiresAfterMs];
       return [1, write.key, write.value, packFlags(write)];
     case "cas":
+      if (write.expiresAfterMs !== undefined)
+        return [9, write.key, write.value, packFlags(write), write.expiresAfterMs, write.index];
       return [2, write.key, write.value, packFlags(write), write.index];
     case "lock":
       return [3, write.key, write.value, packFlags(write), write.session];
@@ -61,6 +65,13 @@ export function unpackKvWrite(body: unknown): KvWriteOp {
       return { verb: "delete-cas", key, index: integerSchema(cells[2], "kv.write.index") };
     case 7:
       return { verb: "delete-tree", prefix: key };
+    case 8:
+    case 9: {
+      const expiresAfterMs = integerSchema(cells[4], "kv.write.expiresAfterMs");
+      if (cells[0] === 8) return { verb: "set", ...put(), expiresAfterMs };
+      const index = integerSchema(cells[5], "kv.write.index");
+      return { verb: "cas", ...put(), expiresAfterMs, index };
+    }
     default:
       return throwSchemaError("a verb", "kv.write.verb");
   }

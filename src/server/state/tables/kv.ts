@@ -1,13 +1,14 @@
 import { assertNever } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
-import { quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
+import { quoteGoBytes, quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWriteOp } from "../../../model/index.ts";
 import { defineCommand } from "../command.ts";
-import { COMMAND_RESULT_FALSE, COMMAND_RESULT_TRUE, CommandRejectedError } from "../outcome.ts";
+import { COMMAND_RESULT_FALSE, type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import type { Steps } from "../steps.ts";
 import type { WriteTx } from "../tx.ts";
 import { buildCompoundKey, buildCompoundKeyPrefix } from "./keys.ts";
+import type { KeyTimer } from "./kv-timers.ts";
 import { addTombstone, addTreeTombstone } from "./kv-tombstones.ts";
 import { packKvWrite, unpackKvWrite } from "./kv-write.ts";
 import { normalizeSessionId, validateSessionId } from "./session-id.ts";
@@ -20,12 +21,16 @@ export const KV_COMMANDS = {
     body: unpackKvWrite,
     pack: packKvWrite,
     unchecked: true,
-    apply: (tx, write: KvWriteOp) =>
-      applyKvWrite(tx, write) ? COMMAND_RESULT_TRUE : COMMAND_RESULT_FALSE,
+    apply: (tx, write: KvWriteOp): CommandOutcome<boolean> & { readonly index?: number } =>
+      applyKvWrite(tx, write)
+        ? { kind: "done", value: true, index: tx.unchangedKeyIndex ?? tx.index }
+        : COMMAND_RESULT_FALSE,
   }),
 };
 
-type Put = Extract<KvWriteOp, { readonly value: Uint8Array }>;
+type Put = Extract<KvWriteOp, { readonly value: Uint8Array }> & {
+  readonly expiresAfterMs?: number | undefined;
+};
 
 /**
  * Applies one KV write. Returns false if its condition fails. Throws `CommandRejectedError` before
@@ -89,6 +94,7 @@ export function releaseKeyLock(tx: WriteTx, key: ByteString): void {
 export function deleteKey(tx: WriteTx, key: ByteString): void {
   const entry = tx.tables.kv.remove(key);
   if (entry === undefined) return;
+  if (entry.expiresAfterMs !== undefined) tx.tables.keyTimers.remove(key);
   addTombstone(tx, key);
   tx.bump("kvs");
   tx.changedKey(key, entry, undefined);
@@ -97,8 +103,22 @@ export function deleteKey(tx: WriteTx, key: ByteString): void {
 /** Sets a key. Keeps the session and resets the lock index to 0, as Consul 1.8.7 does. */
 function set(tx: WriteTx, write: Put): true {
   const old = tx.tables.kv.rows.get(write.key);
-  put(tx, old, buildEntry(tx, write, old, { lockIndex: 0, session: old?.session ?? "" }));
+  const entry = buildEntry(tx, write, old, { lockIndex: 0, session: old?.session ?? "" });
+  const { expiresAfterMs } = write;
+  if (expiresAfterMs !== undefined) restartTimer(tx, entry);
+  put(tx, old, expiresAfterMs === undefined ? entry : { expiresAfterMs, ...entry });
   return true;
+}
+
+/** Rejects a locked key, whose expiry would free the lock without a lock delay. */
+function restartTimer(tx: WriteTx, { key, session }: KvEntry): void {
+  if (session !== "")
+    throw new CommandRejectedError(
+      `key ${quoteGoBytes(key)} is locked and cannot expire`,
+      "conflict",
+    );
+  tx.tables.keyTimers.put({ key, index: tx.index, deadlineMs: 0 });
+  tx.emit({ kind: "key-timer" });
 }
 
 function cas(tx: WriteTx, write: Put & { readonly index: number }): boolean {
@@ -151,6 +171,8 @@ function deleteTree(tx: WriteTx, prefix: ByteString): void {
     const candidates = (deleted.size <= locks.size ? deleted : locks.freeze()).entries();
     tx.defer(unindexLocks(kv, candidates, prefix));
   }
+  const timers = tx.tables.keyTimers.rows;
+  if (timers.size > 0) tx.defer(removeTimers(tx.tables, timers.freezeUnder(prefix).entries()));
   addTreeTombstone(tx, prefix);
   tx.bump("kvs");
   tx.changedUnder(prefix, deleted);
@@ -168,6 +190,14 @@ function* unindexLocks(
   for (const [, { key, session }] of entries) {
     if (session !== "" && key.startsWith(prefix) && rows.get(key)?.session !== session)
       by.session.delete(buildCompoundKey(session, key));
+    yield 1;
+  }
+}
+
+/** Removes the timers of deleted keys, except those that the transaction has set again. */
+function* removeTimers(tables: StateTables, timers: Iterable<readonly [string, KeyTimer]>): Steps {
+  for (const [key] of timers) {
+    if (tables.kv.rows.get(key)?.expiresAfterMs === undefined) tables.keyTimers.remove(key);
     yield 1;
   }
 }
@@ -194,7 +224,12 @@ function buildEntry(
 
 /** Stores an entry unless it is unchanged, in which case no index advances and no watcher wakes. */
 function put(tx: WriteTx, old: KvEntry | undefined, entry: KvEntry): void {
-  if (old !== undefined && isSameEntry(old, entry)) return;
+  if (old !== undefined && isSameEntry(old, entry)) {
+    tx.unchangedKeyIndex = old.modifyIndex;
+    return;
+  }
+  if (old?.expiresAfterMs !== undefined && entry.expiresAfterMs === undefined)
+    tx.tables.keyTimers.remove(entry.key);
   tx.tables.kv.put(entry);
   tx.bump("kvs");
   tx.changedKey(entry.key, old, entry);
@@ -204,6 +239,7 @@ function isSameEntry(a: KvEntry, b: KvEntry): boolean {
   return (
     a.value === b.value &&
     a.flags === b.flags &&
+    a.expiresAfterMs === b.expiresAfterMs &&
     a.session === b.session &&
     a.lockIndex === b.lockIndex
   );

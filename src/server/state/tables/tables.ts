@@ -11,6 +11,7 @@ import {
   SERVICES_TABLE,
   SESSIONS_TABLE,
 } from "./definitions.ts";
+import { KEY_TIMERS_TABLE } from "./kv-timers.ts";
 import { IndexTable, type SnapshotTable, Table } from "./table.ts";
 
 /** The tables whose last modification index is tracked for table-wide blocking queries. */
@@ -40,6 +41,7 @@ export class StateTables {
   readonly tombstones = new IndexTable(10, { weighed: true });
   /** Maps a key prefix to the index of the last deletion under it whose tombstone was compacted. */
   readonly prefixIndexes = new IndexTable(15, { weighed: true });
+  readonly keyTimers = new Table(KEY_TIMERS_TABLE);
   readonly removals = new Table(CATALOG_TOMBSTONES_TABLE);
   /** The orchestrator and ACL tables (see `objects/`). */
   readonly objects = new ObjectTableStore();

@@ -8,6 +8,7 @@ import type { MethodName } from "../../../../src/model/index.ts";
 
 const ROUTES = {
   open: `
+    GET,PUT /v1/expiry/kv/*key; PUT /v1/expiry/txn;
     GET,PUT,DELETE /v1/kv/*key; PUT /v1/txn; PUT /v1/session/create;
     PUT /v1/session/destroy/*session; PUT /v1/session/renew/*session;
     GET /v1/session/info/*session; GET /v1/session/node/*node; GET /v1/session/list;
@@ -94,6 +95,7 @@ const ROUTES = {
 const METHODS = {
   open: `
     Changes.Read;
+    KV.Lifetime;
     KV.Apply; KV.Get; KV.List; KV.Keys; Session.Create; Session.Destroy; Session.Renew;
     Session.Get; Session.List; Session.Node; Txn.Apply; Txn.Read; Catalog.Register;
     Catalog.Deregister; Catalog.Datacenters; Catalog.Nodes; Catalog.Services;

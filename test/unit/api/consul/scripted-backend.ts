@@ -106,13 +106,14 @@ const rejectAsNotFound = () => ({ error: { code: "not-found", message: "not foun
 /** A default response for every method, so that every route returns data. */
 const DEFAULTS: Required<Script> = {
   "KV.Apply": () => true,
+  "KV.Lifetime": () => undefined,
   "ConfigEntry.Apply": () => true,
   "ConfigEntry.Delete": () => true,
   "ConfigEntry.Read": () => ({
     value: [],
     meta: { index: 1, lastContactMs: 0, knownLeader: true },
   }),
-  "Status.LogVersion": () => 3,
+  "Status.LogVersion": () => 7,
   "KV.Get": ({ key }) => ({ value: { ...ENTRY, key }, meta: META }),
   "KV.List": ({ prefix }) => ({ value: [{ ...ENTRY, key: prefix }], meta: META }),
   "KV.Keys": ({ prefix }) => ({ value: [prefix], meta: META }),

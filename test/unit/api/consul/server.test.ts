@@ -121,6 +121,11 @@ describe("startHttpServer", () => {
     );
   });
 
+  it("blocks the expiry route of a blocked key", async () => {
+    const { port } = await start({}, { blockEndpoints: ["/v1/kv/secret"] });
+    assert.equal(getResponseStatus(await put(port, "/v1/expiry/kv/secret", "x")), 403);
+  });
+
   it("restricts writes to http_config.allow_write_http_from", async () => {
     const { port, backend } = await start({}, { allowWriteHttpFrom: ["10.0.0.0/8"] });
     assert.deepEqual(

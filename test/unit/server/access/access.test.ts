@@ -107,7 +107,7 @@ class Fixture {
       .value?.value;
   }
 
-  put(name: string, token: string): Promise<boolean> {
+  put(name: string, token: string): Promise<unknown> {
     const write = { verb: "set", key: key(name), value: Buffer.from("x"), flags: 0n } as const;
     return this.access.call("KV.Apply", { write, options: { ...WRITE, token } }, () => true);
   }

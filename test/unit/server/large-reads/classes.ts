@@ -121,7 +121,7 @@ const words = (text: string): readonly string[] => text.trim().split(/\s+/);
 /** The other GET routes, by the reason that they do not stream pages. */
 export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "returns one object": words(`
-    /v1/session/info/*session /v1/coordinate/node/*node
+    /v1/session/info/*session /v1/expiry/kv/*key /v1/coordinate/node/*node
     /v1/acl/token/self /v1/acl/token/*id /v1/acl/policy/*id /v1/acl/policy/name/*name
     /v1/acl/role/name/*name /v1/acl/role/*id /v1/acl/binding-rule/*id /v1/acl/auth-method/*name
     /v1/acl/templated-policy/name/*name /v1/acl/info/*id /v1/acl/replication
@@ -162,6 +162,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
 export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
   "returns one object": [
     "KV.Get",
+    "KV.Lifetime",
     "Session.Get",
     "Coordinate.Node",
     "Query.Get",

@@ -147,7 +147,11 @@ describe("catalog removal records", () => {
       { kind: "service", verb: "delete", service: service("web"), index: 0 },
       { kind: "check", verb: "delete", check: check("hot"), index: 0 },
     ] as const;
-    assert.deepEqual(harness.run("txn.remove", { ops, at: 100 }), { results: [], errors: [] });
+    assert.deepEqual(harness.run("txn.remove", { ops, at: 100 }), {
+      results: [],
+      errors: [],
+      index: harness.index,
+    });
     assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), {
       services: ["web"],
       checks: ["hot"],

@@ -132,6 +132,7 @@ describe("a transaction's operations", () => {
       assert.deepEqual(createLocked().run("txn", { ops }), {
         results: [],
         errors: [{ opIndex: 2, what: "denied" }],
+        index: 5,
       });
     }
   });

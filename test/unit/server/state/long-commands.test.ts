@@ -56,6 +56,7 @@ const LONG_BODIES: {
   readonly [T in keyof typeof STATE_MACHINE_COMMANDS]: Command<T>["body"] | string;
 } = {
   "kv.write": { verb: "delete-tree", prefix: key("locks/") },
+  "kv.expire": "its body limits its work",
   "kv.compact": TESTED_ELSEWHERE,
   "kv.reap": TESTED_ELSEWHERE,
   "session.create": BOUNDED,

@@ -296,7 +296,7 @@ describe("transactions", () => {
 
     assert.deepEqual(
       bench.run("txn", { ops: [{ kind: "check", verb: "cas", index: 0, check: orphan }] }),
-      { results: [], errors: [] },
+      { results: [], errors: [], index: bench.index },
     );
     assert.deepEqual(runForErrors(bench, { kind: "check", verb: "set", index: 0, check: orphan }), [
       "0: Missing node registration",

@@ -112,6 +112,7 @@ const session: FieldSchemas<Omit<SessionRequest, "behavior">> = {
   node: stringSchema,
   lockDelayNs: finiteNumberSchema, // Up to 2^63. Values above 2^53 lose nanosecond precision.
   ttl: stringSchema,
+  isLease: optional(booleanSchema),
   checks: optional(list(stringSchema)),
   nodeChecks: list(stringSchema),
   serviceChecks: optional(list(record({ id: stringSchema, namespace: stringSchema }))),

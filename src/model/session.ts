@@ -17,6 +17,11 @@ export interface Session {
   readonly behavior: SessionBehavior;
   /** The TTL as submitted, in Go duration format, or empty for none. */
   readonly ttl: string;
+  /**
+   * Makes the session expire one lock delay after its last renewal, whatever its TTL. Its locks are
+   * then free at once.
+   */
+  readonly isLease?: boolean;
   readonly nodeChecks: readonly string[];
   readonly serviceChecks:
     | readonly { readonly id: string; readonly namespace: string }[]

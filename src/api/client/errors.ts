@@ -38,6 +38,10 @@ export function isTransient(error: unknown): boolean {
   return error instanceof TransportError || isTimeout(error);
 }
 
+export function isNotFound(error: unknown): boolean {
+  return error instanceof StatusError && error.status === 404;
+}
+
 export function isRateLimited(error: unknown): boolean {
   return error instanceof StatusError && error.status === 429;
 }

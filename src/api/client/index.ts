@@ -48,5 +48,5 @@ export { acquireLock } from "./lock/acquire.ts";
 export type { HeldLock } from "./lock/held-lock.ts";
 export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
-export { sleepUnlessAborted } from "./sleep.ts";
+export { loadClock, sleepUnlessAborted } from "./sleep.ts";
 export { toBytes } from "./values.ts";

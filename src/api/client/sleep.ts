@@ -1,6 +1,14 @@
+import type { LockEnvironment } from "./lock/lock-api.ts";
+
+/** Returns the system clock. */
+export async function loadClock(): Promise<LockEnvironment["clock"]> {
+  const { realClock } = await import("./clock.ts");
+  return realClock;
+}
+
 /** Waits for `ms` milliseconds, or until `signal` is aborted. */
 export async function sleepUnlessAborted(ms: number, signal?: AbortSignal): Promise<void> {
   // Imported lazily because most commands never wait.
-  const platform = await import("../../lib/platform/index.ts");
+  const platform = await import("./clock.ts");
   await platform.sleepUnlessAborted(platform.realClock, ms, signal);
 }

@@ -1,10 +1,23 @@
 import { type Client, isTransient, type KvPair, LOCK_FLAGS } from "../../api/client/index.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
 import type { RequestOptions } from "./apis/request.ts";
 import { runTransaction } from "./apis/transactions.ts";
 import { type Lock, type LockOptions, lockKey } from "./lock.ts";
 import { waitToRetry } from "./retry.ts";
 
-export type ElectionOptions = Omit<LockOptions, "limit">;
+export interface ElectionOptions extends Omit<LockOptions, "limit"> {
+  /**
+   * The time within which a crashed leader is replaced, from 3 to 60 seconds. Defaults to 15
+   * seconds. A shorter TTL also shortens the outages that a leader survives.
+   */
+  readonly ttlMs?: number | undefined;
+}
+
+const DEFAULT_TTL_MS = 15_000;
+/** Leaves a lease of two seconds after the safety margin. */
+const MIN_TTL_MS = 3_000;
+/** The longest lock delay that the servers apply. */
+const MAX_TTL_MS = 60_000;
 
 /**
  * Waits until this process is the leader, retrying while the agent or the servers are unavailable.
@@ -13,11 +26,13 @@ export type ElectionOptions = Omit<LockOptions, "limit">;
 export async function campaign(
   client: Client,
   key: string,
-  options: ElectionOptions,
+  { ttlMs = DEFAULT_TTL_MS, ...options }: ElectionOptions,
 ): Promise<Lock> {
+  if (!(ttlMs >= MIN_TTL_MS && ttlMs <= MAX_TTL_MS))
+    throw new BadRequestError(`ttlMs must be from ${MIN_TTL_MS} to ${MAX_TTL_MS}, not ${ttlMs}`);
   for (;;) {
     try {
-      return await lockKey(client, key, { name: `Election of ${key}`, ...options });
+      return await lockKey(client, key, { name: `Election of ${key}`, ...options }, ttlMs);
     } catch (error) {
       options.signal?.throwIfAborted();
       if (!isTransient(error)) throw error;

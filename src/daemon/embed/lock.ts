@@ -1,4 +1,4 @@
-import { acquireLock, type Client, warnOfUnknownFields } from "../../api/client/index.ts";
+import { acquireLock, type Client, loadClock, warnOfUnknownFields } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 export interface LockOptions {
@@ -24,8 +24,8 @@ export interface Lock extends AsyncDisposable {
   /** ID of the session that holds the lock. `check-session` accepts it unless `limit` is above 1. */
   readonly session: string;
   /**
-   * Aborted if the lock is lost, or if the agent has not confirmed it for 14 seconds. The protected
-   * work must then stop. Not aborted on a normal release.
+   * Aborted if the lock is lost, or if the agent has not confirmed it for 14 seconds (in an
+   * election, almost `ttlMs`). The protected work must then stop. Not aborted on a normal release.
    */
   readonly lost: AbortSignal;
 }
@@ -34,7 +34,8 @@ export interface Lock extends AsyncDisposable {
 export async function lockKey(
   client: Client,
   key: string,
-  lockOptions: LockOptions = {},
+  lockOptions: LockOptions,
+  ttlMs?: number,
 ): Promise<Lock> {
   warnOfUnknownFields("A lock or election", lockOptions, ["signal", "value", "limit", "name"]);
   // A dependent signal avoids Node's warning about listeners when many locks share one.
@@ -46,7 +47,6 @@ export async function lockKey(
       "bad-request",
       `The limit must be a positive integer, not ${lockOptions.limit}`,
     );
-  // Imported lazily, so that programs without locks start faster.
-  const { realClock } = await import("../../lib/platform/index.ts");
-  return acquireLock({ clock: realClock, transport: client }, { key, name, limit, value, signal });
+  const environment = { clock: await loadClock(), transport: client };
+  return acquireLock(environment, { key, name, limit, value, ttlMs, signal });
 }

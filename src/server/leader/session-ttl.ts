@@ -70,10 +70,16 @@ export class SessionTimers {
   reset(session: Session): void {
     if (!this.#running) return;
     this.cancel(session.id);
-    const ttlMs = session.ttl === "" ? 0 : parseDurationMs(session.ttl);
-    if (ttlMs <= 0) return;
-    const wait = Math.max(ttlMs, this.#context.settings.sessionTtlMinMs) * SESSION_TTL_MULTIPLIER;
-    this.#schedule(session.id, wait, 0);
+    const lifetimeMs = this.#getLifetimeMs(session);
+    if (lifetimeMs !== undefined) this.#schedule(session.id, lifetimeMs, 0);
+  }
+
+  /** Returns how long a session lasts without a renewal, or `undefined` if it does not expire. */
+  #getLifetimeMs({ isLease, lockDelayNs, ttl }: Session): number | undefined {
+    if (isLease) return lockDelayNs / 1e6;
+    const ttlMs = ttl === "" ? 0 : parseDurationMs(ttl);
+    if (ttlMs <= 0) return undefined;
+    return Math.max(ttlMs, this.#context.settings.sessionTtlMinMs) * SESSION_TTL_MULTIPLIER;
   }
 
   isEnding(id: string): boolean {
@@ -125,7 +131,9 @@ export class SessionTimers {
   #destroy(id: string, attempt: number): void {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
-    const ending = propose(this.#context, "session.destroy", { id }).then(
+    const isLease = this.#context.state.sessions.get(id).value?.isLease;
+    const command = isLease ? { id, skipsLockDelay: true } : { id };
+    const ending = propose(this.#context, "session.destroy", command).then(
       () => {
         this.#context.logger.debug("Session TTL expired", { session: id });
         this.#context.metrics.sessionInvalidate.observe(clock.now() - startedAt);

@@ -99,6 +99,11 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ),
   ...declareRequired(7, ["catalog.keyTimers/"], ["key", "index", "deadlineMs"]),
 
+  // Sessions. Without these fields, a lock passes on later, which is safe.
+  "session.create/session.isLease": [7, "omit"],
+  "catalog.sessions/isLease": [7, "omit"],
+  "session.destroy/skipsLockDelay": [7, "omit"],
+
   // Transactions
   ...declareRequired(3, ["txn/", "txn.remove/"], ["ops.op.verb=get-or-empty"]),
 

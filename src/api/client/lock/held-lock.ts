@@ -1,9 +1,11 @@
 import { ignoreOperationalError, KvorumError } from "../../../lib/util/errors.ts";
-import { isRateLimited } from "../errors.ts";
+import { isNotFound, isRateLimited } from "../errors.ts";
 import { type DistributedLock, LockConflictError } from "./distributed-lock.ts";
 import { type Blocking, LockApi, type LockEnvironment, RETRY_DELAY_MS } from "./lock-api.ts";
 import type { RenewingSession } from "./renewing-session.ts";
 
+/** The default lease. Adding the safety margin gives Consul's default lock delay. */
+export const DEFAULT_LEASE_MS = 14_000;
 /** A blocking read confirms the lock only as of its start, so it must be short. */
 const CONFIRM_EVERY_MS = 2_000;
 /** Leaves time within the lease to repeat a read that gets no response. */
@@ -19,6 +21,8 @@ export interface Claim {
   readonly session: RenewingSession;
   /** How long the holder may work after it sent a request that confirmed the lock. */
   readonly leaseMs: number;
+  /** True if the session can expire without a lock delay, so each confirmation must renew it. */
+  readonly needsRenewal: boolean;
   /** Maximum number of consecutive failed confirmations. A 429 does not count. */
   readonly retries: number;
 }
@@ -78,23 +82,26 @@ export class HeldLock implements AsyncDisposable {
   }
 
   async #monitor(): Promise<void> {
-    const { environment, lock, retries } = this.#claim;
-    const api = new LockApi(environment, this.#monitoring.signal, CONFIRM_TIMEOUT_MS);
+    const { environment, lock, session, leaseMs, needsRenewal, retries } = this.#claim;
+    // A short lease gets as many attempts as the default one.
+    const scale = Math.min(1, leaseMs / DEFAULT_LEASE_MS);
+    const api = new LockApi(environment, this.#monitoring.signal, CONFIRM_TIMEOUT_MS * scale);
     let blocking: Blocking | undefined;
     let failures = 0;
     while (!api.signal.aborted) {
       const sentAt = api.clock.now();
       try {
+        if (needsRenewal) await session.renewOrThrow(api);
         const { value: isHeld, index } = await lock.isHeld(api, blocking);
         if (!isHeld || api.signal.aborted) return;
         this.#extendLease(sentAt);
-        blocking = { index, waitMs: CONFIRM_EVERY_MS };
+        blocking = { index, waitMs: Math.ceil(CONFIRM_EVERY_MS * scale) };
         failures = 0;
       } catch (error) {
         if (!isRateLimited(error)) failures += 1;
-        if (error instanceof LockConflictError || failures > retries) return;
+        if (error instanceof LockConflictError || isNotFound(error) || failures > retries) return;
         blocking = undefined;
-        await api.pause();
+        await api.pause(RETRY_DELAY_MS * scale);
       }
     }
   }

@@ -1,7 +1,7 @@
 import { parseSingleJsonValue } from "../../../lib/util/encoding/json-parse.ts";
 import { ignoreOperationalError } from "../../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
-import { StatusError } from "../errors.ts";
+import { isNotFound, StatusError } from "../errors.ts";
 import { LockApi, type LockEnvironment } from "./lock-api.ts";
 
 /** TTL of lock sessions. Matches Consul. */
@@ -17,6 +17,9 @@ export interface SessionRequest {
   readonly checks?: readonly string[];
   /** A Go duration. */
   readonly lockDelay?: string;
+  /** Makes the session a lease, which must be renewed within its lock delay. */
+  readonly isLease?: boolean;
+  readonly renewEveryMs?: number;
 }
 
 /** A session that is renewed until it is closed; closing destroys it. */
@@ -25,10 +28,10 @@ export class RenewingSession implements AsyncDisposable {
   readonly #environment: LockEnvironment;
   readonly #stop = new AbortController();
 
-  private constructor(environment: LockEnvironment, id: string) {
+  private constructor(environment: LockEnvironment, id: string, renewEveryMs: number) {
     this.#environment = environment;
     this.id = id;
-    void this.#keepRenewing();
+    void this.#keepRenewing(renewEveryMs);
   }
 
   static async create(
@@ -45,21 +48,27 @@ export class RenewingSession implements AsyncDisposable {
       LockDelay: request.lockDelay,
     });
     const api = new LockApi(environment, signal);
-    const response = parseSingleJsonValue(await api.send("PUT", "/v1/session/create", { body }));
+    const options = { body, query: { lease: request.isLease } };
+    const response = parseSingleJsonValue(await api.send("PUT", "/v1/session/create", options));
     const id = isJsonObject(response) ? response["ID"] : undefined;
     if (typeof id !== "string") throw new StatusError(200, "no session ID in the response");
-    return new RenewingSession(environment, id);
+    return new RenewingSession(environment, id, request.renewEveryMs ?? RENEW_EVERY_MS);
   }
 
   /** Restarts the TTL. The result is `unknown` if the request failed. */
   async renew(api: LockApi): Promise<"renewed" | "ended" | "unknown"> {
     try {
-      await api.send("PUT", `/v1/session/renew/${this.id}`);
+      await this.renewOrThrow(api);
       return "renewed";
     } catch (error) {
       ignoreOperationalError(error);
-      return error instanceof StatusError && error.status === 404 ? "ended" : "unknown";
+      return isNotFound(error) ? "ended" : "unknown";
     }
+  }
+
+  /** Restarts the TTL. Rejects with a client error, which has status 404 if the session has ended. */
+  async renewOrThrow(api: LockApi): Promise<void> {
+    await api.send("PUT", `/v1/session/renew/${this.id}`);
   }
 
   stopRenewing(): void {
@@ -76,13 +85,13 @@ export class RenewingSession implements AsyncDisposable {
     return this.destroy(new LockApi(this.#environment)).catch(ignoreOperationalError);
   }
 
-  async #keepRenewing(): Promise<void> {
+  async #keepRenewing(intervalMs: number): Promise<void> {
     const api = new LockApi(this.#environment, this.#stop.signal);
-    await api.pause(RENEW_EVERY_MS);
+    await api.pause(intervalMs);
     while (!api.signal.aborted) {
       const result = await this.renew(api);
       if (result === "ended") return;
-      await (result === "renewed" ? api.pause(RENEW_EVERY_MS) : api.pause());
+      await (result === "renewed" ? api.pause(intervalMs) : api.pause());
     }
   }
 }

@@ -24,10 +24,15 @@ import {
   TRUE_RESPONSE,
   textResponse,
 } from "../responses/route-response.ts";
-import { NO_BODY, pathParam, type Route } from "../route.ts";
+import { NO_BODY, pathParam, queryParam, type Route } from "../route.ts";
 import { requirePathParam } from "./catalog.ts";
 
 const SESSION = pathParam("session", "The session's id");
+const LEASE = queryParam(
+  "lease",
+  "presence",
+  "Expire one LockDelay after the last renewal, and then free the locks at once. Ignored until all servers are upgraded",
+);
 const NODE_CHECK = "serfHealth";
 /** The JSON to decode if the request has an empty body. */
 const EMPTY = Buffer.from("{}");
@@ -38,7 +43,7 @@ export const sessionRoutes: readonly Route[] = [
     method: "PUT",
     path: "/v1/session/create",
     description: "Create a session",
-    parameters: WRITE_PARAMETERS,
+    parameters: [LEASE, ...WRITE_PARAMETERS],
     body: createJsonBodyRule(
       "Name, Node, LockDelay, Behavior, TTL, NodeChecks, ServiceChecks; all are optional",
     ),
@@ -54,8 +59,9 @@ export const sessionRoutes: readonly Route[] = [
         decodeSessionBody,
         "Request decode failed: ",
       );
+      const session = buildSessionRequest(request, context.config.nodeName);
       const id = await context.backend.call("Session.Create", {
-        session: buildSessionRequest(request, context.config.nodeName),
+        session: call.query.has("lease") ? { ...session, isLease: true } : session,
         options: parseWriteOptions(call, context),
       });
       return jsonResponse(`{"ID":${quoteJson(id)}}`);

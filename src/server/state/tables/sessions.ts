@@ -1,6 +1,6 @@
 import type { CowTree } from "../../../lib/util/collections/cow-tree.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { record, stringSchema } from "../../../lib/util/schema.ts";
+import { booleanSchema, optional, record, stringSchema } from "../../../lib/util/schema.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
@@ -22,6 +22,12 @@ import type { StateTables } from "./tables.ts";
 /** Consul's cap on lock-delay, regardless of the session's setting. */
 const MAX_LOCK_DELAY_NS = 60_000_000_000;
 
+interface SessionDestroy {
+  readonly id: string;
+  /** Set for an expired lease, whose lock delay has already passed. */
+  readonly skipsLockDelay?: boolean;
+}
+
 export const SESSION_COMMANDS = {
   /** Returns the session's ID. */
   "session.create": defineCommand({
@@ -39,8 +45,8 @@ export const SESSION_COMMANDS = {
   "session.destroy": defineCommand({
     number: 4,
     since: 0,
-    body: record<{ readonly id: string }>({ id: stringSchema }),
-    apply: wrapVoidCommand((tx, { id }) => applySessionDestroy(tx, id)),
+    body: record<SessionDestroy>({ id: stringSchema, skipsLockDelay: optional(booleanSchema) }),
+    apply: wrapVoidCommand(applySessionDestroy),
   }),
 };
 
@@ -81,24 +87,24 @@ function applySessionCreate(
 }
 
 /** Destroys a session if it exists. Throws `CommandRejectedError` if the ID is not a UUID. */
-function applySessionDestroy(tx: WriteTx, id: string): void {
+function applySessionDestroy(tx: WriteTx, { id, skipsLockDelay }: SessionDestroy): void {
   const problem = validateSessionId(id);
   if (problem !== undefined) throw new CommandRejectedError(problem);
-  tx.defer(invalidateSession(tx, id));
+  tx.defer(invalidateSession(tx, id, skipsLockDelay));
 }
 
 /**
  * Invalidates a session and releases or deletes the keys it holds. Lock delays are emitted as
  * events, because the state machine has no clock.
  */
-function* invalidateSession(tx: WriteTx, id: string): Steps {
+function* invalidateSession(tx: WriteTx, id: string, skipsLockDelay = false): Steps {
   const { tables } = tx;
   const session = tables.sessions.remove(normalizeSessionId(id));
   if (session === undefined) return;
   recordChange(tx, session);
   tx.emit({ kind: "session-ended", id: session.id });
 
-  const delayNs = Math.min(session.lockDelayNs, MAX_LOCK_DELAY_NS);
+  const delayNs = skipsLockDelay ? 0 : Math.min(session.lockDelayNs, MAX_LOCK_DELAY_NS);
   for (const { key } of listEntriesLockedBySession(tx, session.id)) {
     if (session.behavior === "delete") deleteKey(tx, key);
     else releaseKeyLock(tx, key);

@@ -2,10 +2,11 @@ import {
   type Clock,
   createRealPlatform,
   getCurrentProcessInfo,
+  realClock,
   sleepUnlessAborted,
 } from "../../lib/platform/index.ts";
 import { asPromise } from "../../lib/util/async/maybe-async.ts";
-import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, ignoreOperationalError, KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { DEFAULT_READ_OPTIONS } from "../../model/index.ts";
 import { localHostInfo } from "../config/index.ts";
@@ -28,6 +29,7 @@ const MAX_PORT_ATTEMPTS = 5;
  */
 const CATALOG_WAIT_MS = 5_000;
 const CATALOG_POLL_INTERVAL_MS = 10;
+const JOIN_POLL_INTERVAL_MS = 100;
 
 /**
  * Starts an agent in the current process. It installs no signal handlers and prints nothing. On
@@ -105,10 +107,14 @@ async function waitForCatalogRegistration(
 class EmbeddedAgent implements Agent {
   readonly #process: AgentProcess;
   readonly stopped: Promise<void>;
+  #hasStopped = false;
 
   constructor(running: AgentProcess, scope: Scope) {
     this.#process = running;
-    this.stopped = running.stopped.then(() => scope[Symbol.asyncDispose]());
+    this.stopped = running.stopped.then(() => {
+      this.#hasStopped = true;
+      return scope[Symbol.asyncDispose]();
+    });
   }
 
   /**
@@ -147,6 +153,17 @@ class EmbeddedAgent implements Agent {
     if (this.httpAddress === "")
       throw new KvorumError("config", "The agent has no HTTP API: ports.http is off");
     return new Client({ ...options, address: this.httpAddress });
+  }
+
+  async waitForJoin({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    while (!this.#hasStopped) {
+      signal?.throwIfAborted();
+      const { ownBackend, datacenter } = this.#running;
+      const leader = asPromise(() => ownBackend.call("Status.Leader", { datacenter }));
+      if (await leader.catch(ignoreOperationalError)) return;
+      await sleepUnlessAborted(realClock, JOIN_POLL_INTERVAL_MS, signal);
+    }
+    throw new KvorumError("unavailable", "The agent stopped before it joined a cluster");
   }
 
   leave(): Promise<void> {

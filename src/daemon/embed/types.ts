@@ -59,6 +59,11 @@ export interface Agent extends AsyncDisposable {
   readonly gossipAddress: string;
   /** Creates a client for this agent. */
   client(options?: ClientRequest): Client;
+  /**
+   * Waits until the agent has joined a cluster that has a leader, which `retry_join` does in the
+   * background. Rejects with the reason of `signal`, or with code `unavailable` if the agent stops.
+   */
+  waitForJoin(options?: { readonly signal?: AbortSignal }): Promise<void>;
   /** Leaves the cluster, then stops. */
   leave(): Promise<void>;
   /**

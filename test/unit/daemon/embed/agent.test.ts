@@ -52,6 +52,25 @@ describe("embedded agent", () => {
     );
   });
 
+  it("waits for a join in the background, unless it is canceled or stopped [slow]", async () => {
+    await using server = await startAgent();
+    const start = async (node_name: string, retry_join: readonly string[]) => {
+      const settings = { server: false, node_name, retry_join };
+      return startAgent({ config: await loadConfig({ dev: true, settings }) });
+    };
+    await using joiner = await start("joiner", [server.gossipAddress]);
+    await joiner.waitForJoin();
+    await using servers = await joiner.client().resolve("consul");
+    assert.equal(servers.pick()?.node, server.name);
+
+    await using alone = await start("alone", []);
+    const signal = AbortSignal.timeout(10);
+    await assert.rejects(alone.waitForJoin({ signal }), { name: "TimeoutError" });
+    const rejected = assert.rejects(alone.waitForJoin(), { code: "unavailable" });
+    await alone[Symbol.asyncDispose]();
+    await rejected;
+  });
+
   it("runs orchestrated services like a standalone agent [slow]", async () => {
     await using agent = await startAgent();
     const body = JSON.stringify({

@@ -13,7 +13,7 @@ import { build } from "esbuild";
 import { buildAgentBundle } from "./agent-bundle.mjs";
 import { directImports } from "./direct-imports.mjs";
 import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
-import { noticesOf } from "./notices.mjs";
+import { KUBERNETES_NOTICE, noticesOf } from "./notices.mjs";
 import { putFile } from "./put-file.mjs";
 import { buildUi } from "./ui.mjs";
 
@@ -216,7 +216,7 @@ const inputs = Object.keys({
   ...library.metafile.inputs,
   ...passwordWorker.metafile.inputs,
 });
-putFile(join(dist, NOTICES), noticesOf(root, [...inputs, ...(await buildUi(root))]));
+putFile(join(dist, NOTICES), noticesOf(root, [...inputs, ...(await buildUi(root))], [KUBERNETES_NOTICE]));
 putFile(
   join(dist, IGNORE),
   ["*.map", ".*", ...before.filter((name) => !created.includes(name))].join("\n"),

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-const KUBERNETES_NOTICE = `Kubernetes API schemas 1.34.3 (Apache-2.0)
+export const KUBERNETES_NOTICE = `Kubernetes API schemas 1.34.3 (Apache-2.0)
 
 The schemas of the Kubernetes API are derived from Kubernetes, copyright The Kubernetes Authors,
 under the Apache License 2.0: https://www.apache.org/licenses/LICENSE-2.0
@@ -9,9 +9,9 @@ under the Apache License 2.0: https://www.apache.org/licenses/LICENSE-2.0
 
 /**
  * Returns the license notices of the bundled packages. `inputs` are esbuild's input paths, relative
- * to `root`.
+ * to `root`. `others` are further notices.
  */
-export function noticesOf(root, inputs) {
+export function noticesOf(root, inputs, others) {
   const directories = new Set(
     inputs.flatMap((path) => /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
   );
@@ -23,7 +23,7 @@ export function noticesOf(root, inputs) {
       );
       return `${name} ${version} (${license})\n\n${licenceIn(join(root, directory)) ?? `Its package holds no text of the licence.`}\n`;
     })
-    .concat(KUBERNETES_NOTICE)
+    .concat(others)
     .join(`\n${"-".repeat(80)}\n\n`);
 }
 

@@ -1,51 +1,5 @@
-// Generates declarations in dist/types for src/index.ts and the files it references. Each file is
-// transpiled in isolation, which is ten times faster than a full type check but requires explicit
-// types on exports.
-import { readdirSync, readFileSync, rmSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+// Generates the library's declarations in dist/types.
 import { fileURLToPath } from "node:url";
-import ts from "typescript";
-import { putFile } from "./put-file.mjs";
+import { writeDeclarations } from "./declarations.mjs";
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const source = join(root, "src");
-const target = join(root, "dist", "types");
-const { options } = ts.parseJsonConfigFileContent(
-  ts.readConfigFile(join(root, "tsconfig.json"), ts.sys.readFile).config,
-  ts.sys,
-  root,
-);
-const compilerOptions = { ...options, isolatedDeclarations: true, declaration: true };
-
-/**
- * Matches a duplicate declaration. For a method with a computed name, TypeScript 6.0 emits both a
- * method and a property.
- */
-const DOUBLE = /^ +(\[Symbol\.\w+\]): \(.*\n(?=[\s\S]*^ +\1\()/gm;
-
-const waiting = [join(source, "index.ts")];
-const created = new Set(waiting);
-for (const path of waiting) {
-  const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(path, "utf8"), {
-    fileName: path,
-    compilerOptions,
-  });
-  if (diagnostics.length > 0)
-    throw new Error(
-      ts.formatDiagnostics(diagnostics, {
-        getCanonicalFileName: (name) => name,
-        getCurrentDirectory: () => root,
-        getNewLine: () => "\n",
-      }),
-    );
-  for (const { fileName } of ts.preProcessFile(outputText).importedFiles) {
-    const next = fileName.startsWith(".") ? join(dirname(path), fileName) : undefined;
-    if (next !== undefined && !created.has(next)) waiting.push(next) && created.add(next);
-  }
-  const to = join(target, relative(source, path)).replace(/\.ts$/, ".d.ts");
-  putFile(to, outputText.replace(DOUBLE, ""));
-}
-for (const name of readdirSync(target, { recursive: true })) {
-  if (name.endsWith(".d.ts") && !created.has(join(source, name).replace(/\.d\.ts$/, ".ts")))
-    rmSync(join(target, name), { force: true });
-}
+writeDeclarations("index.ts", fileURLToPath(new URL("../dist/types", import.meta.url)));

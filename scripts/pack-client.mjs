@@ -1,0 +1,59 @@
+// Packs the client-only package. Usage: npm run pack:client [-- FOLDER]
+//
+// Writes kvorum-client-VERSION.tgz to FOLDER (default `release`), and prints its path.
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { build } from "esbuild";
+import { writeDeclarations } from "./declarations.mjs";
+import { directImports } from "./direct-imports.mjs";
+import { noticesOf } from "./notices.mjs";
+
+const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const readSource = (name) => readFileSync(join(root, name), "utf8");
+const main = JSON.parse(readSource("package.json"));
+const manifest = {
+  name: "kvorum-client",
+  version: main.version,
+  description: "A typed client for Kvorum's keys, locks and service discovery",
+  license: main.license,
+  private: main.private,
+  type: "module",
+  engines: main.engines,
+  // All supported versions of Node can `require` an ES module.
+  exports: {
+    ".": { types: "./types/client.d.ts", default: "./client.js" },
+    "./package.json": "./package.json",
+  },
+};
+
+const target = resolve(process.argv[2] ?? join(root, "release"));
+const work = mkdtempSync(join(tmpdir(), "kvorum-client-"));
+try {
+  const { metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: ["src/client.ts"],
+    outdir: work,
+    bundle: true,
+    splitting: true,
+    platform: "node",
+    target: "node20",
+    format: "esm",
+    plugins: [directImports()],
+    logLevel: "warning",
+    metafile: true,
+  });
+  const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
+  writeDeclarations("client.ts", join(work, "types"));
+  writeFileSync(join(work, "LICENSE"), noticesOf(root, inputs, [readSource("LICENSE")]));
+  writeFileSync(join(work, "README.md"), readSource("packaging/client/README.md"));
+  writeFileSync(join(work, "package.json"), JSON.stringify(manifest, undefined, 2));
+  mkdirSync(target, { recursive: true });
+  const pack = ["pack", "--silent", "--offline", "--pack-destination", target];
+  const name = execFileSync("npm", pack, { cwd: work, encoding: "utf8" }).trim();
+  console.log(join(target, name));
+} finally {
+  rmSync(work, { recursive: true, force: true });
+}

@@ -87,6 +87,8 @@ export interface Command extends Period {
   readonly lock: string;
   /** When the command was told to stop because the lock was lost. */
   readonly lostMs: number | undefined;
+  /** Set if the holder was deliberately cut off until it lost the lock. */
+  readonly isCutOff?: boolean;
 }
 
 /** A request that does not grow the store, given the data that was written since `sinceMs`. */

@@ -37,7 +37,7 @@ export function* checkLocksAreKept(evidence: Evidence): Findings {
   const { commands, interruptions } = evidence.history;
   for (const command of commands) {
     const { client, lock, lostMs } = command;
-    if (lostMs !== undefined && evidence.isCalm(command.fromMs, lostMs))
+    if (lostMs !== undefined && !command.isCutOff && evidence.isCalm(command.fromMs, lostMs))
       yield `${client} lost ${lock} at ${lostMs.toFixed(0)} ms`;
     for (const interruption of interruptions) {
       const isOwn = interruption.client === client && overlaps(interruption, command);

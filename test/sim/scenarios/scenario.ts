@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { SimRandom } from "../engine/random.ts";
-import { runInSandbox } from "../sandbox/sandbox.ts";
+import { runInSandbox, type WorldModules } from "../sandbox/sandbox.ts";
 import { Api } from "../world/api.ts";
 import type { FeatureRun, World } from "../world/interfaces.ts";
 import type { PlanOptions } from "../world/plan.ts";
@@ -20,14 +20,14 @@ export function planPlainCluster(seed: number, featureNames: readonly string[] =
 /** Forms a plain cluster, and runs a script on virtual time. */
 export function runScenario(
   { seed, featureNames, servers = 3, clients = 2, ...hooks }: ScenarioOptions,
-  script: (world: AgentWorld, api: Api) => Promise<void>,
+  script: (world: AgentWorld, api: Api, modules: WorldModules) => Promise<void>,
 ): Promise<void> {
   const plan = { ...planPlainCluster(seed, featureNames), servers, clients };
   return runInSandbox({ seed, reusesModules: true }, async (modules, sandbox) => {
     const world = new modules.AgentWorld(sandbox, plan);
     world.features.set("scenario", hooks);
     await world.form();
-    await world.drive("scenario", () => script(world, new Api(world, new SimRandom(seed))));
+    await world.drive("scenario", () => script(world, new Api(world, new SimRandom(seed)), modules));
   });
 }
 

@@ -29,7 +29,7 @@ function createStoreRun(world: World, random: SimRandom): FeatureRun {
     trace: (line) => scheduler.note(0, () => line),
   });
   const workload = new Workload(recorder);
-  const hasCommands = random.chance(0.6);
+  const lockUser = random.chance(0.6) ? "command" : "election";
   let stormFromMs = 0;
   return {
     settings: () => ({ session_ttl_min: `${SESSION_TTL_MS}ms` }),
@@ -40,7 +40,7 @@ function createStoreRun(world: World, random: SimRandom): FeatureRun {
     setUp: () => workload.setUp(),
     async run(signal) {
       stormFromMs = scheduler.now;
-      const locking = hasCommands && runLockCommands(world, recorder, signal);
+      const locking = runLockCommands(world, recorder, lockUser, signal);
       await Promise.all([workload.run(signal), locking]);
     },
     async check() {

@@ -5,6 +5,7 @@ import {
   TransportError,
 } from "../../../../src/api/client/index.ts";
 import { realClock, sleepUnlessAborted } from "../../../../src/lib/platform/index.ts";
+import { waitForAbort } from "../../../../src/lib/util/async/wait-for-abort.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Recorder } from "../../../guarantees/workload/recorder.ts";
 import type { World, WorldAgent } from "../interfaces.ts";
@@ -17,15 +18,20 @@ const MAX_INTERRUPTION_MS = 8_000;
 /** Keeps two interruptions from adding up to a long one. */
 const RECOVERY_MS = 2_000;
 const ISOLATION_MS = 40_000;
+const ELECTION_TTL_MS = 15_000;
 
-/** Runs commands under one lock until `signal` aborts, with the lock code of `kvorum lock`. */
+/** Selects the lock request of `kvorum lock`, or that of the library's `elect`. */
+type LockUser = "command" | "election";
+
+/** Runs commands under one lock until `signal` aborts. */
 export async function runLockCommands(
   world: World,
   recorder: Recorder,
+  user: LockUser,
   signal: AbortSignal,
 ): Promise<void> {
-  const names = Array.from({ length: CONTENDERS }, (_, at) => `command-${at + 1}`);
-  await Promise.all(names.map((name) => new Contender(world, recorder, name).run(signal)));
+  const names = Array.from({ length: CONTENDERS }, (_, at) => `${user}-${at + 1}`);
+  await Promise.all(names.map((name) => new Contender(world, recorder, name, user).run(signal)));
 }
 
 class Contender {
@@ -33,9 +39,11 @@ class Contender {
   readonly #recorder: Recorder;
   readonly #name: string;
   readonly #agent: WorldAgent;
+  readonly #isElection: boolean;
   #interruption: "outage" | "rate-limit" | undefined;
 
-  constructor(world: World, recorder: Recorder, name: string) {
+  constructor(world: World, recorder: Recorder, name: string, user: LockUser) {
+    this.#isElection = user === "election";
     this.#world = world;
     this.#recorder = recorder;
     this.#agent = recorder.target.random.pick(world.agents);
@@ -46,7 +54,8 @@ class Contender {
     const token = this.#world.managementToken;
     using client = new Client({ address: this.#agent.httpAddress, token });
     const environment = { clock: realClock, transport: this.#makeInterruptible(client) };
-    const request = { key: LOCK, name: this.#name, limit: 1, stopMs: STOP_MS, signal };
+    const timing = this.#isElection ? { ttlMs: ELECTION_TTL_MS } : { stopMs: STOP_MS };
+    const request = { key: LOCK, name: this.#name, limit: 1, ...timing, signal };
     while (!signal.aborted) {
       try {
         await using lock = await acquireLock(environment, request);
@@ -75,11 +84,20 @@ class Contender {
     const fromMs = scheduler.now;
     scheduler.trace(`${client} starts with session ${lock.session}`);
     await this.#work(AbortSignal.any([signal, lock.lost]));
+    const isCutOff = this.#isElection && this.#recorder.target.random.chance(0.4);
+    if (isCutOff) {
+      // To the servers this is a crash, but the leader works on until it is told to stop.
+      this.#interruption = "outage";
+      await waitForAbort(lock.lost);
+    }
     const lostMs = lock.lost.aborted ? scheduler.now : undefined;
-    if (lostMs !== undefined) await scheduler.sleep(STOP_MS);
+    if (lostMs !== undefined && !this.#isElection) await scheduler.sleep(STOP_MS);
     scheduler.trace(`${client} ${lostMs === undefined ? "ends" : "is killed"}`);
-    const command = { client, lock: LOCK, fromMs, toMs: scheduler.now, lostMs };
+    const command = { client, lock: LOCK, fromMs, toMs: scheduler.now, lostMs, isCutOff };
     this.#recorder.history.commands.push(command);
+    // Lets the session expire before the release can arrive.
+    if (isCutOff) await scheduler.sleep(STOP_MS);
+    this.#interruption = undefined;
   }
 
   /** Holds the lock for a while, during which the holder may be interrupted or cut off. */

@@ -216,7 +216,10 @@ const inputs = Object.keys({
   ...library.metafile.inputs,
   ...passwordWorker.metafile.inputs,
 });
-putFile(join(dist, NOTICES), noticesOf(root, [...inputs, ...(await buildUi(root))], [KUBERNETES_NOTICE]));
+putFile(
+  join(dist, NOTICES),
+  noticesOf(root, [...inputs, ...(await buildUi(root))], [KUBERNETES_NOTICE]),
+);
 putFile(
   join(dist, IGNORE),
   ["*.map", ".*", ...before.filter((name) => !created.includes(name))].join("\n"),

@@ -25,30 +25,30 @@ const DOUBLE = /^ +(\[Symbol\.\w+\]): \(.*\n(?=[\s\S]*^ +\1\()/gm;
  * types on exports.
  */
 export function writeDeclarations(entry, target) {
-const waiting = [join(source, entry)];
-const created = new Set(waiting);
-for (const path of waiting) {
-  const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(path, "utf8"), {
-    fileName: path,
-    compilerOptions,
-  });
-  if (diagnostics.length > 0)
-    throw new Error(
-      ts.formatDiagnostics(diagnostics, {
-        getCanonicalFileName: (name) => name,
-        getCurrentDirectory: () => root,
-        getNewLine: () => "\n",
-      }),
-    );
-  for (const { fileName } of ts.preProcessFile(outputText).importedFiles) {
-    const next = fileName.startsWith(".") ? join(dirname(path), fileName) : undefined;
-    if (next !== undefined && !created.has(next)) waiting.push(next) && created.add(next);
+  const waiting = [join(source, entry)];
+  const created = new Set(waiting);
+  for (const path of waiting) {
+    const { outputText, diagnostics } = ts.transpileDeclaration(readFileSync(path, "utf8"), {
+      fileName: path,
+      compilerOptions,
+    });
+    if (diagnostics.length > 0)
+      throw new Error(
+        ts.formatDiagnostics(diagnostics, {
+          getCanonicalFileName: (name) => name,
+          getCurrentDirectory: () => root,
+          getNewLine: () => "\n",
+        }),
+      );
+    for (const { fileName } of ts.preProcessFile(outputText).importedFiles) {
+      const next = fileName.startsWith(".") ? join(dirname(path), fileName) : undefined;
+      if (next !== undefined && !created.has(next)) waiting.push(next) && created.add(next);
+    }
+    const to = join(target, relative(source, path)).replace(/\.ts$/, ".d.ts");
+    putFile(to, outputText.replace(DOUBLE, ""));
   }
-  const to = join(target, relative(source, path)).replace(/\.ts$/, ".d.ts");
-  putFile(to, outputText.replace(DOUBLE, ""));
-}
-for (const name of readdirSync(target, { recursive: true })) {
-  if (name.endsWith(".d.ts") && !created.has(join(source, name).replace(/\.d\.ts$/, ".ts")))
-    rmSync(join(target, name), { force: true });
-}
+  for (const name of readdirSync(target, { recursive: true })) {
+    if (name.endsWith(".d.ts") && !created.has(join(source, name).replace(/\.d\.ts$/, ".ts")))
+      rmSync(join(target, name), { force: true });
+  }
 }

@@ -3,6 +3,7 @@
 export {
   type Answer,
   type CallOptions,
+  type ChangeEvent,
   type ClientOptions,
   clientOptionsOf,
   type Indexed,
@@ -37,9 +38,17 @@ export type {
   WorkloadApi,
   WorkloadTask,
 } from "./daemon/embed/apis/workloads.ts";
+export type {
+  ChangeOptions,
+  KeyChange,
+  KeyEvent,
+  ServiceChange,
+  ServiceEvent,
+} from "./daemon/embed/changes.ts";
 export { Client } from "./daemon/embed/client.ts";
 export type { ElectionOptions } from "./daemon/embed/election.ts";
 export type { Lock, LockOptions } from "./daemon/embed/lock.ts";
+export type { Mirror, MirrorOptions } from "./daemon/embed/mirror.ts";
 export type { Registration, RegistrationOptions } from "./daemon/embed/registration.ts";
 export type { Instance, Resolver, ResolverOptions } from "./daemon/embed/resolver.ts";
 export type { KeyUpdate } from "./daemon/embed/update.ts";

@@ -83,6 +83,11 @@ export class Client implements Disposable {
         : new HttpConnectionPool(endpoint, toTlsDialOptions(options.tls));
   }
 
+  /** @internal Counts a change stream as one of the client's blocking queries, if there is room. */
+  static reserveStream(client: Client): Disposable | undefined {
+    return client.#scheduler.reserveStream();
+  }
+
   [Symbol.dispose](): void {
     this.#scheduler.close();
     // A client can still be used afterwards.

@@ -7,6 +7,7 @@ export {
   warnOnce,
 } from "./arguments.ts";
 export { runBlockingQuery } from "./blocking.ts";
+export { type ChangeEvent, ChangeFeed } from "./change-feed.ts";
 export {
   type Answer,
   type CallOptions,

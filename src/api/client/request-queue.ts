@@ -30,15 +30,26 @@ export class RequestQueue {
       if (this.#isClosed) throw new NotSentError("the client was disposed of");
       return await send();
     } finally {
-      const [startNext] = this.#waiting;
-      if (startNext === undefined) this.#free += 1;
-      else startNext();
+      this.#release();
     }
+  }
+
+  /** Holds a slot until the result is disposed of, or returns `undefined` if none is free. */
+  reserve(): Disposable | undefined {
+    if (!this.hasFreeSlot) return undefined;
+    this.#free -= 1;
+    return { [Symbol.dispose]: () => this.#release() };
   }
 
   /** Makes each remaining request reject in its turn. */
   close(): void {
     this.#isClosed = true;
+  }
+
+  #release(): void {
+    const [startNext] = this.#waiting;
+    if (startNext === undefined) this.#free += 1;
+    else startNext();
   }
 
   #waitForSlot(signal: AbortSignal | undefined): Promise<void> {

@@ -35,6 +35,11 @@ export class RequestScheduler {
       : this.#poll(request, queue);
   }
 
+  /** Holds the slot of a blocking query for a stream, if one is free. */
+  reserveStream(): Disposable | undefined {
+    return this.#blocking.reserve();
+  }
+
   /** Rejects the requests that have not been sent. */
   close(): void {
     for (const queue of [this.#ordinary, this.#urgent, this.#blocking]) queue.close();

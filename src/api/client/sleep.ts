@@ -1,7 +1,11 @@
-import type { LockEnvironment } from "./lock/lock-api.ts";
+/** A monotonic clock. It is declared here to keep `lib/platform` out of the package's types. */
+export interface MonotonicClock {
+  now(): number;
+  after(ms: number, callback: () => void): Disposable;
+}
 
 /** Returns the system clock. */
-export async function loadClock(): Promise<LockEnvironment["clock"]> {
+export async function loadClock(): Promise<MonotonicClock> {
   const { realClock } = await import("./clock.ts");
   return realClock;
 }

@@ -16,9 +16,19 @@ import { type KvOperation, runTransaction, type TransactionResult } from "./apis
 import type { ServiceDefinition } from "./apis/types.ts";
 import { WorkloadApi } from "./apis/workloads.ts";
 import { startCancelable } from "./cancelable.ts";
+import {
+  type ChangeOptions,
+  createFeed,
+  decodeKeyEvent,
+  decodeServiceEvent,
+  type KeyEvent,
+  type ServiceEvent,
+  streamChanges,
+} from "./changes.ts";
 import { resolveClientOptions } from "./client-options.ts";
 import { campaign, type ElectionOptions, proclaim, selectLeaders } from "./election.ts";
 import { type Lock, type LockOptions, lockKey } from "./lock.ts";
+import { type Mirror, type MirrorOptions, mirrorPrefix, watchEntries } from "./mirror.ts";
 import {
   type Registration,
   type RegistrationOptions,
@@ -84,7 +94,7 @@ export class Client extends HttpClient {
    * Example: `await using database = await client.resolve("db"); connect(database.pick());`
    */
   resolve(service: string, options: ResolverOptions = {}): Promise<Resolver> {
-    return resolveService(this.#apis.health, service, options);
+    return resolveService(this, service, options);
   }
 
   /**
@@ -168,11 +178,34 @@ export class Client extends HttpClient {
     prefix: string,
     options: WatchOptions = {},
   ): AsyncGenerator<readonly KvPair[], void, undefined> {
-    return this.#watch(
-      { type: "keyprefix", prefix: prefix === "" ? "/" : prefix },
-      options,
-      (rows) => (Array.isArray(rows) ? rows.map(decodeKvPair) : []),
-    );
+    const feed = createFeed(this, "kv", prefix, { stale: false, ...options, index: undefined });
+    return startCancelable(options.signal, (signal) => watchEntries(feed, signal));
+  }
+
+  /**
+   * Keeps a local copy of a prefix current. It receives only the changes, also after an outage.
+   *
+   * Example: `await using routes = await client.mirror("routes/"); routes.get("routes/home");`
+   */
+  mirror(prefix: string, options: MirrorOptions = {}): Promise<Mirror> {
+    return mirrorPrefix(this, prefix, options);
+  }
+
+  /** Yields the entries of a prefix, then each change in order. Resumes after an outage. */
+  watchKeyChanges(
+    prefix: string,
+    options: ChangeOptions = {},
+  ): AsyncGenerator<KeyEvent, void, undefined> {
+    return streamChanges(createFeed(this, "kv", prefix, options), options.signal, decodeKeyEvent);
+  }
+
+  /** Like `watchKeyChanges`, but for all instances of a service, with their checks. */
+  watchServiceChanges(
+    service: string,
+    options: ChangeOptions = {},
+  ): AsyncGenerator<ServiceEvent, void, undefined> {
+    const feed = createFeed(this, "service", service, options);
+    return streamChanges(feed, options.signal, decodeServiceEvent);
   }
 
   /**

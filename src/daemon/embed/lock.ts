@@ -1,4 +1,9 @@
-import { acquireLock, type Client, loadClock, warnOfUnknownFields } from "../../api/client/index.ts";
+import {
+  acquireLock,
+  type Client,
+  loadClock,
+  warnOfUnknownFields,
+} from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 export interface LockOptions {

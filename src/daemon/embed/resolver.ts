@@ -1,19 +1,25 @@
-import type { Indexed } from "../../api/client/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
-import type { HealthApi, InstanceOptions } from "./apis/catalog.ts";
+import { ChangeFeed, type Client, warnOfUnknownFields } from "../../api/client/index.ts";
+import { deepEqual } from "../../lib/util/deep-equal.ts";
+import type { KvorumError } from "../../lib/util/errors.ts";
+import type { InstanceOptions } from "./apis/catalog.ts";
 import type { Metadata, ServiceHealth } from "./apis/types.ts";
 import { runCallback } from "./callbacks.ts";
-import { waitToRetry } from "./retry.ts";
+import { decodeServiceEvent, type ServiceChange, type ServiceEvent } from "./changes.ts";
+import { subscribe } from "./subscription.ts";
 
 export interface ResolverOptions
   extends Pick<InstanceOptions, "tags" | "near" | "filter" | "datacenter"> {
+  /** Omits instances with a warning, like `dns_config.only_passing`. */
+  readonly onlyPassing?: boolean | undefined;
+  /** Allows any server to respond, even without a leader. Defaults to true, as for DNS. */
+  readonly stale?: boolean | undefined;
   /** Cancels the first query. To stop a resolver, dispose of it. */
   readonly signal?: AbortSignal;
   /** Receives the instances after each change. */
   readonly onChange?: (instances: readonly Instance[]) => void;
 }
 
-/** A healthy instance of a service. */
+/** An instance of a service that has no critical check. */
 export interface Instance {
   readonly id: string;
   readonly node: string;
@@ -30,80 +36,141 @@ export interface Resolver extends AsyncDisposable {
   readonly instances: readonly Instance[];
   /** Why `instances` may be out of date, or `undefined` if the last query succeeded. */
   readonly error: KvorumError | undefined;
-  /** Returns the instances in turn, or `undefined` if there are none. */
+  /**
+   * Returns the instances in turn, in proportion to their weights, or `undefined` if there are
+   * none. A weight of 0 gets turns only if all instances have it.
+   */
   pick(): Instance | undefined;
 }
 
-const WAIT_SECONDS = 15;
-/** Detects an agent that has stopped responding. It allows for the jitter that servers add. */
-const QUERY_TIMEOUT_MS = (WAIT_SECONDS + 5) * 1_000;
+const OPTIONS = [
+  "tags",
+  "near",
+  "filter",
+  "datacenter",
+  "stale",
+  "onlyPassing",
+  "signal",
+  "onChange",
+];
+
+interface Candidate {
+  readonly instance: Instance;
+  readonly weight: number;
+  /** Grows by the weight with each pick, and falls when this instance is picked. */
+  credit: number;
+}
 
 /** Starts a resolver. Rejects if the first query fails; later queries are retried. */
 export async function resolveService(
-  health: HealthApi,
+  client: Client,
   name: string,
-  { signal, onChange, ...selection }: ResolverOptions,
+  options: ResolverOptions,
 ): Promise<Resolver> {
-  const query: Query = (index, querySignal) =>
-    health.service(name, {
-      ...selection,
-      passing: true,
-      index,
-      wait: `${WAIT_SECONDS}s`,
-      timeoutMs: QUERY_TIMEOUT_MS,
-      signal: querySignal,
-    });
-  return new WatchingResolver(query, await query(undefined, signal), onChange);
+  warnOfUnknownFields("A resolver", options, OPTIONS);
+  const resolver = new WatchingResolver(options);
+  await resolver.connect(client, name);
+  return resolver;
 }
 
-type QueryResult = Indexed<readonly ServiceHealth[]>;
-type Query = (index: string | undefined, signal: AbortSignal | undefined) => Promise<QueryResult>;
-
 class WatchingResolver implements Resolver {
-  instances: readonly Instance[];
+  instances: readonly Instance[] = [];
   error: KvorumError | undefined;
-  readonly #onChange: ResolverOptions["onChange"];
-  readonly #stop = new AbortController();
-  readonly #watching: Promise<void>;
-  #picks = 0;
+  readonly #options: ResolverOptions;
+  /** The selected instances by node and ID. It is incomplete during a listing. */
+  readonly #selected = new Map<string, Candidate>();
+  #candidates = new Map<string, Candidate>();
+  #subscription: AsyncDisposable | undefined;
 
-  constructor(query: Query, first: QueryResult, onChange: ResolverOptions["onChange"]) {
-    this.instances = first.value.map(toInstance);
-    this.#onChange = onChange;
-    this.#watching = this.#watch(query, first.index);
+  constructor(options: ResolverOptions) {
+    this.#options = options;
   }
 
+  async connect(client: Client, name: string): Promise<void> {
+    const { near, filter, datacenter, stale = true, signal } = this.#options;
+    const query = { near, filter, dc: datacenter, stale };
+    const onError = (error: KvorumError): void => {
+      this.error = error;
+    };
+    const feed = new ChangeFeed(client, { kind: "service", name, query, onError });
+    this.#subscription = await subscribe(feed, signal, (event) =>
+      this.#apply(decodeServiceEvent(event)),
+    );
+  }
+
+  /** Uses smooth weighted round-robin, which spreads an instance's turns evenly. */
   pick(): Instance | undefined {
-    return this.instances[this.#picks++ % this.instances.length];
+    let best: Candidate | undefined;
+    let totalWeight = 0;
+    for (const candidate of this.#candidates.values()) {
+      candidate.credit += candidate.weight;
+      totalWeight += candidate.weight;
+      if (best === undefined || candidate.credit > best.credit) best = candidate;
+    }
+    if (best !== undefined) best.credit -= totalWeight;
+    return best?.instance;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#stop.abort();
-    await this.#watching;
+    await this.#subscription?.[Symbol.asyncDispose]();
   }
 
-  async #watch(query: Query, firstIndex: string): Promise<void> {
-    const { signal } = this.#stop;
-    let index: string | undefined = firstIndex;
-    while (!signal.aborted) {
-      const result: QueryResult | undefined = await query(index, signal).catch((error: unknown) => {
-        if (!(error instanceof KvorumError)) throw error;
-        if (!signal.aborted) this.error = error;
-        return undefined;
-      });
-      // After a failure, read without an index: a rebuilt cluster starts with lower ones.
-      index = result?.index;
-      if (result === undefined) await waitToRetry(signal);
-      else this.#update(result.value.map(toInstance));
-    }
+  #apply(event: ServiceEvent): void {
+    if (event.type === "reset") this.#selected.clear();
+    if (event.type === "list") for (const entry of event.entries) this.#select(entry);
+    if (event.type === "change") for (const change of event.changes) this.#applyChange(change);
+    if (event.type === "change" || event.type === "synced") this.#publish();
   }
 
-  #update(instances: readonly Instance[]): void {
+  #applyChange(change: ServiceChange): void {
+    if (change.Op === "set") this.#select(change.Entry);
+    else this.#selected.delete(buildKey(change.Node, change.ServiceID));
+  }
+
+  #select(entry: ServiceHealth): void {
+    const key = buildKey(entry.Node.Node, entry.Service.ID);
+    const weight = getWeight(entry, this.#options);
+    if (weight === undefined) this.#selected.delete(key);
+    else this.#selected.set(key, { instance: toInstance(entry), weight, credit: 0 });
+  }
+
+  #publish(): void {
     this.error = undefined;
-    if (JSON.stringify(instances) === JSON.stringify(this.instances)) return;
+    const selected = [...this.#selected];
+    if (!this.#options.near) selected.sort(([a], [b]) => (a < b ? -1 : 1));
+    const weighted = selected.filter(([, { weight }]) => weight > 0);
+    const maxCredit = selected.reduce((sum, [, { weight }]) => sum + (weight || 1), 0);
+    const previous = this.#candidates;
+    this.#candidates = new Map();
+    for (const [key, { instance, weight }] of weighted.length > 0 ? weighted : selected) {
+      // Frequent changes must not restart the rotation, but credit from larger weights must go.
+      const credit = Math.max(-maxCredit, Math.min(previous.get(key)?.credit ?? 0, maxCredit));
+      this.#candidates.set(key, { instance, weight: weight || 1, credit });
+    }
+    const instances = selected.map(([, { instance }]) => instance);
+    if (deepEqual(instances, this.instances)) return;
     this.instances = instances;
-    runCallback(this.#onChange, instances);
+    if (this.#subscription !== undefined) runCallback(this.#options.onChange, instances);
   }
+}
+
+/** Returns a key that identifies an instance, and sorts in the catalog's order. */
+function buildKey(node: string, id: string): string {
+  return `${node}\0${id}`.toLowerCase();
+}
+
+/** Returns the weight of an instance's SRV record, or `undefined` if DNS would omit it. */
+function getWeight(
+  { Service, Checks }: ServiceHealth,
+  options: ResolverOptions,
+): number | undefined {
+  const ownTags = (Service.Tags ?? []).map((tag) => tag.toLowerCase());
+  // Untyped callers also pass a single tag.
+  const wantedTags = [options.tags ?? []].flat();
+  if (!wantedTags.every((tag) => ownTags.includes(String(tag).toLowerCase()))) return undefined;
+  if (Checks.every(({ Status }) => Status === "passing")) return Service.Weights.Passing;
+  if (options.onlyPassing || Checks.some(({ Status }) => Status === "critical")) return undefined;
+  return Service.Weights.Warning;
 }
 
 function toInstance({ Node, Service }: ServiceHealth): Instance {

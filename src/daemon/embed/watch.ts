@@ -79,13 +79,8 @@ export async function* watchQuery<T>(
   const question = { ...plan.question, query: { ...plan.question.query, wait: WAIT } };
   const query = (index: string | undefined): ReturnType<typeof runBlockingQuery> =>
     runBlockingQuery(client, question, { index, signal, timeoutMs: QUERY_TIMEOUT_MS });
-  let hasResponded = false;
-  let hasWarned = false;
-  const warnIfRefused = (error: KvorumError): void => {
-    if (hasWarned || isTransient(error)) return;
-    hasWarned = true;
-    emitWarning(`The watch of ${question.path} is out of date: ${error.message}`);
-  };
+  // Undefined until the first response.
+  let report: ReturnType<typeof createErrorReporter> | undefined;
   let event: WatchEvent = { kind: "begin" };
   while (!signal.aborted) {
     for (const effect of core.step(event)) {
@@ -93,12 +88,11 @@ export async function* watchQuery<T>(
         case "ask":
           try {
             event = { kind: "answered", ...(await query(effect.index)) };
-            hasResponded = true;
-            hasWarned = false;
+            report = createErrorReporter(question.path, onError);
           } catch (error) {
             if (signal.aborted) return;
-            if (!hasResponded || !(error instanceof KvorumError)) throw error;
-            runCallback(onError ?? warnIfRefused, error);
+            if (report === undefined || !(error instanceof KvorumError)) throw error;
+            report(error);
             event = { kind: "failed" };
           }
           break;
@@ -119,4 +113,18 @@ export async function* watchQuery<T>(
       }
     }
   }
+}
+
+/** Returns a function that passes errors to `onError`, or else warns of the first refusal. */
+export function createErrorReporter(
+  subject: string,
+  onError: WatchOptions["onError"],
+): (error: KvorumError) => void {
+  let hasWarned = false;
+  const warnIfRefused = (error: KvorumError): void => {
+    if (hasWarned || isTransient(error)) return;
+    hasWarned = true;
+    emitWarning(`The watch of ${subject} is out of date: ${error.message}`);
+  };
+  return (error) => runCallback(onError ?? warnIfRefused, error);
 }

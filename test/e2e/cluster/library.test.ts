@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Client } from "../../../src/index.ts";
+import { Client, loadConfig, startAgent } from "../../../src/index.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { oldProgram } from "../../support/old-builds.ts";
 import { removeDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
@@ -24,6 +25,40 @@ describe("the library's helpers", { concurrency: true }, () => {
     await until("the instance is back", () => web.error === undefined && web.pick()?.port === 80);
     await using leadership = await elected;
     assert.equal(leadership.lost.aborted, false);
+  });
+
+  it("work with an older server, directly and through a current agent", async (t) => {
+    const program = await oldProgram(t, "format-6");
+    if (program === undefined) return;
+    await using cluster = await Cluster.form({ servers: 1, program });
+    const { address } = await cluster.leader();
+    const settings = { server: false, node_name: "current", retry_join: [`${address}:8301`] };
+    await using agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
+    await agent.waitForJoin();
+    const agents = { older: `${address}:8500`, current: agent.httpAddress };
+    for (const [name, httpAddress] of Object.entries(agents)) {
+      using client = new Client({ address: httpAddress });
+      await using mirror = await client.mirror(name);
+      await using resolver = await client.resolve(name);
+      const watch = client.watchPrefix(name);
+      assert.deepEqual((await watch.next()).value, []);
+      await using _registration = await client.register({ Name: name });
+      await using _leadership = await client.elect(name);
+      assert.deepEqual((await watch.next()).value, (await client.kv.list(name)).value);
+      await watch.return();
+      await until("both are current", () => mirror.size === 1 && resolver.instances.length === 1);
+    }
+  });
+
+  it("resolve a service without a quorum", async () => {
+    await using cluster = await Cluster.form({ servers: 2 });
+    const server = await cluster.leader();
+    using client = new Client({ address: `${server.address}:8500` });
+    await client.catalog.register({ Node: "n", Address: "192.0.2.1", Service: { Service: "db" } });
+    await cluster.servers.find((each) => each !== server)?.kill();
+    await until("there is no leader", async () => (await client.status.leader()) === undefined);
+    await using db = await client.resolve("db");
+    assert.equal(db.pick()?.address, "192.0.2.1");
   });
 
   it("keep a new instance healthy through a crash of the agent", async () => {

@@ -51,7 +51,11 @@ describe("the client-only package installed in an empty directory", () => {
     assert(totalKib < 1024, `${totalKib} KiB`);
     const read = (path: string): string => readFileSync(join(modules, path), "utf8");
     for (const path of paths.filter((each) => each.endsWith(".js")))
-      assert.doesNotMatch(read(path), /\.node"|__require\(|(from |import\()"(?!node:|\.\/)\w/, path);
+      assert.doesNotMatch(
+        read(path),
+        /\.node"|__require\(|(from |import\()"(?!node:|\.\/)\w/,
+        path,
+      );
     assert.match(read("kvorum-client/LICENSE"), /Permission is hereby granted/);
   });
 

@@ -27,7 +27,9 @@ export function runScenario(
     const world = new modules.AgentWorld(sandbox, plan);
     world.features.set("scenario", hooks);
     await world.form();
-    await world.drive("scenario", () => script(world, new Api(world, new SimRandom(seed)), modules));
+    await world.drive("scenario", () =>
+      script(world, new Api(world, new SimRandom(seed)), modules),
+    );
   });
 }
 

@@ -7,7 +7,13 @@
 import { isTimeout } from "../../../lib/util/errors.ts";
 import { isRateLimited } from "../errors.ts";
 import { validateKey } from "../kv.ts";
-import { type Claim, DEFAULT_LEASE_MS, getRetryTimeMs, HeldLock, releaseClaim } from "./held-lock.ts";
+import {
+  type Claim,
+  DEFAULT_LEASE_MS,
+  getRetryTimeMs,
+  HeldLock,
+  releaseClaim,
+} from "./held-lock.ts";
 import { LockApi, type LockEnvironment } from "./lock-api.ts";
 import { Mutex } from "./mutex.ts";
 import { RenewingSession, type SessionRequest } from "./renewing-session.ts";

@@ -11,16 +11,11 @@ import {
 } from "../client.ts";
 import { isTransient } from "../errors.ts";
 import { decodeKvPair, type Indexed, type KvPair, parseKvResponse } from "../kv.ts";
-
-/** A monotonic clock. It is declared here to keep `lib/platform` out of the package's types. */
-interface LockClock {
-  now(): number;
-  after(ms: number, callback: () => void): Disposable;
-}
+import type { MonotonicClock } from "../sleep.ts";
 
 /** All I/O of a lock, which a simulation can replace. */
 export interface LockEnvironment {
-  readonly clock: LockClock;
+  readonly clock: MonotonicClock;
   readonly transport: Pick<Client, "call">;
 }
 

@@ -56,10 +56,11 @@ describe("the library's objects", () => {
     await using elect = await client.elect("election");
     await using register = await client.register({ Name: "web" });
     await using resolve = await client.resolve("web");
+    await using mirror = await client.mirror("key");
     // The compiler reports a member that is missing here.
     const results: Record<keyof library.Client & string, unknown> = {
       ...client,
-      ...{ lock, elect, register, resolve },
+      ...{ lock, elect, register, resolve, mirror },
       readQuery: client.readQuery,
       withToken: client.withToken(TOKEN),
       call: await client.call("GET", path),
@@ -73,6 +74,8 @@ describe("the library's objects", () => {
       watch: client.watch({ type: "nodes" }),
       watchKey: client.watchKey("key"),
       watchPrefix: client.watchPrefix("key"),
+      watchKeyChanges: client.watchKeyChanges("key"),
+      watchServiceChanges: client.watchServiceChanges("web"),
       watchLeader: client.watchLeader("election"),
     };
     for (const [name, result] of Object.entries(results)) assertHidesSecrets(name, result);

@@ -1,0 +1,167 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { after, before, describe, it, type TestContext } from "node:test";
+import { MAX_BLOCKING_QUERIES } from "../../../../src/api/client/limits.ts";
+import { parseServerEvents } from "../../../../src/api/client/server-events.ts";
+import { type Agent, type CheckStatus, Client, startAgent } from "../../../../src/index.ts";
+import { until } from "../../../support/until.ts";
+
+const waitFor = <T>(condition: () => T | undefined | false): Promise<T> =>
+  until(String(condition), condition, undefined, 2);
+
+describe("the library's copies of a real store", () => {
+  let agent: Agent;
+  let client: Client;
+  before(async () => {
+    agent = await startAgent();
+    client = agent.client();
+  });
+  after(() => agent[Symbol.asyncDispose]());
+
+  it("equal a list after writes and deletions, in the store's order", async () => {
+    await client.kv.put("m/old/1", "");
+    await using mirror = await client.mirror("/m/");
+    const watch = client.watchPrefix("m/");
+    assert.deepEqual((await watch.next()).value, mirror.list());
+    for (const key of ["m/😀", "m/\uff01", "m/gone", "other"])
+      await client.kv.put(key, key, { flags: 2n ** 64n - 1n });
+    await client.kv.delete("m/gone");
+    await client.kv.delete("m/old", { recurse: true });
+    await waitFor(() => mirror.get("m/old/1") === undefined);
+    const { value: expected } = await client.kv.list("m/");
+    assert.deepEqual(mirror.list(), expected);
+    for await (const entries of watch)
+      if (entries[0]?.key !== "m/old/1") return assert.deepEqual(entries, expected);
+  });
+
+  it("resolve the instances that DNS serves, and pick them by weight", async () => {
+    const register = (ID: string, Status: CheckStatus, Warning = 1, Tags = ["Blue"]) =>
+      client.catalog.register({
+        Node: "Ext",
+        Address: "192.0.2.1",
+        Service: { Service: "db", ID, Tags, Weights: { Passing: 100, Warning } },
+        Checks: [{ CheckID: ID, Name: ID, ServiceID: ID, Status }],
+      });
+    await register("d", "warning", 0);
+    await using db = await client.resolve("db", { tags: ["bLUE"] });
+    assert.equal(db.pick()?.id, "d");
+    await register("e", "passing", 1, []);
+    await register("c", "critical");
+    await register("B", "warning");
+    await register("a", "passing");
+    await waitFor(() => db.instances.map(({ id }) => id).join() === "a,B,d");
+    const picks = Array.from({ length: 202 }, () => db.pick()?.id);
+    assert.equal(picks.filter((id) => id !== "a").join(), "B,B");
+    await using some = await client.resolve("db", { onlyPassing: true, filter: "Service.ID != e" });
+    assert.equal(some.instances.map(({ id }) => id).join(), "a");
+    await client.catalog.deregister({ Node: "ext", ServiceID: "b" });
+    await waitFor(() => db.instances.length === 2);
+  });
+});
+
+/** Starts an agent whose responses the test writes. */
+async function startScriptedAgent(t: TestContext) {
+  const pending: ServerResponse[] = [];
+  const server = createServer((_request, response) => pending.push(response));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const { mock } = t.mock.method(globalThis, "setTimeout");
+  return {
+    client: new Client({ address: `127.0.0.1:${(server.address() as AddressInfo).port}` }),
+    async accept(url: string): Promise<ServerResponse> {
+      const response = await waitFor(() => pending.shift());
+      assert.equal(response.req.url, url);
+      return response;
+    },
+    /** Fires the newest timer that has this delay. */
+    async expire(ms: number): Promise<void> {
+      const timer = await waitFor(() => mock.calls.findLast((call) => call.arguments[1] === ms));
+      mock.resetCalls();
+      clearTimeout(timer.result);
+      (timer.arguments[0] as () => void)();
+    },
+  };
+}
+
+const formatEvent = (name: string, id: number, data: object = {}): string =>
+  `event: ${name}\nid: ${id}\ndata: ${JSON.stringify(data)}\n\n`;
+const formatListing = (Key: string): string =>
+  formatEvent("reset", 0, { Reason: "restored" }) + formatEvent("list", 0, { Entries: [{ Key }] });
+const formatSet = (index: number, Key: string): string =>
+  formatEvent("change", index, { Changes: [{ Op: "set", Entry: { Key } }] });
+const STREAM = "/v1/changes/kv/p";
+const QUERY = "/v1/kv/p?recurse=&wait=1m";
+const START = formatListing("p1") + formatEvent("synced", 5);
+
+describe("a change stream", () => {
+  it("is parsed the same wherever its chunks end", async () => {
+    async function* splitBytes(): AsyncGenerator<Buffer> {
+      for (const byte of Buffer.from(': hi\n\ndata: "é:"\r\n\r\ndata: cut\n'))
+        yield Buffer.of(byte);
+    }
+    const events: unknown[] = [];
+    for await (const event of parseServerEvents(splitBytes())) events.push(...event);
+    assert.deepEqual(events, [["data", '"é:"']]);
+  });
+
+  it("resumes after silence, and hides a listing until it is complete", async (t) => {
+    const { client, accept, expire } = await startScriptedAgent(t);
+    const resets: string[] = [];
+    const starting = client.mirror("p", { onReset: (reason) => resets.push(reason) });
+    (await accept(STREAM)).write(START + formatEvent("future", 6) + formatEvent("progress", 7));
+    await using mirror = await starting;
+    await waitFor(() => mirror.index === "7");
+    await expire(20_000);
+    await expire(1_000);
+    assert.match(String(mirror.error), /no data for 20000 ms/);
+    (await accept(`${STREAM}?index=7`)).end(formatSet(8, "p2") + formatListing("p3"));
+    await expire(1_000);
+    assert.equal(mirror.size, 2);
+    (await accept(STREAM)).write(formatListing("p4") + formatEvent("synced", 3));
+    await waitFor(() => mirror.error === undefined);
+    assert.deepEqual([mirror.list().map(({ key }) => key), resets], [["p4"], ["restored"]]);
+  });
+
+  it("closes while the consumer of watchPrefix is busy, and then coalesces", async (t) => {
+    const { client, accept, expire } = await startScriptedAgent(t);
+    const watch = client.watchPrefix("p");
+    const first = watch.next();
+    const stream = await accept(STREAM);
+    stream.write(START);
+    await first;
+    await Promise.all([once(stream, "close"), expire(1_000)]);
+    const second = watch.next();
+    const missed = formatSet(6, "p2") + formatSet(7, "p3") + formatEvent("synced", 7);
+    (await accept(`${STREAM}?index=5`)).write(missed);
+    assert.equal((await second).value?.length, 3);
+    await watch.return();
+  });
+
+  for (const refusal of [404, 501, "silence"] as const)
+    it(`is replaced by blocking queries after ${refusal}`, async (t) => {
+      const { client, accept, expire } = await startScriptedAgent(t);
+      const starting = client.mirror("p");
+      const stream = await accept(STREAM);
+      if (refusal === "silence") await expire(20_000);
+      else stream.writeHead(refusal).end();
+      (await accept(QUERY)).writeHead(200, { "x-consul-index": 4 }).end('[{"Key":"p1"}]');
+      await using mirror = await starting;
+      assert.equal(mirror.size, 1);
+      (await accept(QUERY.replace("?", "?index=4&"))).writeHead(404).end();
+      await waitFor(() => mirror.size === 0);
+    });
+
+  it("counts toward the client's limit of connections", async (t) => {
+    const { client, accept } = await startScriptedAgent(t);
+    for (let count = 1; count < MAX_BLOCKING_QUERIES; count++) Client.reserveStream(client);
+    const watches = [STREAM, QUERY].map((url) => ({ url, watch: client.watchKeyChanges("p") }));
+    for (const { url, watch } of watches) {
+      void watch.next();
+      await accept(url);
+    }
+    for (const { watch } of watches) await watch.return();
+    assert.notEqual(Client.reserveStream(client), undefined);
+  });
+});

@@ -16,6 +16,7 @@ async function main(): Promise<void> {
   await using leadership = await client.elect("app/leader", { value: "me", ttlMs: 30_000 });
   await using mirror: library.Mirror = await client.mirror("app/");
   await using servers = await client.resolve("consul");
+  await client.workloads.remove("absent");
   // An abandoned watch must not keep the process alive.
   await client.watchPrefix("app/").next();
   const leader = mirror.get(leadership.key)?.value.toString();

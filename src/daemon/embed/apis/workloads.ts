@@ -80,7 +80,7 @@ export class WorkloadApi {
     name: string,
     options: RequestOptions & { readonly volumes?: boolean } = {},
   ): Promise<readonly ObjectChange[]> {
-    const { planComposeDown } = await import("../../../api/compose/index.ts");
+    const { planComposeDown } = await import("./compose-down.ts");
     const { volumes, ...readOptions } = options;
     const { value } = await this.#readNamespace(name, { ...readOptions, stale: false });
     const request = planComposeDown(name, value, { removesVolumes: volumes === true });

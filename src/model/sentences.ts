@@ -144,6 +144,8 @@ export const COMPOSED_SENTENCES = {
   "fix-left-move": "If {node} is up, run: {command}",
   "fix-left-restore": "If it is lost, run: {command}",
   "fix-left-adopt": "If {node} has a copy, run: {command}",
+  "fix-power-off":
+    "Its container may still run on {node}. Start the agent there, or power the machine off before you start the task elsewhere",
   "fix-move": "To move its data, run: {command}",
   "fix-restore":
     "To start it from its newest backup, without the writes since then, run: {command}",
@@ -481,6 +483,7 @@ export const RECOGNIZED_SENTENCES = {
   "move-no-data": "the node does not have it",
   "move-silent": "{node} does not respond",
   "move-stalled": "{node} has made no progress for {n} minutes",
+  "move-start-failed": "{service} did not start on {node}: {reason}",
   "move-node-removed": "the node was removed",
   "move-volume-changed": "the volume was removed or adopted meanwhile",
   "move-service-changed": "a service began to use another volume meanwhile",
@@ -491,6 +494,7 @@ export const RECOGNIZED_SENTENCES = {
 
   // Containers and engines.
   "container-paused": { text: "the container is paused", isPause: true },
+  "exit-unconfirmed": "the container has exited, and its engine has not reported the result yet",
   "fix-unpause": "run docker unpause on its node",
   "secret-not-found": "secret {name} not found",
   "config-not-found": "config {name} not found",

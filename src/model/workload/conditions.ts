@@ -77,6 +77,11 @@ export function isTaskPaused({ status }: Pick<TaskRow, "status">): boolean {
   return reasons.some((reason) => getTraits(reason).isPause);
 }
 
+/** Reports whether a task's container has exited, although its engine has not said how yet. */
+export function hasTaskContainerExited({ status }: Pick<TaskRow, "status">): boolean {
+  return readError(status)?.Code === "exit-unconfirmed";
+}
+
 /** Reports whether a task is ready and not paused, so that it can answer requests. */
 export function isTaskServing(task: Pick<TaskRow, "status">): boolean {
   return isTaskReady(task) && !isTaskPaused(task);

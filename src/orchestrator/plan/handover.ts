@@ -42,7 +42,7 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const isSurplus =
     draft.view.update.kind === "budget" &&
     newest.reason?.by === "node-down" &&
-    !isRunning(newest) &&
+    !isTaskReady(newest) &&
     older.length === 1;
   const healthy = older.find(
     (task) =>
@@ -95,7 +95,7 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
   const { status, desiredState, nodeId } = newest;
   const fitness = draft.getFitness(task).kind;
   const hasTakenOver = (): boolean =>
-    fitness === "lost" ? isRunning(newest) : checkAvailable(draft, newest);
+    fitness === "lost" ? isTaskReady(newest) : checkAvailable(draft, newest);
   // If the service has an update budget, only the update logic may stop a task early, because it
   // must account for the budget.
   if (draft.view.update.kind === "budget")

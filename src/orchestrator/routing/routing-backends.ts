@@ -8,7 +8,7 @@ import {
   getInstanceName,
   getOrdinalHostname,
   getTaskLabels,
-  isTaskEngineUnreachable,
+  isTaskNodeUnreachable,
   isTaskServing,
   listContainers,
   type NodeRow,
@@ -19,9 +19,10 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { shouldTaskRun } from "../plan/index.ts";
+import { type RankedBackend, rankBackend } from "./backend-ranks.ts";
 import { findPreviousRoutePorts } from "./previous-route-ports.ts";
 
-/** Reports whether a task's state allows it to be a backend of its service. */
+/** Reports whether a task is ready and is to keep running. */
 export function isRoutable(task: TaskRow): boolean {
   return isTaskServing(task) && shouldTaskRun(task);
 }
@@ -29,30 +30,28 @@ export function isRoutable(task: TaskRow): boolean {
 /** Reports whether a task has started, and can be a backend when or even before it is ready. */
 export function isSelectable(task: TaskRow | undefined): task is TaskRow {
   const state = task?.status.state;
-  return task !== undefined && (state === "starting" || state === "running") && shouldTaskRun(task);
+  return task !== undefined && (state === "starting" || state === "running");
 }
 
-/**
- * Returns the routing table entry for a task as a backend of its service, or `undefined` if its
- * node is unreachable.
- */
+/** Returns a task's entry for its service, or `undefined` if it must get no traffic. */
 export function toServiceBackend(
   view: WorkloadStateView,
   task: TaskRow,
-): TaskRoutingInfo | undefined {
-  const node = findReachableNode(view, task);
-  return (
-    node && {
-      id: task.id,
-      name: buildTaskName(task),
-      hostname: expandHostname(task, node),
-      nodeId: node.id,
-      host: node.status.address,
-      ports: task.status.ports,
-      networks: task.networks,
-      ...findPreviousRoutePorts(view.services.get(task.serviceId), task),
-    }
-  );
+): RankedBackend | undefined {
+  const service = view.services.get(task.serviceId);
+  const node = view.nodes.get(task.nodeId);
+  const acceptsUnhealthy = service?.spec.Owner?.FrontEnd === "compose";
+  const rank = rankBackend(view, task, { acceptsUnhealthy });
+  if (node === undefined || rank === undefined) return undefined;
+  const info = {
+    ...identifyBackend(task, node),
+    name: buildTaskName(task),
+    host: node.status.address,
+    ports: task.status.ports,
+    networks: task.networks,
+    ...findPreviousRoutePorts(service, task),
+  };
+  return { rank, info };
 }
 
 /**
@@ -63,34 +62,32 @@ export function toEndpointBackend(
   view: WorkloadStateView,
   task: TaskRow,
   { spec, networkId }: { readonly spec: ServiceEndpointSpec; readonly networkId: string },
-): TaskRoutingInfo | undefined {
-  const node = isSelected(spec, task) ? findReachableNode(view, task) : undefined;
-  if (node === undefined) return undefined;
+): RankedBackend | undefined {
+  const node = view.nodes.get(task.nodeId);
+  // `IncludeNotReady` also selects starting tasks, because peers may need to discover each other
+  // during startup, for example from an init container.
+  const isReady = spec.IncludeNotReady === true ? isSelectable(task) : isTaskServing(task);
+  const rank = isSelected(spec, task) ? rankBackend(view, task, { isReady }) : undefined;
+  if (node === undefined || rank === undefined) return undefined;
   const isProcess = getDriverCapability(task) === "processes";
   const networks = isProcess ? [] : task.networks.filter((one) => one.networkId === networkId);
   const overlayAddress = networks
     .flatMap(({ addresses }) => addresses.map((address) => address.split("/")[0] ?? ""))
     .find(isIPv4);
-  return {
-    id: task.id,
+  const info = {
+    ...identifyBackend(task, node),
     name: getInstanceName(task) ?? "",
-    hostname: expandHostname(task, node),
-    nodeId: node.id,
     host: overlayAddress ?? task.status.address ?? node.status.address,
     ports: spec.Ports.flatMap((port) => mapEndpointPort(task, port) ?? []),
     networks,
   };
+  return { rank, info };
 }
 
 function isSelected(spec: ServiceEndpointSpec, task: TaskRow): boolean {
-  const { Selector, Namespace, IncludeNotReady = false } = spec;
+  const { Selector, Namespace } = spec;
   if (Selector === undefined || task.spec.Namespace !== Namespace) return false;
-  // `IncludeNotReady` also selects starting tasks, because peers may need to discover each other
-  // during startup, for example from an init container.
-  return (
-    Object.entries(Selector).every(([key, value]) => getTaskLabels(task)[key] === value) &&
-    (IncludeNotReady ? isSelectable(task) : isRoutable(task))
-  );
+  return Object.entries(Selector).every(([key, value]) => getTaskLabels(task)[key] === value);
 }
 
 /**
@@ -127,9 +124,12 @@ function findProcessPort(
   return found?.PublishedPort;
 }
 
-function findReachableNode(view: WorkloadStateView, task: TaskRow): NodeRow | undefined {
-  const node = view.nodes.get(task.nodeId);
-  return node?.status.state === "down" || isTaskEngineUnreachable(task, node) ? undefined : node;
+function identifyBackend(
+  task: TaskRow,
+  node: NodeRow,
+): Pick<TaskRoutingInfo, "id" | "hostname" | "nodeId" | "mayBeLost"> {
+  const identity = { id: task.id, hostname: expandHostname(task, node), nodeId: node.id };
+  return isTaskNodeUnreachable(task, node) ? { ...identity, mayBeLost: true } : identity;
 }
 
 /** Expands the task's hostname template as its node would. */

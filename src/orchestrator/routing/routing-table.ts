@@ -15,8 +15,9 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
-import { hasRunningContainer, isTaskTerminal } from "../plan/index.ts";
+import { isTaskTerminal } from "../plan/index.ts";
 import { type NamespacedLabels, SelectorIndex } from "../selector-index.ts";
+import { BackendSet, type RankedBackend } from "./backend-ranks.ts";
 import { IngressResolver } from "./ingress-resolver.ts";
 import {
   isRoutable,
@@ -42,10 +43,7 @@ type Changes = Omit<RoutingTableUpdate, "seen">;
 /** A service or an endpoint. */
 interface Entry {
   head: Head;
-  /** The tasks that are ready. */
-  readonly tasks: Map<string, TaskRoutingInfo>;
-  /** The tasks of a Compose service that run but are not healthy. See `getBackends`. */
-  readonly unhealthy: Map<string, TaskRoutingInfo>;
+  readonly tasks: BackendSet;
   /**
    * The cached `ServiceRoutingInfo` built from `head` and `tasks`. It is cleared when either field
    * changes.
@@ -190,14 +188,13 @@ export class VersionedRoutingTable {
     const networkId = this.#networkId;
     const selector = spec.Selector && { namespace: spec.Namespace, labels: spec.Selector };
     this.#selectors.setSelector(id, selector);
-    const tasks: TaskRoutingInfo[] = [];
+    const entry = createEntry(toEndpointHead(row, networkId));
     for (const taskId of selector ? [...this.#selectors.listObjects(selector)].sort() : []) {
       const task = this.#leaving.has(taskId) ? undefined : view.tasks.get(taskId);
-      const backend = task && toEndpointBackend(view, task, { spec, networkId });
-      if (backend !== undefined) tasks.push(backend);
+      entry.tasks.set(taskId, task && toEndpointBackend(view, task, { spec, networkId }));
       yield;
     }
-    this.#entries.set(id, createEntry(toEndpointHead(row, networkId), tasks));
+    this.#entries.set(id, entry);
     this.#history.add(id, undefined);
     yield;
   }
@@ -221,12 +218,7 @@ export class VersionedRoutingTable {
     }
     for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
       const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
-      if (
-        isEngineUnchanged &&
-        old?.status.state === after?.status.state &&
-        old?.status.address === after?.status.address
-      )
-        continue;
+      if (isEngineUnchanged && deepEqual(old?.status, after?.status)) continue;
       for (const task of view.tasksOfNode(key)) {
         this.#readTask(view, task);
         this.#readTaskPorts(view, task.id, task);
@@ -310,7 +302,7 @@ export class VersionedRoutingTable {
       else {
         const [present, gone]: [TaskRoutingInfo[], string[]] = [[], []];
         for (const taskId of tasks) {
-          const task = getBackends(entry).get(taskId);
+          const task = entry.tasks.active.get(taskId);
           if (task === undefined) gone.push(taskId);
           else present.push(task);
         }
@@ -353,12 +345,9 @@ export class VersionedRoutingTable {
       this.#history.markRemoval();
     } else if (entry !== undefined) Object.assign(entry, { head, service: undefined });
     else {
-      const created = createEntry(head, []);
+      const created = createEntry(head);
       for (const task of view.tasksOfService(id)) {
-        const isBackend = !this.#leaving.has(task.id) && mayServe(head, task);
-        const backend = isBackend ? toServiceBackend(view, task) : undefined;
-        if (backend !== undefined)
-          (isRoutable(task) ? created.tasks : created.unhealthy).set(task.id, backend);
+        if (!this.#leaving.has(task.id)) created.tasks.set(task.id, toServiceBackend(view, task));
         yield;
       }
       this.#entries.set(id, created);
@@ -368,11 +357,8 @@ export class VersionedRoutingTable {
   /** Updates a task in its service, and in the endpoints that select it now or did before. */
   #readTask(view: WorkloadStateView, task: TaskRow, previous = task): void {
     if (this.#leaving.has(task.id)) return;
-    const head = this.#entries.get(task.serviceId)?.head;
-    if (head !== undefined) {
-      const backend = mayServe(head, task) ? toServiceBackend(view, task) : undefined;
-      this.#setTask(task.serviceId, task.id, backend, head.aliases && !isRoutable(task));
-    }
+    if (this.#entries.has(task.serviceId))
+      this.#setTask(task.serviceId, task.id, toServiceBackend(view, task));
     const networkId = this.#networkId;
     for (const id of new Set([...this.#listEndpoints(previous), ...this.#listEndpoints(task)])) {
       const spec = view.endpoints.get(id)?.spec;
@@ -394,30 +380,13 @@ export class VersionedRoutingTable {
    * Stores a task's routing info under a service or endpoint. If `task` is `undefined`, removes the
    * task.
    */
-  #setTask(
-    entryId: string,
-    taskId: string,
-    task: TaskRoutingInfo | undefined,
-    isUnhealthy = false,
-  ): void {
+  #setTask(entryId: string, taskId: string, task: RankedBackend | undefined): void {
     const entry = this.#entries.get(entryId);
     if (entry === undefined) return;
-    const backends = getBackends(entry);
-    const before = backends.get(taskId);
-    const [own, other] = isUnhealthy
-      ? [entry.unhealthy, entry.tasks]
-      : [entry.tasks, entry.unhealthy];
-    other.delete(taskId);
-    if (task === undefined) own.delete(taskId);
-    else own.set(taskId, task);
-    const changed = deepEqual(before, getBackends(entry).get(taskId)) ? [] : [taskId];
-    // The first healthy task displaces the unhealthy ones, which return after the last one is gone.
-    const switched = backends === getBackends(entry) ? [] : entry.unhealthy.keys();
-    for (const id of [...changed, ...switched]) {
-      entry.service = undefined;
-      this.#history.add(entryId, id);
-      if (before !== undefined || id !== taskId) this.#history.markRemoval();
-    }
+    const { changed, isRemoval } = entry.tasks.set(taskId, task);
+    if (changed.length > 0) entry.service = undefined;
+    for (const id of changed) this.#history.add(entryId, id);
+    if (isRemoval) this.#history.markRemoval();
   }
 
   #commit(): void {
@@ -429,26 +398,12 @@ function getLabelsOf(task: TaskRow): NamespacedLabels {
   return { namespace: task.spec.Namespace, labels: getTaskLabels(task) };
 }
 
-function createEntry(head: Head, tasks: readonly TaskRoutingInfo[]): Entry {
-  const byId = new Map(tasks.map((task) => [task.id, task]));
-  return { head, tasks: byId, unhealthy: new Map(), service: undefined };
-}
-
-/** Reports whether a task's state allows it in the entry of its service. */
-function mayServe({ aliases }: Head, task: TaskRow): boolean {
-  return aliases === undefined ? isRoutable(task) : hasRunningContainer(task);
-}
-
-/**
- * Returns the tasks that receive traffic. Under docker compose, health does not affect traffic, so
- * the unhealthy tasks of a Compose service receive it unless a healthy one can.
- */
-function getBackends({ tasks, unhealthy }: Entry): ReadonlyMap<string, TaskRoutingInfo> {
-  return tasks.size > 0 ? tasks : unhealthy;
+function createEntry(head: Head): Entry {
+  return { head, tasks: new BackendSet(), service: undefined };
 }
 
 function toTrafficService(entry: Entry): ServiceRoutingInfo {
-  entry.service ??= { ...entry.head, tasks: [...getBackends(entry).values()] };
+  entry.service ??= { ...entry.head, tasks: [...entry.tasks.active.values()] };
   return entry.service;
 }
 

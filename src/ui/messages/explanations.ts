@@ -718,6 +718,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "move-no-data": { ru: "его нет на узле", zh: "节点上没有它" },
   "move-silent": { ru: "{node} не отвечает", zh: "{node} 没有响应" },
   "move-stalled": { ru: "на {node} нет прогресса уже {n} мин", zh: "{node} 已有 {n} 分钟没有进展" },
+  "move-start-failed": {
+    ru: "{service} не запустился на {node}: {reason}",
+    zh: "{service} 未能在 {node} 上启动：{reason}",
+  },
   "move-node-removed": { ru: "узел удалён", zh: "节点已被移除" },
   "move-volume-changed": {
     ru: "за это время том удалили или привязали заново",
@@ -836,6 +840,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Если на {node} есть копия, выполните: {command}",
     zh: "如果 {node} 上有副本，请运行：{command}",
   },
+  "fix-power-off": {
+    ru: "Его контейнер может всё ещё работать на {node}. Запустите там агент или выключите машину, прежде чем запускать задачу в другом месте",
+    zh: "其容器可能仍在 {node} 上运行。请启动该节点的代理，或先关闭该机器，再在别处启动任务",
+  },
   "fix-move": {
     ru: "Чтобы перенести её данные, выполните: {command}",
     zh: "若要迁移其数据，请运行：{command}",
@@ -875,6 +883,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   },
   "one-of-others": { ru: "{text} или один из остальных ({n})", zh: "{text} 或其他 {n} 个之一" },
   "container-paused": { ru: "контейнер приостановлен", zh: "容器已暂停" },
+  "exit-unconfirmed": {
+    ru: "контейнер завершился, но движок ещё не сообщил результат",
+    zh: "容器已退出，引擎尚未报告结果",
+  },
   "fix-unpause": {
     ru: "выполните docker unpause на его узле",
     zh: "请在其节点上运行 docker unpause",

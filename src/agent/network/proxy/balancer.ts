@@ -9,6 +9,8 @@ export interface ProxyBackend {
   readonly port: number;
   /** Whether the task runs on this node. */
   readonly isLocal: boolean;
+  /** See `TaskRoutingInfo.mayBeLost`. */
+  readonly mayBeLost?: boolean;
   /** The address for an HTTP request if the task does not accept a connection at this one. */
   readonly fallback?: ProxyBackend;
 }

@@ -15,6 +15,7 @@ interface OverlayTarget {
   readonly taskId: string;
   readonly networkId: string;
   readonly host: string;
+  readonly mayBeLost: boolean | undefined;
 }
 
 /** Holds the cluster's HTTP routes, and derives the ports, networks and services that they need. */
@@ -118,11 +119,12 @@ export function getRouteBackends(
  */
 function listPortBackends(service: ServiceRoutingInfo, port: number): readonly ProxyBackend[] {
   const mapped = getBackends(service, { TargetPort: port, Protocol: "tcp" }, "");
-  const direct = listOverlayTargets(service, port).map(({ taskId, host }) => ({
+  const direct = listOverlayTargets(service, port).map(({ taskId, host, mayBeLost }) => ({
     taskId,
     host,
     port,
     isLocal: false,
+    ...(mayBeLost && { mayBeLost }),
   }));
   return [...mapped, ...direct];
 }
@@ -140,10 +142,14 @@ function listOverlayTargets(service: ServiceRoutingInfo, port: number): readonly
     .flatMap((task) => findOverlayTarget(task) ?? []);
 }
 
-function findOverlayTarget({ id, networks }: TaskRoutingInfo): OverlayTarget | undefined {
+function findOverlayTarget({
+  id,
+  networks,
+  mayBeLost,
+}: TaskRoutingInfo): OverlayTarget | undefined {
   for (const { networkId, addresses } of networks) {
     const host = addresses.find((address) => !address.includes(":"))?.split("/")[0];
-    if (host !== undefined) return { taskId: id, networkId, host };
+    if (host !== undefined) return { taskId: id, networkId, host, mayBeLost };
   }
   return undefined;
 }

@@ -13,7 +13,7 @@ export interface WatchedConnection {
 }
 
 /**
- * Closes the connections whose task has left the routing table and is unreachable.
+ * Closes the connections whose task is unreachable, once it has left the routing table or may be lost.
  * A failed node resets no connections, and TCP takes up to 15 minutes to time out. A task that is
  * draining or not ready accepts or refuses a probe, so its connections continue. It is probed at
  * doubling intervals, because servers such as MySQL block a host after many empty connections.
@@ -98,5 +98,7 @@ export class LostTaskDetector implements Disposable {
 }
 
 function isRouted({ backend, getBalancer }: WatchedConnection): boolean {
-  return getBalancer().backends.some(({ taskId }) => taskId === backend.taskId);
+  return getBalancer().backends.some(
+    ({ taskId, mayBeLost }) => taskId === backend.taskId && !mayBeLost,
+  );
 }

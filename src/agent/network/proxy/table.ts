@@ -93,9 +93,9 @@ export function getBackends(
     const port =
       findMappedPort(task, published) ??
       (endpoint === undefined ? findDefaultPort(task, published) : undefined);
-    return port === undefined
-      ? []
-      : [{ taskId: task.id, host: task.host, port, isLocal: task.nodeId === nodeId }];
+    if (port === undefined) return [];
+    const { id: taskId, host, mayBeLost } = task;
+    return { taskId, host, port, isLocal: task.nodeId === nodeId, ...(mayBeLost && { mayBeLost }) };
   });
 }
 

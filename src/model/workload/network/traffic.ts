@@ -140,6 +140,8 @@ export interface TaskRoutingInfo {
   /** Ports on the node that forward to the task. */
   readonly ports: readonly PortConfig[];
   readonly networks: readonly TaskNetwork[];
+  /** Set if the task's node or engine is silent, so that only a probe shows whether it runs. */
+  readonly mayBeLost?: boolean;
   /** The route ports that have changed since this outdated task was created. */
   readonly previousRoutePorts?: readonly { readonly port: number; readonly previous: number }[];
 }

@@ -101,6 +101,7 @@ export class VolumeBindingExplainer {
         }),
       );
     if (!isReachable && rows[0] !== undefined) {
+      remedies.push(explain("fix-power-off", { node: node.hostname }));
       const backedUp = rows.filter(({ backup }) => backup?.savedAt !== undefined);
       if (backedUp.length > 0) remedies.push(suggestRestore(backedUp));
       const copies = this.#describeOtherCopies(rows[0], node);

@@ -179,6 +179,7 @@ const nodeReport = record<NodeReport>({
   leaving: optional(booleanSchema),
   stopping: optional(booleanSchema),
   images: optional(list(stringSchema)),
+  unhealthyTask: optional(stringSchema),
   removedVolumes: optional(list(stringSchema)),
   inventory: optional(volumeInventorySchema),
   volumeSizes: optional(list(record({ localName: stringSchema, bytes: finiteNumberSchema }))),

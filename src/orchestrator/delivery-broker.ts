@@ -15,6 +15,7 @@ import {
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { DELIVERY_NODES_PER_EVENT } from "./limits.ts";
 import type { SpareCopyPlanner } from "./spare-copies.ts";
+import { listArrivingTasks } from "./transfers/replicas.ts";
 
 /** A node that has not answered within this time is asked again, because gossip can lose events. */
 const ANSWER_TIMEOUT_MS = 3_000;
@@ -148,8 +149,12 @@ export class DeliveryBroker {
     if (known?.job.endpoint.key === listener.key) return known;
     this.#expire();
     const receiver = view.nodes.get(nodeId);
+    const arriving = view
+      .volumesInTransfer()
+      .flatMap((row) => listArrivingTasks(view, row, nodeId));
     const isAllowed =
       this.#copies.getState(nodeId, name) === "wanted" ||
+      arriving.some(({ task }) => mayReceive(task, name)) ||
       view.tasksOfNode(nodeId).some((task) => mayReceive(task, name));
     if (receiver === undefined || !isAllowed)
       throw new KvorumError(

@@ -8,7 +8,12 @@ import {
   RPC_METHODS,
   TASK_STREAM_REQUEST_EVENT,
 } from "../model/index.ts";
-import type { AcmeSettings, StreamRequest } from "../model/workload/index.ts";
+import type {
+  AcmeSettings,
+  NodeReport,
+  NodeReportResult,
+  StreamRequest,
+} from "../model/workload/index.ts";
 import type {
   OrchestratorContext,
   OrchestratorMethod,
@@ -40,6 +45,7 @@ import { openLocalStream } from "./streams/local.ts";
 import { StreamRelay } from "./streams/relay.ts";
 import { resolveStreamTarget } from "./streams/target.ts";
 import { VolumeTransferManager } from "./transfers/manager.ts";
+import { judgeUnhealthyTask } from "./unhealthy-tasks.ts";
 import { findUnusedImages } from "./unused-images.ts";
 import { deleteOrphanedVolumes, deleteRemovedVolumes } from "./volume-removal.ts";
 
@@ -54,6 +60,20 @@ function requireStarted<Component>(component: Component | undefined): Component 
 }
 
 const loadRegistry = () => import("./kubernetes/registry/index.ts");
+
+/** Answers the questions in a node's report. */
+async function answerReport(
+  context: OrchestratorContext,
+  { inventory, unhealthyTask, images }: NodeReport,
+): Promise<NodeReportResult> {
+  const search = images && findUnusedImages(context.view(), images);
+  return {
+    known: true,
+    ...(inventory && { hasInventory: true }),
+    ...(unhealthyTask && { verdict: judgeUnhealthyTask(context.view(), unhealthyTask) }),
+    ...(search && { unusedImages: await new TimeSlicer(context.platform.clock).drive(search) }),
+  };
+}
 
 function rejectEngineRequest(): never {
   throw new KvorumError("internal", "This server does not serve the Docker API");
@@ -125,13 +145,7 @@ export function createOrchestrator(
       await deleteRemovedVolumes(context, report);
       sources.volumeSizes.record(context.view(), report);
       const { known } = await reports.submit(report);
-      const result = { known, ...(known && report.inventory && { hasInventory: true }) };
-      if (report.images === undefined || !result.known) return result;
-      const search = findUnusedImages(context.view(), report.images);
-      return {
-        ...result,
-        unusedImages: await new TimeSlicer(context.platform.clock).drive(search),
-      };
+      return known ? answerReport(context, report) : { known };
     },
     "Swarm.TellLogs": async ({ session, pieces }) => ({
       isWanted: await logs.push(session, pieces),

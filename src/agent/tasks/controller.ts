@@ -13,13 +13,13 @@ import {
   type Explanation,
   encodeError,
   encodeMessage,
+  explain,
   explainError,
-  getTraits,
   quote,
   readError,
 } from "../../model/index.ts";
 import {
-  explainPause,
+  hasTaskContainerExited,
   listDeliveries,
   mayReceiveTraffic,
   type TaskState,
@@ -44,7 +44,12 @@ import type {
   TaskRegistrar,
   TaskRuntimeInfo,
 } from "./interfaces.ts";
-import { DEREGISTER_TIMEOUT_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import {
+  DEREGISTER_TIMEOUT_MS,
+  EXIT_CONFIRMATION_TIMEOUT_MS,
+  RETRY_MAX_MS,
+  RETRY_MIN_MS,
+} from "./limits.ts";
 import {
   type DriverStep,
   getNextTaskStep,
@@ -99,6 +104,7 @@ export class TaskController {
   #lostReason: string | undefined;
   readonly #backoff = new Backoff(RETRY_MIN_MS, RETRY_MAX_MS);
   #progress: TaskProgress | undefined;
+  #exitTimer: Disposable | undefined;
 
   constructor(work: TaskAssignment, options: TaskControllerOptions) {
     this.#options = options;
@@ -142,8 +148,21 @@ export class TaskController {
     if (lostReason === this.#lostReason || this.#status.state !== "running") return;
     this.#lostReason = lostReason;
     if (lostReason === undefined) return this.#interrupt();
-    this.#transition("running", { error: quote(`state unknown: ${lostReason}`) });
+    if (!isOutOfService(this.#status))
+      this.#transition("running", { error: quote(`state unknown: ${lostReason}`) });
     await this.#deregister();
+  }
+
+  /**
+   * Takes the task out of service after a sign that its container has exited, unless the driver
+   * promptly reports its state. An engine that shuts down cannot be asked.
+   */
+  noteExit(): void {
+    if (this.#status.state !== "running" || this.#progress?.ready === false) return;
+    if (this.#isDetached) return;
+    this.#exitTimer ??= this.#options.clock.after(EXIT_CONFIRMATION_TIMEOUT_MS, () =>
+      this.#reportImpairment(explain("exit-unconfirmed")),
+    );
   }
 
   /** Runs the state machine until `detach` is called. */
@@ -169,6 +188,7 @@ export class TaskController {
   /** Ends `run` and leaves the workload running. */
   detach(): void {
     this.#isDetached = true;
+    this.#cancelExitTimer();
     this.#interrupt();
     this.#changed();
   }
@@ -197,15 +217,26 @@ export class TaskController {
     ];
     if (this.#registered && info && !deepEqual(getEntry(before), getEntry(progress)))
       this.#register(info);
+    // A supervisor that knows of the exit reports the readiness itself.
+    if (!progress.ready) this.#cancelExitTimer();
     this.#transition(state, { error: readError(this.#status), cause, ...(info && { info }) });
+    if (!progress.ready && hasTaskContainerExited(this)) this.#reportImpairment(undefined);
   }
 
-  /** Reports a pause, and keeps the task out of the catalog while it lasts. */
-  #reportPause(isPaused: boolean): void {
-    if (isPaused === (getTraits(readError(this.#status)).isPause ?? false)) return;
-    this.#transition("running", { error: isPaused ? explainPause() : undefined });
-    if (isPaused) void this.#deregister();
+  /** Reports why a running task cannot serve, and keeps it out of the catalog while that lasts. */
+  #reportImpairment(error: Explanation | undefined): void {
+    this.#cancelExitTimer();
+    if (this.#status.state !== "running" || isShutdownDesired(this.#work.task.desiredState)) return;
+    if (error?.Code === readError(this.#status)?.Code) return;
+    const cause = error?.Code === "health-check-fails" ? "unhealthy" : undefined;
+    this.#transition("running", { error, cause });
+    if (error !== undefined) void this.#deregister();
     else this.#interrupt(); // The repeated step registers the task again.
+  }
+
+  #cancelExitTimer(): void {
+    this.#exitTimer?.[Symbol.dispose]();
+    this.#exitTimer = undefined;
   }
 
   #interrupt(): void {
@@ -270,11 +301,12 @@ export class TaskController {
       }
       case "await-end": {
         // The task was started by a previous run of this agent.
-        const info = this.#registered ? undefined : await driver.start(work, signal);
+        const started = { ...work, task: { ...work.task, status: this.#status } };
+        const info = this.#registered ? undefined : await driver.start(started, signal);
         if (info !== undefined) this.#register(info);
         if (info !== undefined && this.#status.error !== "") this.#transition("running", { info });
         return this.#finish(
-          await driver.ended(work, signal, (isPaused) => this.#reportPause(isPaused)),
+          await driver.ended(work, signal, (reason) => this.#reportImpairment(reason)),
         );
       }
       case "stop": {
@@ -407,6 +439,7 @@ export class TaskController {
       ...(cause && { cause }),
       ...this.#getContainerFields(state),
     };
+    if (isOutOfService(this.#status)) this.#status = { ...this.#status, ready: false };
     this.#options.onStatus(this.#status);
   }
 
@@ -421,4 +454,10 @@ export class TaskController {
       ...(address && { address }),
     };
   }
+}
+
+/** Reports whether a task that counts as running fails its health check or has exited. */
+function isOutOfService(status: TaskStatus): boolean {
+  if (status.state !== "running") return false;
+  return status.cause === "unhealthy" || hasTaskContainerExited({ status });
 }

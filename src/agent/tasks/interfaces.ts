@@ -113,6 +113,8 @@ export interface OverlayNetworkProvider {
    * containers still use. The addresses have no prefix lengths. Called at agent startup.
    */
   keepAddresses(networkId: string, addresses: ReadonlySet<string>): Promise<void>;
+  /** Registers a listener for the containers that leave a network, as they do when they exit. */
+  onLeave?(listener: (networkId: string, address: string) => void): void;
   /** Publishes the DNS names of the local container with this address (without a prefix length). */
   nameAttached(networkId: string, address: string, names: readonly string[]): Promise<unknown>;
   /**
@@ -237,11 +239,14 @@ export interface TaskLifecycle {
     signal: AbortSignal,
     onAwaitingHealth?: AwaitingHealthListener,
   ): Promise<TaskRuntimeInfo | undefined>;
-  /** Resolves when the task has exited. `onPauseState` may repeat a state, and omits brief pauses. */
+  /**
+   * Resolves when the task has exited. Until then, `onImpairment` receives the reason why it cannot
+   * serve, or `undefined` if it can. It may repeat a state, and omits brief pauses.
+   */
   ended(
     work: TaskAssignment,
     signal: AbortSignal,
-    onPauseState?: (isPaused: boolean) => void,
+    onImpairment?: (reason: Explanation | undefined) => void,
   ): Promise<TaskExit>;
   /**
    * Stops the task with its stop signal and kills it after the grace period. Returns `undefined` if
@@ -269,8 +274,8 @@ export interface TaskDriver extends TaskLifecycle {
   readonly sandboxes: SandboxDriver;
   /** Rejects with `TaskError` if this node cannot apply an option of any container of the task. */
   validate(task: TaskRow): Promise<void>;
-  /** Pulls the main container's image if the node lacks it. Rejects if that fails. */
-  ensureImage?(work: TaskAssignment, signal: AbortSignal): Promise<void>;
+  /** Pulls a container's image as its policy says. Rejects if the container could not be created. */
+  ensureImage?(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void>;
   /** Runs a command in a container. Returns why it failed, or `undefined` if it exited with 0. */
   exec(
     work: ContainerAssignment,

@@ -189,6 +189,10 @@ export const TOKEN_RETRY_MIN_MS = 500;
 export const TOKEN_RETRY_MAX_MS = 30_000;
 /** How long a container may be paused before it is reported. The agent pauses some briefly. */
 export const PAUSE_GRACE_PERIOD_MS = 2_000;
+/** A working engine confirms an exit within this time, so the exit needs only one status report. */
+export const EXIT_CONFIRMATION_TIMEOUT_MS = 250;
+/** Interval at which the agent asks the leader whether to replace an unhealthy container. */
+export const UNHEALTHY_REVIEW_INTERVAL_MS = 2_000;
 
 /** Delay before idle volumes are protected, so that a quick restart needs no extra container. */
 export const VOLUME_KEEPER_DELAY_MS = 1_000;

@@ -7,16 +7,21 @@ import {
 } from "../../lib/docker-client/index.ts";
 import type { Logger, RealPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { stripPrefixLength } from "../../lib/util/net/subnet.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import {
+  type ArrivingTask,
   getTaskView,
   isProcessImage,
   type LogLine,
+  listContainers,
+  listDeliveries,
   type MissingCapabilities,
   type NodeDescription,
   needsContainerSupervisor,
   type StreamRequest,
   type TaskLogOptions,
+  type TaskNetwork,
   type TaskRow,
   type TaskStream,
 } from "../../model/workload/index.ts";
@@ -137,6 +142,8 @@ export interface TaskRunner {
   readonly readRunLogs: TaskDriver["logs"];
   /** Adds the port of the kubelet's metrics to the node's description. */
   setKubeletPort(port: number): void;
+  /** Gets the images and files of a task that is about to move here. Rejects if that fails. */
+  prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
   /** Reports the node's inventory again. */
   refreshInventory(): Promise<void>;
   /** Runs `remove`, which deletes a volume, while the volume is not protected from deletion. */
@@ -182,7 +189,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
   const node = (): Promise<NodeDescription> => description.current();
   const taskFiles = createTaskFileStore(options, monitor);
   const clients = new ClientGate(clock);
-  const containers =
+  const containers: DockerTaskDriver | undefined =
     docker &&
     new DockerTaskDriver(scope, {
       ...docker,
@@ -194,6 +201,9 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       pausedList: { files: platform.files, path: `${options.directory}/paused` },
       node,
       sharedNetworks: options.sharedNetworks,
+      onExit: (taskId) => noteContainerExit(tasks, taskId),
+      judgeUnhealthy: async (unhealthyTask) =>
+        (await port.report({ nodeId, statuses: [], unhealthyTask })).verdict ?? "replace",
     });
   const processDirectory = `${options.directory}/processes`;
   const processes =
@@ -251,21 +261,12 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     ...createTaskServices(scope, options, { taskFiles, containers, getDriver }),
   });
   monitor?.onChange(() => tasks.reconcile());
+  if (containers !== undefined) followNetworkExits(options, tasks, containers);
   const readLogs: TaskDriver["logs"] = async function* (task, logOptions, signal) {
     const run = selectContainerAttempt(task, (tasks.find(task.id) ?? task).status, logOptions);
     yield* getDriver(task).logs(task, { ...logOptions, run }, signal);
   };
-  const targetOptions = {
-    node: options.node,
-    engine,
-    processes: options.processes && {
-      ...options.processes,
-      accounts: platform.accounts,
-      sandboxes: processDriver.sandboxes,
-      taskFiles,
-      node,
-    },
-  };
+  const targetOptions = buildTargetOptions(options, engine, { processDriver, taskFiles, node });
   return {
     get idle() {
       return tasks.idle;
@@ -273,6 +274,8 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     engine,
     measured: { engine, list: () => listTasksToSample(tasks, processDirectory) },
     ...exposeToKubelet(tasks, description, getDriver),
+    prefetch: (arriving, signal) =>
+      prefetchTask(arriving, { driver: getDriver(arriving.task), deliveries }, signal),
     refreshInventory: async () => inventory?.refresh(),
     whileVolumeReleased: (name, remove) => keeper?.whileReleased(name, remove) ?? remove(),
     findContainer: (taskId, name) => findContainer(tasks, taskId, name),
@@ -299,6 +302,61 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
       await orphanCleaner?.recordOwner();
     },
   };
+}
+
+function buildTargetOptions(
+  { node: identity, processes, platform: { accounts } }: TaskRunnerOptions,
+  engine: DockerClient | undefined,
+  {
+    processDriver: { sandboxes },
+    ...shared
+  }: {
+    readonly processDriver: TaskDriver;
+    readonly taskFiles: TaskFileStore;
+    readonly node: () => Promise<NodeDescription>;
+  },
+): Parameters<typeof createStreamTarget>[1] {
+  return {
+    node: identity,
+    engine,
+    processes: processes && { ...processes, ...shared, accounts, sandboxes },
+  };
+}
+
+function noteContainerExit(tasks: TaskManager, taskId: string): void {
+  const found = tasks.find(taskId);
+  // A supervised task outlives the exit of one container.
+  if (found !== undefined && !needsContainerSupervisor(found.work.task.spec)) found.noteExit();
+}
+
+/** Learns of exits from the network plugin, which an engine calls even after closing its API. */
+function followNetworkExits(
+  { sharedNetworks }: TaskRunnerOptions,
+  tasks: TaskManager,
+  containers: DockerTaskDriver,
+): void {
+  sharedNetworks?.onLeave?.((networkId, address) => {
+    const hasLeft = (network: TaskNetwork): boolean =>
+      network.networkId === networkId && network.addresses.map(stripPrefixLength).includes(address);
+    const found = tasks.listLive().find(({ work }) => work.task.networks.some(hasLeft));
+    if (found === undefined) return;
+    found.noteExit();
+    containers.recheck(found.work.task.id);
+  });
+}
+
+async function prefetchTask(
+  { task, pullSecrets }: ArrivingTask,
+  { driver, deliveries }: { readonly driver: TaskDriver } & Pick<TaskRunnerOptions, "deliveries">,
+  signal: AbortSignal,
+): Promise<void> {
+  await driver.validate(task);
+  for (const name of listDeliveries(task.spec)) {
+    const reason = await deliveries?.fetch(name, signal, () => undefined);
+    if (reason !== undefined) throw new TaskError(reason);
+  }
+  const work = { task, assigned: { secrets: pullSecrets, configs: [], networks: [] } };
+  for (const spec of listContainers(task.spec)) await driver.ensureImage?.(work, spec, signal);
 }
 
 function createLogReader(

@@ -163,14 +163,14 @@ export class TaskManager {
   }
 
   /** Returns the assignment and latest status of every task that has not ended. */
-  listLive(): readonly Pick<TaskController, "work" | "status">[] {
+  listLive(): readonly Pick<TaskController, "work" | "status" | "noteExit">[] {
     return [...this.#running.values()]
       .map(({ controller }) => controller)
       .filter(({ status }) => !isTerminalTaskState(status.state));
   }
 
   /** Returns a task's assignment and its latest status, which the servers may not have yet. */
-  find(taskId: string): Pick<TaskController, "work" | "status"> | undefined {
+  find(taskId: string): Pick<TaskController, "work" | "status" | "noteExit"> | undefined {
     return this.#running.get(taskId)?.controller;
   }
 

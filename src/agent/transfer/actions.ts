@@ -2,6 +2,7 @@ import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import {
+  type ArrivingTask,
   buildEngineVolumeLabels,
   ENGINE_VOLUME_LABELS,
   getVolumeLocalName,
@@ -26,6 +27,7 @@ export interface ActionContext {
   readonly clock: Clock;
   readonly volumes: VolumeAccess;
   readonly copies: PendingCopyStore;
+  prefetch(arriving: ArrivingTask, signal: AbortSignal): Promise<void>;
 }
 
 /** Performs one job of a transfer. Each job can be repeated after the agent has restarted. */
@@ -52,13 +54,14 @@ export class TransferActionRunner {
   /** Returns the job's warnings. */
   async run(): Promise<readonly string[]> {
     const { volumes } = this.#context;
-    const { action, volume, transfer } = this.#job;
+    const { action, volume, transfer, arriving = [] } = this.#job;
     const { id, kind, stopsTasks, keepsSetuid = false } = transfer;
     await volumes.removeWorkers(this.#name);
     switch (action) {
       case "prepare":
         await this.#checkVolume();
         await volumes.prepare();
+        for (const task of arriving) await this.#context.prefetch(task, this.#signal);
         return [];
       case "send":
         if (stopsTasks) await this.#waitUntilUnused();

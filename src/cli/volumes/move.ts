@@ -18,9 +18,10 @@ export const volumeMoveCommand: DockerCommand = {
   usage: "volume move [OPTIONS] VOLUME [NODE]",
   help: `Move a volume to another node
 
-The volume's tasks stop, the data is copied and verified, and the tasks start on the new node.
-Volumes that the same replica mounts move too. Without NODE, the cluster chooses one that can run
-the tasks. If anything fails, the tasks start again where they were.
+The new node first gets the tasks' images and files. Then the tasks stop, the data is copied and
+verified, and the command returns when they run on the new node. If anything fails, they start again
+where they were. Volumes that the same replica mounts move too. Without NODE, the cluster chooses one
+that can run the tasks.
 
 The old node keeps its copy until "kvorum volume rm VOLUME@OLDNODE", or until the volume moves back.
 The move continues if this command ends; "kvorum volume cancel" stops it.`,
@@ -90,7 +91,9 @@ async function followMoves(call: TransferCall, started: StartedTransfers): Promi
       );
     } else {
       failures += 1;
-      terminal.error(`Error: ${name} stays on ${node}: ${status.error ?? "the move failed"}`);
+      terminal.error(
+        `Error: ${name} stays on ${status.node}: ${status.error ?? "the move failed"}`,
+      );
     }
   }
   return failures === 0;

@@ -151,6 +151,8 @@ export interface NodeReport {
   readonly removedVolumes?: readonly string[] | undefined;
   /** References of images that the node would remove if no service needed them. */
   readonly images?: readonly string[] | undefined;
+  /** The ID of a Compose task that has turned unhealthy, for which the node needs a verdict. */
+  readonly unhealthyTask?: string | undefined;
   readonly inventory?: VolumeInventory | undefined;
   readonly volumeSizes?:
     | readonly { readonly localName: string; readonly bytes: number }[]
@@ -158,7 +160,12 @@ export interface NodeReport {
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
 
+/** With `confirm`, the node stops an unhealthy container only if further checks fail too. */
+export type UnhealthyVerdict = "spare" | "confirm" | "replace";
+
 export interface NodeReportResult {
+  /** The verdict on `unhealthyTask`. Older leaders omit it, which means `replace`. */
+  readonly verdict?: UnhealthyVerdict;
   /** False if the node is not in the cluster. */
   readonly known: boolean;
   /** The reported `images` that no version of any service has. Older leaders omit this field. */

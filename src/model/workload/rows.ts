@@ -473,8 +473,8 @@ export interface TaskStatus extends CodedMessage, CodedError {
   /** Set if the task ended because it exceeded its memory limit. */
   readonly outOfMemory?: boolean;
   /**
-   * The category of `error`, or absent for errors of any other kind. A task that is `starting` and
-   * `unhealthy` still runs, and may become healthy.
+   * The category of `error`, or absent for errors of any other kind. An `unhealthy` task that has
+   * not ended still runs, and may become healthy.
    */
   readonly cause?: "image-pull-failed" | "unhealthy";
 }
@@ -616,6 +616,7 @@ export interface VolumeTransfer {
     | "preparing"
     | "stopping"
     | "copying"
+    | "starting"
     | "replacing"
     | "discarding"
     | "done"
@@ -628,10 +629,16 @@ export interface VolumeTransfer {
   readonly target?: VolumeNodeRef;
   /** Whether imported files keep setuid, setgid and capabilities. */
   readonly keepsSetuid?: boolean;
+  /** The node that a move left, and the working replicas that must run again before it is done. */
+  readonly origin?: {
+    readonly node: VolumeNodeRef;
+    readonly replicas: readonly Pick<TaskRow, "serviceId" | "slot">[];
+  };
   /** Shared by the moves after which their source node is drained. */
   readonly drainId?: string;
   /** The size of the files that were copied. */
   readonly bytes?: number;
+  /** A move that has an error and has not ended is returning to its origin. */
   readonly error?: string;
   readonly errorCode?: StoredCode;
   readonly warnings?: readonly string[];

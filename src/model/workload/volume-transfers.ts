@@ -11,7 +11,7 @@ import {
 import { defineMethod, returns } from "../method.ts";
 import { ORCHESTRATOR_QUERY, ORCHESTRATOR_WRITE } from "../method-classes.ts";
 import type { ExplainedOutcome } from "../stored-explanations.ts";
-import type { VolumeRow, VolumeTransfer } from "./rows.ts";
+import type { SecretRow, TaskRow, VolumeRow, VolumeTransfer } from "./rows.ts";
 
 /** `volume` is a user's reference. Without `node`, the leader chooses one if it needs one. */
 export type TransferRequest =
@@ -60,10 +60,18 @@ export interface StartedTransfers extends ExplainedOutcome {
  */
 export type TransferAction = "prepare" | "send" | "copy" | "stage" | "commit" | "discard";
 
+/** A task whose successor will run on the node that receives a volume. */
+export interface ArrivingTask {
+  readonly task: TaskRow;
+  readonly pullSecrets: readonly SecretRow[];
+}
+
 export interface TransferJob {
   readonly action: TransferAction;
   readonly volume: VolumeRow;
   readonly transfer: VolumeTransfer;
+  /** For `prepare`, the tasks whose images and files the node must get. */
+  readonly arriving?: readonly ArrivingTask[] | undefined;
   /** For `copy`, the node that sends the volume. */
   readonly from?: TransferEndpoint | undefined;
 }
@@ -105,11 +113,13 @@ export function hasTransferEnded({ phase }: Pick<VolumeTransfer, "phase">): bool
 
 /**
  * Returns a transfer after a failure. An import that has begun to write must first discard that, or
- * finish replacing the contents.
+ * finish replacing the contents. A move that has switched nodes only stops waiting for its tasks.
  */
 export function interruptTransfer(transfer: VolumeTransfer, error: string): VolumeTransfer {
   const { kind, phase } = transfer;
   if (phase === "replacing" || phase === "discarding") return transfer;
+  if (phase === "starting")
+    return { ...transfer, phase: transfer.error === undefined ? "done" : "failed" };
   const hasWritten = kind === "import" && phase === "copying";
   return { ...transfer, phase: hasWritten ? "discarding" : "failed", error };
 }

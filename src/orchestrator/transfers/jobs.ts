@@ -45,6 +45,7 @@ function listActions({ kind, phase }: VolumeTransfer): readonly TransferAction[]
     case "discarding":
       return ["discard"];
     case "queued":
+    case "starting":
     case "done":
     case "failed":
       return [];

@@ -18,3 +18,7 @@ export const TRANSFER_STALL_TIMEOUT_MS = 600_000;
 export const MAX_TRANSFER_MESSAGE_LENGTH = 500;
 /** Maximum number of stored warnings for one volume. */
 export const MAX_TRANSFER_WARNINGS = 12;
+/** A move returns if a replica is not ready after this long, which allows for a database's recovery. */
+export const MOVE_START_TIMEOUT_MS = 600_000;
+/** A move returns once a replica has failed this often on the new node. */
+export const MAX_MOVE_START_FAILURES = 3;

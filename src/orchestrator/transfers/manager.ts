@@ -23,6 +23,7 @@ import { findVolumeCopy } from "../control/volumes/references.ts";
 import { PLANNER_RETRY_DELAY_MS } from "../limits.ts";
 import { JobTracker, listJobs } from "./jobs.ts";
 import { TRANSFER_CHECK_INTERVAL_MS } from "./limits.ts";
+import { listArrivingTasks } from "./replicas.ts";
 import { startTransfers } from "./requests.ts";
 import {
   type ActiveTransfer,
@@ -131,7 +132,8 @@ export class VolumeTransferManager {
         const { action, volume, transfer } = job;
         const from = action === "copy" ? this.#tracker.getReport(all[0])?.endpoint : undefined;
         const awaitsSender = action === "copy" && from === undefined && report === undefined;
-        jobs.push({ action: awaitsSender ? "prepare" : action, volume, transfer, from });
+        const arriving = report ? undefined : listArrivingTasks(this.#context.view(), row, nodeId);
+        jobs.push({ action: awaitsSender ? "prepare" : action, volume, transfer, from, arriving });
       }
     }
     const { volumes } = this.#context.view();
@@ -166,9 +168,10 @@ type CopyFate = "pending" | "committed" | "abandoned";
 
 function getFate(copy: PendingCopy, row: VolumeRow | undefined, nodeId: string): CopyFate {
   if (row === undefined) return "abandoned";
+  if (row.binding?.nodeId === nodeId) return "committed";
   if (isTransferActive(row) && row.transfer?.id === copy.transferId) return "pending";
   const isStaleCopy =
     (row.generation ?? 0) > copy.generation &&
     row.staleCopies?.some((stale) => stale.nodeId === nodeId) === true;
-  return row.binding?.nodeId === nodeId || isStaleCopy ? "committed" : "abandoned";
+  return isStaleCopy ? "committed" : "abandoned";
 }

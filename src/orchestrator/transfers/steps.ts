@@ -5,7 +5,9 @@ import {
   type Explanation,
   encodeError,
   explain,
+  joinExplanations,
   quote,
+  readError,
   shortenExplanation,
 } from "../../model/index.ts";
 import {
@@ -33,6 +35,7 @@ import {
   MAX_TRANSFER_MESSAGE_LENGTH,
   MAX_TRANSFER_WARNINGS,
 } from "./limits.ts";
+import { checkMovedReplicas, recordOrigin, restartMovedReplicas } from "./replicas.ts";
 import { explainUnsuitableTarget } from "./targets.ts";
 
 /** A transfer in progress, with all of its volumes. */
@@ -86,6 +89,8 @@ export function advanceTransfer(
       if (failure !== undefined) failTransfer(tx, active, failure);
       return;
     }
+    case "starting":
+      return awaitReplicas(tx, active);
     // These phases have no timeout: the volume is unusable until its node has finished.
     case "replacing":
       if (isNodeGone)
@@ -105,25 +110,47 @@ export function advanceTransfer(
 
 /** Stops the tasks once no other operation needs the volumes. The hold would fail a running job. */
 function holdWhenIdle(tx: Transaction, active: ActiveTransfer): void {
-  const { rows } = active;
+  const { transfer, rows } = active;
   const unrestored = rows.find(isHeldAfterFailedRestore);
   if (unrestored !== undefined)
     return failTransfer(tx, active, quote(describeFailedRestore(unrestored)));
   const isBusy = (row: VolumeRow): boolean =>
     getActiveBackupJob(row, tx.now) !== undefined || isVolumeHeld(row, tx.now);
-  if (!rows.some(isBusy)) putPhase(tx, rows, { phase: "stopping" });
+  if (rows.some(isBusy)) return;
+  const isLeaving = transfer.kind === "move" && transfer.origin === undefined;
+  putPhase(tx, rows, { phase: "stopping", ...(isLeaving && recordOrigin(tx, rows)) });
 }
 
-/** Ends a transfer and leaves its volumes as they were. An import first removes what it wrote. */
+/** Ends a move once its replicas run again, on the new node or back on the old one. */
+function awaitReplicas(tx: Transaction, active: ActiveTransfer): void {
+  const { transfer, rows } = active;
+  const result = rows[0] === undefined ? "running" : checkMovedReplicas(tx, rows[0]);
+  if (result === "waiting") return;
+  if (result !== "running") return failTransfer(tx, active, result);
+  putPhase(tx, rows, { phase: transfer.error === undefined ? "done" : "failed" });
+  finishDrain(tx, transfer, transfer.origin?.node.nodeId ?? "");
+}
+
+/**
+ * Ends a transfer and leaves its volumes as they were. An import first removes what it wrote. A move
+ * that has switched nodes first copies the data back, because a task may have written to it.
+ */
 export function failTransfer(
   tx: Transaction,
   { transfer, rows }: ActiveTransfer,
   why: Explanation,
 ): void {
-  const failure = encodeError(shortenExplanation(why, MAX_TRANSFER_MESSAGE_LENGTH));
+  const reasons = joinExplanations([transfer.origin && readError(transfer), why]);
+  const failure = encodeError(shortenExplanation(reasons, MAX_TRANSFER_MESSAGE_LENGTH));
   const { phase } = interruptTransfer(transfer, failure.error);
+  if (
+    transfer.phase === "starting" &&
+    transfer.origin !== undefined &&
+    transfer.error === undefined
+  )
+    putPhase(tx, rows, { phase: "queued", target: transfer.origin.node, ...failure });
   // If the phase stays the same, a user has given up on a node that cannot finish it.
-  putPhase(tx, rows, { phase: phase === transfer.phase ? "failed" : phase, ...failure });
+  else putPhase(tx, rows, { phase: phase === transfer.phase ? "failed" : phase, ...failure });
   // The other moves continue, but the node must not be drained.
   for (const row of listDrainMoves(tx.view, transfer)) {
     if (row.transfer === undefined) continue;
@@ -168,6 +195,7 @@ function hasCapacity(active: ActiveTransfer, all: readonly ActiveTransfer[]): bo
   ];
   const busy = all
     .filter(({ transfer }) => transfer.kind === "move" && transfer.phase !== "queued")
+    .filter(({ transfer }) => transfer.phase !== "starting")
     .flatMap(listNodeIds);
   return listNodeIds(active).every(
     (nodeId) => busy.filter((other) => other === nodeId).length < MAX_MOVES_PER_NODE,
@@ -191,7 +219,8 @@ function finishCopying(
   const target = tx.view.nodes.get(transfer.target?.nodeId ?? "");
   const obstacle = source && target && explainChangedMove(tx.view, active, source, target);
   if (obstacle !== undefined) return failTransfer(tx, active, obstacle);
-  const phase = transfer.kind === "import" ? "replacing" : "done";
+  const lastPhase = transfer.origin === undefined ? "done" : "starting";
+  const phase = transfer.kind === "import" ? "replacing" : lastPhase;
   const rows = active.rows.map((row, at) => {
     const { warnings = [], bytes = 0 } = reports[at] ?? {};
     const listed = warnings.slice(0, MAX_TRANSFER_WARNINGS);
@@ -205,9 +234,14 @@ function finishCopying(
         ...omitStoreMetadata(row),
         ...(transfer.kind === "import" && { data: "required" }),
       });
-  const isLastOfDrain =
-    transfer.drainId !== undefined && listDrainMoves(tx.view, transfer).length === 0;
-  if (isLastOfDrain && source !== undefined) drainNode(tx, source.id);
+  if (transfer.error !== undefined && rows[0] !== undefined) restartMovedReplicas(tx, rows[0]);
+  finishDrain(tx, transfer, source?.id ?? "");
+}
+
+/** Drains a node if the transfer was the last unfinished move of its drain. */
+function finishDrain(tx: Transaction, transfer: VolumeTransfer, nodeId: string): void {
+  if (transfer.drainId !== undefined && listDrainMoves(tx.view, transfer).length === 0)
+    drainNode(tx, nodeId);
 }
 
 /** Checks that the reasons for choosing the volumes and the target still hold. */
@@ -241,18 +275,22 @@ function finishImport(tx: Transaction, rows: readonly VolumeRow[]): void {
   }
 }
 
-type PhaseChange = Pick<VolumeTransfer, "phase" | "error" | "errorCode" | "bytes" | "warnings">;
+type PhaseChange = Pick<
+  VolumeTransfer,
+  "phase" | "error" | "errorCode" | "bytes" | "warnings" | "origin" | "target"
+>;
 
 function putPhase(tx: Transaction, rows: readonly VolumeRow[], change: PhaseChange): void {
   for (const row of rows) tx.put("volumes", omitStoreMetadata(withPhase(row, change)));
 }
 
-/** Places the transfer's hold when it begins to stop tasks, and releases it at the end. */
+/** Places the transfer's hold when it begins to stop tasks, and releases it when they may start. */
 function withPhase(row: VolumeRow, change: PhaseChange): VolumeRow {
   if (row.transfer === undefined) return row;
   const { id, kind } = row.transfer;
   const changed = { ...row, transfer: { ...row.transfer, ...change } };
   if (change.phase === "stopping") return { ...changed, hold: { id, reason: HOLD_REASONS[kind] } };
   const { hold, ...released } = changed;
-  return hold?.id === id && !isTransferActive(changed) ? released : changed;
+  const mayStart = change.phase === "starting" || !isTransferActive(changed);
+  return hold?.id === id && mayStart ? released : changed;
 }

@@ -90,6 +90,7 @@ export const VOLUME_MESSAGES = {
   "phase-queued": { en: "queued", ru: "в очереди", zh: "排队中" },
   "phase-preparing": { en: "preparing", ru: "подготовка", zh: "准备中" },
   "phase-stopping": { en: "stopping tasks", ru: "остановка задач", zh: "正在停止任务" },
+  "phase-starting": { en: "starting tasks", ru: "запуск задач", zh: "正在启动任务" },
   "phase-copying": { en: "copying", ru: "копирование", zh: "复制中" },
   "phase-replacing": { en: "replacing files", ru: "замена файлов", zh: "正在替换文件" },
   "phase-discarding": { en: "cleaning up", ru: "очистка", zh: "清理中" },

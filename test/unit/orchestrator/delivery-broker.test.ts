@@ -31,6 +31,7 @@ function createCluster(
   for (const id of ["a", "b", "c", "old", ...moreReceivers]) nodes.set(id, createNode(id));
   const view = {
     nodes: nodes.freeze(),
+    volumesInTransfer: () => [],
     tasksOfNode: (id: string) => (id === "a" || moreReceivers.includes(id) ? [task] : []),
   } as unknown as WorkloadStateView;
   const clock = new ManualClock();

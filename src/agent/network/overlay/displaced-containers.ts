@@ -16,8 +16,11 @@ export class DisplacedContainerFinder {
     this.#endpoints.set(endpointId, { networkId, address });
   }
 
-  remove(endpointId: string): void {
+  /** Forgets a container, and returns its address if it was known. */
+  remove(endpointId: string): { readonly networkId: string; readonly address: string } | undefined {
+    const endpoint = this.#endpoints.get(endpointId);
     this.#endpoints.delete(endpointId);
+    return endpoint;
   }
 
   /** Records a network's containers that joined before the agent started. */

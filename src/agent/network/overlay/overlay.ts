@@ -140,6 +140,7 @@ export class OverlayNetworkManager {
   readonly #deviceReconciler: Reconciler;
   readonly #tunnelReconciler: Reconciler;
   #onAttachable: (networks: readonly NetworkRow[]) => void = () => undefined;
+  #onLeave: (networkId: string, address: string) => void = () => undefined;
   #port = 0;
   #address = "";
   #resolveFirstUpdate: () => void = () => undefined;
@@ -411,6 +412,11 @@ export class OverlayNetworkManager {
     this.#onAttachable = () => undefined;
   }
 
+  /** Sets the single listener for containers that leave a network. */
+  onLeave(listener: (networkId: string, address: string) => void): void {
+    this.#onLeave = listener;
+  }
+
   get #version(): 4 | 6 {
     return this.#address.includes(":") ? 6 : 4;
   }
@@ -607,7 +613,8 @@ export class OverlayNetworkManager {
   }
 
   async #leave(endpointId: string): Promise<void> {
-    this.#displaced.remove(endpointId);
+    const left = this.#displaced.remove(endpointId);
+    if (left !== undefined) this.#onLeave(left.networkId, left.address);
     await this.#devices.detach(endpointId);
     await this.#policies?.leave();
     await this.virtualAddresses.renew();

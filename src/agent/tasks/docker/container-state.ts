@@ -22,6 +22,8 @@ export interface ContainerState {
   readonly health: "none" | "starting" | "healthy" | "unhealthy";
   /** The beginning of the last health check's output, on one line. */
   readonly healthOutput: string;
+  /** The number of consecutive health checks that have failed. */
+  readonly healthFailures: number;
   /** When the container exited, in Unix milliseconds. */
   readonly finishedAt: number;
   /** The start time as the engine formats it. */
@@ -53,6 +55,7 @@ export function parseContainerState(container: JsonObject): ContainerState {
     health:
       health === "starting" || health === "healthy" || health === "unhealthy" ? health : "none",
     healthOutput: getHealthOutput(getObjectField(state, "Health")),
+    healthFailures: Number(getObjectField(state, "Health")["FailingStreak"] ?? 0),
     finishedAt: parseJsonTime(String(state["FinishedAt"])),
     startedAt: String(state["StartedAt"] ?? ""),
     addresses,

@@ -9,12 +9,14 @@ import { type Explanation, explain, quote } from "../../../model/index.ts";
 import {
   awaitsClient,
   type ContainerSpec,
+  explainPause,
   getStopGraceMs,
   getTaskView,
   isComposeTask,
   type LogLine,
   type NodeDescription,
   type TaskRow,
+  type UnhealthyVerdict,
   type VolumeRow,
   withStopGrace,
 } from "../../../model/workload/index.ts";
@@ -44,6 +46,7 @@ import {
   CONTAINER_STOP_TIMEOUT_MARGIN_MS,
   KILLED_EXIT_CODE,
   PAUSE_GRACE_PERIOD_MS,
+  UNHEALTHY_REVIEW_INTERVAL_MS,
 } from "../limits.ts";
 import { buildContainerConfig } from "./container.ts";
 import { ContainerNameReporter } from "./container-name-reporter.ts";
@@ -79,15 +82,17 @@ import {
 import { SidecarCoordinator } from "./shared-network.ts";
 import { removeFileWriterContainer, writeTaskFilesViaDocker } from "./task-file-writer.ts";
 import { DockerSandboxDriver, needsSandboxContainer } from "./task-sandbox.ts";
+import { UnhealthyReview } from "./unhealthy-review.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
 import type { VolumeKeeper } from "./volume-keeper.ts";
 import type { VolumePermissionOptions } from "./volume-permissions.ts";
 import { DockerVolumeManager } from "./volumes.ts";
-import { ContainerWatcher } from "./watch.ts";
+import { ContainerWatcher, type ContainerWatcherOptions } from "./watch.ts";
 
 export interface DockerTaskDriverOptions
   extends ContainerMountBuilderOptions,
     ImagePullerOptions,
+    ContainerWatcherOptions,
     Pick<VolumePermissionOptions, "privateFiles"> {
   readonly monitor: EngineMonitor;
   readonly clients: Pick<ClientGate, "wait">;
@@ -98,6 +103,7 @@ export interface DockerTaskDriverOptions
   readonly deliveries?: TaskDeliveries | undefined;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
   node(): Promise<NodeDescription>;
+  judgeUnhealthy(taskId: string): Promise<UnhealthyVerdict>;
 }
 
 /**
@@ -153,11 +159,9 @@ export class DockerTaskDriver implements TaskDriver {
     checkSecurityOptionsSupported(spec, await this.#getEngineInfo());
   }
 
-  async ensureImage(work: TaskAssignment, signal: AbortSignal): Promise<void> {
-    const spec = getContainerSpec(work);
+  async ensureImage(work: TaskAssignment, spec: ContainerSpec, signal: AbortSignal): Promise<void> {
     const image = spec.Image ?? "";
-    const PullPolicy = spec.PullPolicy === "never" ? "never" : "missing";
-    const pull = { ...spec, PullPolicy, image, auths: listRegistryAuths(work, spec) } as const;
+    const pull = { ...spec, image, auths: listRegistryAuths(work, spec) };
     const error = await this.#images.pullFor(work.task, pull, signal);
     if (error === undefined) return;
     throw new TaskError(`No such image: ${image}; it cannot be pulled: ${error.message}`, {
@@ -242,11 +246,12 @@ export class DockerTaskDriver implements TaskDriver {
   async ended(
     work: TaskAssignment,
     signal: AbortSignal,
-    onPauseState?: (isPaused: boolean) => void,
+    onImpairment?: (reason: Explanation | undefined) => void,
   ): Promise<TaskExit> {
     using changes = this.#watch.subscribe(work.task.id, work.task.networkTaskId);
     let error: Explanation | undefined;
     let isUnhealthy = false;
+    let review: UnhealthyReview | undefined;
     for (;;) {
       const state = await this.#inspect(work, signal).catch((error: unknown) =>
         // Ignore the event's exit code for a supervised task, because the event may belong to any
@@ -267,11 +272,19 @@ export class DockerTaskDriver implements TaskDriver {
           ...(isUnhealthy && { isUnhealthy }),
         };
       }
-      if (!state.paused) onPauseState?.(false);
+      const isFailing = state.health === "unhealthy";
+      if (isFailing && !state.paused && onImpairment !== undefined && isComposeTask(work.task)) {
+        onImpairment(explain("health-check-fails", { text: state.healthOutput }));
+        review ??= new UnhealthyReview(() => this.#options.judgeUnhealthy(work.task.id));
+      } else review = undefined;
+      if (!state.paused && !isFailing) onImpairment?.(undefined);
+      const { clock } = this.#options;
       using _pauseTimer = state.paused
-        ? this.#options.clock.after(PAUSE_GRACE_PERIOD_MS, () => onPauseState?.(true))
+        ? clock.after(PAUSE_GRACE_PERIOD_MS, () => onImpairment?.(explainPause()))
         : undefined;
-      if (state.health === "unhealthy") {
+      using _reviewTimer =
+        review && clock.after(UNHEALTHY_REVIEW_INTERVAL_MS, () => changes.notify());
+      if (isFailing && ((await review?.shouldStop(state.healthFailures, signal)) ?? true)) {
         // The error of a Swarm task must match Docker's.
         const output = isComposeTask(work.task) ? `: ${state.healthOutput}` : "";
         error = quote(`dockerexec: unhealthy container${output}`);
@@ -288,6 +301,11 @@ export class DockerTaskDriver implements TaskDriver {
         await this.#stopTask(work);
       } else await changes.next(signal);
     }
+  }
+
+  /** Makes a task inspect its containers again. */
+  recheck(taskId: string): void {
+    this.#watch.notify(taskId);
   }
 
   async stop(work: TaskAssignment): Promise<TaskRuntimeInfo | undefined> {
@@ -567,6 +585,7 @@ type ExitState = Pick<
   | "paused"
   | "health"
   | "healthOutput"
+  | "healthFailures"
   | "startedAt"
   | "finishedAt"
   | "error"
@@ -598,6 +617,7 @@ function inspectRemoved(
     running: false,
     health: "none",
     healthOutput: "",
+    healthFailures: 0,
     paused: false,
     finishedAt: Number.POSITIVE_INFINITY,
     startedAt: "",

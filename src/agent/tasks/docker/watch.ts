@@ -12,6 +12,8 @@ export interface ContainerWatcherOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly nodeId: string;
+  /** Called when any container of a task exits. */
+  onExit?(taskId: string): void;
 }
 
 export interface TaskContainer {
@@ -42,6 +44,7 @@ export class ContainerWatcher {
         },
         onEvent: ({ attributes }) => {
           const taskId = attributes[LABEL_TASK_ID];
+          if (taskId !== undefined && "exitCode" in attributes) options.onExit?.(taskId);
           if (taskId !== undefined) this.notify(taskId, attributes["exitCode"]);
           // A pooled sandbox does not name the task that uses it.
           else if (LABEL_SANDBOX in attributes) this.notifyAll();

@@ -16,7 +16,6 @@ import {
   type ContainerRole,
   type ContainerSpec,
   type ContainerStatus,
-  explainPause,
   getContainerName,
   getContainerView,
   getStopGraceMs,
@@ -215,8 +214,8 @@ export class ContainerSupervisor {
   async #waitForExit(signal: AbortSignal): Promise<TaskExit> {
     const { driver, clock } = this.#host;
     using watching = createChildAbortController(signal);
-    const ended = driver.ended(this.work, watching.signal, (isPaused) =>
-      this.#reportPause(isPaused),
+    const ended = driver.ended(this.work, watching.signal, (reason) =>
+      this.#reportImpairment(reason),
     );
     const failed = this.#monitor(watching.signal).then<Explanation | TaskExit>(
       (reason) => reason ?? ended,
@@ -230,13 +229,15 @@ export class ContainerSupervisor {
     return { ...(await driver.ended(this.work, signal)), error: result };
   }
 
-  #reportPause(isPaused: boolean): void {
+  #reportImpairment(reason: Explanation | undefined): void {
     // A readiness probe decides for itself, and owns the message.
     if (getContainerView(this.spec).readiness !== undefined) return;
-    if (isPaused === (getTraits(readMessage(this.#status)).isPause ?? false)) return;
+    const current = readMessage(this.#status);
+    const isImpaired = getTraits(current).isPause || current?.Code === "health-check-fails";
+    if (reason?.Code === (isImpaired ? current?.Code : undefined)) return;
     this.#update({
-      ready: !isPaused && this.#status.started && this.role !== "init",
-      message: isPaused ? explainPause() : undefined,
+      ready: reason === undefined && this.#status.started && this.role !== "init",
+      message: reason,
     });
   }
 

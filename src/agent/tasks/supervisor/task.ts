@@ -115,8 +115,10 @@ export class TaskSupervisor implements TaskLifecycle {
     const { task } = work;
     await this.#options.driver.validate(task);
     // A stop-first update stops the old task as soon as this one is prepared.
-    if (task.desiredState === "ready" && getTaskView(task.spec).restart.kind === "new-task")
-      await this.#options.driver.ensureImage?.(work, signal);
+    const { restart, main } = getTaskView(task.spec);
+    if (task.desiredState !== "ready" || restart.kind !== "new-task") return;
+    const PullPolicy = main.PullPolicy === "never" ? "never" : "missing";
+    await this.#options.driver.ensureImage?.(work, { ...main, PullPolicy }, signal);
   }
 
   /** Resolves once the main container and all sidecars have started, even if they are not ready. */

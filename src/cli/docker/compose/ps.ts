@@ -153,6 +153,7 @@ function findLastExit(task: TaskRow, tasks: readonly TaskRow[]): TaskStatus | un
 function getHealth(task: TaskRow): "starting" | "healthy" | "unhealthy" | "" {
   const { state, cause } = task.status;
   if (isTaskPaused(task)) return "";
+  if (state === "running" && cause === "unhealthy") return "unhealthy";
   if (isTaskAwaitingHealth(task)) return cause === "unhealthy" ? "unhealthy" : "starting";
   const { healthCheck } = getContainerView(getTaskView(task.spec).main);
   return state === "running" && healthCheck !== undefined ? "healthy" : "";

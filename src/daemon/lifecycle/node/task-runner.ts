@@ -116,6 +116,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   const transfers = await startVolumeTransfers(scope, {
     ...{ nodeId, node, backend, directory, platform, logger },
     engine: engineAddress,
+    prefetch: (arriving, signal) => runner.prefetch(arriving, signal),
     refreshInventory: () => runner.refreshInventory(),
     whileReleased: (volume, remove) => runner.whileVolumeReleased(volume, remove),
   });
@@ -189,6 +190,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
       nameAttached: async (networkId, address, names) =>
         backend.call("Swarm.NameAttached", { nodeId, networkId, address, names, options: WRITE }),
+      onLeave: (listener) => overlay.onLeave(listener),
       onAttachable: (listener) => overlay.onAttachable(listener),
     },
     directory,

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import type { TaskRunner } from "../../../agent/tasks/index.ts";
 import {
   PendingCopyStore,
   VolumeTransferRunner,
@@ -18,6 +19,7 @@ export interface VolumeTransferOptions {
   readonly directory: string;
   readonly platform: Pick<Platform, "clock" | "random" | "files" | "engineTransport">;
   readonly logger: Logger;
+  readonly prefetch: TaskRunner["prefetch"];
   readonly refreshInventory: () => Promise<void>;
   readonly whileReleased: (volume: string, remove: () => Promise<unknown>) => Promise<unknown>;
 }

@@ -3,7 +3,9 @@ import { writeFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import {
   buildTaskName,
+  hasTaskContainerExited,
   isTaskAwaitingHealth,
+  isTaskReady,
   STACK_SERVICE_LABEL,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
@@ -79,6 +81,51 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
     await servers.reached(row.id, "running");
     setHealth("unhealthy");
     assert.match((await servers.ended(row.id)).error, /unhealthy container: no such file$/);
+  });
+
+  it("keeps running without being ready while the leader spares it", async () => {
+    await using engine = await MockEngine.start(directory);
+    const report = servers.report.bind(servers);
+    let verdict = "spare";
+    servers.report = async (request) => ({ ...(await report(request)), verdict });
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
+    const row = assign({ Image: "a" });
+    await servers.reached(row.id, "running");
+    const container = engine.containers.get(buildTaskName(row)) ?? assert.fail();
+    const countReviews = () => servers.reports.filter(({ unhealthyTask }) => unhealthyTask).length;
+    const setFailures = async (FailingStreak: number): Promise<void> => {
+      const reviews = countReviews() + Math.sign(FailingStreak);
+      engine.health = { Status: FailingStreak > 0 ? "unhealthy" : "healthy", FailingStreak };
+      const Actor = { ID: "c", Attributes: container.labels };
+      engine.emit({
+        Type: "container",
+        Action: "health_status",
+        Actor,
+        timeNano: engine.calls.length,
+      });
+      await until("the leader is asked", () => countReviews() >= reviews);
+    };
+    const isReady = () => isTaskReady(servers.tasks.get(row.id) ?? row);
+    for (const failures of [3, 9]) await setFailures(failures);
+    await until("the task is not ready", () => !isReady());
+    verdict = "confirm";
+    for (const failures of [10, 11, 0]) await setFailures(failures);
+    await until("the task is ready again", isReady);
+    assert.equal(container.state, "running");
+    for (const failures of [3, 5]) await setFailures(failures);
+    assert.equal((await servers.ended(row.id)).cause, "unhealthy");
+  });
+
+  it("is out of service once it has exited, although its engine no longer answers", async () => {
+    await using engine = await MockEngine.start(directory);
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
+    const row = assign({ Image: "a" });
+    await servers.reached(row.id, "running");
+    engine.exit(buildTaskName(row), 0);
+    engine.isHung = true;
+    const getRow = (): TaskRow => servers.tasks.get(row.id) ?? row;
+    await until("the exit is reported", () => hasTaskContainerExited(getRow()));
+    assert.equal(isTaskReady(getRow()), false);
   });
 
   it("reports a paused container until it is unpaused", async () => {

@@ -107,6 +107,38 @@ describe("a move", () => {
     assert.equal(await settle(world), "n1");
   });
 
+  it("stops no task if the target cannot get the image", async () => {
+    await using world = await startDatabase();
+    world.machine("n2").canPull = false;
+    await world.transfers.start(MOVE);
+    assert.equal(await settle(world), "n1");
+    assert.equal(world.transfers.get("data").error, "n2: No such image: db:1");
+    assert.equal(world.swarm.tasks("db").length, 1);
+  });
+
+  it("is done only when the replica runs on the target", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    await reachPhase(world, "done");
+    assert.deepEqual(world.swarm.running("db"), ["1@n2"]);
+  });
+
+  for (const Condition of ["any", "none"] as const)
+    it(`returns with the new writes if a replica with restart condition ${Condition} fails on the target [slow]`, async () => {
+      await using world = await startDatabase(1, (one) =>
+        one.addService("log", ["data"], { RestartPolicy: { Condition } }),
+      );
+      world.machine("n2").breaksTasks = true;
+      world.swarm.setNode("n3", { Availability: "pause" });
+      await world.transfers.start({ kind: "drain", node: "n1" });
+      await reachPhase(world, "starting");
+      world.electLeader();
+      await reachPhase(world, "failed");
+      assert.match(world.transfers.get("data").error ?? "", /did not start on n2: .*exit \(1\)$/);
+      for (const name of ["db", "log"]) assert.deepEqual(world.swarm.running(name), ["1@n1"]);
+      assert.equal(world.swarm.view.nodes.get("n1")?.spec.Availability, "active");
+    });
+
   it("leaves a stale copy that can be exported while the service runs", async () => {
     await using world = await startDatabase();
     await world.transfers.start(MOVE);

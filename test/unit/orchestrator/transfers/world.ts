@@ -31,6 +31,9 @@ interface FakeVolume {
 export class Machine {
   readonly volumes = new Map<string, FakeVolume>();
   isDiskFull = false;
+  canPull = true;
+  /** Whether tasks exit soon after they start, without becoming ready. */
+  breaksTasks = false;
   /** The agent's record of pending copies. */
   file: Buffer | undefined;
   agent: { readonly scope: Scope; readonly runner: VolumeTransferRunner } | undefined;
@@ -54,7 +57,14 @@ export class TransferWorld implements AsyncDisposable {
   #term = new Scope();
 
   constructor(seed = 1) {
-    this.swarm = new FakeSwarm({ seed });
+    this.swarm = new FakeSwarm({
+      seed,
+      behaviour: {
+        ready: ({ nodeId }) => (this.machine(nodeId).breaksTasks ? false : undefined),
+        ends: ({ nodeId }, ranMs) =>
+          this.machine(nodeId).breaksTasks && ranMs > 100 ? "failed" : undefined,
+      },
+    });
     this.swarm.addCluster();
     this.transfers = this.#startManager();
   }
@@ -114,6 +124,10 @@ export class TransferWorld implements AsyncDisposable {
       volumes: this.#createEngine(nodeId),
       copies: await PendingCopyStore.open(files, "copies"),
       sync: async (reports, copies) => this.transfers.sync({ nodeId, reports, copies }),
+      async prefetch({ task }) {
+        const image = task.spec.ContainerSpec?.Image;
+        if (!machine.canPull) throw new KvorumError("not-found", `No such image: ${image}`);
+      },
       refreshInventory: async () => this.#reportInventory(nodeId),
     });
     machine.agent = { scope, runner };

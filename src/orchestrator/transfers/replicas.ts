@@ -1,0 +1,105 @@
+// The replicas that move with a volume: what they need on the new node, and whether they run there.
+import { type Explanation, explain, readError } from "../../model/index.ts";
+import {
+  type ArrivingTask,
+  getServiceView,
+  isTaskServing,
+  listContainers,
+  type TaskRow,
+  toVolumeNodeRef,
+  type VolumeRow,
+  type VolumeTransfer,
+} from "../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../server/state/index.ts";
+import type { Transaction } from "../control/transaction.ts";
+import { listVolumeTasks } from "../control/volumes/references.ts";
+import {
+  describeDelay,
+  evictTask,
+  groupBySlot,
+  hasRunningContainer,
+  hasSlotExhaustedRestarts,
+  omitStoreMetadata,
+  shouldTaskRun,
+} from "../plan/index.ts";
+import { hasUnavailableDependency } from "../unhealthy-tasks.ts";
+import { MAX_MOVE_START_FAILURES, MOVE_START_TIMEOUT_MS } from "./limits.ts";
+
+const MOVE_ORIGIN_LOG_VERSION = 7;
+
+/** Lists the running tasks for which a node must prepare, because their volume is moving to it. */
+export function listArrivingTasks(
+  view: WorkloadStateView,
+  row: VolumeRow,
+  nodeId: string,
+): readonly ArrivingTask[] {
+  const { kind, phase, target } = row.transfer ?? {};
+  if (kind !== "move" || phase !== "preparing" || target?.nodeId !== nodeId) return [];
+  const tasks = listVolumeTasks(view, row).filter(hasRunningContainer);
+  return tasks.map((task) => {
+    const pullSecrets = listContainers(task.spec)
+      .flatMap(({ PullSecrets = [] }) => PullSecrets.filter(({ Kind }) => Kind === "secret"))
+      .flatMap(({ Name }) => view.secrets.get(view.idOf("secrets", Name) ?? "") ?? [])
+      // As in assignments, a Swarm secret cannot be read by name.
+      .filter(({ spec }) => spec.Entries !== undefined);
+    return { task, pullSecrets };
+  });
+}
+
+/** Returns the node and the working replicas of volumes whose move is about to stop their tasks. */
+export function recordOrigin(
+  { view, context }: Transaction,
+  rows: readonly VolumeRow[],
+): Pick<VolumeTransfer, "origin"> {
+  const node = view.nodes.get(rows[0]?.binding?.nodeId ?? "");
+  if (node === undefined || context.logVersion() < MOVE_ORIGIN_LOG_VERSION) return {};
+  const replicas = [...new Set(rows.flatMap((row) => listVolumeTasks(view, row)))]
+    .filter((task) => isTaskServing(task) && task.jobIteration === undefined)
+    .map(({ serviceId, slot }) => ({ serviceId, slot }));
+  return replicas.length === 0
+    ? {}
+    : { origin: { node: toVolumeNodeRef(node.id, node), replicas } };
+}
+
+/** Returns whether a moved volume's replicas run again, or the reason why one of them will not. */
+export function checkMovedReplicas(
+  { view, now }: Transaction,
+  row: VolumeRow,
+): "running" | "waiting" | Explanation {
+  let result: "running" | "waiting" = "running";
+  const isOverdue = now - row.updatedAt > MOVE_START_TIMEOUT_MS;
+  for (const slot of listMovedSlots(view, row)) {
+    const [newest] = slot;
+    const service = view.services.get(newest?.serviceId ?? "");
+    if (newest === undefined || service === undefined || slot.some(isTaskServing)) continue;
+    // A user may have stopped the replica meanwhile, or its program may have finished.
+    const isStopped = getServiceView(service.spec).isSuspended || newest.desiredState === "remove";
+    const hasGivenUp = hasSlotExhaustedRestarts(slot);
+    if (isStopped || (hasGivenUp && newest.status.state === "complete")) continue;
+    const keepsFailing = countFailures(newest) >= MAX_MOVE_START_FAILURES && shouldTaskRun(newest);
+    if (isOverdue || hasGivenUp || (keepsFailing && !hasUnavailableDependency(view, service))) {
+      const reason =
+        readError(newest.status) ?? readError(slot[1]?.status) ?? describeDelay(newest);
+      const node = row.binding?.hostname ?? "";
+      return explain("move-start-failed", { service: service.spec.Name, node, reason });
+    }
+    result = "waiting";
+  }
+  return result;
+}
+
+/** Gives the replicas of a returned volume a new start, whatever their restart policy. */
+export function restartMovedReplicas(tx: Transaction, row: VolumeRow): void {
+  for (const [newest] of listMovedSlots(tx.view, row).filter(hasSlotExhaustedRestarts))
+    if (newest !== undefined) tx.put("tasks", omitStoreMetadata(evictTask(newest, tx.now)));
+}
+
+function listMovedSlots(view: WorkloadStateView, row: VolumeRow): (readonly TaskRow[])[] {
+  return (row.transfer?.origin?.replicas ?? []).map(
+    ({ serviceId, slot }) => groupBySlot(view.tasksOfService(serviceId)).get(slot) ?? [],
+  );
+}
+
+function countFailures({ restarts, status: { containers = [] } }: TaskRow): number {
+  return Math.max(restarts?.count ?? 0, ...containers.map((container) => container.restarts));
+}

@@ -6,9 +6,9 @@ import type { ServiceDraft } from "./draft.ts";
 import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { getPresumedRunningDeadline } from "./liveness.ts";
 import { findFailingFilter } from "./placement/filters.ts";
-import { isPendingTaskBlocked } from "./placement/place.ts";
+import { isPendingTaskBlocked, placeBesidePredecessor } from "./placement/place.ts";
 import { getTaskRequirements } from "./placement/task-requirements.ts";
-import { splitByJobRun } from "./restart.ts";
+import { outlastsDrain, splitByJobRun } from "./restart.ts";
 import { getRestartDelayEnd } from "./restart-policy.ts";
 import { getSlotKey, type SlotTaskList } from "./service-tasks.ts";
 import { getTaskStateRank, isRunning, isTaskTerminal, shouldTaskRun } from "./states.ts";
@@ -107,7 +107,7 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
     return desiredState === "ready" ? getTaskStateRank(status.state) >= PREPARED : hasTakenOver();
   // The new task is not scheduled yet. If the older task's node is down, keep the older task,
   // because its node may recover before the new task is scheduled.
-  if (fitness !== "good") return fitness === "moving";
+  if (fitness !== "good") return fitness === "moving" && !outlastsDrain(draft, task);
   if (isPendingTaskBlocked(draft, newest)) return false;
   const { planState } = draft;
   planState.putTask(task.id, undefined);
@@ -117,7 +117,7 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
     host !== undefined &&
     findFailingFilter(host, getTaskRequirements(newest, planState)) === undefined;
   planState.putTask(task.id, task);
-  return fits;
+  return fits && !(isStopFirst(draft, newest) && placeBesidePredecessor(draft, newest, task));
 }
 
 /** Lets a prepared task start once its restart delay is over and no other task blocks it. */

@@ -168,7 +168,11 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
       requiresLocalVolumeNode(draft.service, task));
   // The scheduler only relocates tasks that have not started, so the restart policy does not apply
   // to those moves.
-  if (by !== "scheduler" && !isRestartAllowed(task, draft.context.now)) {
+  if (
+    by !== "scheduler" &&
+    !outlastsDrain(draft, task) &&
+    !isRestartAllowed(task, draft.context.now)
+  ) {
     // If the node returns, it continues or restarts the containers of such a task by itself. A job
     // must reach a result, but stopping a replica that nothing replaces only prolongs the outage.
     const isRunningReplica = isRunning(task) && task.jobIteration === undefined;
@@ -199,6 +203,15 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
     by,
     message: explain("follows-moved", { task: task.id, reason: message }),
   });
+}
+
+/** Reports whether a task on a drained node runs until it has a successor, unlike a Swarm task. */
+export function outlastsDrain(draft: ServiceDraft, task: TaskRow): boolean {
+  const { spec, job } = draft.service;
+  const node = draft.findNode(task.nodeId);
+  if (spec.Owner?.FrontEnd !== "compose" || job !== undefined || !isRunning(task)) return false;
+  const isDrained = node?.spec.Availability === "drain" && node.status.state !== "disconnected";
+  return isDrained && draft.getFitness(task).kind === "moving";
 }
 
 export function getRelocationCause(

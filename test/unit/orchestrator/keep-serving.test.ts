@@ -101,3 +101,40 @@ describe("unhealthy replicas", () => {
     assert.deepEqual(judge(swarm), ["confirm", "spare", "spare"]);
   });
 });
+
+describe("a working Compose task", () => {
+  const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { Image: "web:1" } };
+
+  for (const Condition of ["any", "none"] as const)
+    it(`with restart condition ${Condition} stays on a drained node until another can run it`, async () => {
+      await using swarm = await startWeb(
+        {},
+        { TaskTemplate: { ...TaskTemplate, RestartPolicy: { Condition } } },
+      );
+      swarm.setNode("n1", { Availability: "drain" });
+      await swarm.run(600);
+      assert.deepEqual(swarm.running("web"), ["1@n1"]);
+      swarm.addNode("n2");
+      await swarm.run(1_500);
+      assert.deepEqual(swarm.running("web"), ["1@n2"]);
+    });
+
+  it("keeps its host port and reservation until its successor has the image", async () => {
+    const Resources = { Reservations: { NanoCPUs: 3e9, MemoryBytes: 0 } };
+    await using swarm = await startWeb(
+      { prepares: ({ spec }) => spec.ContainerSpec?.Image !== "typo" },
+      {
+        TaskTemplate: { ...TaskTemplate, Resources },
+        EndpointSpec: { Ports: [{ ...PORT, PublishMode: "host" }] },
+      },
+    );
+    const node = swarm.nodes.get("n1") ?? assert.fail();
+    const original = node.running;
+    swarm.setImage("web", "typo");
+    await swarm.run(1_000);
+    assert.deepEqual(node.running, original);
+    swarm.setImage("web", "web:2");
+    await swarm.run(1_000, () => assert.ok(node.running.length <= 1));
+    assert.deepEqual(swarm.images("web"), ["web:2"]);
+  });
+});

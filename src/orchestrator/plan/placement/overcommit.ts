@@ -6,7 +6,7 @@ const NONE: ReadonlySet<string> = new Set();
 
 /**
  * Returns the IDs of tasks whose reservations no longer fit after a node's capacity shrank. The
- * oldest tasks are kept, and stopping tasks are not counted.
+ * oldest tasks are kept, and those that stop or wait for a predecessor are not counted.
  */
 export function findOvercommittedTasks(host: SchedulerNodeInfo): ReadonlySet<string> {
   const capacity = host.node.description?.Resources;
@@ -16,6 +16,7 @@ export function findOvercommittedTasks(host: SchedulerNodeInfo): ReadonlySet<str
     remaining.set(kind, (remaining.get(kind) ?? 0) + amount);
   const evicted = new Set<string>();
   for (const task of [...host.reserving.values()].filter(shouldTaskRun).sort(oldestFirst)) {
+    if (task.desiredState === "ready") continue;
     const needs = listAmounts(getTaskView(task.spec).reservations ?? {}, task.genericResources);
     if (needs.some(([kind, amount]) => amount > (remaining.get(kind) ?? 0))) evicted.add(task.id);
     else

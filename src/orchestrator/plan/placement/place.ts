@@ -8,6 +8,7 @@ import {
   readMessage,
 } from "../../../model/index.ts";
 import {
+  getDriverCapability,
   getTaskView,
   hasComposeStorage,
   type NodeRow,
@@ -129,6 +130,27 @@ export function isPendingTaskBlocked(draft: ServiceDraft, task: TaskRow): boolea
     locateData(draft, task).kind === "blocked" ||
     getDeviceSearchDeadline(draft, task, getSharedRequirements(draft, task)) !== undefined
   );
+}
+
+/**
+ * Assigns a stop-first Compose task as if its predecessor had released its ports and reservations,
+ * so that the image is pulled while the predecessor runs. Returns whether the task has a node.
+ */
+export function placeBesidePredecessor(
+  draft: ServiceDraft,
+  task: TaskRow,
+  predecessor: TaskRow,
+): boolean {
+  const isPlaced = (): boolean => !needsScheduling(draft.task(task) ?? task);
+  const canShare =
+    getDriverCapability(task) === "containers" && predecessor.genericResources.length === 0;
+  if (draft.service.spec.Owner?.FrontEnd !== "compose" || !canShare || isPlaced())
+    return isPlaced();
+  const { nodeLoads } = draft.planState;
+  nodeLoads.change(predecessor, undefined);
+  for (const _ of placeGroup(draft, [task], buildNodeFailurePredicate(draft)));
+  nodeLoads.change(undefined, predecessor);
+  return isPlaced();
 }
 
 function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {

@@ -31,7 +31,8 @@ export interface LifecycleOptions {
 }
 
 /** Matches the paths of the spec changes for which docker compose would recreate a container. */
-const RECREATING_CHANGE = /^TaskTemplate\.(?!ForceUpdate|Placement|ContainerSpec\.PullOptions)/;
+const RECREATING_CHANGE =
+  /^TaskTemplate\.(?!ForceUpdate|Placement|ContainerSpec\.PullOptions|.*\.VolumeOptions\.Labels)/;
 
 /** Reports whether the command's options apply to a service, which is not just a dependency. */
 export function isTargeted(key: string, { named = [] }: Pick<LifecycleOptions, "named">): boolean {

@@ -315,11 +315,11 @@ function withoutDormantRoute(
   return others;
 }
 
-/** Pins a service to the local node if its image or mounted files exist only there. */
+/** Pins a service to the node that has its image, or its data or files in the project's directory. */
 function buildLocalPlacement(
   { project }: TranslatedProject,
   { key, service, spec, pinReason }: TranslatedService,
-  { images, localNode, nodeCount = 1 }: ComposeUpOptions,
+  { images, localNode, nodeCount = 1, current }: ComposeUpOptions,
   diagnostics: DiagnosticCollector | undefined,
 ): Pick<TaskSpec, "Placement"> {
   if (localNode === undefined) return {};
@@ -328,8 +328,18 @@ function buildLocalPlacement(
   const projectMount = ContainerSpec.Mounts?.find(
     (mount) => isProjectMount(project, mount) && !findDeliveredFiles(ContainerSpec, mount),
   );
-  const effect = `so placement constraints pin the service to ${localNode.name}`;
-  if (images?.get(key)?.localId !== undefined)
+  const hasLocalImage = images?.get(key)?.localId !== undefined;
+  const { binding } =
+    current.volumes.find(
+      ({ spec: { HostPath }, binding }) =>
+        binding?.nodeId &&
+        HostPath &&
+        ContainerSpec.Mounts?.some(({ Source }) => Source === HostPath),
+    ) ?? {};
+  const node =
+    binding && !hasLocalImage ? { id: binding.nodeId, name: binding.hostname } : localNode;
+  const effect = `so placement constraints pin the service to ${node.name}`;
+  if (hasLocalImage)
     diagnostics?.warn(
       getKeyLocation(service, "build"),
       `the image is in no registry, ${effect}; to spread it, upgrade all nodes and run up --force-recreate ${key}`,
@@ -340,7 +350,7 @@ function buildLocalPlacement(
       `${projectMount.Source} is in the project's directory, ${effect}; ${pinReason ?? "use configs, or set constraints"}`,
     );
   else return {};
-  return { Placement: { ...Placement, Constraints: [...Constraints, `node.id==${localNode.id}`] } };
+  return { Placement: { ...Placement, Constraints: [...Constraints, `node.id==${node.id}`] } };
 }
 
 /**

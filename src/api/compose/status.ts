@@ -3,6 +3,7 @@ import { getTraits, readError } from "../../model/index.ts";
 import {
   isTaskAwaitingHealth,
   isTaskReady,
+  omitInertFields,
   type ServiceRow,
   type ServiceSpec,
   TASK_STATES,
@@ -163,7 +164,8 @@ export function describeUnpairedSidecar(
 function isUpToDate(task: TaskRow, service: ServiceRow): boolean {
   // Compare the specs as well as their indexes, because the index also changes for updates that do
   // not affect tasks, such as scaling.
-  const withoutPlacement = ({ Placement: _placement, ...rest }: TaskRow["spec"]): object => rest;
+  const withoutPlacement = ({ Placement: _placement, ...rest }: TaskRow["spec"]): object =>
+    omitInertFields(rest);
   return (
     task.specIndex === service.specIndex ||
     deepEqual(withoutPlacement(task.spec), withoutPlacement(service.spec.TaskTemplate))

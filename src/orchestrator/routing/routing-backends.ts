@@ -13,7 +13,9 @@ import {
   listContainers,
   type NodeRow,
   type PortConfig,
+  ROUTE_LABEL,
   type ServiceEndpointSpec,
+  type ServiceRow,
   type TaskRoutingInfo,
   type TaskRow,
 } from "../../model/workload/index.ts";
@@ -48,7 +50,7 @@ export function toServiceBackend(
     name: buildTaskName(task),
     host: node.status.address,
     ports: task.status.ports,
-    networks: task.networks,
+    networks: putFirstNetworkFirst(task.networks, service),
     ...findPreviousRoutePorts(service, task),
   };
   return { rank, info };
@@ -82,6 +84,16 @@ export function toEndpointBackend(
     networks,
   };
   return { rank, info };
+}
+
+/** Moves the entry for a service's first network, which its routes use, to the front of a list. */
+export function putFirstNetworkFirst<Entry extends { readonly networkId: string }>(
+  entries: readonly Entry[],
+  service: ServiceRow | undefined,
+): readonly Entry[] {
+  const first = service?.spec.TaskTemplate.Networks?.[0]?.Target;
+  if (service?.spec.Labels[ROUTE_LABEL] === undefined) return entries;
+  return entries.toSorted((a, b) => Number(b.networkId === first) - Number(a.networkId === first));
 }
 
 function isSelected(spec: ServiceEndpointSpec, task: TaskRow): boolean {

@@ -22,6 +22,7 @@ import { IngressResolver } from "./ingress-resolver.ts";
 import {
   isRoutable,
   isSelectable,
+  putFirstNetworkFirst,
   toEndpointBackend,
   toServiceBackend,
 } from "./routing-backends.ts";
@@ -429,7 +430,7 @@ function toServiceHead(row: ServiceRow | undefined, hasRoute: boolean): Head | u
     name: spec.Name,
     labels,
     ports,
-    virtualIps: endpoint.virtualIps,
+    virtualIps: putFirstNetworkFirst(endpoint.virtualIps, row),
     ...(project !== undefined && { project }),
     ...(networkOwner && { networkOwner }),
     ...(spec.Owner?.FrontEnd === "kubernetes" && { runsPods: true }),

@@ -1,5 +1,9 @@
 import { getOwnEntry, omitEmpty } from "../../../lib/util/objects.ts";
-import type { NetworkAttachmentConfig, NetworkSpec } from "../../../model/workload/index.ts";
+import {
+  type NetworkAttachmentConfig,
+  type NetworkSpec,
+  ROUTE_LABEL,
+} from "../../../model/workload/index.ts";
 import { createComposeError, type DiagnosticCollector } from "../diagnostics.ts";
 import { getNetworkModeService } from "../project/dependencies.ts";
 import type { ComposeProject } from "../project/load.ts";
@@ -11,6 +15,7 @@ import {
   toObjectName,
   withProjectLabel,
 } from "./context.ts";
+import { getServiceLabels } from "./service-labels.ts";
 
 /** Networks that every engine has. They do not support aliases. */
 export const PREDEFINED_NETWORKS = ["host", "bridge"];
@@ -76,6 +81,8 @@ export function buildNetworkAttachments(
     const Aliases = PREDEFINED_NETWORKS.includes(Target) ? [] : [...aliases, ...new Set(names)];
     return { Target, ...omitEmpty({ Aliases, DriverOpts }) };
   });
+  // A route reaches the service on the network that the file lists first.
+  if (ROUTE_LABEL in getServiceLabels(context)) return attachments;
   return attachments.sort((a, b) => (a.Target < b.Target ? -1 : 1));
 }
 

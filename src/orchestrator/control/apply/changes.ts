@@ -29,6 +29,7 @@ function toReadableSpec(view: WorkloadStateView, spec: ServiceSpec): ServiceSpec
     ...attachment,
     Target: view.networks.get(Target)?.spec.Name ?? Target,
   }));
+  Networks.sort((a, b) => (a.Target < b.Target ? -1 : 1));
   return { ...spec, TaskTemplate: { ...task, Networks } };
 }
 

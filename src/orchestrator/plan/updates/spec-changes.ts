@@ -2,7 +2,12 @@
 
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { estimateSize } from "../../../lib/util/estimate-size.ts";
-import type { PortConfig, ServiceSpec, TaskSpec } from "../../../model/workload/index.ts";
+import {
+  omitInertFields,
+  type PortConfig,
+  type ServiceSpec,
+  type TaskSpec,
+} from "../../../model/workload/index.ts";
 
 /**
  * The effect of a service update on existing tasks.
@@ -91,11 +96,8 @@ export function haveSameTaskPorts(a: readonly PortConfig[], b: readonly PortConf
  * Normalizes a task spec for comparison. Ignores empty fields and list order, which clients may
  * change when they send a spec back.
  */
-function normalizeWorkload({
-  Placement: _placement,
-  ContainerSpec = {},
-  ...task
-}: TaskSpec): unknown {
+function normalizeWorkload(spec: TaskSpec): unknown {
+  const { Placement: _placement, ContainerSpec = {}, ...task } = omitInertFields(spec);
   const {
     PullOptions: _credentials,
     Mounts = [],

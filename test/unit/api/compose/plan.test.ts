@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { planComposeUp, translateProject } from "../../../../src/api/compose/index.ts";
 import { planCleanup } from "../../../../src/api/compose/plan.ts";
-import type { ServiceRow } from "../../../../src/model/workload/index.ts";
+import type { ServiceRow, TaskSpec, VolumeRow } from "../../../../src/model/workload/index.ts";
+import { haveSameWorkload } from "../../../../src/orchestrator/plan/index.ts";
 import { app, getContainer, getSpec, getWarnings, readCompose, readStack } from "./support.ts";
 
 const EMPTY = {
@@ -278,5 +279,38 @@ describe("planComposeUp", () => {
       plan.warnings.map(({ line }) => line),
       [4, 5],
     );
+  });
+});
+
+describe("a repeated up", () => {
+  async function plan(yaml: string, volumes: readonly VolumeRow[] = []): Promise<TaskSpec> {
+    const { request } = planComposeUp(await readCompose(yaml), {
+      ...CLUSTER,
+      current: { ...EMPTY, volumes },
+    });
+    return request.services?.[0]?.TaskTemplate ?? assert.fail();
+  }
+
+  it("replaces no task for a volume's labels", async () => {
+    const define = (volume: string) =>
+      plan(`${app("volumes: ['data:/data']")}volumes: { data: ${volume} }`);
+    assert.ok(haveSameWorkload(await define("{}"), await define("{ labels: { a: b } }")));
+  });
+
+  it("puts the first network first for a new route, and replaces no task for that", async () => {
+    const define = (labels: string) =>
+      plan(
+        `services: { app: { image: a, networks: [front, back], deploy: { labels: ${labels} } } }\nnetworks: { front: {}, back: {} }`,
+      );
+    const routed = await define("{ kvorum.route: 'a.test:80' }");
+    assert.equal(routed.Networks?.[0]?.Target, "shop_front");
+    assert.ok(haveSameWorkload(await define("{}"), routed));
+  });
+
+  it("leaves a service with its directory when it runs on another manager", async () => {
+    const yaml = app("volumes: ['./data:/data']");
+    const HostPath = (await plan(yaml)).ContainerSpec?.Mounts?.[0]?.Source;
+    const row = { spec: { HostPath }, binding: { nodeId: "n2", hostname: "h2" } } as VolumeRow;
+    assert.deepEqual((await plan(yaml, [row])).Placement?.Constraints, ["node.id==n2"]);
   });
 });

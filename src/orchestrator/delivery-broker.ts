@@ -33,6 +33,7 @@ interface Candidate {
 }
 
 interface Search {
+  /** Empty if the search only asks whether any node has the delivery. */
   readonly receiverId: string;
   readonly job: DeliveryJob;
   /** The IDs of the nodes that must not send: the receiver, and the senders that have failed. */
@@ -83,9 +84,24 @@ export class DeliveryBroker {
     request: Request<"Delivery.Request">,
     ask: (nodeIds: readonly string[]) => void,
   ): DeliverySearch {
-    const now = this.#clock.now();
     this.#updateSenders(view);
-    const search = this.#findOrStart(view, request);
+    return this.#advance(this.#findOrStart(view, request), ask);
+  }
+
+  /** Starts a search that transfers nothing. Call the result repeatedly, like `request`. */
+  locate(
+    view: WorkloadStateView,
+    name: string,
+    ask: (nodeIds: readonly string[]) => void,
+  ): () => DeliverySearch {
+    this.#updateSenders(view);
+    this.#expire();
+    const search = this.#start("", { name, endpoint: { host: "", port: 0, key: "" } }, []);
+    return () => this.#advance(search, ask);
+  }
+
+  #advance(search: Search, ask: (nodeIds: readonly string[]) => void): DeliverySearch {
+    const now = this.#clock.now();
     search.requestedAt = now;
     this.#searches.delete(search);
     this.#searches.add(search);
@@ -130,7 +146,7 @@ export class DeliveryBroker {
         if (search.excluded.has(nodeId)) continue;
         search.sender = sender;
         this.#close(search);
-        jobs.push(search.job);
+        if (search.receiverId !== "") jobs.push(search.job);
       }
     for (const search of this.#openByCandidate.get(nodeId)) {
       const candidate = search.candidates.get(nodeId);
@@ -164,9 +180,15 @@ export class DeliveryBroker {
     if (known !== undefined) this.#forget(known);
     if (this.#byReceiver.get(nodeId).size >= MAX_SEARCHES_PER_NODE)
       throw new KvorumError("too-many-requests", "the node waits for too many deliveries");
+    const endpoint = { ...listener, host: receiver.status.address };
+    return this.#start(nodeId, { name, endpoint }, avoided);
+  }
+
+  #start(nodeId: string, job: DeliveryJob, avoided: readonly string[]): Search {
+    const { name } = job;
     const search: Search = {
       receiverId: nodeId,
-      job: { name, endpoint: { ...listener, host: receiver.status.address } },
+      job,
       excluded: new Set([nodeId, ...avoided]),
       remaining: this.#listLikelySenders(name),
       visited: new Set(),

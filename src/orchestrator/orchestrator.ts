@@ -10,6 +10,7 @@ import {
 } from "../model/index.ts";
 import type {
   AcmeSettings,
+  ControlRequest,
   NodeReport,
   NodeReportResult,
   StreamRequest,
@@ -37,6 +38,7 @@ import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { VolumeSizeCache } from "./queries/volumes.ts";
 import { StatusReportBatcher } from "./reports.ts";
 import { syncNodeRoles } from "./roles.ts";
+import { checkRollback } from "./rollback-check.ts";
 import { RoutingTablePublisher } from "./routing/routing-publisher.ts";
 import { SpareCopyPlanner } from "./spare-copies.ts";
 import { StaleNodeFinder } from "./stale-nodes.ts";
@@ -131,8 +133,14 @@ export function createOrchestrator(
     if (readyTerm === undefined || readyTerm.closed)
       throw new KvorumError("not-leader", "The new leader is not ready yet");
   };
+  const askSenders = (nodeIds: readonly string[]): void =>
+    context.fireEvent(DELIVERY_REQUEST_EVENT, Buffer.from(nodeIds.join()));
+  const locate = (name: string) => deliveries.locate(context.view(), name, askSenders);
   const control: ControlRunner = async (method, request, checkHost) => {
     requireReady();
+    const update = request as ControlRequest<"Service.Update">;
+    const error = method === "Service.Update" && (await checkRollback(context, update, locate));
+    if (error) return { error };
     const queued = { caller: getCaller(request) };
     return requests.run(queued, () => handleControlRequest(context, method, request, checkHost));
   };
@@ -180,10 +188,7 @@ export function createOrchestrator(
     "Transfer.Get": ({ volume }) => transfers.get(volume),
     "Transfer.Cancel": (request) => transfers.cancel(request),
     "Transfer.Sync": (request) => transfers.sync(request),
-    "Delivery.Request": (request) =>
-      deliveries.request(context.view(), request, (nodeIds) =>
-        context.fireEvent(DELIVERY_REQUEST_EVENT, Buffer.from(nodeIds.join())),
-      ),
+    "Delivery.Request": (request) => deliveries.request(context.view(), request, askSenders),
     "Delivery.Offer": (request) => deliveries.offer(context.view(), request),
     "Delivery.Keep": ({ nodeId, names, failures }) => spareCopies.record(nodeId, names, failures),
     "Kubernetes.Write": async (request, { access }) =>

@@ -3,9 +3,11 @@ import { describe, it } from "node:test";
 import { CowTree } from "../../../src/lib/util/collections/cow-tree.ts";
 import { formatDeliveredImage, withDeliveredFiles } from "../../../src/model/workload/index.ts";
 import { DeliveryBroker } from "../../../src/orchestrator/delivery-broker.ts";
+import { checkRollback } from "../../../src/orchestrator/rollback-check.ts";
 import { SpareCopyPlanner } from "../../../src/orchestrator/spare-copies.ts";
 import type { WorkloadStateView } from "../../../src/server/state/index.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
+import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const DIGEST = "a".repeat(64);
 const IMAGE = formatDeliveredImage("shop-app:latest", { project: "shop", configDigest: DIGEST });
@@ -42,6 +44,7 @@ function createCluster(
     clock,
     asked,
     reads,
+    locate: (name: string) => broker.locate(view, name, (ids) => asked.push(...ids)),
     request: (nodeId = "a", name = IMAGE) =>
       broker.request(view, { nodeId, name, listener, avoided: [] }, (ids) => asked.push(...ids)),
     offer: (nodeId: string, names = [IMAGE], capacity = 1) =>
@@ -50,6 +53,20 @@ function createCluster(
 }
 
 describe("the delivery broker", () => {
+  for (const holder of ["c", "no node"])
+    it(`decides on a rollback whose image is on ${holder}, and transfers nothing`, async () => {
+      const { locate, offer, asked } = createCluster();
+      await using swarm = new FakeSwarm();
+      swarm.addService("app", {
+        TaskTemplate: { ForceUpdate: 0, ContainerSpec: { Image: IMAGE } },
+      });
+      swarm.setImage("app", "next");
+      const refusal = checkRollback(swarm.context, { target: "app", rollback: "previous" }, locate);
+      for (const id of asked) assert.deepEqual(offer(id, id === holder ? [IMAGE] : []), []);
+      await swarm.run(200);
+      assert.equal((await refusal)?.code, holder === "c" ? undefined : "failed-precondition");
+    });
+
   it("gives the receiver's key to one sender, and waits for a busy one", () => {
     const { request, offer, asked } = createCluster();
     request();

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { encodeError, explain } from "../../../src/model/index.ts";
-import type { ServiceSpec, TaskRow } from "../../../src/model/workload/index.ts";
+import {
+  type ServiceSpec,
+  serviceSpecSchema,
+  type TaskRow,
+} from "../../../src/model/workload/index.ts";
+import { applyService } from "../../../src/orchestrator/control/apply/services.ts";
+import { runTransaction } from "../../../src/orchestrator/control/transaction.ts";
 import { evictTask, omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../src/orchestrator/routing/routing-table.ts";
 import { judgeUnhealthyTask } from "../../../src/orchestrator/unhealthy-tasks.ts";
@@ -137,4 +143,17 @@ describe("a working Compose task", () => {
     await swarm.run(1_000, () => assert.ok(node.running.length <= 1));
     assert.deepEqual(swarm.images("web"), ["web:2"]);
   });
+});
+
+it("starts a Compose service at once when it is applied during its restart backoff", async () => {
+  let canPull = false;
+  await using swarm = await startWeb({ prepares: () => canPull }, { EndpointSpec: {} });
+  canPull = true;
+  await swarm.run(600);
+  assert.deepEqual(swarm.running("web"), []);
+  const row = swarm.service("web");
+  const spec = serviceSpecSchema(row.spec, "spec");
+  await runTransaction(swarm.context, undefined, (tx) => applyService(tx, spec, row));
+  await swarm.run(600);
+  assert.deepEqual(swarm.running("web"), ["1@n1"]);
 });

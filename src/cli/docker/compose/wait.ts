@@ -29,6 +29,9 @@ const BLOCKED_GRACE_MS = 1_500;
 /** How long a command that follows a project waits for an election or an agent's restart. */
 const OUTAGE_TIMEOUT_MS = 120_000;
 
+/** The interval of a Docker health check that sets none. */
+const DEFAULT_HEALTH_INTERVAL_MS = 30_000;
+
 interface WaitOptions {
   readonly project: string;
   /** The state of the project before this deployment. */
@@ -119,11 +122,15 @@ export async function waitForServices(
   const printedProgress = new Set<string>();
   const start = realClock.now();
   let lastActive = start;
+  const excusedUntil = new Map<string, number>();
   for (;;) {
     const leftMs = timeoutMs > 0 ? start + timeoutMs - realClock.now() : undefined;
     const contents = await pollNamespace(api, terminal, project, leftMs);
     const counted = options.keepsVersions ? countAsCurrent(contents, options.before) : contents;
-    const states = listServiceStates(counted, options.services, options.before);
+    const states = excuseDependents(
+      listServiceStates(counted, options.services, options.before),
+      excusedUntil,
+    );
     printDeliveryProgress(terminal, contents, printedProgress);
     for (const { row } of states) printAnonymousVolumes(terminal, row, contents, knownVolumes);
     for (const { row, state } of states) {
@@ -164,6 +171,31 @@ export async function waitForServices(
     }
     await sleepUnlessAborted(POLL_INTERVAL_MS);
   }
+}
+
+/**
+ * Does not hold a failing health check against a service while its dependency is not ready, or
+ * until the check has run again. `excusedUntil` holds those times between calls, by service ID.
+ */
+function excuseDependents(
+  states: readonly ServiceState[],
+  excusedUntil: Map<string, number>,
+): ServiceState[] {
+  const now = realClock.now();
+  return states.map((state) => {
+    const { id, spec } = state.row;
+    if (state.isUnhealthy !== true) return state;
+    const needed = new Set([state]);
+    for (const { row } of needed)
+      for (const other of states)
+        if (row.spec.DependsOn?.some(({ Service }) => Service === other.row.spec.Name))
+          needed.add(other);
+    const awaited = [...needed].slice(1).findLast((other) => !hasReachedGoal(other, "ready"));
+    const intervalMs = (spec.TaskTemplate.ContainerSpec?.Healthcheck?.Interval ?? 0) / 1e6;
+    if (awaited) excusedUntil.set(id, now + 2 * (intervalMs || DEFAULT_HEALTH_INTERVAL_MS));
+    const detail = awaited ? `its dependency ${awaited.row.spec.Name} is not ready` : state.detail;
+    return { ...state, detail, isUnhealthy: now >= (excusedUntil.get(id) ?? 0) };
+  });
 }
 
 function describeState(

@@ -1,11 +1,12 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import {
   type AppliedObject,
+  getTaskView,
   type ServiceRow,
   type ServiceSpec,
   serviceSpecSchema,
 } from "../../../model/workload/index.ts";
-import { applyServiceSpecUpdate } from "../../plan/index.ts";
+import { applyServiceSpecUpdate, omitStoreMetadata } from "../../plan/index.ts";
 import { wrapErrorsWithObjectRef } from "../errors.ts";
 import {
   warnAboutAnonymousVolumes,
@@ -51,6 +52,7 @@ export function applyService(
       warnings.push(...warnAboutAnonymousVolumes(tx, stored));
     if (!isUnchanged)
       applyServiceUpdate(tx, stored, (revision) => applyServiceSpecUpdate(stored, spec, revision));
+    if (spec.Owner?.FrontEnd === "compose") endRestartBackoff(tx, stored);
     return { id: stored.id, action: isUnchanged ? "unchanged" : "update", warnings, ...details };
   }
   if (stored !== undefined) deleteService(tx, stored);
@@ -61,6 +63,19 @@ export function applyService(
     warnings: [...warnings, ...created.warnings],
     ...details,
   };
+}
+
+/** Lets the replicas that back off after failures try again now. A configured delay still applies. */
+function endRestartBackoff(tx: Transaction, { id }: ServiceRow): void {
+  for (const task of tx.base.tasksOfService(id)) {
+    const isDelayed = task.desiredState === "ready" && (task.notBefore ?? 0) > tx.now;
+    if (isDelayed && getTaskView(task.spec).restart.replacement.delayMs === undefined)
+      tx.put("tasks", {
+        ...omitStoreMetadata(task),
+        notBefore: undefined,
+        restarts: { count: 0, times: [], ...task.restarts, inRow: 0 },
+      });
+  }
 }
 
 /**

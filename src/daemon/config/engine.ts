@@ -24,6 +24,7 @@ export function readEngineSettings(reader: ConfigReader): EngineSettings {
   return {
     taskPortAllowedCidrs: readCidrs(reader, "task_port_allowed_cidrs"),
     ingressTrustedProxies: readCidrs(reader, "ingress_trusted_proxies"),
+    hasIngressAccessLog: reader.bool("ingress_access_log"),
     ...readProxySettings(reader),
     host: none ? NO_ENGINE : readAddress(reader, "engine"),
     api: readAddress(reader, "engine_api"),

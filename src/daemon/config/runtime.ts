@@ -127,6 +127,7 @@ export interface EngineSettings {
   readonly ingressPorts: { readonly http: number; readonly https: number };
   /** The networks of the proxies whose forwarding headers the ingress proxy trusts. */
   readonly ingressTrustedProxies: readonly string[];
+  readonly hasIngressAccessLog: boolean;
   /** The number of processes that serve published ports and HTTP routes. */
   readonly proxyProcesses: number;
   /** How long those processes keep serving without an agent. */

@@ -71,6 +71,7 @@ export function createServerConfig(
       ingressPorts: { http: 80, https: 443 },
       publishPath: "agent",
       taskPortAllowedCidrs: [],
+      hasIngressAccessLog: false,
       ingressTrustedProxies: [],
       proxyProcesses: 1,
       proxyGracePeriodMs: 0,

@@ -29,6 +29,8 @@ export interface HttpExchange {
   readonly response: Writable;
   /** The stream to cork in order to combine writes to `response`. */
   readonly output: Writable;
+  /** The status that the client was sent, or 0 before that. */
+  status: number;
   readonly hasSentHead: boolean;
   /** Whether the client has disconnected or cancelled the request. */
   readonly isClosed: boolean;

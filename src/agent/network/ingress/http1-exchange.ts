@@ -19,6 +19,7 @@ export class Http1Exchange implements HttpExchange {
   readonly isUpgrade: boolean;
   readonly body: IncomingMessage | undefined;
   readonly response: ServerResponse;
+  status = 0;
 
   constructor(request: IncomingMessage, response: ServerResponse, isUpgrade: boolean) {
     this.method = request.method ?? "";
@@ -56,6 +57,7 @@ export class Http1Exchange implements HttpExchange {
   sendHead(status: number, headers: string[], framing: ResponseFraming): boolean {
     try {
       this.response.writeHead(status, STATUS_CODES[status] ?? "unknown", headers);
+      this.status = status;
     } catch {
       return false;
     }

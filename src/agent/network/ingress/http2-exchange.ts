@@ -15,6 +15,7 @@ export class Http2Exchange implements HttpExchange {
   readonly isUpgrade = false;
   readonly body: ServerHttp2Stream | undefined;
   readonly response: ServerHttp2Stream;
+  status = 0;
   #trailers: readonly string[] = [];
 
   constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket) {
@@ -59,6 +60,7 @@ export class Http2Exchange implements HttpExchange {
     const waitForTrailers = framing === "streamed" && canHaveBody(this.method, status);
     try {
       stream.respond(fields, { endStream: framing === "none", waitForTrailers });
+      this.status = status;
     } catch {
       return false;
     }

@@ -15,6 +15,7 @@ import {
   type IngressState,
   RoundRobinBalancer,
 } from "../proxy/index.ts";
+import { logAccess } from "./access-log.ts";
 import { addDefaultRedirects, findChallengeResponse } from "./acme.ts";
 import { CertificateStore } from "./certificates.ts";
 import { type Client, identifyClient } from "./client.ts";
@@ -82,7 +83,12 @@ export class HttpIngressProxy implements IngressProxy {
       ALPNProtocols: ["h2", "http/1.1"],
       SNICallback: (name, done) => done(null, this.#certificates.find(name)),
     });
-    const common = { ...options, onRequest: (exchange: HttpExchange) => this.#handle(exchange) };
+    const onRequest = (exchange: HttpExchange): void => {
+      if (options.hasAccessLog)
+        logAccess(exchange, identifyClient(exchange, this.#trustedProxies).address, options);
+      this.#handle(exchange);
+    };
+    const common = { ...options, onRequest };
     const { http, https } = options.ports;
     this.#http = new IngressListener(createServer(INGRESS_HTTP_SERVER_OPTIONS), {
       ...common,

@@ -103,6 +103,7 @@ export class TaskRequest implements ConnectionUser, ResponseListener {
   onUpgrade(head: ResponseHead, rest: Buffer): void {
     const { socket, isUpgrade } = this.#exchange;
     if (isUpgrade) {
+      this.#exchange.status = 101;
       tunnel(socket, this.#connection.detach(), head, rest);
       this.#settle("finished");
     } else this.#fail();

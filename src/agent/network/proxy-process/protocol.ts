@@ -7,7 +7,8 @@ import type { IngressOptions, ProxyState, ProxyStatus } from "../proxy/index.ts"
 import type { ProxyStateChanges } from "./state-changes.ts";
 
 /** The settings that are fixed for the life of a process. A change replaces the process. */
-export interface ProxySettings extends Pick<IngressOptions, "hosts" | "ports" | "trustedProxies"> {
+export interface ProxySettings
+  extends Pick<IngressOptions, "hosts" | "ports" | "trustedProxies" | "hasAccessLog"> {
   /** The directory of the control socket, or empty if no later agent may adopt the proxy. */
   readonly directory: string;
   /** How long the proxy keeps serving without an agent. */

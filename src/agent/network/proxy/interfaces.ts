@@ -52,6 +52,7 @@ export interface IngressOptions {
   readonly ports: IngressPorts;
   /** The networks (CIDRs) of the proxies whose forwarding headers are believed. */
   readonly trustedProxies: readonly string[];
+  readonly hasAccessLog?: boolean | undefined;
   /** How long after its start the proxy waits for tasks that it cannot reach. Defaults to 0. */
   readonly startupWaitMs?: number;
   /** How long to delay requests that a route change newly allows. Defaults to 2 s. */

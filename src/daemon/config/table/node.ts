@@ -205,6 +205,11 @@ export const ENGINE_SETTINGS: readonly SettingDefinition[] = [
     "Network (CIDR) of a load balancer whose `X-Forwarded-` headers the [HTTP routes](networking.md#http-routes) trust.",
     { own: true },
   ),
+  boolSetting(
+    "ingress_access_log",
+    "Writes a [line for each request](networking.md#access-log) on the HTTP routes to the agent's log.",
+    { own: true },
+  ),
   intSetting(
     "proxy_processes",
     "Number of [processes](networking.md#the-proxy-process) that serve published ports and HTTP routes. Each uses up to one core.",

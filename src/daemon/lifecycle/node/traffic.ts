@@ -32,7 +32,7 @@ export function getPublishedPortOptions({
     trustedProxies: engine.ingressTrustedProxies,
     load: async (options) => {
       const { HttpIngressProxy: Ingress } = await import("../../../agent/network/ingress/index.ts");
-      return new Ingress(options);
+      return new Ingress({ ...options, hasAccessLog: engine.hasIngressAccessLog });
     },
   };
   const { server, http, https, dns, kubernetes, serfLan, serfWan } = ports;
@@ -66,6 +66,7 @@ export function openProxyProcess(
     hosts: listProxyHosts(bindAddr),
     ports: engine.ingressPorts,
     trustedProxies: engine.ingressTrustedProxies,
+    hasAccessLog: engine.hasIngressAccessLog,
   };
   return ProxyProcessClient.open({ ...platform, logger, settings });
 }

@@ -4,7 +4,8 @@ import type { StateStore, WorkloadStateView } from "../../../../src/server/state
 import { getEngine } from "../../docker/feature.ts";
 import type { SimRandom } from "../../engine/random.ts";
 import type { Feature, FeatureRun, Settings, World, WorldAgent } from "../interfaces.ts";
-import { describeTask, isPlaced } from "../workloads/rows.ts";
+import { describeTask, isPlaced, type Violations } from "../workloads/rows.ts";
+import { checkPreparedStops } from "../workloads/serving-rules.ts";
 import { listWrites, StoreHistory, type StoreStep } from "../workloads/store-history.ts";
 import { DataLedger, readVariable } from "./ledger.ts";
 import { MissingDataPolicy } from "./missing-data.ts";
@@ -29,7 +30,11 @@ export const volumesFeature: Feature = {
 class VolumesRun implements FeatureRun {
   readonly #world: World;
   readonly #random: SimRandom;
-  readonly #history = new StoreHistory((step) => this.#checkPlacements(step));
+  readonly #history: StoreHistory = new StoreHistory((step) => {
+    this.#checkPlacements(step);
+    for (const violation of this.#checkStops(step))
+      this.#world.scheduler.fail("prepare, then stop", violation);
+  });
   readonly #ledger: DataLedger;
   readonly #owners: readonly WorkloadOwner[];
   readonly #operator: VolumeOperator;
@@ -121,6 +126,26 @@ class VolumesRun implements FeatureRun {
         const isBound = after.volumes.get(volumeId)?.binding?.nodeId === task.nodeId;
         if (Persistent !== undefined && !isBound)
           this.#world.scheduler.fail("placement", `${describeTask(task)} lacks the volume ${Name}`);
+      }
+    }
+  }
+
+  /** A move ends as done only when each replica that it stopped runs again, or is not wanted. */
+  *#checkStops(step: StoreStep): Violations {
+    const { before, after } = step;
+    yield* checkPreparedStops(step, this.#history);
+    for (const { old, row } of listWrites(before.volumes, after.volumes)) {
+      if (row.transfer?.phase !== "done" || old?.transfer?.phase === "done") continue;
+      for (const { serviceId, slot } of row.transfer.origin?.replicas ?? []) {
+        const tasks = after.tasksOfService(serviceId).filter((task) => task.slot === slot);
+        const hasRun = tasks.some(
+          ({ nodeId, status }) => nodeId === row.binding?.nodeId && status.startedAt !== undefined,
+        );
+        const isWanted =
+          after.services.get(serviceId)?.spec.Suspended !== true &&
+          after.services.get(serviceId) !== undefined;
+        if (!hasRun && isWanted && tasks.some(shouldTaskRun))
+          yield `${row.spec.Name} has moved, but its tasks are ${tasks.map(describeTask)}`;
       }
     }
   }

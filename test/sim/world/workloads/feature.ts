@@ -22,6 +22,7 @@ import { WorkloadOwner } from "./owner.ts";
 import { PlanRules } from "./plan-rules.ts";
 import { checkReserve, endFlood, startFlood } from "./quota.ts";
 import { compare, getFirst, listRows, type Violations } from "./rows.ts";
+import { checkPreparedStops, TrafficRule } from "./serving-rules.ts";
 import { StoreHistory, type StoreStep } from "./store-history.ts";
 import { createSwarmFrontEnd } from "./swarm.ts";
 import { findConditionMismatch, findPublishedMismatch } from "./view-rules.ts";
@@ -63,6 +64,7 @@ class FrontEndsRun implements FeatureRun {
   readonly #history = new StoreHistory((step) => this.#checkStep(step));
   readonly #planRules = new PlanRules(this.#history);
   readonly #slotRule = new SlotRule();
+  readonly #trafficRule = new TrafficRule();
   readonly #eventRule = new EventRule();
   readonly #cluster: Cluster;
   readonly #operator: Operator;
@@ -142,6 +144,8 @@ class FrontEndsRun implements FeatureRun {
     const { quotaBytes } = cluster.world.plan;
     this.#slotRule.observe(step);
     cluster.require("planning", getFirst(this.#planRules.check(step)));
+    cluster.require("prepare, then stop", getFirst(checkPreparedStops(step, this.#history)));
+    cluster.require("traffic follows the container", getFirst(this.#trafficRule.check(step.after)));
     cluster.require("events", getFirst(this.#eventRule.check(step)));
     if (quotaBytes !== undefined)
       cluster.require("the quota's reserve", getFirst(checkReserve(step, quotaBytes)));

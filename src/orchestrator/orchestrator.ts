@@ -139,7 +139,7 @@ export function createOrchestrator(
   const control: ControlRunner = async (method, request, checkHost) => {
     requireReady();
     const update = request as ControlRequest<"Service.Update">;
-    const error = method === "Service.Update" && (await checkRollback(context, update, locate));
+    const error = update.rollback !== undefined && (await checkRollback(context, update, locate));
     if (error) return { error };
     const queued = { caller: getCaller(request) };
     return requests.run(queued, () => handleControlRequest(context, method, request, checkHost));

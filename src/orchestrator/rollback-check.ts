@@ -39,7 +39,6 @@ function listRestoredDeliveries(
   context: OrchestratorContext,
   { target, rollback }: Parameters<typeof checkRollback>[1],
 ): readonly string[] {
-  if (rollback === undefined) return [];
   const view = context.view();
   try {
     const row = findService(view, target);

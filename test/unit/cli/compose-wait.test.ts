@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { hasServiceFailed, listServiceStates } from "../../../src/cli/docker/compose/wait.ts";
+import {
+  excuseDependents,
+  hasServiceFailed,
+  listServiceStates,
+  type ServiceState,
+} from "../../../src/cli/docker/compose/wait.ts";
 import type { NamespaceContents } from "../../../src/model/workload/index.ts";
 
 it("compose up fails on repeated exits only if the last one happens while it waits", () => {
@@ -17,4 +22,20 @@ it("compose up fails on repeated exits only if the last one happens while it wai
     listServiceStates(now, ["db"], before).some((state) => hasServiceFailed(state, [], "ready"));
   assert.equal(hasFailedSince(now), false);
   assert.equal(hasFailedSince(toContents(createTask(2, "running"))), true);
+});
+
+it("compose up names the dependency of an unhealthy service, and waits for its next check", () => {
+  const spec = { Labels: {}, TaskTemplate: {} };
+  const row = { id: "app", spec: { ...spec, DependsOn: [{ Service: "db" }] } };
+  const judge = (state: string, excusedUntil: Map<string, number>): ServiceState => {
+    const states = [
+      { row, state: "started", isUnhealthy: true },
+      { row: { spec: { ...spec, Name: "db" } }, state },
+    ];
+    return excuseDependents(states as unknown as ServiceState[], excusedUntil)[0] ?? assert.fail();
+  };
+  const excusedUntil = new Map<string, number>();
+  assert.equal(judge("pending", excusedUntil).detail, "its dependency db is not ready");
+  assert.equal(hasServiceFailed(judge("ready", excusedUntil), [], "ready"), false);
+  assert.equal(hasServiceFailed(judge("ready", new Map()), [], "ready"), true);
 });

@@ -249,7 +249,7 @@ describe("an engine outage", () => {
     assert.deepEqual([swarm.running(id), swarm.running(processId)], [["1@n2"], ["1@n1"]]);
   });
 
-  it("removes containers from load balancing, but does not replace them if the engine recovers in time", async () => {
+  it("keeps the last containers in load balancing, and does not replace them if the engine recovers in time", async () => {
     await using swarm = await createSwarm(["n1"]);
     const id = await createService(swarm, TEMPLATES.overlay);
     await swarm.run(1_000);
@@ -265,7 +265,7 @@ describe("an engine outage", () => {
 
     await report(swarm, "n1", ENGINE_LOST);
     await swarm.run(2_000);
-    assert.deepEqual(routed(), []);
+    assert.deepEqual(routed(), taskIds);
     assert.ok(
       (await why(swarm, "web")).tasks.some(
         ({ text }) => text === "Was last seen on n1, whose Docker Engine is unavailable",

@@ -15,6 +15,7 @@ import type { Behaviour } from "./support/fake-node.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
 const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
+const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { Image: "web:1" } };
 const PORT = {
   Protocol: "tcp",
   TargetPort: 80,
@@ -109,8 +110,6 @@ describe("unhealthy replicas", () => {
 });
 
 describe("a working Compose task", () => {
-  const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { Image: "web:1" } };
-
   for (const Condition of ["any", "none"] as const)
     it(`with restart condition ${Condition} stays on a drained node until another can run it`, async () => {
       await using swarm = await startWeb(
@@ -147,7 +146,10 @@ describe("a working Compose task", () => {
 
 it("starts a Compose service at once when it is applied during its restart backoff", async () => {
   let canPull = false;
-  await using swarm = await startWeb({ prepares: () => canPull }, { EndpointSpec: {} });
+  await using swarm = await startWeb(
+    { prepares: () => canPull },
+    { TaskTemplate, EndpointSpec: {} },
+  );
   canPull = true;
   await swarm.run(600);
   assert.deepEqual(swarm.running("web"), []);

@@ -177,7 +177,7 @@ export async function waitForServices(
  * Does not hold a failing health check against a service while its dependency is not ready, or
  * until the check has run again. `excusedUntil` holds those times between calls, by service ID.
  */
-function excuseDependents(
+export function excuseDependents(
   states: readonly ServiceState[],
   excusedUntil: Map<string, number>,
 ): ServiceState[] {

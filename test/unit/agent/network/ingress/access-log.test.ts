@@ -13,9 +13,9 @@ import { HTTP_PORT } from "../proxy/test-router.ts";
 it("logs a request with its text shortened and escaped, and without its query", async () => {
   await using scope = new Scope();
   const host = `${await freeLoopback()}.1`;
-  let output = "";
+  const lines: string[] = [];
   const { clock, random, log } = createRealPlatform(scope, {
-    log: { level: "info", write: (line) => void (output += line) },
+    log: { level: "info", write: (line) => void lines.push(line) },
   });
   const proxy = scope.use(
     new HttpIngressProxy({
@@ -31,6 +31,6 @@ it("logs a request with its text shortened and escaped, and without its query", 
   const agent = `\x9b" ${"x".repeat(999)}`;
   socket.write(`GET /a?token=1 HTTP/1.0\r\nHost: a.test\r\nUser-Agent: ${agent}\r\n\r\n`, "latin1");
   await text(socket);
-  await until("the request is logged", () => output.includes("Route request"));
-  assert.match(output, /GET host=a.test path=\/a status=404 ms=\d+ agent="%9b\\" x{253}"/);
+  await until("the request is logged", () => lines.join().includes("Route request"));
+  assert.match(lines.join(), /GET host=a.test path=\/a status=404 ms=\d+ agent="%9b\\" x{253}"/);
 });

@@ -60,24 +60,32 @@ export interface ServerContext {
 /**
  * Proposes a command and resolves with the state machine's result. Rejects with the errors of
  * `RaftNode.propose` and `encodeCommand`, or with code `quota` if the store has no room for it.
+ * `caller` is the secret of the client's token, whose accessor ID the history of keys shows.
  */
 export async function propose<T extends CommandType>(
   context: ServerContext,
   type: T,
   body: CommandBodies[T],
   labels: WriteLabels = DATA_WRITE,
-  caller = "",
+  caller?: string,
 ): Promise<CommandResults[T]> {
   const { negotiation } = context.logVersions;
   if (negotiation !== undefined && isVersionDependentCommand(type)) await negotiation;
+  const writer = caller === undefined ? "" : context.access.tokens.findAccessorId(caller);
+  const stamp = { timeMs: Math.floor(context.platform.clock.wall()), writer };
   const reserved = context.quota.reserve(type, body, labels);
   if (reserved === undefined)
-    return (await context.quota.proposeByNetGrowth(type, body, caller)) as CommandResults[T];
+    return (await context.quota.proposeByNetGrowth(
+      type,
+      body,
+      caller ?? "",
+      stamp,
+    )) as CommandResults[T];
   try {
     // The cast is safe because `CommandResults` describes what the state machine returns for each
     // command.
     return (await context.raft.propose(
-      encodeCommand({ type, body }, context.logVersions.common),
+      encodeCommand({ type, body }, context.logVersions.common, stamp),
     )) as CommandResults[T];
   } finally {
     context.quota.release(reserved);

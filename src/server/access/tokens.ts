@@ -6,7 +6,7 @@ import {
   type Authorizer,
   AuthorizerFactory,
 } from "../../model/acl/index.ts";
-import { type AclTokenRow, ANONYMOUS_SECRET } from "../../model/index.ts";
+import { type AclTokenRow, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID } from "../../model/index.ts";
 import { MAX_RESOLVED_TOKENS } from "../limits.ts";
 import type { StateStore } from "../state/index.ts";
 import { createUnknownTokenError } from "./authorization.ts";
@@ -97,6 +97,15 @@ export class TokenResolver {
    */
   token(secret: string): AclTokenRow | undefined {
     return this.#resolve(secret).token;
+  }
+
+  /** Returns a token's accessor ID, or "" if ACLs are disabled or the token does not exist. */
+  findAccessorId(secret: string): string {
+    if (!this.#settings.enabled) return "";
+    if (secret === "") return ANONYMOUS_TOKEN_ID;
+    this.#invalidateStaleCache();
+    const cached = this.#findCurrent(secret)?.token;
+    return (cached ?? this.#state.acl.getByName("aclTokens", secret).value)?.id ?? "";
   }
 
   /** Returns true if ACLs are enabled and no stored token has this secret. */

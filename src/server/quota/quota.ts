@@ -22,6 +22,7 @@ import {
   isConditionalCommand,
   measureKvEntry,
   type RowGrowth,
+  type WriteStamp,
 } from "../state/index.ts";
 import { DiskLimit } from "./disk-limit.ts";
 import { type Charge, QuotaLedger, type Reservation, type SizeLimit } from "./ledger.ts";
@@ -144,6 +145,7 @@ export class StoreQuota implements Disposable {
     type: T,
     body: CommandBodies[T],
     caller: string,
+    stamp?: WriteStamp,
   ): Promise<unknown> {
     const { raft, logVersions } = this.#options;
     return this.#nonGrowing.run({
@@ -152,7 +154,7 @@ export class StoreQuota implements Disposable {
       commit: async (reservation) => {
         this.#freeingOps = "ops" in body ? body.ops : [];
         try {
-          return await raft.propose(encodeCommand({ type, body }, logVersions.common));
+          return await raft.propose(encodeCommand({ type, body }, logVersions.common, stamp));
         } finally {
           this.#freeingOps = [];
           this.release(reservation);

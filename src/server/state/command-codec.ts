@@ -17,6 +17,13 @@ import {
 } from "./downgrade.ts";
 import { LOG_VERSION } from "./log-version.ts";
 import { restoreStepSchema } from "./restore/step.ts";
+import {
+  getCommandOffset,
+  measureStamp,
+  STAMP_LOG_VERSION,
+  type WriteStamp,
+  writeStamp,
+} from "./write-stamp.ts";
 
 interface CommandEncoding {
   readonly number: number;
@@ -69,6 +76,8 @@ export function isVersionDependentCommand(type: CommandType): boolean {
 
 /** Returns the log version that a log entry requires, or 0 if its command is unknown. */
 export function getEntryLogVersion(data: Uint8Array): number {
+  const offset = getCommandOffset(data);
+  if (offset > 0) return Math.max(STAMP_LOG_VERSION, getEntryLogVersion(data.subarray(offset)));
   const type = COMMAND_TYPES_BY_NUMBER.get(data[0] ?? 0);
   if (type !== "version.raise") return type === undefined ? 0 : getCommandLogVersion(type);
   return raiseVersionCommandSchema(decodeMsgpack(data.subarray(1)), type).version;
@@ -78,11 +87,13 @@ export function getEntryLogVersion(data: Uint8Array): number {
  * Encodes a command as a log entry for log version `version`. The entry is a one-byte command
  * number followed by a MessagePack body. Throws an error with code `unavailable` if the command is
  * newer than `version`. Throws an error with code `internal` if the entry cannot be decoded again,
- * because such an entry would crash every server at each startup.
+ * because such an entry would crash every server at each startup. `stamp` precedes the command if
+ * `version` allows it.
  */
 export function encodeCommand<T extends CommandType>(
   command: { readonly type: T; readonly body: CommandBodies[T] },
   version = LOG_VERSION,
+  stamp?: WriteStamp,
 ): Uint8Array {
   const {
     number,
@@ -100,9 +111,12 @@ export function encodeCommand<T extends CommandType>(
   const body = encodeMsgpack(
     pack !== undefined && packedSince <= version ? pack(fields as never) : fields,
   );
-  const entry = ENTRY_ARENA.allocate(body.length + 1);
-  entry[0] = number;
-  entry.set(body, 1);
+  const isStamped = stamp !== undefined && version >= STAMP_LOG_VERSION;
+  const offset = isStamped ? measureStamp(stamp) : 0;
+  const entry = ENTRY_ARENA.allocate(offset + 1 + body.length);
+  if (isStamped) writeStamp(entry, stamp);
+  entry[offset] = number;
+  entry.set(body, offset + 1);
   if (!unchecked) DECODED_CACHE.set(entry, verifyDecodable(entry));
   return entry;
 }
@@ -118,7 +132,8 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
     DECODED_CACHE.delete(data);
     return cached;
   }
-  const number = data[0];
+  const offset = getCommandOffset(data);
+  const number = data[offset];
   if (number === undefined)
     throw new KvorumError("corrupt", "Cannot read stored data: a command is empty");
   const type = COMMAND_TYPES_BY_NUMBER.get(number);
@@ -126,7 +141,10 @@ export function decodeCommand(data: Uint8Array): Command | undefined {
     if ((number & IGNORABLE) !== 0) return undefined;
     throw new BugError(`Unknown command ${number} in the log: it was written by a newer version`);
   }
-  return { type, body: ENCODINGS[type].body(decodeMsgpack(data.subarray(1)), type) } as Command;
+  return {
+    type,
+    body: ENCODINGS[type].body(decodeMsgpack(data.subarray(offset + 1)), type),
+  } as Command;
 }
 
 function verifyDecodable(entry: Uint8Array): Command | undefined {

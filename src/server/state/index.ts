@@ -40,3 +40,4 @@ export type { WorkloadStateView } from "./tables/workload-reader.ts";
 export { WATCH_TOPICS } from "./topics.ts";
 export { isReadOnlyOp } from "./txn.ts";
 export { WatchSet } from "./watch.ts";
+export type { WriteStamp } from "./write-stamp.ts";

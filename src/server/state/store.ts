@@ -58,6 +58,7 @@ import { WATCH_TOPICS } from "./topics.ts";
 import { WriteTx } from "./tx.ts";
 import { isReadOnlyOp, runTxn } from "./txn.ts";
 import { WatchHub, type WatchSet } from "./watch.ts";
+import { readStamp, type WriteStamp } from "./write-stamp.ts";
 
 /** Is called before and after each command is applied. It must not change the state or throw. */
 export interface CommandObserver {
@@ -266,7 +267,7 @@ export class StateStore implements TableReadContext {
     }
     markActivity("command", command.type);
     this.#options.observer?.begin(command, this);
-    const result = this.#startCommand(index, command);
+    const result = this.#startCommand(index, command, readStamp(data));
     if (!this.isApplying) this.#options.observer?.end();
     return result;
   }
@@ -276,9 +277,9 @@ export class StateStore implements TableReadContext {
     return this.#unfinished !== undefined;
   }
 
-  #startCommand(index: number, command: Command): unknown {
+  #startCommand(index: number, command: Command, stamp: WriteStamp): unknown {
     if (command.type === "restore") return this.#continue(this.#restoreStep(index, command.body));
-    if (command.type !== "version.raise") return this.#run(index, command);
+    if (command.type !== "version.raise") return this.#run(index, command, stamp);
     this.#lastIndex = index;
     return this.#raiseVersion(command.body.version);
   }
@@ -434,8 +435,8 @@ export class StateStore implements TableReadContext {
     if (lostLocks.length > 0) this.#options.onEvents?.(lostLocks);
   }
 
-  #run<T extends TableCommandType>(index: number, command: Command<T>): unknown {
-    const tx = new WriteTx(this.#tables, index, this.#recordedVersion);
+  #run<T extends TableCommandType>(index: number, command: Command<T>, stamp: WriteStamp): unknown {
+    const tx = new WriteTx(this.#tables, index, this.#recordedVersion, stamp);
     const before = needsSavePoint(command as Command<TableCommandType>)
       ? this.#tables.save()
       : undefined;

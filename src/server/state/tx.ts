@@ -8,6 +8,7 @@ import type { Steps } from "./steps.ts";
 import { buildCompoundKey } from "./tables/keys.ts";
 import type { StateTables, TableName } from "./tables/tables.ts";
 import type { WatchHub } from "./watch.ts";
+import { NO_STAMP, type WriteStamp } from "./write-stamp.ts";
 
 /**
  * The write transaction of one command, through which all table changes go. It buffers watch
@@ -22,6 +23,7 @@ export class WriteTx {
    * diverge.
    */
   readonly recordedVersion: number;
+  readonly stamp: WriteStamp;
   readonly events: StateEvent[] = [];
   /** The entries that this command adds to the change log. */
   readonly changes: Change[] = [];
@@ -33,7 +35,8 @@ export class WriteTx {
   /** The modify index of the last key that this command wrote without changing it. */
   unchangedKeyIndex: number | undefined;
 
-  constructor(tables: StateTables, index: number, recordedVersion: number) {
+  constructor(tables: StateTables, index: number, recordedVersion: number, stamp = NO_STAMP) {
+    this.stamp = stamp;
     this.recordedVersion = recordedVersion;
     this.tables = tables;
     this.index = index;

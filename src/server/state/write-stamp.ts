@@ -1,0 +1,58 @@
+// A log entry can start with a stamp, which says when and for whom the leader proposed it: a marker
+// byte, the time in six bytes, the length of the writer, and the writer. The command follows.
+
+export interface WriteStamp {
+  /** The leader's wall clock in Unix milliseconds, or 0 if the entry has no stamp. */
+  readonly timeMs: number;
+  /** The accessor ID of the caller's token. Empty without ACLs, and for the leader's own writes. */
+  readonly writer: string;
+}
+
+export const NO_STAMP: WriteStamp = { timeMs: 0, writer: "" };
+export const STAMP_LOG_VERSION = 7;
+
+/** No command may have this number. */
+const MARKER = 0x7f;
+const TIME_BYTES = 6;
+const HEADER_BYTES = TIME_BYTES + 2;
+const MAX_WRITER_LENGTH = 0xff;
+
+/** Consecutive entries usually have the same writer and time, and then share these objects. */
+let lastStamp = NO_STAMP;
+
+/** Returns the number of bytes that `writeStamp` writes. */
+export function measureStamp({ writer }: WriteStamp): number {
+  return HEADER_BYTES + Math.min(writer.length, MAX_WRITER_LENGTH);
+}
+
+export function writeStamp(entry: Uint8Array, stamp: WriteStamp): void {
+  const length = measureStamp(stamp) - HEADER_BYTES;
+  entry[0] = MARKER;
+  for (let at = TIME_BYTES, rest = stamp.timeMs; at > 0; at--, rest = Math.floor(rest / 256))
+    entry[at] = rest & 0xff;
+  entry[HEADER_BYTES - 1] = length;
+  for (let at = 0; at < length; at++) entry[HEADER_BYTES + at] = stamp.writer.charCodeAt(at);
+}
+
+/** Returns the offset of an entry's command number, which is 0 unless the entry has a stamp. */
+export function getCommandOffset(entry: Uint8Array): number {
+  return entry[0] === MARKER ? HEADER_BYTES + (entry[HEADER_BYTES - 1] ?? 0) : 0;
+}
+
+export function readStamp(entry: Uint8Array): WriteStamp {
+  const end = getCommandOffset(entry);
+  if (end === 0) return NO_STAMP;
+  let timeMs = 0;
+  for (let at = 1; at <= TIME_BYTES; at++) timeMs = timeMs * 256 + (entry[at] ?? 0);
+  const writer = hasWriter(entry, lastStamp.writer)
+    ? lastStamp.writer
+    : Buffer.from(entry.buffer, entry.byteOffset, end).toString("latin1", HEADER_BYTES);
+  if (timeMs !== lastStamp.timeMs || writer !== lastStamp.writer) lastStamp = { timeMs, writer };
+  return lastStamp;
+}
+
+function hasWriter(entry: Uint8Array, writer: string): boolean {
+  for (let at = 0; at < writer.length; at++)
+    if (entry[HEADER_BYTES + at] !== writer.charCodeAt(at)) return false;
+  return entry[HEADER_BYTES - 1] === writer.length;
+}

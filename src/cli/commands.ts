@@ -86,13 +86,29 @@ const kv: CommandGroup = {
       "Reads or lists keys",
       async () => (await import("./consul/kv-get.ts")).kvGetCommand,
     ),
+    history: createLeafCommand(
+      "Lists the changes of a key or prefix",
+      async () => (await import("./history/commands.ts")).kvHistoryCommand,
+    ),
     import: createLeafCommand(
       "Imports keys from a JSON export",
       async () => (await import("./consul/kv-import.ts")).kvImportCommand,
     ),
+    "purge-history": createLeafCommand(
+      "Deletes the earlier versions of keys",
+      async () => (await import("./history/commands.ts")).kvPurgeHistoryCommand,
+    ),
     put: createLeafCommand(
       "Writes a key",
       async () => (await import("./consul/kv-put.ts")).kvPutCommand,
+    ),
+    restore: createLeafCommand(
+      "Returns a prefix to an earlier state",
+      async () => (await import("./history/restore.ts")).kvRestoreCommand,
+    ),
+    retain: createLeafCommand(
+      "Turns on durable history for a prefix",
+      async () => (await import("./history/commands.ts")).kvRetainCommand,
     ),
   },
 };

@@ -32,6 +32,7 @@ export * from "./explained-error.ts";
 export * from "./explanations.ts";
 export type * from "./gossip.ts";
 export * from "./journal.ts";
+export * from "./key-history.ts";
 export type * from "./kubelet-methods.ts";
 export type * from "./kv.ts";
 export * from "./limits.ts";

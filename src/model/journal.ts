@@ -165,8 +165,6 @@ export interface JournalEventJson {
   readonly Automatic?: boolean;
   readonly Key?: string;
   readonly Index?: number;
-  readonly Value?: string;
-  readonly ValueBefore?: string;
 }
 
 /** Parameters for reading a journal. */

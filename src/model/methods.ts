@@ -44,6 +44,7 @@ import type {
 } from "./discovery.ts";
 import type { KeyringPoolResponse } from "./gossip.ts";
 import { JOURNAL_EVENT_KINDS, type JournalPage, type JournalPayload } from "./journal.ts";
+import { KEY_HISTORY_METHODS } from "./key-history.ts";
 import { KUBELET_METHODS } from "./kubelet-methods.ts";
 import type { KeyLifetime, KeyRange, KvEntry } from "./kv.ts";
 import { defineMethod, type MethodFlow, returns, writeOptionsSchema } from "./method.ts";
@@ -601,6 +602,7 @@ export const RPC_METHODS = {
   ...CONTROL_METHODS,
   ...QUERY_METHODS,
   ...NOTIFICATION_METHODS,
+  ...KEY_HISTORY_METHODS,
   /** Succeeds if the caller may read the whole backup repository, which the agent then opens. */
   "Backup.Authorize": defineMethod(LEADER_QUERY, {}, returns<void>()),
   /** Older servers reject this method with `not-found`. */

@@ -90,6 +90,10 @@ export class CommandTimers implements CommandObserver {
         const [kind] = change.delete.split("/");
         return this.#getTimer(`config_entry.${kind}`, "delete");
       }
+      case "history.retain":
+      case "history.trim":
+      case "history.purge":
+        return this.#getTimer("history");
       case "notify.write":
         return this.#getTimer("notify");
       case "swarm.write":

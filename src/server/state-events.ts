@@ -16,6 +16,7 @@ export class StateEventPublisher {
     this.lockDelays = new LockDelayTracker(platform.clock);
     this.state = new StateStore({
       observer,
+      wall: () => platform.clock.wall(),
       onEvents: (events) => this.#emit(events),
       listLockDelays: () => this.lockDelays.list(),
       pause: () => new Promise((resolve) => platform.clock.soon(resolve)),

@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { buildApiUrl, knownDatacenters, LOCAL_DATACENTER, parseRoute } from "./router.ts";
 import { t } from "./text.ts";
 
@@ -138,4 +138,18 @@ export function useMutation(): readonly [
     );
   };
   return [run, errorMessage];
+}
+
+/** Fetches a list, and again when `version` changes, so it needs no long-lived connection. */
+export function useFetchedList<Row>(path: string, version: string): readonly Row[] {
+  const [fetched, setFetched] = useState<{ path: string; rows: readonly Row[] }>();
+  useEffect(() => {
+    const stop = new AbortController();
+    fetchJson<readonly Row[]>(path, { signal: stop.signal }).then(
+      ({ value }) => setFetched({ path, rows: value }),
+      () => undefined, // Ignore the error, because the page's main query reports it.
+    );
+    return () => stop.abort();
+  }, [path, version]);
+  return fetched?.path === path ? fetched.rows : [];
 }

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 import type { JournalEventJson } from "../model/index.ts";
-import { fetchJson, ResponseError, sendRequest } from "./api.ts";
+import { ResponseError, sendRequest, useFetchedList } from "./api.ts";
 import { markConnected, markDisconnected, sleepUnlessAborted, waitUntilVisible } from "./live.ts";
 
 export interface JournalStreamState {
@@ -44,23 +44,9 @@ export function useJournal(query: string): JournalStreamState {
   return journal;
 }
 
-/**
- * Fetches past journal events, newest first. It refetches when `version` changes, so the page needs
- * no second long-lived connection.
- */
+/** Fetches past journal events, newest first, and again when `version` changes. */
 export function useJournalHistory(query: string, version: string): readonly JournalEventJson[] {
-  const [events, setEvents] = useState<readonly JournalEventJson[]>([]);
-  useEffect(() => {
-    const stop = new AbortController();
-    fetchJson<readonly JournalEventJson[]>(`v1/agent/journal?${query}`, {
-      signal: stop.signal,
-    }).then(
-      ({ value }) => setEvents(value.toReversed()),
-      () => undefined, // Ignore the error, because the page's main query reports it.
-    );
-    return () => stop.abort();
-  }, [query, version]);
-  return events;
+  return useFetchedList<JournalEventJson>(`v1/agent/journal?${query}`, version).toReversed();
 }
 
 async function follow(

@@ -34,6 +34,13 @@ export {
 } from "./errors.ts";
 export { callExpiryRoute } from "./expiry.ts";
 export {
+  HistoryClient,
+  type HistoryPoint,
+  type KeyVersion,
+  type RestoreResult,
+  type RetentionRule,
+} from "./history.ts";
+export {
   decodeKvPair,
   type Indexed,
   type KvCallOptions,
@@ -49,5 +56,6 @@ export { acquireLock } from "./lock/acquire.ts";
 export type { HeldLock } from "./lock/held-lock.ts";
 export { LOCK_FLAGS } from "./lock/mutex.ts";
 export { RenewingSession } from "./lock/renewing-session.ts";
+export type { RestoreChange, RestoreEntry, RestorePlan } from "./restore-plan.ts";
 export { loadClock, sleepUnlessAborted } from "./sleep.ts";
 export { toBytes } from "./values.ts";

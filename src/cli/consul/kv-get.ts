@@ -1,4 +1,4 @@
-import { KvClient, type KvPage, type KvPair } from "../../api/client/index.ts";
+import { HistoryClient, KvClient, type KvPage, type KvPair } from "../../api/client/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
 import type { Command, Terminal } from "../command.ts";
@@ -21,6 +21,11 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     { name: "after", kind: "string", help: "With -recurse or -keys, starts after this key." },
+    {
+      name: "at",
+      kind: "string",
+      help: "Reads as of an index, an RFC 3339 time, or an age such as 10m.",
+    },
     { name: "base64", kind: "bool", help: "Prints values in base64." },
     {
       name: "detailed",
@@ -56,12 +61,17 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
       { flags, terminal, errorPrefix: "Error querying Consul agent" },
       async (client) => {
         const kv = new KvClient(client);
+        const history = flags.has("at") ? new HistoryClient(client) : undefined;
         if (many) {
-          const count = await printPrefix(kv, key, flags, terminal);
+          const count = history
+            ? await printPastPrefix(history, key, flags, terminal)
+            : await printPrefix(kv, key, flags, terminal);
           if (count === 0) await explainEmptyPrefix(client, terminal, key);
           return 0;
         }
-        const { value: pair } = await kv.get(key, { expiry: flags.bool("detailed") });
+        const pair = history
+          ? await history.get(key, flags.string("at"))
+          : (await kv.get(key, { expiry: flags.bool("detailed") })).value;
         if (pair === undefined) return failCommand(terminal, `Error! No key exists at: ${key}`);
         const expiry = pair.expiresAfter === undefined ? undefined : await kv.expiry(key);
         if (expiry) terminal.print(`ExpiresIn        ${formatDurationMs(expiry.remainingMs)}`);
@@ -98,9 +108,41 @@ function printPrefix(
   return printAll(pairs, flags, terminal);
 }
 
+/** Like `printPrefix`, but as of the point in `-at`. */
+async function printPastPrefix(
+  history: HistoryClient,
+  prefix: string,
+  flags: FlagSet,
+  terminal: Terminal,
+): Promise<number> {
+  const pairs = await history.list(prefix, flags.string("at"));
+  const after = Buffer.from(flags.string("after"));
+  const selectPage = <T>(
+    all: readonly T[],
+    getKey: (row: T) => string,
+  ): AsyncIterable<readonly T[]> => {
+    const rows = all.filter((row) => after.compare(Buffer.from(getKey(row))) < 0);
+    const value = rows.slice(0, Number(flags.big("limit") || rows.length));
+    const next = value.length < rows.length ? value.map(getKey).at(-1) : undefined;
+    return streamPage(Promise.resolve({ value, next }), terminal);
+  };
+  if (!flags.bool("keys"))
+    return printAll(
+      selectPage(pairs, ({ key }) => key),
+      flags,
+      terminal,
+    );
+  const separator = flags.string("separator", "/");
+  const names = pairs.map(({ key }) => {
+    const end = separator === "" ? -1 : key.indexOf(separator, prefix.length);
+    return end < 0 ? key : key.slice(0, end + separator.length);
+  });
+  return printKeys(selectPage([...new Set(names)], String), wantsJson(flags), terminal);
+}
+
 /** Yields the rows of a page, and then says on standard error how to get the next one. */
 async function* streamPage<T>(
-  page: Promise<KvPage<T>>,
+  page: Promise<Pick<KvPage<T>, "value" | "next">>,
   terminal: Terminal,
 ): AsyncGenerator<readonly T[]> {
   const { value, next } = await page;

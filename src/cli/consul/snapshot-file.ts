@@ -32,8 +32,8 @@ export async function withSnapshotFile(
   flags: FlagSet,
   terminal: Terminal,
   run: (openArchive: SnapshotArchiveOpener, isRereadable: boolean) => Promise<number>,
+  path = getFileArgument(flags, terminal),
 ): Promise<number> {
-  const path = getFileArgument(flags, terminal);
   if (path === undefined) return 1;
   const keyFile = flags.string("key-file");
   let opening = keyFile;

@@ -1,3 +1,9 @@
+import type { RestoreEntry } from "../../api/client/index.ts";
+import {
+  byteStringToBytes,
+  byteStringToUtf8,
+  utf8ToByteString,
+} from "../../lib/util/byte-string.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import {
   ConsulStateConverter,
@@ -10,6 +16,7 @@ import {
   streamArchiveState,
 } from "../../server/snapshot-archive/index.ts";
 import {
+  decodeKvRecord,
   formatSnapshotRecord,
   getSnapshotRecordKey,
   RECORD_HEADER_BYTES,
@@ -55,6 +62,30 @@ export async function visitSnapshotRecords(
     for await (const _ of converted) warnings = converter.warnings;
   });
   return { header, warnings };
+}
+
+/** Verifies an archive of either format, and returns its KV entries under a prefix. */
+export async function readSnapshotEntries(
+  archive: AsyncIterable<Uint8Array>,
+  prefix: string,
+): Promise<readonly RestoreEntry[]> {
+  const entries: RestoreEntry[] = [];
+  const prefixBytes = utf8ToByteString(prefix);
+  const reader = new SnapshotRecordReader();
+  await streamArchiveState(archive, async (state, header) => {
+    checkStateFormat(header);
+    const isConsul = header.stateFormat === undefined;
+    const chunks = isConsul ? new ConsulStateConverter(header.index).convert(state) : state;
+    for await (const chunk of chunks)
+      for (const { name, body } of reader.push(chunk)) {
+        if (name !== "kv") continue;
+        const { key, value, flags, expiresAfterMs } = decodeKvRecord(body);
+        if (!key.startsWith(prefixBytes)) continue;
+        const names = { key: byteStringToUtf8(key), keyBytes: byteStringToBytes(key) };
+        entries.push({ ...names, value: byteStringToBytes(value), flags, expiresAfterMs });
+      }
+  });
+  return entries;
 }
 
 async function visitOwnRecords(

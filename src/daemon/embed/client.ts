@@ -1,6 +1,7 @@
 import {
   type ClientOptions,
   decodeKvPair,
+  HistoryClient,
   Client as HttpClient,
   KvClient,
   type KvPair,
@@ -44,6 +45,7 @@ import { type WatchOptions, type WatchRequest, watchQuery } from "./watch.ts";
  */
 export class Client extends HttpClient {
   readonly kv: KvClient = new KvClient(this);
+  declare readonly history: HistoryClient;
   declare readonly agent: AgentApi;
   declare readonly catalog: CatalogApi;
   declare readonly health: HealthApi;
@@ -52,6 +54,7 @@ export class Client extends HttpClient {
   declare readonly status: StatusApi;
   declare readonly workloads: WorkloadApi;
   readonly #apis = {
+    history: new HistoryClient(this),
     agent: new AgentApi(this),
     catalog: new CatalogApi(this),
     health: new HealthApi(this),

@@ -2,6 +2,7 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import {
   CONFIG_ENTRY_KINDS,
   type ConfigEntryInput,
+  type KeySelection,
   type MethodName,
   type PreparedQuery,
   REMOTE_EXEC_EVENT,
@@ -70,6 +71,20 @@ const listsKeys = {
     { authorizer, needsKeyList }: AuthorizationContext,
     { prefix }: { readonly prefix: string },
   ) => requirePermission(!needsKeyList || authorizer.allows("key", prefix, "list")),
+};
+/** The endpoints omit the keys of a prefix that the token cannot read. */
+const readsHistory = {
+  authorize: (requester: AuthorizationContext, { key, recurse }: KeySelection) =>
+    recurse
+      ? listsKeys.authorize(requester, { prefix: key })
+      : requirePermission(requester.authorizer.allows("key", key, "read")),
+};
+/** Write access to keys must not be enough to erase the record of who wrote them. */
+const managesHistory = {
+  authorize: ({ authorizer }: AuthorizationContext, { prefix }: { readonly prefix: string }) =>
+    requirePermission(
+      authorizer.allowsGlobal("operator", "write") && authorizer.allowsWriteUnder(prefix),
+    ),
 };
 
 /**
@@ -328,6 +343,15 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Status.Server": OPEN,
   "Journal.Read": OPEN, // filters each event by read access
   "Internal.Overview": OPEN, // filters each entry by read access
+  "History.Versions": readsHistory,
+  "History.Entries": readsHistory,
+  "History.Restore": {
+    authorize: ({ authorizer }, { prefix }) =>
+      requirePermission(authorizer.allowsWriteUnder(prefix)),
+  },
+  "History.Rules": operatorRead,
+  "History.Retain": managesHistory,
+  "History.Purge": managesHistory,
   "Notify.List": operatorRead,
   "Notify.SetReceiver": operatorWrite,
   "Notify.DeleteReceiver": operatorWrite,

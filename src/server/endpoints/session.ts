@@ -75,14 +75,14 @@ function parseBehavior(text: string): SessionBehavior {
 
 export async function destroySession(
   context: ServerContext,
-  { id }: MethodRequest<"Session.Destroy">,
+  { id, options }: MethodRequest<"Session.Destroy">,
 ): Promise<void> {
   if (id === "") throw new KvorumError("internal", "Must provide ID");
   // A malformed id is an error; an unknown one is not.
   context.state.sessions.get(id);
   const { clock } = context.platform;
   const startedAt = clock.now();
-  unwrapWriteOutcome(await propose(context, "session.destroy", { id }));
+  unwrapWriteOutcome(await propose(context, "session.destroy", { id }, undefined, options.token));
   context.metrics.sessionApply.observe(clock.now() - startedAt);
 }
 

@@ -7,6 +7,15 @@ import {
 } from "../../model/index.ts";
 import type { CancelCallbackRegistrar } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
+import {
+  listEntries,
+  listRules,
+  listVersions,
+  purge,
+  restoreKeys,
+  setRule,
+} from "../history/endpoints.ts";
+import type { HistoryTrimmer } from "../history/trimmer.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
 import type { Autopilot } from "../leader/autopilot.ts";
@@ -64,6 +73,7 @@ export interface LeaderDeps extends OrchestratorDeps {
   readonly coordinates: CoordinateUpdateBatcher;
   readonly replicator: AclReplicator;
   readonly notifier: OnDemandNotifier;
+  readonly trimmer: HistoryTrimmer;
 }
 
 export const LOCAL_HANDLERS: {
@@ -173,6 +183,13 @@ const LEADER_HANDLERS: Omit<LeaderEndpoints, OrchestratorMethod> & Partial<Leade
     (await import("../access/kubernetes/task-tokens.ts")).issueTaskTokens(context, request),
   "Kubelet.Authorize": ({ context }, request) => authorizeKubeletRequest(context, request),
   "Kubelet.Locate": ({ context }, request) => locateKubelet(context, request),
+  "History.Versions": listVersions,
+  "History.Entries": listEntries,
+  "History.Restore": ({ context }, request) => restoreKeys(context, request),
+  "History.Rules": ({ context }) => listRules(context),
+  "History.Retain": ({ context, trimmer }, request) =>
+    setRule(context, request).finally(() => trimmer.wake()),
+  "History.Purge": ({ context }, request) => purge(context, request),
   "Notify.List": async ({ notifier }) => (await notifier.load()).list(),
   "Notify.SetReceiver": async ({ notifier }, request) =>
     (await notifier.load()).setReceiver(request),

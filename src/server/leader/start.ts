@@ -12,6 +12,7 @@ import { propose, type ServerContext } from "../context.ts";
 import { bootstrapConfigEntries } from "../endpoints/config-entries.ts";
 import { abortAbandonedRestore } from "../endpoints/snapshot.ts";
 import type { LeaderDeps } from "../endpoints/table.ts";
+import { HistoryTrimmer } from "../history/trimmer.ts";
 import type { ServerOptions } from "../interfaces.ts";
 import { CATALOG_TOMBSTONE_GC_INTERVAL_MS, CATALOG_TOMBSTONE_TTL_MS } from "../limits.ts";
 import { OnDemandNotifier } from "../notifications.ts";
@@ -56,6 +57,7 @@ export function startLeaderTasks(
   const addresses = new ServerAddressUpdater(context);
   const members = new MemberReconciler(context);
   const coordinates = new CoordinateUpdateBatcher(context);
+  const trimmer = new HistoryTrimmer(context);
   const dispatch = (event: StateEvent): void => {
     switch (event.kind) {
       case "session-created":
@@ -89,6 +91,7 @@ export function startLeaderTasks(
       { name: "tombstones", start: (term) => tombstones.start(term) },
       { name: "key expiry", start: (term) => keyExpiry.start(term) },
       { name: "removals", start: (term) => startRemovalTombstoneGc(context, term) },
+      { name: "history", start: (term) => trimmer.start(term) },
       { name: "addresses", start: (term) => addresses.start(term) },
       { name: "coordinates", start: (term) => coordinates.start(term) },
       { name: "usage", start: (term) => term.defer(() => context.usage.clear()) },
@@ -147,6 +150,7 @@ export function startLeaderTasks(
     orchestrator,
     replicator,
     notifier,
+    trimmer,
   };
 }
 

@@ -104,8 +104,9 @@ export class MemoryLimit {
 
   /** Size of the largest state that every server can restore beside the current one. */
   get restoreRoomBytes(): number {
-    const usedBytes =
-      this.#options.state.sizeBytes + this.#getPendingBytes() + this.#restoringBytes;
+    const { sizeBytes, tables } = this.#options.state;
+    const storedBytes = sizeBytes + tables.history.rows.bytes;
+    const usedBytes = storedBytes + this.#getPendingBytes() + this.#restoringBytes;
     return Math.max(0, this.#restoreLimit.bytes - usedBytes);
   }
 

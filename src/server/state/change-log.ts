@@ -4,6 +4,7 @@ import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { Listeners } from "../../lib/util/listeners.ts";
 import type { InstanceWithChecks, KvEntry, ServiceInstance } from "../../model/index.ts";
 import { MAX_CHANGE_LOG_BYTES, MAX_CHANGE_LOG_LENGTH } from "./limits.ts";
+import type { WriteStamp } from "./write-stamp.ts";
 
 export interface KeyChange {
   readonly kind: "key";
@@ -34,6 +35,7 @@ export type Change = KeyChange | TreeChange | InstanceChange;
 interface CommittedCommand {
   readonly index: number;
   readonly changes: readonly Change[];
+  readonly stamp: WriteStamp;
 }
 
 /** How often `progressIndex` advances while the log's contents are replaced once. */
@@ -51,6 +53,7 @@ export class ChangeLog {
   showsOldValues = true;
   // One ring per field, so that a plain write leaves no new object for the garbage collector.
   readonly #indexes: number[] = [];
+  readonly #stamps: WriteStamp[] = [];
   readonly #offsets: number[] = [];
   readonly #before: (KvEntry | undefined)[] = [];
   readonly #after: (KvEntry | undefined)[] = [];
@@ -60,12 +63,18 @@ export class ChangeLog {
   #start = 0;
   #end = 0;
   #floor = 0;
+  #floorTimeMs = 0;
   #writtenBytes = 0;
   #progress = { step: 0, index: 0 };
 
   /** Every change with a higher index is in the log. */
   get floor(): number {
     return this.#floor;
+  }
+
+  /** A Unix time at which the store had reached `floor`, or 0 if none is known. */
+  get floorTimeMs(): number {
+    return this.#floorTimeMs;
   }
 
   /** The position of the oldest change. */
@@ -89,7 +98,7 @@ export class ChangeLog {
   }
 
   /** Records the changes of a command whose log entry has `bytes`. */
-  append({ index, changes }: CommittedCommand, bytes: number): void {
+  append({ index, changes, stamp }: CommittedCommand, bytes: number): void {
     const first = this.#end;
     const skipped = Math.max(0, changes.length - MAX_CHANGE_LOG_LENGTH);
     for (let at = skipped; at < changes.length; at++) {
@@ -98,12 +107,16 @@ export class ChangeLog {
       const isPlain = change.kind === "key" && change.cause === undefined;
       const slot = this.#end++ % MAX_CHANGE_LOG_LENGTH;
       this.#indexes[slot] = index;
+      this.#stamps[slot] = stamp;
       this.#offsets[slot] = this.#writtenBytes;
       this.#before[slot] = isPlain ? change.before : undefined;
       this.#after[slot] = isPlain ? change.after : undefined;
       this.#others[slot] = isPlain ? undefined : change;
     }
     if (skipped > 0) this.#floor = index;
+    // A replayed change is older than the loading of the snapshot that it follows.
+    if (skipped > 0 || (first === this.#start && stamp.timeMs < this.#floorTimeMs))
+      this.#floorTimeMs = stamp.timeMs;
     this.charge(bytes);
     const turns = this.#end / MAX_CHANGE_LOG_LENGTH + this.#writtenBytes / MAX_CHANGE_LOG_BYTES;
     const step = Math.floor(turns * PROGRESS_STEPS);
@@ -120,9 +133,10 @@ export class ChangeLog {
   }
 
   /** Drops all changes, and continues after `index`. */
-  restartAt(index: number): void {
+  restartAt(index: number, timeMs = 0): void {
     while (this.#start < this.#end) this.#dropOldest();
     this.#floor = index;
+    this.#floorTimeMs = timeMs;
   }
 
   /** Returns the position of the first change with a higher index, or `end`. */
@@ -141,6 +155,10 @@ export class ChangeLog {
     return this.#read(this.#indexes, position);
   }
 
+  getStamp(position: number): WriteStamp {
+    return this.#read(this.#stamps, position);
+  }
+
   get(position: number): Change {
     const other = this.#read(this.#others, position);
     if (other !== undefined) return other;
@@ -156,6 +174,7 @@ export class ChangeLog {
 
   #dropOldest(): void {
     this.#floor = this.getIndex(this.#start);
+    this.#floorTimeMs = this.getStamp(this.#start).timeMs;
     const slot = this.#start++ % MAX_CHANGE_LOG_LENGTH;
     this.#before[slot] = undefined;
     this.#after[slot] = undefined;

@@ -46,6 +46,8 @@ const FEATURES: Partial<Record<CommandType, string>> = {
   "acl.write": "ACLs",
   "config.write": "config entries",
   "notify.write": "notifications",
+  "history.retain": "durable history",
+  "history.purge": "purging history",
   "swarm.write": "the orchestrator",
   "swarm.report": "the orchestrator",
 };

@@ -1,4 +1,5 @@
 import type { RaiseVersionCommand } from "./cluster-version.ts";
+import { HISTORY_COMMANDS } from "./history/commands.ts";
 import { OBJECT_COMMANDS } from "./objects/commands.ts";
 import type { CommandOutcome } from "./outcome.ts";
 import type { RestoreStep } from "./restore/step.ts";
@@ -24,6 +25,7 @@ export const STATE_MACHINE_COMMANDS = {
   ...QUERY_COMMANDS,
   ...COORDINATE_COMMANDS,
   ...OBJECT_COMMANDS,
+  ...HISTORY_COMMANDS,
 };
 
 type Commands = typeof STATE_MACHINE_COMMANDS;

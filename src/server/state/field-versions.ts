@@ -107,6 +107,18 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   // Transactions
   ...declareRequired(3, ["txn/", "txn.remove/"], ["ops.op.verb=get-or-empty"]),
 
+  // History
+  ...declareRequired(
+    7,
+    ["catalog.retention/"],
+    ["prefix", "startIndex", "startTimeMs", "maxAgeMs", "maxBytes"],
+  ),
+  ...declareRequired(
+    7,
+    ["catalog.history/"],
+    ["id", "index", "timeMs", "writer", "action", "key", "before"],
+  ),
+
   // Restore
   "restore/keep": [2, "reject"],
 

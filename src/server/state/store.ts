@@ -15,6 +15,7 @@ import {
 } from "./commands.ts";
 import type { LockDelay, StateEvent } from "./events.ts";
 import { type ConditionalCommandType, previewWrite, type WritePreview } from "./growth/preview.ts";
+import { recordHistory } from "./history/record.ts";
 import { createIndexedResult, type IndexedResult } from "./indexed.ts";
 import { EVENTS_PER_APPLY_PART, RESTORE_ROWS_PER_TICK, ROWS_PER_APPLY_PART } from "./limits.ts";
 import { LOG_VERSION } from "./log-version.ts";
@@ -72,6 +73,8 @@ export interface StateStoreOptions {
   readonly onEvents?: (events: readonly StateEvent[]) => void;
   /** Returns the unexpired lock delays to store in a snapshot. Loading it emits them as events. */
   readonly listLockDelays?: () => readonly LockDelay[];
+  /** Returns the Unix time. It only dates the start of the change log, which is not replicated. */
+  readonly wall?: () => number;
   /** Yields to the event loop. `restore` awaits it after every millisecond or two of work. */
   readonly pause: () => Promise<void>;
 }
@@ -168,11 +171,14 @@ export class StateStore implements TableReadContext {
     return this.#catalogIndex;
   }
 
-  /** Estimated memory of the state, which counts toward the quota. */
+  /** Estimated memory that counts toward the quota. History does not: it gets the unused room. */
   get sizeBytes(): number {
     // Every proposal reads the size, which is a sum over all trees.
     if (this.#size?.index !== this.#lastIndex)
-      this.#size = { index: this.#lastIndex, bytes: this.#tables.sizeBytes };
+      this.#size = {
+        index: this.#lastIndex,
+        bytes: this.#tables.sizeBytes - this.#tables.history.rows.bytes,
+      };
     return this.#size.bytes;
   }
 
@@ -278,7 +284,8 @@ export class StateStore implements TableReadContext {
   }
 
   #startCommand(index: number, command: Command, stamp: WriteStamp): unknown {
-    if (command.type === "restore") return this.#continue(this.#restoreStep(index, command.body));
+    if (command.type === "restore")
+      return this.#continue(this.#restoreStep(index, command.body, stamp));
     if (command.type !== "version.raise") return this.#run(index, command, stamp);
     this.#lastIndex = index;
     return this.#raiseVersion(command.body.version);
@@ -362,7 +369,7 @@ export class StateStore implements TableReadContext {
   #replace(tables: StateTables): void {
     this.#size = undefined;
     tables.objects.resourceHistory.startAt(this.#lastIndex);
-    this.changes.restartAt(this.#lastIndex);
+    this.changes.restartAt(this.#lastIndex, Math.floor(this.#options.wall?.() ?? 0));
     this.#tables = tables;
     this.#generation += 1;
     this.#catalogIndex = this.#lastIndex;
@@ -383,7 +390,11 @@ export class StateStore implements TableReadContext {
       this.#catalogIndex = index;
   }
 
-  *#restoreStep(index: number, step: RestoreStep): Steps<CommandResults["restore"]> {
+  *#restoreStep(
+    index: number,
+    step: RestoreStep,
+    stamp: WriteStamp,
+  ): Steps<CommandResults["restore"]> {
     const staging = this.#staging;
     // The restored state may need the memory of deleted rows.
     this.changes.charge(this.#commandBytes);
@@ -396,7 +407,7 @@ export class StateStore implements TableReadContext {
     }
     try {
       if (step.step === "commit") {
-        yield* this.#commitRestore(index, staging, step);
+        yield* this.#commitRestore(index, staging, step, stamp);
         return COMMAND_RESULT_VOID;
       }
       this.#advanceTo(index, "restore");
@@ -415,6 +426,7 @@ export class StateStore implements TableReadContext {
     commandIndex: number,
     staging: StagedRestore,
     { chunks, keep }: RestoreStep & { readonly step: "commit" },
+    { timeMs }: WriteStamp,
   ): Steps {
     const { tables, index: snapshotIndex } = staging.finish(chunks);
     const index = Math.max(commandIndex, snapshotIndex + 1);
@@ -422,6 +434,7 @@ export class StateStore implements TableReadContext {
       current: this.#tables,
       restored: tables,
       index,
+      timeMs,
       callerTokenId: keep?.tokenId,
       logVersion: this.clusterVersion,
     });
@@ -441,7 +454,10 @@ export class StateStore implements TableReadContext {
       ? this.#tables.save()
       : undefined;
     let result: CommandResult = tryApply(tx, command);
-    if (tx.hasDeferred || tx.touchedInstances !== undefined) {
+    const keepsHistory = this.#tables.retention.rows.size > 0 && tx.changes.length > 0;
+    // A command without a save point changes few keys, and cannot be continued later.
+    if (keepsHistory && before === undefined) for (const _ of recordHistory(tx));
+    else if (keepsHistory || tx.hasDeferred || tx.touchedInstances !== undefined) {
       assert(before !== undefined, "a command that defers work has a save point");
       const deferred = tryDeferred(tx, result);
       const step = runSomeSteps(deferred);
@@ -461,6 +477,7 @@ export class StateStore implements TableReadContext {
 
   #commit(tx: WriteTx): void {
     tx.commit(this.hub);
+    if (tx.clearsChangeLog) this.changes.restartAt(tx.index, tx.stamp.timeMs);
     if (tx.changes.length === 0) return;
     this.changes.append(tx, this.#commandBytes);
     if (this.changes.progressIndex === tx.index) this.hub.changedTopic(WATCH_TOPICS.changeLog);
@@ -533,6 +550,7 @@ function* tryDeferred(tx: WriteTx, result: CommandResult): Steps<CommandResult> 
   try {
     yield* tx.runDeferred();
     yield* recordInstanceChanges(tx);
+    if (tx.tables.retention.rows.size > 0) yield* recordHistory(tx);
     return result;
   } catch (error) {
     if (error instanceof CommandRejectedError) return toRejectedOutcome(error);

@@ -74,6 +74,23 @@ export const KV_MESSAGES = {
   deleted: { en: "deleted", ru: "удалён", zh: "删除" },
   locked: { en: "locked", ru: "заблокирован", zh: "加锁" },
   unlocked: { en: "unlocked", ru: "разблокирован", zh: "解锁" },
+  keyExpired: { en: "expired", ru: "срок жизни истёк", zh: "已过期" },
+  deletedWithSession: {
+    en: "deleted when its session ended",
+    ru: "удалён по окончании сессии",
+    zh: "会话结束时删除",
+  },
+  unlockedWithSession: {
+    en: "unlocked when its session ended",
+    ru: "разблокирован по окончании сессии",
+    zh: "会话结束时解锁",
+  },
+  writtenByToken: { en: "token {id}", ru: "токен {id}", zh: "令牌 {id}" },
+  changesAfter: {
+    en: "These are the changes after index {index}.",
+    ru: "Показаны изменения после индекса {index}.",
+    zh: "以上是索引 {index} 之后的更改。",
+  },
   bringBack: {
     en: "Restore the earlier value",
     ru: "Вернуть прежнее значение",

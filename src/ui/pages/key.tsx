@@ -1,10 +1,8 @@
 import { useState } from "preact/hooks";
-import type { JournalEventJson } from "../../model/index.ts";
-import { fetchJson, sendJson, useMutation } from "../api.ts";
+import { fetchJson, sendJson, useFetchedList, useMutation } from "../api.ts";
 import { ErrorMessage, LoadingBoundary, PageTitle, PropertyList } from "../components.tsx";
 import { DiffView } from "../editor/diff-view.tsx";
 import { CodeEditor, detectLanguage } from "../editor/editor.tsx";
-import { useJournalHistory } from "../journal.ts";
 import { useLiveQuery } from "../live.ts";
 import { IfWritable } from "../permissions.tsx";
 import { buildHref, navigate } from "../router.ts";
@@ -27,6 +25,26 @@ interface UndoState {
   /** The value that replaced it. Undo applies only while the key still has this value. */
   readonly written: string;
 }
+interface Version {
+  readonly Index: number;
+  readonly Time: string | null;
+  readonly Writer: string;
+  readonly Action: keyof typeof ACTION_TEXTS;
+  readonly Value?: string;
+  readonly Flags?: number;
+}
+
+const MAX_VERSIONS = 30;
+const ACTION_TEXTS = {
+  set: "written",
+  lock: "locked",
+  unlock: "unlocked",
+  delete: "deleted",
+  "delete-tree": "deleted",
+  expire: "keyExpired",
+  "session-delete": "deletedWithSession",
+  "session-unlock": "unlockedWithSession",
+} as const;
 
 /**
  * Page for viewing and editing a key. Writes use check-and-set, so concurrent changes are not
@@ -44,7 +62,7 @@ export function KvEditorPage({ name }: { readonly name: string }) {
       <LoadingBoundary live={live} missing={t("noSuchKey")}>
         {(entry) => (entry === undefined ? null : <Value entry={entry} />)}
       </LoadingBoundary>
-      <Versions name={name} index={live.value?.ModifyIndex ?? 0} flags={live.value?.Flags ?? 0} />
+      <Versions name={name} index={live.value?.ModifyIndex ?? 0} />
     </>
   );
 }
@@ -202,61 +220,61 @@ function Editor({
   );
 }
 
-/** Lists the key's recent writes from the journal. Each earlier value can be restored. */
-function Versions({
-  name,
-  index,
-  flags,
-}: {
-  readonly name: string;
-  readonly index: number;
-  readonly flags: number;
-}) {
-  const events = useJournalHistory(
-    `key=${encodeURIComponent(name)}&values&limit=30`,
+/** Lists the key's history. Each earlier value can be restored. */
+function Versions({ name, index }: { readonly name: string; readonly index: number }) {
+  const path = buildKeyApiPath(name, `limit=${MAX_VERSIONS + 1}`);
+  const versions = useFetchedList<Version>(
+    path.replace("v1/kv/", "v1/kv-history/versions/"),
     String(index),
   );
   const [run, error] = useMutation();
-  const restore = (value: string): void =>
+  const restore = ({ Value = "", Flags = 0 }: Version): void =>
     run(async () =>
-      (await write({ Key: name, Flags: flags }, decodeBase64(value), index))
+      (await write({ Key: name, Flags }, decodeBase64(Value), index))
         ? undefined
         : t("changedMeanwhile"),
     );
-  if (events.length === 0) return null;
+  // The oldest row only supplies the earlier value of the next one.
+  const changes = versions
+    .slice(1)
+    .map((before, at) => ({ before, after: versions[at] ?? before }));
+  if (changes.length === 0) return null;
   return (
     <section>
       <h2>{t("history")}</h2>
       <ErrorMessage text={error} />
-      {events.map((event) => (
-        <details key={event.ID} class="version">
-          <summary>
-            {formatTime(Date.parse(event.Time))} ·{" "}
-            {t("atIndex", { index: String(event.Index ?? 0) })} · {t(getChangeTextName(event))}
-          </summary>
-          <Change event={event} />
-          {event.ValueBefore === undefined ? null : (
+      {changes.map(({ before, after }) => (
+        <details key={`${before.Index}-${after.Index}`} class="version">
+          <summary>{describeChange(before, after)}</summary>
+          <Change before={before} after={after} />
+          {before.Value === undefined ? null : (
             <IfWritable rule={["key", name]}>
-              <button type="button" onClick={() => restore(event.ValueBefore ?? "")}>
+              <button type="button" onClick={() => restore(before)}>
                 {t("bringBack")}
               </button>
             </IfWritable>
           )}
         </details>
       ))}
+      <p class="empty">{t("changesAfter", { index: String(versions.at(-1)?.Index) })}</p>
     </section>
   );
 }
 
-function getChangeTextName({ Change, ValueBefore }: JournalEventJson) {
-  if (Change === "delete" || Change === "delete-tree") return "deleted";
-  if (Change === "lock") return "locked";
-  if (Change === "unlock") return "unlocked";
-  return ValueBefore === undefined ? "created" : "written";
+function describeChange(before: Version, { Time, Index, Action, Value, Writer }: Version): string {
+  const isNew = Action === "set" && before.Value === undefined && Value !== undefined;
+  const parts = [
+    Time && formatTime(Date.parse(Time)),
+    t("atIndex", { index: String(Index) }),
+    t(isNew ? "created" : ACTION_TEXTS[Action]),
+    Writer && t("writtenByToken", { id: Writer }),
+  ];
+  return parts.filter(Boolean).join(" · ");
 }
 
-function Change({ event: { Value, ValueBefore } }: { readonly event: JournalEventJson }) {
-  const [before, after] = [decodeTextValue(ValueBefore ?? null), decodeTextValue(Value ?? null)];
+function Change(change: { readonly before: Version; readonly after: Version }) {
+  const before = decodeTextValue(change.before.Value ?? null);
+  const after = decodeTextValue(change.after.Value ?? null);
   return before === undefined || after === undefined ? (
     <p class="empty">{t("noTextDiff")}</p>
   ) : (

@@ -32,7 +32,8 @@ export class Api {
   send(method: string, path: string, body?: unknown): Promise<HttpResult> {
     const { agents, plan } = this.world;
     // Without ACLs, only a swarm's managers may administer the cluster.
-    const needsManager = plan.swarm && !plan.acls && /^(operator|notify)/.test(path);
+    const needsManager =
+      plan.swarm && !plan.acls && /^(operator|notify|kv-history\/(rule|versions))/.test(path);
     const agent = this.random.pick(needsManager ? agents.filter(({ server }) => server) : agents);
     return agent.http(method, `/v1/${path}`, { body, token: this.token });
   }

@@ -15,6 +15,7 @@ import { tenantsFeature } from "./operations/tenants.ts";
 import { slowTermsFeature } from "./slow-terms.ts";
 import { expiryFeature } from "./store/expiry.ts";
 import { storeFeature } from "./store/feature.ts";
+import { historyFeature } from "./store/key-history.ts";
 import { mirrorsFeature } from "./store/mirrors.ts";
 import { prefixQuotaFeature } from "./store/prefix-quota.ts";
 import { volumesFeature } from "./volumes/feature.ts";
@@ -24,6 +25,7 @@ import { FRONT_END_FEATURES } from "./workloads/feature.ts";
 export const FEATURES: readonly Feature[] = [
   // This one sets up its data before other features fill the store.
   objectsFeature,
+  historyFeature,
   slowTermsFeature,
   engineFeature,
   engineFaultsFeature,

@@ -82,7 +82,7 @@ describe("the command line", () => {
   it("reports an unknown flag and lists the valid flags", async () => {
     const { code, err } = await kvorum(["kv", "get", "-nosuch"]);
     assert.equal(code, 1);
-    assert.match(err, /^flag provided but not defined: -nosuch\nUsage:\n {2}-base64\n {4}\t/);
+    assert.match(err, /^flag provided but not defined: -nosuch\nUsage:\n {2}-after string\n {4}\t/);
     assert.match(
       (await kvorum(["agent", "-foo"])).err,
       /\n==> error parsing flags: flag provided but not defined: -foo\n$/,

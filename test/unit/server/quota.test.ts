@@ -162,6 +162,12 @@ const AT_QUOTA: {
   "notify.write": {
     admitted: [batch({ table: "notices", seen: 0, put: { id: "new", problem: {} } } as never)],
   },
+  "history.retain": {
+    admitted: [{ prefix: key("a/") }],
+    refused: [{ prefix: key("a/"), limits: { maxAgeMs: 1, maxBytes: 1 } }],
+  },
+  "history.trim": { admitted: [{ prefix: key("a/"), upTo: 1 }] },
+  "history.purge": { admitted: [{ prefix: key("a/") }] },
   restore: { admitted: [{ step: "begin", id: "r" }] },
   "version.raise": { admitted: [{ version: 2 }] },
 };

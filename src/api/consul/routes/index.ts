@@ -21,6 +21,7 @@ import { changeRoutes } from "./kvorum/changes.ts";
 import { composeRoutes } from "./kvorum/compose.ts";
 import { dockerEngineRoutes } from "./kvorum/engine.ts";
 import { journalRoutes } from "./kvorum/journal.ts";
+import { keyHistoryRoutes } from "./kvorum/key-history.ts";
 import { kubernetesRoutes } from "./kvorum/kubernetes.ts";
 import { kubernetesObjectRoutes } from "./kvorum/kubernetes-objects.ts";
 import { kubernetesRolloutRoute } from "./kvorum/kubernetes-rollout.ts";
@@ -59,6 +60,7 @@ export const HTTP_API_ROUTES: readonly Route[] = [
   ...uiListRoutes,
   ...overviewRoutes,
   ...notificationRoutes,
+  ...keyHistoryRoutes,
   ...queryRoutes,
   ...statusRoutes,
   ...operatorRoutes,

@@ -82,6 +82,12 @@ const ESTIMATORS: { readonly [T in CommandType]: Estimator<CommandBodies[T]> } =
   "acl.write": estimateBatch,
   "config.write": estimateBatch,
   "notify.write": addsNothing,
+  "history.retain": ({ retention }, { prefix, limits }) => [
+    limits &&
+      estimateRow("retention", retention, { prefix, startIndex: 0, startTimeMs: TIME, ...limits }),
+  ],
+  "history.trim": addsNothing,
+  "history.purge": addsNothing,
   // The snapshot endpoint reserves memory for the whole restore before its first step.
   restore: addsNothing,
   "version.raise": addsNothing,

@@ -15,6 +15,8 @@ export interface RestoreOptions {
   readonly restored: StateTables;
   /** Index at which the restore takes effect. */
   readonly index: number;
+  /** The leader's time at the restore, in Unix milliseconds. Known from log version 7. */
+  readonly timeMs?: number;
   /** Accessor ID of the caller's token, or empty. Before log version 2, it is `undefined`. */
   readonly callerTokenId: string | undefined;
   /** The cluster's log version before the restore. */

@@ -1,5 +1,6 @@
 // Declares what a restore does with each table. Every server applies these rules at the same log
 // entry, so a change to their result must depend on the log version.
+import { restartHistory } from "../history/commands.ts";
 import type { ObjectRows, ObjectTableName } from "../objects/table.ts";
 import type { Steps } from "../steps.ts";
 import { markTombstonesRestored } from "../tables/catalog-tombstones.ts";
@@ -48,6 +49,8 @@ const STORE_RULES: Readonly<Record<StoreTableName, "backup" | Merge>> = {
   coordinates: "backup",
   autopilot: "backup",
   indexes: "backup",
+  retention: "backup",
+  history: restartHistory,
   removals: ({ restored }) => markTombstonesRestored(restored),
   objects: mergeObjectTables,
 };

@@ -71,7 +71,7 @@ function* runTimers(tx: WriteTx, { clockMs, appliedIndex, limit }: ExpireCommand
     yield 1;
   }
   for (const { key } of listDueTimers(tx.tables, clockMs, limit)) {
-    deleteKey(tx, key);
+    deleteKey(tx, key, "expiry");
     yield 1;
   }
 }

@@ -3,6 +3,7 @@ import { type ByteString, bytesToByteString } from "../../../lib/util/byte-strin
 import { quoteGoBytes, quoteGoString } from "../../../lib/util/encoding/go-quote.ts";
 import { V8_SPREAD_WORKAROUND } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWriteOp } from "../../../model/index.ts";
+import type { KeyChange } from "../change-log.ts";
 import { defineCommand } from "../command.ts";
 import { COMMAND_RESULT_FALSE, type CommandOutcome, CommandRejectedError } from "../outcome.ts";
 import type { Steps } from "../steps.ts";
@@ -88,16 +89,21 @@ export function failsKvCondition({ kv, sessions }: StateTables, write: KvWriteOp
 export function releaseKeyLock(tx: WriteTx, key: ByteString): void {
   const entry = tx.tables.kv.rows.get(key);
   if (entry !== undefined)
-    put(tx, entry, { ...V8_SPREAD_WORKAROUND, ...entry, session: "", modifyIndex: tx.index });
+    put(
+      tx,
+      entry,
+      { ...V8_SPREAD_WORKAROUND, ...entry, session: "", modifyIndex: tx.index },
+      "session",
+    );
 }
 
-export function deleteKey(tx: WriteTx, key: ByteString): void {
+export function deleteKey(tx: WriteTx, key: ByteString, cause?: KeyChange["cause"]): void {
   const entry = tx.tables.kv.remove(key);
   if (entry === undefined) return;
   if (entry.expiresAfterMs !== undefined) tx.tables.keyTimers.remove(key);
   addTombstone(tx, key);
   tx.bump("kvs");
-  tx.changedKey(key, entry, undefined);
+  tx.changedKey(key, entry, undefined, cause);
 }
 
 /** Sets a key. Keeps the session and resets the lock index to 0, as Consul 1.8.7 does. */
@@ -223,7 +229,12 @@ function buildEntry(
 }
 
 /** Stores an entry unless it is unchanged, in which case no index advances and no watcher wakes. */
-function put(tx: WriteTx, old: KvEntry | undefined, entry: KvEntry): void {
+function put(
+  tx: WriteTx,
+  old: KvEntry | undefined,
+  entry: KvEntry,
+  cause?: KeyChange["cause"],
+): void {
   if (old !== undefined && isSameEntry(old, entry)) {
     tx.unchangedKeyIndex = old.modifyIndex;
     return;
@@ -232,7 +243,7 @@ function put(tx: WriteTx, old: KvEntry | undefined, entry: KvEntry): void {
     tx.tables.keyTimers.remove(entry.key);
   tx.tables.kv.put(entry);
   tx.bump("kvs");
-  tx.changedKey(entry.key, old, entry);
+  tx.changedKey(entry.key, old, entry, cause);
 }
 
 function isSameEntry(a: KvEntry, b: KvEntry): boolean {

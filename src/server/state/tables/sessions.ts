@@ -106,7 +106,7 @@ function* invalidateSession(tx: WriteTx, id: string, skipsLockDelay = false): St
 
   const delayNs = skipsLockDelay ? 0 : Math.min(session.lockDelayNs, MAX_LOCK_DELAY_NS);
   for (const { key } of listEntriesLockedBySession(tx, session.id)) {
-    if (session.behavior === "delete") deleteKey(tx, key);
+    if (session.behavior === "delete") deleteKey(tx, key, "session");
     else releaseKeyLock(tx, key);
     if (delayNs > 0) tx.emit({ kind: "lock-freed", key, delayNs });
     yield 1;

@@ -1,4 +1,5 @@
 import type { SavePoint } from "../../../lib/util/collections/cow-tree.ts";
+import { HISTORY_TABLE, RETENTION_RULES_TABLE } from "../history/tables.ts";
 import { ObjectTableStore } from "../objects/trees.ts";
 import {
   AUTOPILOT_TABLE,
@@ -45,6 +46,8 @@ export class StateTables {
   readonly removals = new Table(CATALOG_TOMBSTONES_TABLE);
   /** The orchestrator and ACL tables (see `objects/`). */
   readonly objects = new ObjectTableStore();
+  readonly retention = new Table(RETENTION_RULES_TABLE);
+  readonly history = new Table(HISTORY_TABLE);
   readonly kv = new Table(KV_TABLE);
   readonly #trees = this.stored.flatMap(([, { trees }]) => trees);
 

@@ -46,6 +46,8 @@ const ROUTES = {
     GET,POST /v1/connect/intentions; GET /v1/connect/intentions/match;
     GET /v1/connect/intentions/check; GET,PUT,DELETE /v1/connect/intentions/*id;
     GET /v1/usage/nodes; GET /v1/usage/node/*node;
+    GET /v1/kv-history/versions/*key; GET /v1/kv-history/entries/*key;
+    PUT /v1/kv-history/restore/*key; GET /v1/kv-history/rules;
     GET /v1/openapi.json;
   `,
   registration: `
@@ -83,6 +85,7 @@ const ROUTES = {
     POST /v1/volume/backup/*id; POST /v1/volume/restore/*id;
     GET /v1/notify; PUT,DELETE /v1/notify/receiver/*name; POST /v1/notify/test/*name;
     PUT,DELETE /v1/notify/silence/*match;
+    PUT,DELETE /v1/kv-history/rule/*key; DELETE /v1/kv-history/versions/*key;
     GET /v1/acl/templated-policies; GET /v1/acl/templated-policy/name/*name;
     POST /v1/acl/templated-policy/preview/*name;
     POST /v1/acl/rules/translate; GET /v1/acl/rules/translate/*id; GET /debug/pprof/*profile;
@@ -109,6 +112,7 @@ const METHODS = {
     Status.Peers; Status.Server; Operator.RaftServers; Operator.RaftConfiguration;
     Operator.AutopilotGetConfig; Operator.AutopilotHealth; Operator.Usage;
     Stream.Send; Stream.Receive; Stream.KeepAlive; Stream.Close; Usage.Nodes; Usage.NodeHistory;
+    History.Versions; History.Entries; History.Restore; History.Rules;
     Network.List; Network.Describe; Kubelet.Enabled;
   `,
   admin: `
@@ -121,7 +125,7 @@ const METHODS = {
     Volume.List; Volume.Adopt; Volume.Remove; Workload.Summarize;
     Backup.Authorize; Backup.Request; Backup.Status; Kubelet.Locate;
     Notify.List; Notify.SetReceiver; Notify.DeleteReceiver; Notify.Test; Notify.SetSilence;
-    Notify.DeleteSilence; Application.List; Application.Describe;
+    Notify.DeleteSilence; Application.List; Application.Describe; History.Retain; History.Purge;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
     Kubernetes.Enable; Kubernetes.Allowed; Kubernetes.List; Kubernetes.Changes; Kubernetes.Write;
     Kubernetes.Convert;

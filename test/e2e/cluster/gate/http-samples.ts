@@ -42,6 +42,7 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
   [/workload\/stream\//, { key: "web" }],
   [/notify\/receiver/, { Type: "webhook", URL: "" }],
   [/notify\/silence/, { Duration: "1s" }],
+  [/kv-history\/restore/, []],
   [/txn/, [{ KV: { Verb: "set", Key: "web", Value: "" } }]],
   [/\/v1\/config$/, { Kind: "service-defaults", Name: "web" }],
   [/catalog/, { Node: NODE, Address: "127.0.0.1" }],
@@ -80,6 +81,7 @@ export function buildSampleRequest(
   };
   const queries = {
     watch: "on=kv/web",
+    "kv-history/entries": "at=now",
     maintenance: "enable=true",
     "raft/peer": `id=${randomUUID()}`,
     "kvorum/server": `address=${server.serverAddress}`,

@@ -5,6 +5,7 @@ import { CowTree } from "../../../../src/lib/util/collections/cow-tree.ts";
 import type { JournalPayload, JournalRequest, KvEntry } from "../../../../src/model/index.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
 import { type Change, ChangeLog } from "../../../../src/server/state/change-log.ts";
+import { NO_STAMP } from "../../../../src/server/state/write-stamp.ts";
 
 const ALL: JournalRequest = {
   journal: "",
@@ -43,7 +44,10 @@ function createJournal(...events: readonly Input[]): Journal & { add(input: Inpu
   const add = (input: Input): void =>
     "kind" in input
       ? journal.record(input)
-      : changes.append({ index: input.index, changes: [input.change] }, input.bytes);
+      : changes.append(
+          { stamp: NO_STAMP, index: input.index, changes: [input.change] },
+          input.bytes,
+        );
   for (const input of events) add(input);
   return Object.assign(journal, { add });
 }

@@ -64,6 +64,9 @@ export const STREAMED_ROUTES: Readonly<Record<string, readonly Sample[]>> = {
   "PUT /v1/txn": [
     list("Txn.Read", "txn", { rows: KEYS, body: [{ KV: { Verb: "get-tree", Key: "k/" } }] }),
   ],
+  "GET /v1/kv-history/entries/*key": [
+    list("History.Entries", "kv-history/entries/k/?recurse&at=now", { rows: KEYS }),
+  ],
   "GET /v1/session/list": [list("Session.List", "session/list")],
   "GET /v1/session/node/*node": [list("Session.Node", "session/node/n")],
   "GET /v1/catalog/nodes": [list("Catalog.Nodes", "catalog/nodes?near=n")],
@@ -109,11 +112,12 @@ export const STREAMED_ROUTES: Readonly<Record<string, readonly Sample[]>> = {
   "GET /v1/acl/binding-rules": [list("Acl.Read", "acl/binding-rules?authmethod=jwt")],
 };
 
-/** Paged methods without a sample: `Query.Execute` calls two, and the write has its own test. */
+/** Paged methods without a sample: `Query.Execute` calls two, and the others have their own tests. */
 export const UNSAMPLED_METHODS: readonly PagedMethodName[] = [
   "Query.Resolve",
   "Query.Instances",
   "Txn.Apply",
+  "History.Versions",
 ];
 
 const words = (text: string): readonly string[] => text.trim().split(/\s+/);
@@ -141,6 +145,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
   "is paged, as `volumes.test.ts` checks": words(`
     /v1/volumes /v1/volume/info/*name /v1/backup/volumes`),
   "has one short row per backup in the repository": ["/v1/backups"],
+  "is paged, as `kv-history.test.ts` checks": ["/v1/kv-history/versions/*key"],
   "is constant": words(`
     /v1/catalog/gateway-services/*name /v1/health/ingress/*name /v1/acl/templated-policies
     /v1/internal/ui/gateway-services-nodes/*name /v1/internal/federation-states
@@ -155,7 +160,7 @@ export const OTHER_ROUTES: Readonly<Record<string, readonly string[]>> = {
     /v1/internal/ui/list/*of /v1/internal/ui/overview /v1/engine/*path /v1/workload/namespace/*name
     /v1/usage/nodes /v1/usage/services /v1/usage/tasks /v1/workload/cluster
     /v1/workload/projects /v1/workload/application/*id`),
-  "has a limited number of rows": ["/v1/notify", "/v1/health/problems"],
+  "has a limited number of rows": ["/v1/kv-history/rules", "/v1/notify", "/v1/health/problems"],
 };
 
 /** The other read-only RPC methods, by the reason that they are not paged. */
@@ -194,7 +199,7 @@ export const OTHER_METHODS: Readonly<Record<string, readonly MethodName[]>> = {
     "Operator.RaftConfiguration",
     "Operator.AutopilotHealth",
   ],
-  "has a limited number of rows": ["Notify.List", "Internal.LeaderProblems"],
+  "has a limited number of rows": ["History.Rules", "Notify.List", "Internal.LeaderProblems"],
   "returns the objects of its request": ["Kubernetes.Convert"],
   "reads a history of limited length": ["Journal.Read", "Changes.Read", "Kubernetes.Changes"],
   "describes the work of one node": [

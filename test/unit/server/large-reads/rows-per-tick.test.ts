@@ -61,6 +61,8 @@ const FIELDS = {
 
 const OVERRIDES: { readonly [M in MethodName]?: object } = {
   "Txn.Read": { ops: [{ kind: "kv", op: { verb: "get-tree", prefix: "k/" } }] },
+  "History.Versions": { key: "k/", recurse: true },
+  "History.Entries": { key: "k/", recurse: true },
   "Health.State": { state: "any" },
   "Health.Instances": { order: "node" },
   "Query.Execute": { source: fill("near ip agent datacenter", "") },

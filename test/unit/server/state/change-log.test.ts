@@ -7,6 +7,7 @@ import {
   MAX_CHANGE_LOG_BYTES,
   MAX_CHANGE_LOG_LENGTH,
 } from "../../../../src/server/state/limits.ts";
+import { NO_STAMP } from "../../../../src/server/state/write-stamp.ts";
 import { READ } from "../cluster.ts";
 import { key, StoreHarness } from "./harness.ts";
 
@@ -55,7 +56,10 @@ describe("the change log", () => {
 
   it("never serves part of a command that exceeds its length", () => {
     const { log, read } = createStore();
-    log.append({ index: 3, changes: Array(MAX_CHANGE_LOG_LENGTH + 1).fill(log.get(0)) }, 1);
+    log.append(
+      { stamp: NO_STAMP, index: 3, changes: Array(MAX_CHANGE_LOG_LENGTH + 1).fill(log.get(0)) },
+      1,
+    );
     assert.deepEqual([log.end - log.start, log.floor], [MAX_CHANGE_LOG_LENGTH, 3]);
     assert.equal(read(1).value.reset, "too-old");
   });

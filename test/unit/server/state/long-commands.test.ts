@@ -77,6 +77,9 @@ const LONG_BODIES: {
   "acl.write": BOUNDED,
   "config.write": BOUNDED,
   "notify.write": BOUNDED,
+  "history.retain": BOUNDED,
+  "history.trim": "the leader limits its rows",
+  "history.purge": "`history.test.ts` covers it",
 };
 
 /** Applies a command in parts, and asserts that no part but the last has a visible effect. */

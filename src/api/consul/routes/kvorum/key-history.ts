@@ -1,0 +1,289 @@
+// These are routes of their own, because an older agent would ignore new parameters of /v1/kv and
+// answer with current data. None responds with 404, so that status identifies such an agent.
+import { formatGoJsonTime, parseRfc3339Time } from "../../../../lib/platform/index.ts";
+import {
+  type ByteString,
+  byteStringToBase64,
+  byteStringToUtf8,
+  bytesToByteString,
+  utf8ToByteString,
+} from "../../../../lib/util/byte-string.ts";
+import { formatDurationMs } from "../../../../lib/util/duration.ts";
+import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
+import { type JsonValue, writeJson } from "../../../../lib/util/json.ts";
+import {
+  expectObject,
+  list,
+  nonNegativeIntSchema,
+  oneOf,
+  type Schema,
+  SchemaError,
+  stringSchema,
+  throwSchemaError,
+  uint64Schema,
+} from "../../../../lib/util/schema.ts";
+import {
+  type HistoryPoint,
+  type KEY_HISTORY_METHODS,
+  type KeySelection,
+  type KeyVersion,
+  type KvEntry,
+  type KvWriteOp,
+  type MethodRequest,
+  type MethodResponse,
+  type RetentionLimits,
+  writeKvEntry,
+} from "../../../../model/index.ts";
+import { decodeBody } from "../../body.ts";
+import { MAX_JSON_BYTES } from "../../limits.ts";
+import {
+  parseDurationParamMs,
+  parseLimitParam,
+  parseWriteOptions,
+  WRITE_PARAMETERS,
+} from "../../reads.ts";
+import type { HttpApiRequest } from "../../request.ts";
+import { respondWithList } from "../../responses/list-response.ts";
+import { jsonResponse, TRUE_RESPONSE } from "../../responses/route-response.ts";
+import { NO_BODY, pathParam, queryParam, type Route, type RouteContext } from "../../route.ts";
+
+const DEFAULT_MAX_AGE = "168h";
+const DEFAULT_MAX_BYTES = 64 * 1024 * 1024;
+const PREFIX = [pathParam("key", "The key prefix"), ...WRITE_PARAMETERS];
+const SELECTION = [
+  pathParam("key", "The key, or with `recurse`, a prefix"),
+  queryParam("recurse", "presence", "Select all keys with this prefix"),
+  ...WRITE_PARAMETERS,
+];
+
+export const keyHistoryRoutes: readonly Route[] = [
+  {
+    method: "GET",
+    path: "/v1/kv-history/versions/*key",
+    description: "List the changes of a key or prefix, newest first",
+    parameters: [...SELECTION, queryParam("limit", "integer", "Maximum number of rows")],
+    body: NO_BODY,
+    responses: {
+      200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags or Count. A complete list ends with the Action `start` or `purge`",
+    },
+    async handle(call, context) {
+      const request = { ...parseSelection(call), limit: parseLimitParam(call) };
+      const rows = await callLeader(call, context, "History.Versions", request);
+      return respondWithList(context, rows, { writeRow: writeVersion }, []);
+    },
+  },
+  {
+    method: "DELETE",
+    path: "/v1/kv-history/versions/*key",
+    description: "Purge the durable history of a prefix, and all recent history",
+    parameters: PREFIX,
+    body: NO_BODY,
+    responses: { 200: "`true`" },
+    async handle(call, context) {
+      await callLeader(call, context, "History.Purge", { prefix: call.rest });
+      return TRUE_RESPONSE;
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/kv-history/entries/*key",
+    description: "Read a key or prefix as of an index or a time",
+    parameters: [
+      ...SELECTION,
+      queryParam("at", "text", "An index, an RFC 3339 time, an age such as `10m`, or `now`"),
+    ],
+    body: NO_BODY,
+    responses: {
+      200: "A list of entries, which may be empty. An expiring key also has ExpiresAfterMs, and one that is not UTF-8 has KeyBase64",
+      400: "`at` is missing, invalid or in the future",
+      409: "The history does not reach back that far",
+    },
+    async handle(call, context) {
+      const request = { ...parseSelection(call), at: parsePoint(call.query.get("at")) };
+      const rows = await callLeader(call, context, "History.Entries", request);
+      return respondWithList(context, rows, { writeRow: writeEntry }, []);
+    },
+  },
+  {
+    method: "PUT",
+    path: "/v1/kv-history/restore/*key",
+    description:
+      "Restore up to 500 keys under a prefix, except those that are locked or have changed",
+    parameters: PREFIX,
+    body: {
+      kind: "collect",
+      type: "application/json",
+      description:
+        "Entries, each with an Action (`create`, `update` or `delete`) and the ExpectedIndex that its key has now",
+      limit({ kvMaxValueBytes }) {
+        const bytes = Math.max(MAX_JSON_BYTES, 2 * kvMaxValueBytes);
+        return { announced: bytes, collected: bytes };
+      },
+      tooLarge: (size, limit) => `Request body(${size} bytes) too large, max size: ${limit} bytes.`,
+    },
+    responses: {
+      200: "`Conflicts`: the keys that were left as they are",
+      413: "A value is too large",
+    },
+    async handle(call, context) {
+      const writes = decodeBody(call.body, decodeWrites, "Request decode failed: ");
+      const { kvMaxValueBytes } = context.config;
+      if (writes.some((write) => "value" in write && write.value.length > kvMaxValueBytes))
+        throw new KvorumError(
+          "too-large",
+          `A value exceeds kv_max_value_size (${kvMaxValueBytes})`,
+        );
+      const keys = await callLeader(call, context, "History.Restore", {
+        prefix: call.rest,
+        writes,
+      });
+      return jsonResponse(writeJson({ Conflicts: keys.map(byteStringToUtf8) }));
+    },
+  },
+  {
+    method: "GET",
+    path: "/v1/kv-history/rules",
+    description: "List the prefixes that have durable history",
+    parameters: WRITE_PARAMETERS,
+    body: NO_BODY,
+    responses: { 200: "Rows with Prefix, MaxAge, MaxBytes, Bytes, StartIndex and StartTime" },
+    async handle(call, context) {
+      const rules = await callLeader(call, context, "History.Rules", {});
+      const rows = rules.map((rule) => ({
+        Prefix: byteStringToUtf8(rule.prefix),
+        MaxAge: formatDurationMs(rule.maxAgeMs),
+        MaxBytes: rule.maxBytes,
+        Bytes: rule.bytes,
+        StartIndex: rule.startIndex,
+        StartTime: formatGoJsonTime(rule.startTimeMs),
+      }));
+      return jsonResponse(writeJson(rows));
+    },
+  },
+  {
+    method: "PUT",
+    path: "/v1/kv-history/rule/*key",
+    description: "Turn on durable history for a prefix, or replace its limits",
+    parameters: [
+      ...PREFIX,
+      queryParam("max-age", "text", `How long to keep a change. Defaults to ${DEFAULT_MAX_AGE}`),
+      queryParam("max-bytes", "integer", `Maximum size. Defaults to ${DEFAULT_MAX_BYTES}`),
+    ],
+    body: NO_BODY,
+    responses: { 200: "`true`", 409: "The prefix overlaps that of another rule" },
+    async handle(call, context) {
+      const limits = parseLimits(call);
+      await callLeader(call, context, "History.Retain", { prefix: call.rest, limits });
+      return TRUE_RESPONSE;
+    },
+  },
+  {
+    method: "DELETE",
+    path: "/v1/kv-history/rule/*key",
+    description: "Turn off durable history for a prefix, and delete it",
+    parameters: PREFIX,
+    body: NO_BODY,
+    responses: { 200: "`true`", 409: "The prefix overlaps that of another rule" },
+    async handle(call, context) {
+      await callLeader(call, context, "History.Retain", { prefix: call.rest, limits: undefined });
+      return TRUE_RESPONSE;
+    },
+  },
+];
+
+async function callLeader<M extends keyof typeof KEY_HISTORY_METHODS>(
+  call: HttpApiRequest,
+  context: RouteContext,
+  method: M,
+  fields: Omit<MethodRequest<M>, "options">,
+): Promise<MethodResponse<M>> {
+  const options = { ...parseWriteOptions(call, context), acceptsPages: true };
+  try {
+    return await context.backend.call(
+      method,
+      { ...fields, options } as MethodRequest<M>,
+      call.onGone,
+    );
+  } catch (error) {
+    if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
+    throw new KvorumError("conflict", "Key history is available once the servers are upgraded");
+  }
+}
+
+function parseSelection({ rest: key, query }: HttpApiRequest): KeySelection {
+  const recurse = query.has("recurse");
+  if (key === "" && !recurse) throw new BadRequestError("Missing key name");
+  return { key, recurse };
+}
+
+function parsePoint(text: string): HistoryPoint | undefined {
+  if (text.toLowerCase() === "now") return undefined;
+  if (/^\d{1,15}$/.test(text)) return { kind: "index", value: Number(text) };
+  const timeMs = parseRfc3339Time(text.toUpperCase());
+  if (timeMs !== undefined) return { kind: "time", value: timeMs };
+  const problem = `Invalid point "${text}": expected an index, a time such as 2026-11-20T10:48:30Z, or an age such as 10m`;
+  return { kind: "age", value: Math.round(Math.abs(parseDurationParamMs(text, problem))) };
+}
+
+function parseLimits({ query }: HttpApiRequest): RetentionLimits {
+  const problem = "The maximum age must be a positive duration, such as 72h";
+  const maxAgeMs = Math.ceil(
+    parseDurationParamMs(query.get("max-age") || DEFAULT_MAX_AGE, problem),
+  );
+  if (maxAgeMs <= 0) throw new BadRequestError(problem);
+  const maxBytes = Number(query.get("max-bytes") || DEFAULT_MAX_BYTES);
+  if (!Number.isSafeInteger(maxBytes) || maxBytes <= 0)
+    throw new BadRequestError("The maximum size must be a positive number of bytes");
+  return { maxAgeMs, maxBytes };
+}
+
+const base64Schema: Schema<Buffer> = (value, path) => {
+  const bytes = Buffer.from(stringSchema(value, path), "base64");
+  return bytes.toString("base64") === value ? bytes : throwSchemaError("base64", path);
+};
+
+const writeSchema: Schema<KvWriteOp> = (row, path) => {
+  const { Action, Key, KeyBase64, ExpectedIndex, Value, Flags, ExpiresAfterMs } = expectObject(
+    row,
+    path,
+  );
+  const key: ByteString =
+    KeyBase64 === undefined
+      ? utf8ToByteString(stringSchema(Key, "Key"))
+      : bytesToByteString(base64Schema(KeyBase64, "KeyBase64"));
+  const index = nonNegativeIntSchema(ExpectedIndex, "ExpectedIndex");
+  const action = oneOf("create", "update", "delete")(Action, "Action");
+  if (action === "delete") return { verb: "delete-cas", key, index };
+  const value = base64Schema(Value ?? "", "Value");
+  const flags = uint64Schema(Flags ?? 0, "Flags");
+  const expiresAfterMs = nonNegativeIntSchema(ExpiresAfterMs ?? 0, "ExpiresAfterMs");
+  return { verb: "cas", key, index, value, flags, ...(expiresAfterMs > 0 && { expiresAfterMs }) };
+};
+
+function decodeWrites(body: JsonValue): readonly KvWriteOp[] {
+  try {
+    return list(writeSchema)(body, "body");
+  } catch (error) {
+    throw error instanceof SchemaError ? new BadRequestError(error.reason) : error;
+  }
+}
+
+function writeEntry(entry: KvEntry): string {
+  const { key, expiresAfterMs } = entry;
+  const isUtf8 = utf8ToByteString(byteStringToUtf8(key)) === key;
+  const exactKey = isUtf8 ? "" : `,"KeyBase64":"${byteStringToBase64(key)}"`;
+  const lifetime = expiresAfterMs === undefined ? "" : `,"ExpiresAfterMs":${expiresAfterMs}`;
+  return `${writeKvEntry(entry).slice(0, -1)}${exactKey}${lifetime}}`;
+}
+
+function writeVersion({ index, timeMs, writer, action, key, entry, count }: KeyVersion): string {
+  return writeJson({
+    Index: index,
+    Time: timeMs === 0 ? null : formatGoJsonTime(timeMs),
+    Writer: writer,
+    Action: action,
+    Key: byteStringToUtf8(key),
+    ...(entry && { Value: byteStringToBase64(entry.value), Flags: entry.flags }),
+    ...(count !== undefined && { Count: count }),
+  });
+}

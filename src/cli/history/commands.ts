@@ -1,0 +1,120 @@
+import { HistoryClient, type KeyVersion } from "../../api/client/index.ts";
+import { formatMebibytes, parseByteSize } from "../../lib/util/byte-size.ts";
+import { BadRequestError } from "../../lib/util/errors.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
+import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import type { Command, Terminal } from "../command.ts";
+import { withApiClient } from "../command-helpers.ts";
+import { printJson } from "../consul/acl/format.ts";
+import { escapeToSingleLine } from "../escape.ts";
+import type { FlagSet } from "../flags.ts";
+import { JSON_FORMAT_FLAG, wantsJson } from "../json-format.ts";
+import { formatColumns } from "../table.ts";
+import { formatKeyCount, previewValue, withHistory } from "./common.ts";
+
+const DEFAULT_LIMIT = 50;
+
+export const kvHistoryCommand: Command = {
+  usage: "kv history [options] KEY_OR_PREFIX",
+  help: "Lists the changes of a key, newest first, with their time and the accessor ID of the writer's token. The last row shows where the history starts. A name that ends in / is a prefix:\n\n    $ kvorum kv history config/limit\n    $ kvorum kv history config/",
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [
+    JSON_FORMAT_FLAG,
+    {
+      name: "limit",
+      kind: "int",
+      help: `Maximum number of rows, or 0 for all. Defaults to ${DEFAULT_LIMIT}.`,
+    },
+    { name: "recurse", kind: "bool", help: "Lists the changes of all keys with this prefix." },
+  ],
+  run: (flags, terminal) =>
+    withHistory(flags, terminal, async (history, key) => {
+      const isDirectory = key === "" || key.endsWith("/");
+      const recurse = flags.has("recurse") ? flags.bool("recurse") : isDirectory;
+      const versions = await history.versions(key, {
+        recurse,
+        limit: flags.int("limit", DEFAULT_LIMIT),
+      });
+      const header = ["Index", "Time", "Action", "Writer", "Key", "Value"];
+      if (wantsJson(flags)) printJson(versions.map(toJson), terminal);
+      else terminal.print(formatColumns([header, ...versions.map(toRow)]));
+      if (!versions.some(({ action }) => action === "start" || action === "purge"))
+        terminal.error("Older rows are not shown. Use -limit=0 for all");
+      return 0;
+    }),
+};
+
+function toRow({ index, time, action, writer, key, value, count }: KeyVersion): string[] {
+  const deleted = count === undefined ? "" : `(${formatKeyCount(count)})`;
+  const event = [String(index), time ?? "-", action, writer || "-"];
+  return [...event, escapeToSingleLine(key || "/"), value ? previewValue(value) : deleted];
+}
+
+function toJson({ index, time, action, writer, key, value, count }: KeyVersion): JsonValue {
+  return {
+    Index: index,
+    Time: time ?? null,
+    Action: action,
+    Writer: writer,
+    Key: key,
+    ...(value && { Value: value.toString("base64") }),
+    ...(count !== undefined && { Count: count }),
+  };
+}
+
+export const kvRetainCommand: Command = {
+  usage: "kv retain [options] [PREFIX]",
+  help: "Turns on durable history for a prefix, or replaces its limits. Without PREFIX, lists the prefixes that have it:\n\n    $ kvorum kv retain -max-age=720h config/",
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [
+    { name: "max-age", kind: "string", help: "How long to keep a change. Defaults to 168h." },
+    { name: "max-size", kind: "string", help: "Maximum size of the history. Defaults to 64MiB." },
+    { name: "off", kind: "bool", help: "Turns durable history off, and deletes it." },
+  ],
+  run(flags, terminal) {
+    const isChange = ["max-age", "max-size", "off"].some((name) => flags.has(name));
+    if (flags.rest.length === 0 && !isChange) return printRules(flags, terminal);
+    return withHistory(flags, terminal, async (history, prefix) => {
+      const isOff = flags.bool("off");
+      const size = flags.has("max-size") && { maxBytes: parseSize(flags.string("max-size")) };
+      if (isOff) await history.stopRetaining(prefix);
+      else await history.retain(prefix, { maxAge: flags.string("max-age"), ...size });
+      terminal.print(`Success! Durable history is ${isOff ? "off" : "on"} for: ${prefix || "/"}`);
+      return 0;
+    });
+  },
+};
+
+function parseSize(text: string): number {
+  try {
+    return parseByteSize(text);
+  } catch (cause) {
+    throw new BadRequestError(`-max-size must be a size such as 64MiB, not "${text}"`, { cause });
+  }
+}
+
+function printRules(flags: FlagSet, terminal: Terminal): Promise<number> {
+  return withApiClient({ flags, terminal, errorPrefix: "Error" }, async (client) => {
+    const rows = (await new HistoryClient(client).listRules()).map((rule) => [
+      escapeToSingleLine(rule.prefix || "/"),
+      rule.maxAge,
+      formatMebibytes(rule.maxBytes),
+      formatMebibytes(rule.bytes),
+      String(rule.startIndex),
+    ]);
+    terminal.print(formatColumns([["Prefix", "Max Age", "Max Size", "Size", "Start"], ...rows]));
+    return 0;
+  });
+}
+
+export const kvPurgeHistoryCommand: Command = {
+  usage: "kv purge-history [options] PREFIX",
+  help: "Deletes the earlier versions of all keys with the prefix, and the recent history of all other keys. Current values stay, so overwrite or delete a leaked secret first.",
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  run: (flags, terminal) =>
+    withHistory(flags, terminal, async (history, prefix) => {
+      await history.purge(prefix);
+      terminal.print(`Success! Purged the history of keys with prefix: ${prefix || "/"}`);
+      return 0;
+    }),
+};

@@ -1,0 +1,36 @@
+import { isUtf8 } from "node:buffer";
+import { HistoryClient } from "../../api/client/index.ts";
+import type { Terminal } from "../command.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import { escapeToSingleLine } from "../escape.ts";
+import type { FlagSet } from "../flags.ts";
+
+const MAX_PREVIEW_LENGTH = 60;
+
+/** Runs a task with the command's one argument, which is a key or prefix. */
+export async function withHistory(
+  flags: FlagSet,
+  terminal: Terminal,
+  task: (history: HistoryClient, key: string) => Promise<number>,
+): Promise<number> {
+  const [key = ""] = flags.rest;
+  if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArgsError(flags, "1"));
+  // An unset shell variable must not select the whole store.
+  if (key === "") return failCommand(terminal, "Error! Missing key or prefix. For all keys, use /");
+  return withApiClient({ flags, terminal, errorPrefix: "Error" }, (client) =>
+    task(new HistoryClient(client), key.replace(/^\//, "")),
+  );
+}
+
+/** Returns a short part of a value on one line, from the character at `start`. */
+export function previewValue(value: Buffer, start = 0): string {
+  if (!isUtf8(value)) return `(${value.length} bytes)`;
+  const text = value.toString();
+  const end = start + MAX_PREVIEW_LENGTH;
+  const part = escapeToSingleLine(JSON.stringify(text.slice(start, end)));
+  return `${start > 0 ? "..." : ""}${part}${text.length > end ? "..." : ""}`;
+}
+
+export function formatKeyCount(count: number): string {
+  return count === 1 ? "1 key" : `${count} keys`;
+}

@@ -1,0 +1,122 @@
+import type { ByteString } from "../lib/util/byte-string.ts";
+import type { PageStream } from "../lib/util/page-stream.ts";
+import {
+  booleanSchema,
+  byteStringSchema,
+  integerSchema,
+  list,
+  nonNegativeIntSchema,
+  oneOf,
+  optional,
+  record,
+  type Schema,
+} from "../lib/util/schema.ts";
+import type { KvEntry } from "./kv.ts";
+import { defineMethod, returns } from "./method.ts";
+import { COMPUTED_QUERY, LEADER_QUERY, STORE_WRITE } from "./method-classes.ts";
+import { LIST_PAGES } from "./page-formats.ts";
+import { kvWriteSchema } from "./schemas.ts";
+
+/** `start` and `purge` change no key. They mark the point before which nothing is known. */
+export const KEY_ACTIONS = [
+  "set",
+  "lock",
+  "unlock",
+  "delete",
+  "delete-tree",
+  "expire",
+  "session-delete",
+  "session-unlock",
+  "start",
+  "purge",
+] as const;
+
+/** Describes what happened to a key, or to a prefix. */
+export interface KeyEvent {
+  readonly index: number;
+  /** Unix milliseconds on the leader, or 0 if the time is unknown. */
+  readonly timeMs: number;
+  /** The accessor ID of the caller's token, or "". */
+  readonly writer: string;
+  readonly action: (typeof KEY_ACTIONS)[number];
+  readonly key: ByteString;
+}
+
+export interface KeyVersion extends KeyEvent {
+  /** The key after the event, unless it did not exist or the server hides recent values. */
+  readonly entry?: KvEntry | undefined;
+  /** The number of requested keys that a `delete-tree` deleted. */
+  readonly count?: number;
+}
+
+/** One key, or with `recurse`, all keys that start with `key`. */
+export interface KeySelection {
+  readonly key: ByteString;
+  readonly recurse: boolean;
+}
+
+/** An index, a time in Unix milliseconds, or a number of milliseconds before the request. */
+export interface HistoryPoint {
+  readonly kind: "index" | "time" | "age";
+  readonly value: number;
+}
+
+export interface RetentionLimits {
+  readonly maxAgeMs: number;
+  readonly maxBytes: number;
+}
+
+/** Turns on durable history for a prefix. Every change after `startIndex` is stored. */
+export interface RetentionRule extends RetentionLimits {
+  readonly prefix: ByteString;
+  readonly startIndex: number;
+  readonly startTimeMs: number;
+}
+
+export interface HistoryRows<Row> {
+  readonly value: readonly Row[];
+  readonly more?: PageStream<readonly Row[]> | undefined;
+}
+
+export const retentionLimitsSchema: Schema<RetentionLimits> = record<RetentionLimits>({
+  maxAgeMs: nonNegativeIntSchema,
+  maxBytes: nonNegativeIntSchema,
+});
+
+const HISTORY_LIST = { ...COMPUTED_QUERY, rateLimits: "all", pages: LIST_PAGES } as const;
+const selection = { key: byteStringSchema, recurse: booleanSchema };
+const point = record<HistoryPoint>({ kind: oneOf("index", "time", "age"), value: integerSchema });
+
+/** An older server rejects these methods, whereas it would ignore a new field of `KV.Get`. */
+export const KEY_HISTORY_METHODS = {
+  /** Lists changes, newest first, and then the start of the history. A `limit` of 0 lists all. */
+  "History.Versions": defineMethod(
+    HISTORY_LIST,
+    { ...selection, limit: nonNegativeIntSchema },
+    returns<HistoryRows<KeyVersion>>(),
+  ),
+  /** Reads keys as of a point, or without one, as they are now. */
+  "History.Entries": defineMethod(
+    HISTORY_LIST,
+    { ...selection, at: optional(point) },
+    returns<HistoryRows<KvEntry>>(),
+  ),
+  /** Applies `cas` and `delete-cas` writes. Returns the keys that had changed or were locked. */
+  "History.Restore": defineMethod(
+    STORE_WRITE,
+    { prefix: byteStringSchema, writes: list(kvWriteSchema) },
+    returns<readonly ByteString[]>(),
+  ),
+  "History.Rules": defineMethod(
+    LEADER_QUERY,
+    {},
+    returns<readonly (RetentionRule & { readonly bytes: number })[]>(),
+  ),
+  /** Sets a rule. Without `limits`, deletes the rule and its history. */
+  "History.Retain": defineMethod(
+    STORE_WRITE,
+    { prefix: byteStringSchema, limits: optional(retentionLimitsSchema) },
+    returns<void>(),
+  ),
+  "History.Purge": defineMethod(STORE_WRITE, { prefix: byteStringSchema }, returns<void>()),
+} as const;

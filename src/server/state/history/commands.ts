@@ -1,0 +1,133 @@
+import type { ByteString } from "../../../lib/util/byte-string.ts";
+import { getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
+import { quoteGoBytes } from "../../../lib/util/encoding/go-quote.ts";
+import { byteStringSchema, integerSchema, optional, record } from "../../../lib/util/schema.ts";
+import { type RetentionLimits, retentionLimitsSchema } from "../../../model/index.ts";
+import { defineCommand, wrapVoidCommand } from "../command.ts";
+import { CommandRejectedError } from "../outcome.ts";
+import type { Restore } from "../restore/context.ts";
+import type { Steps } from "../steps.ts";
+import type { StateTables } from "../tables/tables.ts";
+import type { WriteTx } from "../tx.ts";
+import { ENTRY_COPY_COST, iterateUnder, listOverlappingRules } from "./record.ts";
+import { buildHistoryId, type HistoryRow } from "./tables.ts";
+
+/** The leader checks every rule several times a second. */
+const MAX_RETENTION_RULES = 256;
+
+interface PurgeCommand {
+  readonly prefix: ByteString;
+}
+interface RetainCommand extends PurgeCommand {
+  readonly limits?: RetentionLimits | undefined;
+}
+interface TrimCommand extends PurgeCommand {
+  readonly upTo: number;
+}
+
+export const HISTORY_COMMANDS = {
+  "history.retain": defineCommand({
+    number: 30,
+    since: 7,
+    body: record<RetainCommand>({
+      prefix: byteStringSchema,
+      limits: optional(retentionLimitsSchema),
+    }),
+    apply: wrapVoidCommand(setRule),
+  }),
+  "history.trim": defineCommand({
+    number: 31,
+    since: 7,
+    body: record<TrimCommand>({ prefix: byteStringSchema, upTo: integerSchema }),
+    apply: wrapVoidCommand((tx, body: TrimCommand) => tx.defer(trim(tx.tables, body))),
+  }),
+  "history.purge": defineCommand({
+    number: 32,
+    since: 7,
+    body: record<PurgeCommand>({ prefix: byteStringSchema }),
+    apply: wrapVoidCommand((tx, body: PurgeCommand) => {
+      tx.clearsChangeLog = true;
+      tx.defer(purge(tx, body));
+    }),
+  }),
+};
+
+function setRule({ tables, index, stamp }: WriteTx, { prefix, limits }: RetainCommand): void {
+  const [rule] = listOverlappingRules(tables, prefix);
+  if (rule !== undefined && rule.prefix !== prefix)
+    throw new CommandRejectedError(
+      `The prefix overlaps ${quoteGoBytes(rule.prefix)}, which has durable history. Change that rule instead`,
+      "conflict",
+    );
+  if (limits === undefined) {
+    tables.retention.remove(prefix);
+    tables.history.rows.deletePrefix(prefix);
+    return;
+  }
+  if (rule === undefined && tables.retention.rows.size >= MAX_RETENTION_RULES)
+    throw new CommandRejectedError(
+      `At most ${MAX_RETENTION_RULES} prefixes can have durable history`,
+      "conflict",
+    );
+  tables.retention.put({
+    prefix,
+    startIndex: index,
+    startTimeMs: stamp.timeMs,
+    ...rule,
+    ...limits,
+  });
+}
+
+/** Yields the rows of a rule, oldest first. The caller may delete them meanwhile. */
+export function* iterateOldestRows(
+  { history }: StateTables,
+  prefix: string,
+): Generator<HistoryRow> {
+  let id = history.rows.below(getPrefixRangeEnd(prefix) ?? "\uffff");
+  for (; id?.startsWith(prefix); id = history.rows.below(id)) {
+    const row = history.rows.get(id);
+    if (row !== undefined) yield row;
+  }
+}
+
+function* trim(tables: StateTables, { prefix, upTo }: TrimCommand): Steps {
+  const rule = tables.retention.rows.get(prefix);
+  if (rule === undefined) return;
+  let last: HistoryRow | undefined;
+  for (const row of iterateOldestRows(tables, prefix)) {
+    if (row.index > upTo) break;
+    last = tables.history.remove(row.id);
+    yield 1 + row.before.length * ENTRY_COPY_COST;
+  }
+  if (last !== undefined)
+    tables.retention.put({ ...rule, startIndex: last.index, startTimeMs: last.timeMs });
+}
+
+/** Deletes the versions under a prefix, and leaves a marker at which reads of those keys stop. */
+function* purge({ tables, index, stamp }: WriteTx, { prefix }: PurgeCommand): Steps {
+  const { history } = tables;
+  for (const rule of listOverlappingRules(tables, prefix)) {
+    if (rule.prefix.startsWith(prefix)) history.rows.deletePrefix(rule.prefix);
+    for (const row of iterateUnder(history.rows.freeze(), rule.prefix)) {
+      const before = row.before.filter(({ key }) => !key.startsWith(prefix));
+      const isPurged = row.key.startsWith(prefix);
+      if (isPurged) history.remove(row.id);
+      else if (before.length < row.before.length) history.put({ ...row, before });
+      yield (isPurged ? 1 : ENTRY_COPY_COST) + row.before.length * ENTRY_COPY_COST;
+    }
+    const id = buildHistoryId(rule.prefix, index, 0);
+    history.put({ id, index, ...stamp, action: "purge", key: prefix, before: [] });
+  }
+}
+
+/**
+ * Starts the history anew in a restored state. The backup's history lacks the writes that the
+ * restore discards, and may have values that were purged since.
+ */
+export function* restartHistory({ restored, index, timeMs = 0 }: Restore): Steps {
+  restored.history.rows.deletePrefix("");
+  for (const rule of restored.retention.rows.valuesUnder("")) {
+    restored.retention.put({ ...rule, startIndex: index, startTimeMs: timeMs });
+    yield 1;
+  }
+}

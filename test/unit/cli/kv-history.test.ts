@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { type Agent, type Client, loadConfig, startAgent } from "../../../src/index.ts";
+import { asJsonObject } from "../../../src/lib/util/json.ts";
+import { until } from "../../support/until.ts";
+import { kvorum, type Outcome, ScriptedAgent } from "./support.ts";
+
+const ROOT = "root-secret";
+const QUOTA_BYTES = 16 * 1024 * 1024;
+
+describe("history and undo [slow]", () => {
+  let agent: Agent;
+  let client: Client;
+
+  before(async () => {
+    const acl = { enabled: true, default_policy: "deny", tokens: { master: ROOT, agent: ROOT } };
+    const settings = { acl, limits: { store_quota_bytes: QUOTA_BYTES } };
+    agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
+    client = agent.client({ token: ROOT });
+    await until("the token works", () => client.kv.put("ready", "").catch(() => false));
+  });
+  after(() => agent[Symbol.asyncDispose]());
+
+  const run = (line: string, token = ROOT): Promise<Outcome> =>
+    kvorum(line.split(" "), {
+      env: { CONSUL_HTTP_ADDR: agent.httpAddress, CONSUL_HTTP_TOKEN: token },
+    });
+
+  async function print(line: string, token = ROOT): Promise<string> {
+    const { code, out, err } = await run(line, token);
+    assert.equal(code, 0, err);
+    return out;
+  }
+
+  async function put(key: string, value: string): Promise<number> {
+    await client.kv.put(key, value);
+    return Number((await client.kv.get(key)).index);
+  }
+
+  async function createToken(Name: string, Rules: string): Promise<readonly string[]> {
+    await client.json("PUT", "/v1/acl/policy", { body: JSON.stringify({ Name, Rules }) });
+    const body = JSON.stringify({ Policies: [{ Name }] });
+    const { AccessorID, SecretID } = asJsonObject(
+      await client.json("PUT", "/v1/acl/token", { body }),
+    );
+    return [String(AccessorID), String(SecretID)];
+  }
+
+  it("shows who deleted a prefix, and brings back that prefix alone", async () => {
+    const [accessor, secret] = await createToken("app", 'key_prefix "app/" { policy = "write" }');
+    await put("app/db/host", "one\n\x1b[2J");
+    const index = await put("app/limit", "10");
+    await print("kv delete -recurse app/", secret);
+    await put("app/extra", "x");
+    await put("other", "kept");
+    const table = await print("kv history app/");
+    assert.match(table, RegExp(`Z +delete-tree +${accessor} +app/ +\\(2 keys\\)`));
+    assert.ok(!table.includes("\x1b"));
+    assert.equal(await print(`kv get -at=${index} app/limit`), "10\n");
+    assert.equal(await print(`kv get -at=${index} -keys app/`), "app/db/\napp/limit\n");
+    assert.equal(await print(`kv get -at=${index} -recurse -after=app/e app/`), "app/limit:10\n");
+    assert.match((await run("kv get -at=1h other")).err, /No key exists/);
+    assert.match(await print(`kv restore -at=${index} -dry-run app/`), /- app\/extra "x"/);
+    assert.match(await print(`kv restore -at=${index} -yes app/`, secret), /Restored 3 keys/);
+    assert.equal(await print("kv get -keys app/"), "app/db/\napp/limit\n");
+    assert.equal(await print("kv get other"), "kept\n");
+  });
+
+  it("keeps later writes and held locks, and revives no lock", async () => {
+    const { ID } = asJsonObject(await client.json("PUT", "/v1/session/create"));
+    await client.kv.put("race/was-locked", "old", { acquire: String(ID) });
+    const index = await put("race/changed", "old");
+    await client.kv.delete("race/", { recurse: true });
+    await client.kv.put("race/locked", "", { acquire: String(ID) });
+    const plan = await client.history.planRestore("race/", index);
+    await put("race/changed", "new");
+    const result = { restored: 1, conflicts: ["race/locked", "race/changed"] };
+    assert.deepEqual(await client.history.restore(plan), result);
+    assert.deepEqual(await client.history.restore(plan), result);
+    const { value: pairs } = await client.kv.list("race/");
+    assert.deepEqual(
+      pairs.map(({ value, session }) => [`${value}`, session]),
+      [
+        ["new", ""],
+        ["", ID],
+        ["old", ""],
+      ],
+    );
+  });
+
+  it("shows an expiry as such", async () => {
+    await client.kv.put("brief", "x", { expiresAfter: "1ms" });
+    await until("the key expires", async () => !(await client.kv.get("brief")).value);
+    assert.match(await print("kv history brief"), /expire +- +brief/);
+  });
+
+  it("restores exact names, flags and lifetimes from history and from a snapshot", async (t) => {
+    const directory = await mkdtemp(join(tmpdir(), "kv-history-"));
+    t.after(() => rm(directory, { recursive: true }));
+    await client.ask("PUT", "/v1/kv/odd/%FF?flags=18446744073709551615&expires-after=1h");
+    const index = await put("odd/large", "x".repeat(512 * 1024));
+    await print(`snapshot save ${directory}/s`);
+    for (const source of [`-at=${index}`, `-snapshot=${directory}/s`]) {
+      await print("kv delete -recurse odd/");
+      assert.match(await print(`kv restore ${source} -yes odd/`), /Restored 2 keys/);
+      const { body } = await client.ask("GET", "/v1/kv/odd/%FF?expiry");
+      assert.match(`${body}`, /18446744073709551615.*1h/s);
+    }
+    await print(`snapshot restore ${directory}/s`);
+    assert.match((await run(`kv get -at=${index} odd/large`)).err, /reaches back only to index/);
+  });
+
+  it("restores and lists more keys than fit in one request or page", async () => {
+    const entries = Array.from({ length: 1_200 }, (_, at) => ({
+      key: `many/${at}`,
+      value: Buffer.from("x"),
+      flags: 0n,
+    }));
+    await client.history.restore(await client.history.planRestore("many/", entries));
+    assert.equal((await client.history.versions("many/", { recurse: true })).length, 1_201);
+    assert.match((await run("kv history many/")).err, /Older rows are not shown/);
+  });
+
+  it("applies ACLs to every command", async () => {
+    const rules = 'key_prefix "t/" { policy = "write" } key "t/hidden" { policy = "deny" }';
+    const [, secret] = await createToken("team", rules);
+    await put("t/shown", "1");
+    const index = await put("t/hidden", "2");
+    await print("kv delete -recurse t/");
+    assert.doesNotMatch(await print("kv history /", secret), /hidden|2 keys|many/);
+    assert.equal(await print(`kv get -at=${index} -recurse t/`, secret), "t/shown:1\n");
+    for (const line of [
+      "history t/hidden",
+      `get -at=${index} t/hidden`,
+      `restore -yes -at=${index} t/`,
+      "retain t/shown",
+      "retain",
+      "purge-history t/shown",
+    ])
+      assert.match((await run(`kv ${line}`, secret)).err, /403/, line);
+    const body = JSON.stringify([{ Action: "create", Key: "outside", ExpectedIndex: 0 }]);
+    await assert.rejects(client.ask("PUT", "/v1/kv-history/restore/t/", { body }), { status: 400 });
+  });
+
+  it("purges a value from history and from the journal", async () => {
+    await put("password", "hunter2");
+    await put("password", "changed");
+    const readAll = async (): Promise<string> =>
+      (await print("kv history -format=json password")) +
+      (await client.ask("GET", "/v1/agent/journal?key=password&values")).body;
+    assert.ok((await readAll()).includes(btoa("hunter2")));
+    await print("kv purge-history password");
+    assert.ok(!(await readAll()).includes(btoa("hunter2")));
+  });
+
+  it("bounds durable history by the quota, by size and by age, and refuses no write", async () => {
+    const waitForSize = (maxBytes: number) =>
+      until(`history fits ${maxBytes} bytes`, async () =>
+        (await client.history.listRules()).some(
+          ({ bytes }) => bytes <= maxBytes && bytes >= maxBytes / 2,
+        ),
+      );
+    await print("kv retain big/");
+    for (let at = 0; at < 50; at++)
+      await client.kv.put(`big/${at % 10}`, Buffer.alloc(500_000, at));
+    await waitForSize(QUOTA_BYTES - 5_000_000);
+    await print("kv retain -max-size=2MiB big/");
+    await waitForSize(2 * 1024 * 1024);
+    await print("kv retain -max-age=1ms big/");
+    await waitForSize(0);
+    await print("kv retain -off big/");
+    assert.doesNotMatch(await print("kv retain"), /big/);
+  });
+
+  it("refuses a point that is invalid or in the future", async () => {
+    for (const at of ["", "yesterday", "999999", "2999-01-01T00:00:00Z"])
+      assert.match((await run(`kv get -at=${at} ready`)).err, /Invalid point|in the future/);
+  });
+
+  it("fails an as-of read on an agent that lacks history", async () => {
+    await using old = await ScriptedAgent.start([
+      { request: "GET /v1/kv-history/entries/a?at=5&recurse=", status: 404 },
+    ]);
+    const { env } = old;
+    const { code, err } = await kvorum(["kv", "get", "-at=5", "-recurse", "a"], { env });
+    assert.equal(code, 1);
+    assert.match(err, /does not support key history/);
+  });
+});

@@ -1,0 +1,171 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { KvWriteOp } from "../../../../src/model/index.ts";
+import { type AbsolutePoint, PastKeys } from "../../../../src/server/history/past-keys.ts";
+import { encodeCommand, getEntryLogVersion } from "../../../../src/server/state/index.ts";
+import { NO_STAMP, readStamp } from "../../../../src/server/state/write-stamp.ts";
+import { assertDone, bytes, key, SESSION, StoreHarness } from "./harness.ts";
+
+const limits = { maxAgeMs: 1, maxBytes: 1 };
+const set = (name: string, value: string): KvWriteOp => ({
+  verb: "set",
+  key: key(name),
+  value: bytes(value),
+  flags: 2n ** 63n,
+});
+
+function finish<T>(steps: Generator<void, T>): T {
+  for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
+}
+
+function open({ store }: StoreHarness, prefix: string, showsRecentValues = true): PastKeys {
+  return new PastKeys(store, {
+    key: key(prefix),
+    recurse: true,
+    isVisible: () => true,
+    showsRecentValues,
+  });
+}
+
+const listAt = (harness: StoreHarness, prefix: string, point: AbsolutePoint) =>
+  finish(open(harness, prefix).listEntries(point));
+const listVersions = (harness: StoreHarness, prefix: string) =>
+  finish(open(harness, prefix).listVersions(Infinity));
+
+function createDurable(prefix = "a/"): StoreHarness {
+  const harness = new StoreHarness();
+  assertDone(harness.run("history.retain", { prefix: key(prefix), limits }));
+  return harness;
+}
+
+/** Returns a store that has started from a snapshot, and so has no recent history. */
+async function reload({ store, index }: StoreHarness): Promise<StoreHarness> {
+  const chunks = [...store.snapshot().chunks()];
+  const copy = Object.assign(new StoreHarness(), { index });
+  await copy.store.restore(async () => chunks.shift() ?? new Uint8Array(0), { index });
+  assert.equal(copy.store.stateHash(), store.stateHash());
+  return copy;
+}
+
+describe("the history of keys", () => {
+  it("stamps log entries only from log version 7", () => {
+    const command = { type: "kv.write", body: set("a", "1") } as const;
+    for (const writer of ["", "ab", "a", SESSION]) {
+      const stamp = { timeMs: 1_800_000_000_123, writer };
+      assert.deepEqual(readStamp(encodeCommand(command, 7, stamp)), stamp);
+      assert.equal(getEntryLogVersion(encodeCommand(command, 7, stamp)), 7);
+      assert.equal(readStamp(encodeCommand(command, 6, stamp)), NO_STAMP);
+    }
+  });
+
+  it("reproduces every earlier list, from the change log and from durable history", async () => {
+    const harness = createDurable();
+    const names = ["a/", "a/1", "a/1/x", "a/\0é", "a", "b"];
+    let seed = 1;
+    const pick = (count: number): number => {
+      seed = (seed * 48_271) % 2_147_483_647;
+      return seed % count;
+    };
+    const createOp = (): KvWriteOp => {
+      const name = names[pick(names.length)] ?? "";
+      if (pick(4) > 0) return set(name, `é${pick(3)}`);
+      return pick(2)
+        ? { verb: "delete", key: key(name) }
+        : { verb: "delete-tree", prefix: key(name) };
+    };
+    const states = Array.from({ length: 60 }, () => {
+      const ops = [createOp(), createOp(), createOp()].map((op) => ({ kind: "kv", op }) as const);
+      if (pick(2)) harness.write(createOp());
+      else harness.run("txn", { ops });
+      return { index: harness.index, entries: harness.store.kv.list(key("a/")).value };
+    });
+    const reloaded = await reload(harness);
+    for (const { index, entries } of states)
+      for (const each of [harness, reloaded])
+        assert.deepEqual(listAt(each, "a/", { index }), entries);
+    assert.throws(() => listAt(reloaded, "a", { index: 30 }), /reaches back only to index 61/);
+  });
+
+  it("selects a version by time, and refuses to pass a write that has none", () => {
+    const harness = new StoreHarness();
+    harness.set("a", "unstamped");
+    for (const timeMs of [100, 200]) {
+      const command = { type: "kv.write", body: set("a", `${timeMs}`) } as const;
+      harness.store.apply(++harness.index, encodeCommand(command, 7, { timeMs, writer: "" }));
+    }
+    const values = [100, 199, 200].map((timeMs) => listAt(harness, "a", { timeMs })[0]?.value);
+    assert.deepEqual(values, ["100", "100", "200"]);
+    assert.throws(() => listAt(harness, "a", { timeMs: 99 }), /up to index 1 have no time/);
+  });
+
+  it("fails a read if the change log drops its changes while it runs", () => {
+    const harness = new StoreHarness();
+    for (const value of ["1", "2", "3"]) harness.set("a", value);
+    const reading = open(harness, "a").listEntries({ index: 1 });
+    reading.next();
+    harness.run("history.purge", { prefix: key("a") });
+    assert.throws(() => finish(reading), /reaches back only to index 4/);
+  });
+
+  for (const [behavior, action] of [
+    ["delete", "session-delete"],
+    ["release", "session-unlock"],
+  ] as const)
+    it(`shows the end of a session as ${action}`, async () => {
+      const harness = createDurable();
+      harness.node();
+      harness.session({ behavior });
+      harness.lock("a/lock");
+      harness.run("session.destroy", { id: SESSION });
+      for (const each of [harness, await reload(harness)])
+        assert.deepEqual(
+          listVersions(each, "a/").map((version) => version.action),
+          [action, "lock", "start"],
+        );
+    });
+
+  it("purges one key from a large deletion in parts, and keeps its siblings [slow]", () => {
+    const harness = createDurable();
+    harness.set("a/secret", "hunter2");
+    for (let at = 0; at < 3_000; at++) harness.set(`a/b/${at}`);
+    const { index } = harness;
+    harness.write({ verb: "delete-tree", prefix: key("") });
+    const purge = encodeCommand({ type: "history.purge", body: { prefix: key("a/secret") } });
+    harness.store.applyPart(++harness.index, purge);
+    assert.ok(harness.store.isApplying);
+    harness.store.apply(harness.index, purge);
+    assert.ok(!Buffer.concat([...harness.store.snapshot().chunks()]).includes("hunter2"));
+    for (const prefix of ["", "a/", "a/secret"])
+      assert.throws(() => listAt(harness, prefix, { index }), /reaches back only/);
+    assert.equal(listAt(harness, "a/b/", { index }).length, 3_000);
+    assert.equal(listVersions(harness, "a/b/")[0]?.count, 3_000);
+  });
+
+  it("starts after the last trimmed change, and does not count toward the quota", async () => {
+    const harness = createDurable();
+    harness.set("a/1", "1");
+    const { sizeBytes } = harness.store;
+    for (const value of ["2", "3"]) harness.set("a/1", value);
+    assert.equal(harness.store.sizeBytes, sizeBytes);
+    harness.run("history.trim", { prefix: key("a/"), upTo: 3 });
+    const reloaded = await reload(harness);
+    assert.equal(listAt(reloaded, "a/", { index: 3 })[0]?.value, "2");
+    assert.throws(() => listAt(reloaded, "a/", { index: 2 }), /only to index 3/);
+  });
+
+  it("shows only durable values if recent values are hidden", () => {
+    const harness = createDurable();
+    for (const value of ["1", "2"]) for (const name of ["a/1", "b"]) harness.set(name, value);
+    assert.ok(finish(open(harness, "b", false).listVersions(9)).every(({ entry }) => !entry));
+    assert.throws(() => finish(open(harness, "b", false).listEntries({ index: 3 })), /keep_values/);
+    assert.equal(finish(open(harness, "a/", false).listEntries({ index: 3 }))[0]?.value, "1");
+  });
+
+  it("refuses a rule that overlaps another", () => {
+    for (const prefix of ["", "a", "a/b"])
+      assert.equal(
+        createDurable().run("history.retain", { prefix: key(prefix), limits }).kind,
+        "refused",
+      );
+  });
+});

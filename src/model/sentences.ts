@@ -147,8 +147,8 @@ export const COMPOSED_SENTENCES = {
   "fix-power-off":
     "Its container may still run on {node}. Start the agent there, or power the machine off before you start the task elsewhere",
   "fix-move": "To move its data, run: {command}",
-  "fix-restore":
-    "To start it from its newest backup, without the writes since then, run: {command}",
+  "fix-restore-since":
+    "To start it from its newest backup, without the writes since {text}, run: {command}",
   "fix-adopt": "If another node has its data, run: {command}",
   "fix-adopt-data": "If another node has the data, run: {command}",
   "fix-adopt-copy": "If another node has its data ({reason}), run: {command}",

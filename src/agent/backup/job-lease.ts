@@ -14,11 +14,14 @@ import {
   LEASE_RENEWAL_INTERVAL_MS,
   QUIET_POLL_INTERVAL_MS,
   QUIET_TIMEOUT_MS,
+  SLOW_QUERY_REPORT_DELAY_MS,
   STALL_REPORT_DELAY_MS,
 } from "./limits.ts";
 
 const options = { datacenter: "", token: "" } as const;
-const STALLED_UPLOAD = "the repository, which has stopped accepting data";
+const STALLED_TRANSFER = "the repository, which has stopped accepting data or sending it";
+const SLOW_QUERY =
+  "the repository. If its address or credentials are wrong, restic retries for a minute";
 
 export interface LeaseContext {
   readonly backend: RpcBackend;
@@ -37,7 +40,8 @@ export class JobLease {
   #hasStoppedTasks = false;
   #hasBegunCommit = false;
   #waitsFor = "";
-  /** When the repository last accepted data, once the upload has begun. */
+  #bytes = 0;
+  /** When the repository last made progress, while the job waits for it. */
   #progressAt: number | undefined;
 
   constructor(context: LeaseContext, job: ControlRequest<"Backup.Begin">) {
@@ -60,8 +64,8 @@ export class JobLease {
   }
 
   /** Confirms the lease before a restore replaces the volume's contents. */
-  async beginCommit(): Promise<void> {
-    await this.renew();
+  async beginCommit(marksUnusable: boolean): Promise<void> {
+    await this.renew({ marksUnusable });
     this.#hasBegunCommit = true;
   }
 
@@ -80,7 +84,11 @@ export class JobLease {
   }
 
   /** Throws unless the job, and its hold if it has one, have been valid without a gap. */
-  renew({ holds = false, listsCompanions = false } = {}): Promise<BackupRenewal> {
+  renew({
+    holds = false,
+    listsCompanions = false,
+    marksUnusable = false,
+  } = {}): Promise<BackupRenewal> {
     const { backend } = this.#context;
     return this.#retry(BACKUP_LEASE_MS, async () =>
       unwrapControlResult(
@@ -88,7 +96,9 @@ export class JobLease {
           ...this.#job,
           holds,
           listsCompanions,
-          waitsFor: this.#isStalled ? STALLED_UPLOAD : this.#waitsFor,
+          marksUnusable,
+          bytes: this.#bytes,
+          waitsFor: this.#waitsFor || this.#describeStall(),
           options,
         }),
       ),
@@ -102,17 +112,26 @@ export class JobLease {
     await this.renew();
   }
 
-  /** Yields the chunks of an upload. Tracks progress, so that lease renewals report a stall. */
-  async *watchUpload(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  /** Yields the chunks of an archive. Tracks progress, so that lease renewals report a stall. */
+  async *watchTransfer(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
       this.#progressAt = this.#context.clock.now();
+      this.#bytes += chunk.length;
       yield chunk;
     }
   }
 
-  get #isStalled(): boolean {
-    if (this.#progressAt === undefined) return false;
-    return this.#context.clock.now() - this.#progressAt >= STALL_REPORT_DELAY_MS;
+  /** Returns the result of a query. Lease renewals report a repository that does not answer. */
+  watchQuery<T>(query: Promise<T>): Promise<T> {
+    this.#progressAt = this.#context.clock.now();
+    return query.finally(() => (this.#progressAt = undefined));
+  }
+
+  #describeStall(): string {
+    if (this.#progressAt === undefined || this.#hasBegunCommit) return "";
+    const idleMs = this.#context.clock.now() - this.#progressAt;
+    if (this.#bytes === 0) return idleMs >= SLOW_QUERY_REPORT_DELAY_MS ? SLOW_QUERY : "";
+    return idleMs >= STALL_REPORT_DELAY_MS ? STALLED_TRANSFER : "";
   }
 
   /** Holds the volume, and waits until its tasks have stopped. */

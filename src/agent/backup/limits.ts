@@ -4,6 +4,8 @@ export const RESTIC_QUERY_TIMEOUT_MS = 60_000;
 export const RESTIC_IDLE_TIMEOUT_MS = 300_000;
 /** A backup reports that it waits for the repository after this long without progress. */
 export const STALL_REPORT_DELAY_MS = 30_000;
+/** A job reports that it waits for a listing after this long. */
+export const SLOW_QUERY_REPORT_DELAY_MS = 10_000;
 /** Time allowed for deleting backups and their data. The next prune continues the work. */
 export const RESTIC_PRUNE_TIMEOUT_MS = 3_600_000;
 /** Time allowed for checking the repository's structure. */
@@ -37,7 +39,9 @@ export const LEASE_RENEWAL_INTERVAL_MS = 15_000;
 export const QUIET_POLL_INTERVAL_MS = 250;
 /** Time allowed for a volume's tasks to stop. */
 export const QUIET_TIMEOUT_MS = 600_000;
-/** Time allowed for a hook. */
+/** Interval at which a container that waits for a restored volume asks the leader. */
+export const RECOVERY_POLL_INTERVAL_MS = 1_000;
+/** Time allowed for a backup hook. */
 export const HOOK_TIMEOUT_MS = 3_600_000;
 /** Maximum number of jobs of one kind on a node that wait for their turn. */
 export const MAX_QUEUED_JOBS = 1_000;

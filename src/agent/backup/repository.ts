@@ -22,10 +22,16 @@ const OWN_TAG = "kvorum";
 const FILE_NAMES = { cluster: "cluster.snap", volume: "volume.tar" } as const;
 
 /** The fields of a backup that its tags and host name record. */
-export type BackupDescription = Omit<StoredBackup, "id" | "time" | "bytes">;
+export type BackupDescription = Omit<StoredBackup, "id" | "time">;
 
 /** Receives the process that has locked the repository, such as `PID 12 on node-1`. */
 type LockListener = (holder: string) => Promise<void>;
+
+interface ListOptions {
+  readonly onLocked?: LockListener;
+  /** Receives restic's message if the listing omits a snapshot that cannot be read. */
+  readonly onIncomplete?: ((problem: string) => void) | undefined;
+}
 
 /** The backups in a restic repository. Each is a restic snapshot with one file. */
 export class BackupRepository {
@@ -56,10 +62,15 @@ export class BackupRepository {
   /** Lists the backups, oldest first. With `onLocked`, returns only when no prune runs. */
   async list(
     signal: AbortSignal,
-    { onLocked }: { readonly onLocked?: LockListener } = {},
+    { onLocked, onIncomplete }: ListOptions = {},
   ): Promise<StoredBackup[]> {
     const args = ["snapshots", "--json", "--tag", OWN_TAG, ...(onLocked ? [] : ["--no-lock"])];
-    const run = (): Promise<string> => this.#restic.run(args, RESTIC_QUERY_TIMEOUT_MS, signal);
+    const onMessages = (text: string): void => {
+      if (/(could not|failed to) load snapshot|Ignoring "/i.test(text))
+        onIncomplete?.(`restic cannot read every snapshot: ${text}`);
+    };
+    const run = (): Promise<string> =>
+      this.#restic.run(args, RESTIC_QUERY_TIMEOUT_MS, signal, onMessages);
     const output = await this.#retryWhileLocked(LONG_LOCK_WAIT_MS, signal, run, onLocked).catch(
       (error: unknown) => Promise.reject(this.#explainMissingRepository(error)),
     );
@@ -77,7 +88,7 @@ export class BackupRepository {
   ): Promise<string> {
     const tags = Object.entries(fields)
       .filter(([, value]) => value !== "")
-      .map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+      .map(([name, value]) => `${name}=${encodeURIComponent(value ?? "")}`);
     const args = [
       ...["backup", "--json", "--force", "--stdin", `--stdin-filename=${FILE_NAMES[fields.kind]}`],
       ...[`--host=${node}`, `--tag=${[OWN_TAG, ...tags].join(",")}`],
@@ -223,7 +234,9 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
   const read = (name: keyof BackupDescription): string => fields.get(name) ?? "";
   const kind = read("kind");
   if (kind !== "cluster" && kind !== "volume") return undefined;
-  const bytes = asJsonObject(summary)["total_bytes_processed"];
+  const bytes =
+    asJsonObject(summary)["total_bytes_processed"] ?? (read("bytes") && Number(read("bytes")));
+  const copy = read("copy");
   return {
     id: String(id),
     time: parseJsonTime(String(time)),
@@ -237,6 +250,8 @@ function decodeSnapshot(snapshot: JsonValue): StoredBackup | undefined {
     series: read("series"),
     ...(fields.has("dataId") && { dataId: read("dataId") }),
     ...(fields.has("set") && { set: read("set") }),
+    ...((copy === "stopped" || copy === "live") && { copy }),
+    ...(read("restoreHook") && { restoreHook: read("restoreHook") }),
     retain: Number(read("retain")) || 0,
     bytes: typeof bytes === "number" ? bytes : undefined,
   };

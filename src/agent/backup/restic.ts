@@ -35,6 +35,7 @@ const RUN_WITH_CONFIRMATION = `{ trap '' HUP INT TERM; cat; case $? in 0) read -
 /** Restic retries these errors for minutes when it opens a repository, although they are final. */
 const REFUSED_OPEN =
   /<config\/\w*>.* retrying after [^:]+: .*(Access Key Id|signature we calculated|Access Denied|Bucket name)/i;
+const REFUSED_REMOVAL = /Remove\(<snapshot\/.*(\b403\b|denied)/i;
 const SECRET_VARIABLE = /KEY|SECRET|PASS|TOKEN|SAS/;
 
 export interface ResticOptions {
@@ -67,10 +68,17 @@ export class ResticClient {
     this.#options = options;
   }
 
-  /** Returns the output of a command. */
-  async run(args: readonly string[], timeoutMs: number, signal: AbortSignal): Promise<string> {
+  /** Returns the output of a command. If it succeeds, `onMessages` gets its warnings. */
+  async run(
+    args: readonly string[],
+    timeoutMs: number,
+    signal: AbortSignal,
+    onMessages?: (text: string) => void,
+  ): Promise<string> {
     await using restic = await this.#start(RUN, args, timeoutMs, signal);
-    return await restic.collectOutput();
+    const output = await restic.collectOutput();
+    onMessages?.(restic.messages);
+    return output;
   }
 
   /** Yields the output of a command, and throws at its end if the command has failed. */
@@ -216,6 +224,13 @@ class ResticProcess implements AsyncDisposable {
     }
   }
 
+  get messages(): string {
+    return describeOutput(
+      Buffer.from(this.#stderr.take().retained).toString(),
+      this.#options.secrets,
+    );
+  }
+
   async collectOutput(): Promise<string> {
     const tooLarge = (): Error => new ResticError("too-large", "restic's output is too large");
     const output = await collectBytes(this.stdout, MAX_RESTIC_OUTPUT_BYTES, tooLarge);
@@ -227,10 +242,16 @@ class ResticProcess implements AsyncDisposable {
   async checkExit(): Promise<void> {
     await this.#closed;
     const { exitCode, signalCode } = this.#child;
+    // Older versions exit with 0 after they have failed to delete a snapshot.
+    if (REFUSED_REMOVAL.test(this.messages))
+      throw new ResticError(
+        "unavailable",
+        `the repository refuses deletions; if it is append-only, set backup.retain and kvorum.backup.retain to 0. restic: ${this.messages}`,
+      );
     if (exitCode === 0) return;
-    const { signal, secrets, timeoutMs } = this.#options;
+    const { signal, timeoutMs } = this.#options;
     signal.throwIfAborted();
-    const output = describeOutput(Buffer.from(this.#stderr.take().retained).toString(), secrets);
+    const output = this.messages;
     if (this.#hasTimedOut)
       throw new ResticError(
         "timeout",
@@ -280,13 +301,16 @@ class ResticProcess implements AsyncDisposable {
 
 /** Returns restic's last messages on one line, without credentials. */
 function describeOutput(stderr: string, secrets: readonly string[]): string {
-  const lines = stderr.split("\n").map((line) => {
+  const lines = stderr.split("\n").flatMap((line) => {
     const [, json] = /^\{.*"message":("(?:[^"\\]|\\.)*")/.exec(line) ?? [];
-    return json === undefined ? line : String(JSON.parse(json));
+    return json === undefined ? line : String(JSON.parse(json)).split("\n");
   });
-  // A Go panic gives its cause first, and then a long stack trace.
+  // In a stack trace, each function is followed by its indented source position.
+  const isPosition = (line = ""): boolean => /^\s+\S+\.(go|s):\d+/.test(line);
   const panicAt = lines.findIndex((line) => /^(panic|fatal error): /.test(line));
-  const messages = panicAt === -1 ? lines : lines.slice(0, panicAt + 1);
+  const messages = (panicAt === -1 ? lines : lines.slice(0, panicAt + 1)).filter(
+    (line, at) => !isPosition(line) && !isPosition(lines[at + 1]),
+  );
   const causes = messages.filter((line) => !line.includes("signal interrupt received"));
   const text = [...new Set(causes)].slice(-8).join(" ");
   return secrets

@@ -10,6 +10,7 @@ import {
   quote,
 } from "../../model/index.ts";
 import {
+  BACKUP_LABELS,
   type BackupGrant,
   type BackupJob,
   type BackupResult,
@@ -24,10 +25,11 @@ import {
   type StoredBackup,
   type VolumeRow,
 } from "../../model/workload/index.ts";
-import type { VolumeWorkerLauncher } from "../transfer/index.ts";
+import type { VolumeWorkerLauncher, WorkerProgress } from "../transfer/index.ts";
 import { chooseMatchingBackup, listSetWarnings } from "./backup-sets.ts";
 import type { JobLease } from "./job-lease.ts";
 import { listClusterWarnings, omitOtherClusters } from "./other-clusters.ts";
+import { hasUnknownConsistency, planRecovery, UNKNOWN_CONSISTENCY } from "./recovery-plan.ts";
 import { type BackupRepository, findBackup } from "./repository.ts";
 import { chooseSeries } from "./retention.ts";
 
@@ -36,6 +38,7 @@ const LABEL_RESTORE = "io.kvorum.volume.restore";
 const MAX_SUGGESTED_BACKUPS = 4;
 const LOCK_ADVICE =
   "The leader removes a dead machine's lock within 15 minutes. If no restic is running, remove it with: restic unlock --remove-all";
+const INCONSISTENT_BACKUP = `Files changed during the backup, so its restore will need kvorum volume confirm. For a database, set ${BACKUP_LABELS.stop} or ${BACKUP_LABELS.restore}.`;
 
 export interface JobContext {
   readonly nodeName: string;
@@ -86,12 +89,13 @@ export async function backUpVolume(
   const failure = hook && (await context.runHook(hook, policy.hook ?? "", signal));
   if (failure !== undefined) throw new KvorumError("unavailable", `the hook failed: ${failure}`);
   return runInTurn(context, "backup", lease, async () => {
-    const stored = await repository.list(signal, {
+    const listing = repository.list(signal, {
       onLocked: (holder) => lease.reportWait(`the repository's lock (${holder}). ${LOCK_ADVICE}`),
     });
+    const stored = await lease.watchQuery(listing);
     await lease.reportWait("");
     await volumes.prepare();
-    const dataId = await identifyData(context, localName, lease);
+    const { dataId, totalBytes } = await identifyData(context, localName, lease);
     const proposed = { volumeId: volume.id, clusterId, series, ...(dataId && { dataId }) };
     const set = policy.stopsTasks ? await stopForBackup(context, volume, lease) : undefined;
     const description = {
@@ -104,13 +108,19 @@ export async function backUpVolume(
       retain: policy.retain ?? context.retain,
       series: chooseSeries(stored, proposed),
       ...(set && { set }),
+      ...(totalBytes !== undefined && { bytes: totalBytes }),
+      copy: policy.stopsTasks ? ("stopped" as const) : ("live" as const),
+      ...(policy.restoreHook && { restoreHook: policy.restoreHook }),
     };
     let warnings: readonly Explanation[] = [];
     const backupId = await repository.save(
       description,
       async (consume) => {
-        const upload: typeof consume = (archive) => consume(lease.watchUpload(archive));
-        warnings = (await volumes.readArchive(localName, upload, signal)).map(quote);
+        const upload: typeof consume = (archive) => consume(lease.watchTransfer(archive));
+        const read = await volumes.readArchive(localName, upload, signal);
+        // A restore hook exists to deal with changing files.
+        if (read.isConsistent) warnings = read.warnings.map(quote);
+        else if (!policy.restoreHook) warnings = [INCONSISTENT_BACKUP, ...read.warnings].map(quote);
         // If the hold has lapsed, a task may have written to the volume.
         await lease.renew();
       },
@@ -145,11 +155,18 @@ export function restoreVolume(
   };
   return runInTurn(context, "restore", lease, async () => {
     const exists = await checkExists();
-    const all = await repository.list(signal);
+    const onIncomplete = (problem: string): void => {
+      if (job.backupId === undefined)
+        throw new KvorumError(
+          "corrupt",
+          `the newest backup is unknown, so choose one with --backup: ${problem}`,
+        );
+    };
+    const all = await lease.watchQuery(repository.list(signal, { onIncomplete }));
     // Prefer this cluster's backups for missing data. A forced restore may be a migration.
     const stored = exists || job.backupId ? all : omitOtherClusters(all, clusterId);
     const { backup: newest, alternatives } = chooseBackup(stored, volume, job.backupId);
-    const { companions = [] } = await lease.renew({ listsCompanions: true });
+    const { companions = [], supportsRecovery } = await lease.renew({ listsCompanions: true });
     const backup = job.backupId ? newest : chooseMatchingBackup(stored, newest, companions);
     // The newest backup has the data that a volume has lost. But a user who replaces existing data,
     // or takes another volume's, may well want the data from before it started over.
@@ -169,29 +186,39 @@ export function restoreVolume(
         "conflict",
         "the backup is from another namespace that had this name; an operator can use it with --earlier-namespace",
       );
+    const isDirectory = volume.spec.HostPath !== undefined;
+    if (!supportsRecovery && (backup.restoreHook !== undefined || isDirectory))
+      throw new KvorumError(
+        "conflict",
+        "upgrade all servers to restore a bind mount or run a hook",
+      );
     await volumes.prepare();
     // Hold first, because waiting tasks start as soon as the engine has the volume.
     await stopUsers(context, localName, lease);
     if (!(await checkExists())) {
+      // A directory is never deleted, so a failure leaves an empty one.
+      if (isDirectory) await lease.renew({ marksUnusable: true });
       const labels = { ...buildEngineVolumeLabels(volume), [LABEL_RESTORE]: job.id };
       await volumes.create(localName, labels, volume.spec.Driver);
     }
     const staging = { id: job.id, keepsSetuid: true, signal };
-    const fileWarnings = await volumes.stageArchive(
-      localName,
-      repository.read(backup, signal),
-      staging,
-    );
-    await lease.beginCommit();
+    const archive = lease.watchTransfer(repository.read(backup, signal));
+    const staged = await volumes.stageArchive(localName, archive, staging);
+    const recovery = planRecovery(backup, volume, staged.isConsistent);
+    const isOldDump = hasUnknownConsistency(backup) && volume.spec.Labels[BACKUP_LABELS.hook];
+    const doubt = recovery ? !supportsRecovery && recovery.error : isOldDump && UNKNOWN_CONSISTENCY;
+    await lease.beginCommit((recovery ?? volume.backup?.recovery) !== undefined);
     await volumes.run(localName, { kind: "commit", id: job.id }, signal);
     const warnings = [
+      ...(doubt ? [quote(`Check the data, because ${doubt}.`)] : []),
       ...(job.backupId ? [] : listClusterWarnings(all, backup, clusterId).map(quote)),
       ...(job.backupId ? [] : listSuccessorWarnings(stored, volume, notBefore)),
       ...listSetWarnings(stored, { backup, newest }, companions).map(quote),
-      ...fileWarnings.map(quote),
+      ...staged.warnings.map(quote),
     ];
     const finish = (...first: Explanation[]): BackupResult => ({
       backupId: backup.id,
+      ...(supportsRecovery && recovery && { recovery }),
       ...encodeWarnings([...first, ...warnings]),
     });
     if (alternatives.length > 0)
@@ -231,17 +258,17 @@ export async function cleanUpRestore(
   if (isEmpty && labels[LABEL_RESTORE] === jobId) await volumes.remove(localName);
 }
 
-/** Returns a volume's data ID, or `undefined` if the volume cannot store one. */
+/** Returns a volume's size and, if it can store one, its data ID. */
 async function identifyData(
   { volumes }: JobContext,
   localName: string,
   { jobId, signal }: JobLease,
-): Promise<string | undefined> {
-  let dataId: string | undefined;
+): Promise<WorkerProgress> {
+  let result: WorkerProgress = {};
   await volumes.run(localName, { kind: "identify", newId: jobId }, signal, (progress) => {
-    dataId ??= progress.dataId;
+    result = { ...result, ...progress };
   });
-  return dataId;
+  return result;
 }
 
 /** Runs a job after the earlier ones of its kind, and reports the wait. */

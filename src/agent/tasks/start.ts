@@ -110,6 +110,7 @@ export interface TaskRunnerOptions {
    */
   readonly directory: string;
   readonly deliveries?: TaskDeliveries | undefined;
+  readonly beforeStart?: DockerTaskDriverOptions["beforeStart"];
   /** Omits a volume from the node's inventory. */
   readonly isVolumeHidden?: ((localName: string) => boolean) | undefined;
   readonly networkHooks?: Pick<TaskManagerOptions, "onPorts" | "admit">;
@@ -194,6 +195,7 @@ export function startTaskRunner(scope: Scope, options: TaskRunnerOptions): TaskR
     new DockerTaskDriver(scope, {
       ...docker,
       ...{ nodeId, clock, logger, deliveries },
+      beforeStart: options.beforeStart,
       clients,
       files: taskFiles,
       hostFiles: platform.files,

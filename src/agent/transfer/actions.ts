@@ -87,7 +87,8 @@ export class TransferActionRunner {
     const { volume, transfer } = this.#job;
     const labels = await volumes.getLabels(this.#name);
     const isTarget = transfer.target?.nodeId === nodeId;
-    if (labels === undefined && !isTarget && transfer.kind !== "import")
+    const mayCreate = (isTarget || transfer.kind === "import") && !volume.spec.HostPath;
+    if (labels === undefined && !mayCreate)
       throw new KvorumError("not-found", `the engine has no volume named ${this.#name}`);
     if (labels === undefined) return "missing";
     if (!isTarget) return "live";

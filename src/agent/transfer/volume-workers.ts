@@ -2,7 +2,7 @@ import { addAbortSignal, type Duplex } from "node:stream";
 import { type ArchiveLink, dialLink } from "../../lib/archive/index.ts";
 import { type DockerClient, DockerFrameReader } from "../../lib/docker-client/index.ts";
 import type { RandomSource } from "../../lib/platform/index.ts";
-import { KvorumError } from "../../lib/util/errors.ts";
+import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import {
   asJsonObject,
   isJsonArray,
@@ -11,7 +11,7 @@ import {
   type JsonValue,
 } from "../../lib/util/json.ts";
 import type { Labels, VolumeSpec } from "../../model/workload/index.ts";
-import { LABEL_TASK_ID } from "../tasks/index.ts";
+import { findTaskId, LABEL_TASK_ID } from "../tasks/index.ts";
 import {
   MAX_WORKER_STDERR_LENGTH,
   VOLUME_REMOVAL_TIMEOUT_MS,
@@ -43,6 +43,12 @@ export interface VolumeWorkerOptions {
   readonly whileReleased: (volume: string, remove: () => Promise<unknown>) => Promise<unknown>;
 }
 
+interface ArchiveResult {
+  readonly warnings: readonly string[];
+  /** False if files changed while the archive was written. */
+  readonly isConsistent: boolean;
+}
+
 /** Reads and writes local volumes. A volume is a name in the engine, or a directory's path. */
 export class VolumeWorkerLauncher {
   readonly #options: VolumeWorkerOptions;
@@ -66,7 +72,7 @@ export class VolumeWorkerLauncher {
 
   /** Returns a volume's labels, or `undefined` if it does not exist. A directory has none. */
   async getLabels(volume: string): Promise<JsonObject | undefined> {
-    if (isDirectory(volume)) return {};
+    if (isDirectory(volume)) return (await this.#hasDirectory(volume)) ? {} : undefined;
     const request = { method: "GET", path: `/volumes/${encodeURIComponent(volume)}` };
     const { engine } = this.#options;
     if ((await engine.call(request)).status === 404) return undefined;
@@ -74,6 +80,7 @@ export class VolumeWorkerLauncher {
   }
 
   async create(volume: string, labels: Labels, driver: VolumeSpec["Driver"]): Promise<void> {
+    if (isDirectory(volume)) return this.#createDirectory(volume);
     const { Name, Options = {} } = driver ?? {};
     const body = { Name: volume, Labels: labels, Driver: Name || "local", DriverOpts: Options };
     await this.#options.engine.request({ method: "POST", path: "/volumes/create", body });
@@ -86,8 +93,9 @@ export class VolumeWorkerLauncher {
       label: [LABEL_TASK_ID],
       status: ["created", "exited", "dead"],
     };
-    for (const { Id } of await this.#listContainers(ended)) await this.#removeContainer(String(Id));
     const { engine, whileReleased } = this.#options;
+    for (const container of await this.#listContainers(ended))
+      if (await findTaskId(engine, container)) await this.#removeContainer(String(container["Id"]));
     const path = `/volumes/${encodeURIComponent(volume)}`;
     await whileReleased(volume, () =>
       engine.request({ method: "DELETE", path, timeoutMs: VOLUME_REMOVAL_TIMEOUT_MS }),
@@ -98,7 +106,7 @@ export class VolumeWorkerLauncher {
   async findRunningUser(volume: string): Promise<string | undefined> {
     const writes = (mount: JsonValue): boolean => {
       const { Name, Source, RW } = asJsonObject(mount);
-      return RW !== false && (Name === volume || Source === volume);
+      return RW !== false && (Name === volume || `${Source}/`.startsWith(`${volume}/`));
     };
     const running = await this.#listContainers({ status: ["running", "paused", "restarting"] });
     const user = running.find(({ Mounts }) => isJsonArray(Mounts) && Mounts.some(writes));
@@ -121,13 +129,11 @@ export class VolumeWorkerLauncher {
     const { engine, random, node } = this.#options;
     const image = await this.prepare();
     // The engine would create a missing volume.
-    if ((await this.getLabels(volume)) === undefined)
+    if (!isDirectory(volume) && (await this.getLabels(volume)) === undefined)
       throw new KvorumError("not-found", `the engine has no volume named ${volume}`);
     const idOffset = getIdOffset(await engine.object({ method: "GET", path: "/info", signal }));
     const body = buildContainer(image, volume, job.kind === "send");
-    const id = String(
-      (await engine.object({ method: "POST", path: "/containers/create", body }))["Id"],
-    );
+    const id = await this.#createContainer(body);
     this.#running.add(id);
     try {
       const path = `/containers/${id}/attach?stream=1&stdin=1&stdout=1&stderr=1`;
@@ -150,7 +156,7 @@ export class VolumeWorkerLauncher {
     volume: string,
     consume: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
     signal: AbortSignal,
-  ): Promise<readonly string[]> {
+  ): Promise<ArchiveResult> {
     return this.#runLinked(volume, { kind: "send", isCopy: false }, signal, async (link) => {
       await link.receiveMessage();
       await consume(link.receiveData());
@@ -166,7 +172,7 @@ export class VolumeWorkerLauncher {
     volume: string,
     archive: AsyncIterable<Uint8Array>,
     options: { readonly id: string; readonly keepsSetuid: boolean; readonly signal: AbortSignal },
-  ): Promise<readonly string[]> {
+  ): Promise<ArchiveResult> {
     const { id, keepsSetuid, signal } = options;
     return this.#runLinked(volume, { kind: "stage", id, keepsSetuid }, signal, async (link) => {
       await link.sendArchive(archive);
@@ -179,10 +185,12 @@ export class VolumeWorkerLauncher {
     job: WorkerJob,
     signal: AbortSignal,
     use: (link: ArchiveLink) => Promise<void>,
-  ): Promise<readonly string[]> {
+  ): Promise<ArchiveResult> {
+    let isConsistent = false;
     const failed = new AbortController();
     let peer: Promise<void> | undefined;
-    const onProgress = ({ endpoint }: WorkerProgress): void => {
+    const onProgress = ({ endpoint, ...progress }: WorkerProgress): void => {
+      isConsistent ||= progress.isConsistent === true;
       if (endpoint === undefined) return;
       const connect = async (): Promise<void> => {
         using link = await dialLink(endpoint);
@@ -191,7 +199,9 @@ export class VolumeWorkerLauncher {
       peer = connect().catch((error: unknown) => failed.abort(error));
     };
     try {
-      return await this.run(volume, job, AbortSignal.any([signal, failed.signal]), onProgress);
+      const either = AbortSignal.any([signal, failed.signal]);
+      const warnings = await this.run(volume, job, either, onProgress);
+      return { warnings, isConsistent };
     } catch (error) {
       throw failed.signal.aborted ? failed.signal.reason : error;
     } finally {
@@ -221,6 +231,36 @@ export class VolumeWorkerLauncher {
       }
     const output = stderr === "" ? "" : `: ${stderr.trim()}`;
     throw new WorkerJobError(`${this.#options.node.name}: the volume worker ended early${output}`);
+  }
+
+  /** Asks the engine, because the agent may not see the host's files. */
+  async #hasDirectory(path: string): Promise<boolean> {
+    try {
+      const body = buildContainer(await this.prepare(), path, true);
+      await this.#removeContainer(await this.#createContainer(body));
+      return true;
+    } catch (error) {
+      // The engine has no code for this error.
+      if (getErrorMessage(error).includes("bind source path does not exist")) return false;
+      throw error;
+    }
+  }
+
+  /** The engine creates the source of an entry in `Binds` when the container starts. */
+  async #createDirectory(path: string): Promise<void> {
+    const HostConfig = {
+      Binds: [`${path}:${WORKER_VOLUME_PATH}:ro`],
+      NetworkMode: "none",
+      AutoRemove: true,
+    };
+    const id = await this.#createContainer({ ...(await this.prepare()), HostConfig });
+    const start = { method: "POST", path: `/containers/${id}/start` };
+    await this.#options.engine.request(start).finally(() => this.#removeContainer(id));
+  }
+
+  async #createContainer(body: JsonObject): Promise<string> {
+    const request = { method: "POST", path: "/containers/create", body };
+    return String((await this.#options.engine.object(request))["Id"]);
   }
 
   async #listContainers(filters: JsonObject): Promise<readonly JsonObject[]> {

@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import {
   type ArchiveLink,
   acceptLink,
@@ -36,7 +36,7 @@ export type WorkerJob =
   | { readonly kind: "stage"; readonly id: string; readonly keepsSetuid: boolean }
   /** Replaces the volume's contents with the staged ones. */
   | { readonly kind: "commit"; readonly id: string }
-  /** Reports the volume's data ID, and assigns `newId` if it has none. */
+  /** Reports the volume's size and data ID, and assigns `newId` if it has none. */
   | { readonly kind: "identify"; readonly newId: string }
   /** Removes staged contents. */
   | { readonly kind: "discard" };
@@ -57,6 +57,8 @@ export interface WorkerProgress {
   readonly totalBytes?: number;
   /** Whether `discard` left the volume without files. */
   readonly isEmpty?: boolean;
+  /** Whether the files that were sent or staged are all from one moment. */
+  readonly isConsistent?: boolean;
   /** The result of `identify`. Absent if the volume cannot store an ID. */
   readonly dataId?: string | undefined;
 }
@@ -118,7 +120,10 @@ export class WorkerJobRunner {
         commitStagedContents(this.#context.tree, job.id);
         return [];
       case "identify":
+        if (!statSync(this.#context.tree.root).isDirectory())
+          throw new KvorumError("bad-request", "it is a single file; mount its directory instead");
         this.#context.emit({ dataId: ensureDataId(this.#context.tree, job.newId) });
+        this.#context.emit({ totalBytes: measureTree(this.#context.tree.root) });
         return [];
       case "discard":
         discardStagedContents(this.#context.tree);
@@ -141,6 +146,7 @@ export class WorkerJobRunner {
       const warnings = packer.warnings.list();
       return { warnings, ...(isCopy && { digest: digestTree(tree), checksum: packer.checksum }) };
     });
+    emit({ isConsistent: !packer.sawChanges });
     return packer.warnings.list();
   }
 
@@ -162,6 +168,9 @@ export class WorkerJobRunner {
   async #stage(id: string, keepsSetuid: boolean): Promise<readonly string[]> {
     const link = await this.#accept();
     await link.receiveMessage();
+    // Replacing the contents would delete the files of the other file system.
+    if (readFileSync("/proc/self/mounts", "utf8").includes(` ${this.#context.tree.root}/`))
+      throw new KvorumError("conflict", "another file system is mounted inside the directory");
     let warnings: readonly string[] = [];
     await stageContents(this.#context.tree, id, async (staged) => {
       // An archive without a data ID must not inherit that of the contents it replaces.
@@ -172,6 +181,7 @@ export class WorkerJobRunner {
         throw new InvalidArchiveError(
           "it has no entries, as after a failed tar; to empty the volume, pack an empty directory",
         );
+      this.#context.emit({ isConsistent: extractor.isConsistent });
       warnings = extractor.warnings.list();
       if (readdirSync(staged.root).length === 0)
         warnings = [...warnings, "the archive has no files, so the volume is now empty"];

@@ -28,6 +28,7 @@ import {
   type TaskSpec,
   type VolumeSpec,
 } from "../../model/workload/index.ts";
+import { listContainerBackupWarnings } from "./backup-warnings.ts";
 import {
   type ComposeError,
   createComposeError,
@@ -117,6 +118,8 @@ export function planComposeUp(workload: TranslatedProject, options: ComposeUpOpt
       volumes.set(volume.Name, keepExistingVolume(volume, translated, current, diagnostics));
     }
     const spec = withImage(translated.spec, options.images?.get(translated.key), row);
+    for (const warning of listContainerBackupWarnings(spec.TaskTemplate.ContainerSpec ?? {}, own))
+      diagnostics.warn(getKeyLocation(translated.service, "volumes"), warning);
     const TaskTemplate: TaskSpec = {
       ...spec.TaskTemplate,
       ...withAnonymousVolumes(

@@ -204,8 +204,8 @@ export interface AgentApi {
 /** The repository of backups. */
 export interface BackupStore {
   create(): Promise<void>;
-  /** Returns the backups, oldest first. */
-  list(caller: string): Promise<readonly StoredBackup[]>;
+  /** Returns the backups, oldest first. `onIncomplete` is told why some are omitted. */
+  list(caller: string, onIncomplete?: (problem: string) => void): Promise<readonly StoredBackup[]>;
   /** Returns the archive of the backup with an ID or ID prefix. */
   read(id: string, caller: string): Promise<AsyncIterable<Uint8Array>>;
 }

@@ -30,25 +30,32 @@ export const backupListCommand: DockerCommand = {
   help: `List the backups in the repository, oldest first
 
 Without VOLUME, this needs a management token. A new cluster saves snapshots too: tell them from
-those of a lost cluster by the CLUSTER column.`,
+those of a lost cluster by the CLUSTER column. COPY says whether the tasks were stopped, and whether
+the backup has a restore hook. The size of a snapshot needs restic 0.17.`,
   flags: [JSON_FORMAT_FLAG, { name: "json", kind: "bool", help: "The same as --format json" }],
   minArgs: 0,
   maxArgs: 1,
   async run({ args: [volume], api, flags, terminal }) {
     const backups = await withSlowNotice(
       terminal,
-      callAgent<StoredBackup[]>(api, "GET", "/v1/backups", { volume }),
+      callAgent<StoredBackup[]>(api, "GET", "/v1/backups", { volume }, (headers) => {
+        const problem = headers["x-kvorum-incomplete"];
+        if (problem) terminal.error(`Warning: the list is incomplete: ${problem}`);
+      }),
     );
-    const rows = backups.map(({ id, time, kind, name, node, clusterId, bytes }) => [
-      shortenBackupId(id),
-      formatGoJsonTime(Math.floor(time / 1000) * 1000),
-      kind,
-      name,
-      node,
-      clusterId.slice(0, 12),
-      bytes === undefined ? "" : formatBinaryBytes(bytes),
-    ]);
-    const header = ["ID", "TIME", "KIND", "NAME", "NODE", "CLUSTER", "SIZE"];
+    const rows = backups.map(
+      ({ id, time, kind, name, node, clusterId, bytes, copy, restoreHook }) => [
+        shortenBackupId(id),
+        formatGoJsonTime(Math.floor(time / 1000) * 1000),
+        kind,
+        name,
+        node,
+        clusterId.slice(0, 12),
+        bytes === undefined ? "-" : formatBinaryBytes(bytes),
+        `${copy ?? "-"}${restoreHook ? "+hook" : ""}`,
+      ],
+    );
+    const header = ["ID", "TIME", "KIND", "NAME", "NODE", "CLUSTER", "SIZE", "COPY"];
     if (wantsJson(flags) || flags.bool("json")) terminal.print(JSON.stringify(backups));
     else terminal.write(formatDockerTable([header, ...rows]));
     return 0;

@@ -7,13 +7,19 @@ import type {
   VolumeList,
 } from "../../model/workload/index.ts";
 import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
-import { type EngineApiClient, EngineResponseError } from "../docker/engine-api.ts";
+import { EngineResponseError } from "../docker/engine-api.ts";
+import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { FlagError } from "../flags.ts";
-import { callAgent, shortenBackupId, withSlowNotice } from "./api.ts";
+import {
+  callAgent,
+  findVolumes,
+  POLL_INTERVAL_MS,
+  pollStatus,
+  readStatuses,
+  shortenBackupId,
+} from "./api.ts";
+import { followRecoveries } from "./recovery.ts";
 
-const POLL_INTERVAL_MS = 300;
-/** Consecutive failed polls after which the command gives up. An election takes a few. */
-const MAX_FAILED_POLLS = 20;
 /** The states of data that is on a node, and that no task uses. */
 const IDLE_COPY_STATES: ReadonlySet<string> = new Set(["unmanaged", "unused", "stale"]);
 
@@ -30,8 +36,12 @@ These labels of a volume, or annotations of a claim, control its backups:
     kvorum.backup.retain   Backups to keep, or 0 for all. Default: the node's backup.retain
     kvorum.backup.stop     "true" stops the volume's tasks while it is read
     kvorum.backup.hook     A shell command that must first succeed in the volume's container,
-                           within an hour. If the container has host privileges, such as a bind
-                           mount, it must carry the same label
+                           within an hour
+    kvorum.backup.restore  A shell command that is saved with each backup. After a restore, it must
+                           succeed in a copy of the container before a task starts
+
+A container with host privileges, such as a bind mount, must carry the same hooks as labels. In a
+Compose project, a writable bind mount takes all of these labels from its container.
 
 Interrupting this command does not cancel the backup.`,
   flags: [],
@@ -45,7 +55,10 @@ export const volumeRestoreCommand: DockerCommand = {
 
 The volume's tasks stop meanwhile. Its current data stays until the whole backup is on the node's
 disk, so the node needs room for both. A claim accepts only backups from its own namespace.
-Interrupting this command does not cancel the restore.
+
+Tasks and scheduled backups then wait for the backup's restore hook. If that fails, or if there is
+none and files changed during the backup, they wait for "kvorum volume confirm", and the exit status
+is 1. Interrupting this command does not cancel the restore.
 
     $ kvorum volume restore --missing                        after a restore onto new machines
     $ kvorum volume restore --node node-3 shop_data          after the loss of its node
@@ -90,7 +103,8 @@ Interrupting this command does not cancel the restore.
       own: flags.bool("missing"),
       "earlier-namespace": flags.bool("earlier-namespace"),
     });
-    return selected.length < volumes.length ? 1 : exitCode;
+    const recoveryCode = await followRecoveries(context, selected);
+    return selected.length < volumes.length ? 1 : exitCode || recoveryCode;
   },
 };
 
@@ -113,7 +127,9 @@ async function selectForBulkRestore(
 ): Promise<readonly VolumeBackupStatus[]> {
   const { volumes } = await callAgent<VolumeList>(api, "GET", "/v1/volumes");
   const copies = new Map(
-    volumes.filter(({ state }) => IDLE_COPY_STATES.has(state)).map((copy) => [copy.name, copy]),
+    volumes
+      .filter(({ state, predatesBackup }) => IDLE_COPY_STATES.has(state) && !predatesBackup)
+      .map((copy) => [copy.name, copy]),
   );
   const selected = new Map(backedUp.map((volume) => [volume.volumeId, volume]));
   const target = flags.string("node");
@@ -134,15 +150,6 @@ async function selectForBulkRestore(
     }
   }
   return [...selected.values()];
-}
-
-function readStatuses(api: EngineApiClient, volume: string): Promise<VolumeBackupStatus[]> {
-  return callAgent(api, "GET", "/v1/backup/volumes", { volume });
-}
-
-async function findVolumes({ api, args }: DockerCommandContext): Promise<VolumeBackupStatus[]> {
-  if (args.includes("")) throw new FlagError("a volume's name cannot be empty");
-  return (await Promise.all(args.map((name) => readStatuses(api, name)))).flat();
 }
 
 /** Runs a job for each volume, and returns the exit code. A failure does not stop the others. */
@@ -179,7 +186,7 @@ async function runJobs(
   const batches = batchVolumes(volumes, ({ sharesStop }) =>
     kind === "backup" ? sharesStop === true : query["force"] === true,
   );
-  for (const batch of batches) await withSlowNotice(terminal, Promise.all(batch.map(runJob)));
+  for (const batch of batches) await Promise.all(batch.map(runJob));
   return exitCode;
 }
 
@@ -208,22 +215,18 @@ async function waitForJob(
 ): Promise<JobResult> {
   // Once the job is lost, a restore can give the volume another node.
   let jobNode = node;
-  let reportedWait: string | undefined;
-  for (let failures = 0; ; await sleepUnlessAborted(POLL_INTERVAL_MS)) {
-    try {
-      const [status] = await readStatuses(api, volumeId);
-      if (status?.outcome?.jobId === jobId)
-        return { ...status.outcome, newReference: status.reference };
-      if (status?.job?.id !== jobId) return { error: `node ${jobNode} stopped responding` };
-      jobNode = status.node;
-      const { waitsFor } = status.job;
-      if (waitsFor !== undefined && waitsFor !== reportedWait)
-        terminal.error(`${status.reference}: waiting for ${waitsFor}`);
-      reportedWait = waitsFor;
-      failures = 0;
-    } catch (error) {
-      const isTransient = error instanceof EngineResponseError && error.status >= 500;
-      if (!isTransient || ++failures > MAX_FAILED_POLLS) throw error;
-    }
+  let reported = "";
+  for (; ; await sleepUnlessAborted(POLL_INTERVAL_MS)) {
+    const status = await pollStatus(api, volumeId);
+    if (status?.outcome?.jobId === jobId)
+      return { ...status.outcome, newReference: status.reference };
+    if (status?.job?.id !== jobId) return { error: `node ${jobNode} stopped responding` };
+    jobNode = status.node;
+    const { waitsFor, bytes } = status.job;
+    const copied = bytes === undefined ? "" : `${formatBinaryBytes(bytes)} copied`;
+    const progress = waitsFor === undefined ? copied : `waiting for ${waitsFor}`;
+    if (progress !== "" && progress !== reported)
+      terminal.error(`${status.reference}: ${progress}`);
+    reported = progress;
   }
 }

@@ -31,6 +31,10 @@ export const volumeCommandGroup: CommandGroup = {
       "Cancel a move, export, import or backup",
       async () => (await import("./move.ts")).volumeCancelCommand,
     ),
+    confirm: createLeafCommand(
+      "Let tasks start on a restored volume",
+      async () => (await import("../backups/recovery.ts")).volumeConfirmCommand,
+    ),
     export: createLeafCommand(
       "Write a volume to a tar archive",
       async () => (await import("./archive.ts")).volumeExportCommand,

@@ -1,12 +1,12 @@
 // The commands that list, adopt and delete volumes.
 
 import { type CallOptions, StatusError } from "../../api/client/index.ts";
-import { realClock, sleepUnlessAborted } from "../../lib/platform/index.ts";
+import { formatGoJsonTime, realClock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import type { VolumeChange, VolumeDetails, VolumeList } from "../../model/workload/index.ts";
 import { failCommand, reportCommandError } from "../command-helpers.ts";
 import type { DockerCommand, DockerCommandContext } from "../docker/command.ts";
-import { compareNaturally, truncateId } from "../docker/display.ts";
+import { compareNaturally, formatHumanDuration, truncateId } from "../docker/display.ts";
 import { LIST_FLAGS, type ListRow, printList } from "../docker/format.ts";
 import { formatBinaryBytes } from "../docker/pretty/values.ts";
 import { FlagError } from "../flags.ts";
@@ -26,12 +26,13 @@ export const volumeListCommand: DockerCommand = {
   usage: "volume ls [OPTIONS]",
   help: `List the volumes of all nodes
 
-Filter by name, node, service or state. Sizes are up to a few minutes old. The states are:
+Filter by name, node, service or state. BACKUP is the age of the last backup, "none", or for a
+stale copy, how long it has been stale. The states are:
 
     in-use        a service refers to the volume, or another container can write to it
     unused        neither applies; the data is kept
     unbound       the volume has no node yet
-    held          its tasks are stopped for a move, an import or a backup
+    held          its tasks are stopped for a move, an import, a backup or a restore
     unreachable   its node is down
     missing       its node was removed, or does not have the data
     stale         a copy that a move or an adoption left behind; no task mounts it
@@ -60,6 +61,7 @@ Filter by name, node, service or state. Sizes are up to a few minutes old. The s
           Size: "SIZE",
           State: "STATE",
           Owner: "OWNER",
+          Backup: "BACKUP",
         },
         hidden: { LocalName: "LOCAL NAME", Services: "SERVICES", Reference: "REFERENCE" },
         quiet: "Reference",
@@ -81,7 +83,7 @@ export const volumeInspectCommand: DockerCommand = {
       const found: VolumeDetails[] = [];
       for (const name of call.args)
         found.push(...(await request<VolumeDetails[]>(call, "GET", getVolumePath(name))));
-      call.terminal.write(`${JSON.stringify(found, undefined, 4)}\n`);
+      call.terminal.write(`${JSON.stringify(found.map(withReadableTimes), undefined, 4)}\n`);
     }),
 };
 
@@ -194,11 +196,29 @@ function toListRow(volume: VolumeDetails): ListRow {
     Size: sizeBytes === undefined ? "-" : formatBinaryBytes(sizeBytes),
     State: state,
     Owner: owner,
+    Backup: describeBackup(volume),
     LocalName: localName,
     Services: services.join(","),
     // An ID would refer to the live copy of a stale one.
     Reference: node === "" ? name : `${state === "unmanaged" ? localName : name}@${node}`,
   };
+}
+
+function describeBackup({ backedUpAt, staleSince }: VolumeDetails): string {
+  const formatAge = (time: number): string =>
+    formatHumanDuration(realClock.wall() - time).toLowerCase();
+  if (staleSince !== undefined) return `(left ${formatAge(staleSince)} ago)`;
+  return backedUpAt === undefined ? "none" : `${formatAge(backedUpAt)} ago`;
+}
+
+/** Repeats the Unix times in RFC 3339. */
+function withReadableTimes(volume: VolumeDetails): object {
+  const { createdAt, backedUpAt, staleSince } = volume;
+  const times = Object.entries({ createdAt, backedUpAt, staleSince }).map(([name, time]) => [
+    name,
+    time && formatGoJsonTime(time),
+  ]);
+  return { ...volume, times: Object.fromEntries(times) };
 }
 
 function getVolumePath(name: string): string {

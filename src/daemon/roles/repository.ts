@@ -34,8 +34,8 @@ export function createBackupStore(
   signal: AbortSignal,
 ): BackupStore {
   const queue = new FairQueue("backups", clock);
-  const list = (caller: string): Promise<StoredBackup[]> =>
-    queue.run({ caller }, () => repository.list(signal));
+  const list: BackupStore["list"] = (caller, onIncomplete) =>
+    queue.run({ caller }, () => repository.list(signal, { onIncomplete }));
   return {
     create: () => repository.create(signal),
     list,

@@ -31,6 +31,7 @@ import {
   MAX_FREE_SPACE_BYTES,
 } from "./limits.ts";
 import { readExtents } from "./pack.ts";
+import { EXPORT_MARKS } from "./tar-header.ts";
 import { readArchive } from "./tar-reader.ts";
 import {
   CAPABILITY_XATTR,
@@ -73,6 +74,8 @@ export class TreeExtractor {
   bytes = 0;
   /** The CRC-32 of that data, as read back from each finished file. */
   checksum = 0;
+  /** False if the archive says that its files changed while it was written. */
+  isConsistent = true;
 
   /**
    * Without `keepsSetuid`, files lose setuid, setgid and capabilities. `owner` replaces the owners
@@ -90,7 +93,8 @@ export class TreeExtractor {
   /** Resolves once everything is on disk. After a failure, the caller must discard the tree. */
   async extract(archive: AsyncIterable<Uint8Array>): Promise<void> {
     this.#open.push({ path: "", attributes: statAttributes(this.#tree, "") });
-    for await (const { entry, data } of readArchive(archive, this.warnings)) {
+    for await (const { entry, data, comment } of readArchive(archive, this.warnings)) {
+      if (comment === EXPORT_MARKS.inconsistent) this.isConsistent = false;
       await this.#extractEntry({ ...entry, ...this.#owner, path: normalizePath(entry.path) }, data);
       this.entries += 1;
       await this.#countWritten(HOLE_BYTES);

@@ -12,7 +12,7 @@ import {
 import type { FileCalls } from "./file-calls.ts";
 import { CHUNK_BYTES, HOLE_BYTES, MAX_EXTENTS } from "./limits.ts";
 import { EXPORT_MARKS, encodeHeader } from "./tar-header.ts";
-import { listEntries, type Tree, unlessGone } from "./tree.ts";
+import { digestChangeTimes, listEntries, type Tree, unlessGone } from "./tree.ts";
 
 const OPEN_FLAGS = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 const ZEROS = Buffer.alloc(HOLE_BYTES);
@@ -26,7 +26,7 @@ export class TreePacker {
   bytes = 0;
   /** The CRC-32 of that data. */
   checksum = 0;
-  /** Whether a file changed while it was read. */
+  /** Whether a file changed while it was read, or in a marked archive, while any was read. */
   sawChanges = false;
 
   /** `rename` returns the path that the archive gives to a path in the tree. */
@@ -52,14 +52,18 @@ export class TreePacker {
   *#generatePieces(isMarked: boolean): Generator<Buffer> {
     const skip = (path: string): void => this.warnings.add(path, "is a device and was skipped");
     let root: Entry | undefined;
+    const changeTimes = isMarked && digestChangeTimes(this.#tree);
     for (const { entry, stats } of listEntries(this.#tree, skip))
       if (isMarked && entry.path === "") {
         root = entry;
         yield this.#encodeHeader(root, EXPORT_MARKS.start);
       } else if (entry.size === 0) yield this.#encodeHeader(entry);
       else yield* this.#packFile(entry, stats);
+    if (root === undefined) return;
+    this.sawChanges ||= changeTimes !== digestChangeTimes(this.#tree);
     // Some readers reject a comment that no entry follows, so the root is stored a second time.
-    if (root !== undefined) yield this.#encodeHeader(root, EXPORT_MARKS.end);
+    if (this.sawChanges) yield this.#encodeHeader(root, EXPORT_MARKS.inconsistent);
+    yield this.#encodeHeader(root, EXPORT_MARKS.end);
   }
 
   *#packFile(entry: Entry, stats: BigIntStats): Generator<Buffer> {

@@ -27,6 +27,8 @@ export const NS_PER_SECOND = 1_000_000_000n;
  */
 export const EXPORT_MARKS = {
   start: "start of kvorum export",
+  /** Precedes the end if the files are not all from one moment. */
+  inconsistent: "files changed during kvorum export",
   end: "end of kvorum export",
 } as const;
 

@@ -51,6 +51,7 @@ const OLD_SPARSE_RANGE_BYTES = 24;
 interface ArchiveMember {
   readonly entry: Entry;
   readonly data: ByteReader;
+  readonly comment: string | undefined;
 }
 
 /**
@@ -90,8 +91,9 @@ export async function* readArchive(
     if (records.get("comment") === EXPORT_MARKS.start) awaitsEndMark = true;
     if (records.get("comment") === EXPORT_MARKS.end) awaitsEndMark = false;
     lastPath = entry.path;
+    const comment = records.get("comment");
     records = new Map();
-    yield { entry, data };
+    yield { entry, data, comment };
     const size = flag === "D" ? readNumber(block, FIELDS.size) : countStoredBytes(entry.extents);
     await data.skip((flag === "D" ? size : 0) + getPadding(size));
   }

@@ -109,6 +109,14 @@ function getType(stats: BigIntStats): Entry["type"] | undefined {
   return stats.isFIFO() ? "fifo" : undefined;
 }
 
+/** Returns a digest that changes when a file of the tree is written, created or removed. */
+export function digestChangeTimes({ root, start }: Tree): string {
+  const hash = createHash("sha256");
+  for (const { path, stats } of walkTree(root, start))
+    if (stats.isFile()) hash.update(`${path}\0${stats.ino} ${stats.size} ${stats.ctimeNs}\0`);
+  return hash.digest("hex");
+}
+
 /** Returns the bytes of file data in the tree, without holes. */
 export function measureTree(root: string): number {
   let bytes = 0;

@@ -1,6 +1,7 @@
 import {
   booleanSchema,
   list,
+  nonNegativeIntSchema,
   oneOf,
   optional,
   record,
@@ -12,7 +13,7 @@ import { CONTROL, QUERY } from "../method-classes.ts";
 import { LIST_PAGES } from "../page-formats.ts";
 import type { CodedOutcome, StoredCode } from "../stored-explanations.ts";
 import type { ControlResult, PagedControlResult } from "./control.ts";
-import type { BackupJob, BackupOutcome, VolumeRow } from "./rows.ts";
+import type { BackupJob, BackupOutcome, VolumeRecovery, VolumeRow } from "./rows.ts";
 
 /** A job, and the hold of a backup, lapse this long after their node's last renewal. */
 export const BACKUP_LEASE_MS = 60_000;
@@ -40,9 +41,16 @@ export interface StoredBackup {
   readonly dataId?: string;
   /** Equal for the backups that were saved during one stop of their tasks. */
   readonly set?: string;
+  /**
+   * Whether tasks could write while the volume was read. The archive of a live copy ends with a mark
+   * if they did. Absent in the backups of earlier versions.
+   */
+  readonly copy?: "stopped" | "live";
+  /** The volume's restore hook at the time of the backup. */
+  readonly restoreHook?: string;
   /** How many backups of the series to keep, or 0 for all. */
   readonly retain: number;
-  /** Known from restic 0.17. */
+  /** Before restic 0.17, known only for volumes. */
   readonly bytes?: number | undefined;
 }
 
@@ -61,8 +69,13 @@ export interface VolumeBackupStatus {
   /** True if its backup can run in the same stop as others of its group. */
   readonly sharesStop?: boolean | undefined;
   readonly savedAt?: number | undefined;
-  readonly job?: Pick<BackupJob, "id" | "kind" | "waitsFor"> | undefined;
+  readonly job?: Pick<BackupJob, "id" | "kind" | "waitsFor" | "bytes"> | undefined;
   readonly outcome?: BackupOutcome | undefined;
+  /** Set while restored files wait for their hook to begin or to end, or for the operator. */
+  readonly recovery?: {
+    readonly state: "pending" | "running" | "unconfirmed";
+    readonly message: string;
+  };
 }
 
 /** The leader's instructions for a job that a node has begun. */
@@ -99,16 +112,28 @@ export interface BackupRenewal {
   readonly isQuiet: boolean;
   /** Set with `listsCompanions`, except by older leaders. */
   readonly companions?: readonly BackupCompanion[];
+  /** True if all servers can store a recovery. */
+  readonly supportsRecovery?: boolean;
 }
 
 export interface BackupResult extends Pick<BackupOutcome, "backupId">, CodedOutcome {
   /** True if a restore failed so late that the volume may have the backup's data. Not stored. */
   readonly mayHaveCommitted?: boolean;
+  /** Set if the restored files are not usable as they are. */
+  readonly recovery?: RecoveryPlan | undefined;
 }
+
+export type RecoveryPlan = Pick<VolumeRecovery, "hook" | "error">;
+
+/** The leader's instruction for a container that is about to start beside a restored volume. */
+export type RecoveryStep =
+  | { readonly kind: "start" | "wait" }
+  | { readonly kind: "hook"; readonly id: string; readonly hook: string };
 
 const yields = <T>() => returns<ControlResult<T>>();
 const storedCode = validateListedFields<StoredCode>({ code: stringSchema });
-const nodeJob = { nodeId: stringSchema, volumeId: stringSchema, jobId: stringSchema };
+const nodeVolume = { nodeId: stringSchema, volumeId: stringSchema };
+const nodeJob = { ...nodeVolume, jobId: stringSchema };
 
 /** The control methods for backups. A job's whole state is in its volume's row. */
 export const BACKUP_CONTROL_METHODS = {
@@ -133,7 +158,8 @@ export const BACKUP_CONTROL_METHODS = {
   "Backup.Begin": defineMethod(CONTROL, nodeJob, yields<BackupGrant>()),
   /**
    * Extends a job's lease. With `holds`, also holds the volume. Fails if the job has been replaced
-   * or its hold has lapsed. `waitsFor` replaces the field of `BackupJob`.
+   * or its hold has lapsed. `waitsFor` and `bytes` replace the fields of `BackupJob`. After
+   * `marksUnusable`, the volume waits for the operator unless the restore succeeds.
    */
   "Backup.Renew": defineMethod(
     CONTROL,
@@ -142,6 +168,8 @@ export const BACKUP_CONTROL_METHODS = {
       holds: booleanSchema,
       waitsFor: optional(stringSchema),
       listsCompanions: optional(booleanSchema),
+      marksUnusable: optional(booleanSchema),
+      bytes: optional(nonNegativeIntSchema),
     },
     yields<BackupRenewal>(),
   ),
@@ -157,8 +185,34 @@ export const BACKUP_CONTROL_METHODS = {
         warnings: optional(list(stringSchema)),
         warningCodes: optional(list(storedCode)),
         mayHaveCommitted: optional(booleanSchema),
+        recovery: optional(
+          record<RecoveryPlan>({ hook: optional(stringSchema), error: optional(stringSchema) }),
+        ),
       }),
     },
+    yields<void>(),
+  ),
+  /** Asks whether a container may start, must wait, or must first run a volume's restore hook. */
+  "Backup.BeginRecovery": defineMethod(
+    CONTROL,
+    {
+      ...nodeVolume,
+      taskId: stringSchema,
+      container: optional(stringSchema),
+      canRunHook: booleanSchema,
+    },
+    yields<RecoveryStep>(),
+  ),
+  /** Records the result of a restore hook. Does nothing if the recovery has been replaced. */
+  "Backup.FinishRecovery": defineMethod(
+    CONTROL,
+    { ...nodeVolume, id: stringSchema, failure: optional(stringSchema) },
+    yields<void>(),
+  ),
+  /** Accepts a volume's restored files, or with `runsHook`, has its current hook prepare them. */
+  "Backup.Confirm": defineMethod(
+    CONTROL,
+    { volumeId: stringSchema, runsHook: booleanSchema },
     yields<void>(),
   ),
 } as const;

@@ -3,25 +3,23 @@
 import { getBackoffMs } from "../../lib/util/async/backoff.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { BackupJob, ServiceRow, VolumeRow } from "./rows.ts";
+import { BACKUP_LABELS, isBackupLabel } from "./backup-labels.ts";
+import type { BackupJob, ServiceRow, VolumeRecovery, VolumeRow } from "./rows.ts";
 import { listSlotStorage } from "./slot-storage.ts";
 import type { Labels } from "./spec.ts";
 import { formatVolumeReference, isEngineManagedVolume } from "./volumes.ts";
 
-export const BACKUP_LABELS = {
-  schedule: "kvorum.backup",
-  retain: "kvorum.backup.retain",
-  hook: "kvorum.backup.hook",
-  stop: "kvorum.backup.stop",
-} as const;
+/** The log version from which a restored volume can wait for its hook or the operator. */
+export const RECOVERY_LOG_VERSION = 7;
 
 export const UNSUPPORTED_BACKUP_MESSAGE =
-  "a bind mount, or a volume with a device or a plugin, cannot be backed up or restored";
+  "a volume with a device or a plugin cannot be backed up or restored";
 
-/** The holds of a volume that does not match the restored volumes of its tasks. They are stored. */
+/** The holds of a volume whose restore has not led to usable data yet. They are stored. */
 export const RESTORE_HOLD_REASONS = {
   remaining: "the rest of a restore",
   failed: "a failed restore",
+  unconfirmed: "an unconfirmed restore",
 } as const;
 
 /** Each backup starts a container and two restic processes, so a label cannot ask for more. */
@@ -37,6 +35,8 @@ export interface BackupPolicy {
   readonly retain: number | undefined;
   /** A shell command that must succeed in the volume's container before the volume is read. */
   readonly hook: string | undefined;
+  /** A shell command that each backup records, and that makes its restored files usable. */
+  readonly restoreHook: string | undefined;
   readonly stopsTasks: boolean;
 }
 
@@ -50,9 +50,13 @@ export function hasBackupLabels({ spec }: VolumeRow): boolean {
   return Object.keys(spec.Labels).some(isBackupLabel);
 }
 
+export function supportsBackups(row: VolumeRow): boolean {
+  return isEngineManagedVolume(row) || row.spec.HostPath !== undefined;
+}
+
 /** Returns a volume's backup policy. Throws `BadRequestError` if it cannot be followed. */
 export function parseBackupPolicy(row: VolumeRow): BackupPolicy {
-  if (!isEngineManagedVolume(row)) throw new BadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
+  if (!supportsBackups(row)) throw new BadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   return parseBackupLabels(row.spec.Labels);
 }
 
@@ -85,6 +89,7 @@ function parseBackupLabels(labels: Labels): BackupPolicy {
     schedule: parseSchedule(labels[BACKUP_LABELS.schedule]),
     retain: retain === undefined ? undefined : Number(retain),
     hook: labels[BACKUP_LABELS.hook] || undefined,
+    restoreHook: labels[BACKUP_LABELS.restore] || undefined,
     stopsTasks: readLabel(labels, BACKUP_LABELS.stop, /^(true|false)$/, "true or false") === "true",
   };
 }
@@ -106,6 +111,7 @@ export function getBackupDueTime(
 /** Like `getBackupDueTime`, but also waits after a failed backup and after a restore. */
 export function getNextBackupAttemptTime(row: VolumeRow, getNextCronTime: CronEvaluator): number {
   const dueAt = getBackupDueTime(row, getNextCronTime);
+  if (row.backup?.recovery !== undefined) return Number.POSITIVE_INFINITY;
   const { outcome, failures = 0 } = row.backup ?? {};
   if (outcome === undefined) return dueAt;
   const delayMs = getBackoffMs(Math.max(0, failures - 1), MIN_RETRY_DELAY_MS, MAX_RETRY_DELAY_MS);
@@ -145,22 +151,41 @@ export function describeOmittedDirectories(service: ServiceRow): ReadonlyMap<str
   return omissions;
 }
 
-export function isHeldAfterFailedRestore({ hold }: VolumeRow): boolean {
-  return hold?.reason === RESTORE_HOLD_REASONS.failed;
+/** Sets or removes a volume's recovery. The volume is held while that waits for the operator. */
+export function withRecovery(row: VolumeRow, recovery: VolumeRecovery | undefined): VolumeRow {
+  const { hold, ...released } = row;
+  const { recovery: _previous, ...state } = row.backup ?? {};
+  const reason = RESTORE_HOLD_REASONS.unconfirmed;
+  return {
+    ...released,
+    ...(recovery && recovery.hook === undefined && { hold: { id: recovery.id, reason } }),
+    ...(hold && hold.reason !== reason && { hold }),
+    backup: { ...state, ...(recovery && { recovery }) },
+  };
+}
+
+/** Reports whether a restore has ended without leaving data that the volume's tasks may use. */
+export function isHeldAfterFailedRestore({ hold, backup }: VolumeRow): boolean {
+  const isRecovering = backup?.recovery !== undefined && backup.job?.holds !== true;
+  return isRecovering || hold?.reason === RESTORE_HOLD_REASONS.failed;
 }
 
 export function describeFailedRestore(row: VolumeRow): string {
   const reference = formatVolumeReference(row);
+  const recovery = row.backup?.recovery;
+  if (recovery !== undefined && row.hold?.reason !== RESTORE_HOLD_REASONS.failed) {
+    const remedy = `to use its files as they are, run: kvorum volume confirm ${reference}`;
+    const { hook, error = "its restore did not finish" } = recovery;
+    return hook === undefined
+      ? `the tasks and backups of volume ${reference} wait, because ${error}; restore it again with --force, or ${remedy} (with --hook, its label ${BACKUP_LABELS.restore} runs first)`
+      : `volume ${reference} waits for its restore hook, which runs when a task is about to start; ${remedy}`;
+  }
   return `volume ${reference} was not restored with the other volumes of its tasks, so they stay stopped; repeat the restore, or to start them on mixed data, run: kvorum volume cancel ${reference}`;
 }
 
 /** Returns the Kubernetes namespace that owns a volume, or an empty string. */
 export function getVolumeTenant({ spec }: Pick<VolumeRow, "spec">): string {
   return spec.Owner?.FrontEnd === "kubernetes" ? (spec.Namespace ?? "") : "";
-}
-
-function isBackupLabel(key: string): boolean {
-  return key === BACKUP_LABELS.schedule || key.startsWith(`${BACKUP_LABELS.schedule}.`);
 }
 
 function readLabel(labels: Labels, key: string, form: RegExp, wanted: string): string | undefined {

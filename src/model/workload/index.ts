@@ -9,6 +9,7 @@ export {
   getTaskDependencyIds,
 } from "./assignment-changes.ts";
 export * from "./autoscaling.ts";
+export * from "./backup-labels.ts";
 export * from "./backup-methods.ts";
 export * from "./backups.ts";
 export * from "./calls.ts";

@@ -657,6 +657,19 @@ interface VolumeBackupState {
    * gets a new series, so that its backups never expire those of the earlier data.
    */
   readonly series?: { readonly id: string; readonly agentId: string };
+  readonly recovery?: VolumeRecovery;
+}
+
+/** Marks restored files that no task or backup may use yet. */
+export interface VolumeRecovery {
+  /** Identifies the restore, or the operator's request for another hook. */
+  readonly id: string;
+  /** The shell command that makes the files usable. Without one, the operator must decide. */
+  readonly hook?: string | undefined;
+  /** The last start of the hook. */
+  readonly attempt?: { readonly taskId: string; readonly at: number };
+  /** Why the operator must decide. Absent if the restore has not finished. */
+  readonly error?: string | undefined;
 }
 
 /** A backup or restore that a volume's node is to run, or is running. */
@@ -677,6 +690,8 @@ export interface BackupJob {
   readonly needsOwnBackup?: boolean;
   /** What the job is waiting for, as a noun phrase for display. */
   readonly waitsFor?: string;
+  /** The bytes of the archive that had been copied at the last renewal. */
+  readonly bytes?: number;
   /** Lets a claim use a backup from another namespace of the same name. */
   readonly allowsEarlierNamespace?: boolean;
   /** The node that the volume left for this restore. It returns there if the restore fails. */

@@ -1,4 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
+import { getBindMountLabels } from "./backup-labels.ts";
 import { expandContainerSpec } from "./expand.ts";
 import type { EngineVolume, NodeRow, ServiceRow, TaskRow, VolumeRow } from "./rows.ts";
 import { isOneOff } from "./run-state.ts";
@@ -124,9 +125,11 @@ export function listSlotStorageTemplates(
 export function buildSlotVolumeSpec(
   id: string,
   { kind, localName, mount, imagePath, adopted }: SlotStorage,
-  { Name = "", Namespace, Owner }: Partial<ServiceRow["spec"]> = {},
+  { Name = "", Namespace, Owner, TaskTemplate }: Partial<ServiceRow["spec"]> = {},
 ): VolumeSpec {
-  const { Labels = {}, DriverConfig } = mount?.VolumeOptions ?? {};
+  const { Labels: own, DriverConfig } = mount?.VolumeOptions ?? {};
+  const Labels =
+    kind === "bind" ? getBindMountLabels(TaskTemplate?.ContainerSpec?.Labels, mount?.Target) : own;
   // A project does not own its external volumes, so `down --volumes` leaves them alone.
   const isOwned = kind !== "named" && Owner !== undefined && Namespace !== undefined;
   // A recreated service learns of its image's volumes from these labels, so every copy needs them.

@@ -40,6 +40,10 @@ export interface VolumeDetails {
   readonly createdAt?: number;
   /** The Unix time in milliseconds of the last successful backup. */
   readonly backedUpAt?: number;
+  /** For a stale copy, the Unix time in milliseconds at which the volume left its node. */
+  readonly staleSince?: number;
+  /** True for a stale copy that has no write which the last backup lacks. */
+  readonly predatesBackup?: boolean;
   /** The host name of the node to which the volume is being moved. */
   readonly movingTo?: string;
 }
@@ -189,6 +193,11 @@ export function findStaleCopies(
       .filter((one) => one.hostname === hostname)
       .map((copy) => ({ row, copy })),
   );
+}
+
+/** Reports whether the last backup has all writes of a stale copy, because a move left it earlier. */
+export function predatesBackup({ backup }: VolumeRow, copy: StaleVolumeCopy): boolean {
+  return copy.isSuperseded === true && copy.since < (backup?.savedAt ?? 0);
 }
 
 /** Splits `NAME@NODE`. Returns empty strings for any other reference. */

@@ -80,6 +80,9 @@ const HANDLERS: {
   "Backup.Begin": async (tx, request) => (await loadBackups()).beginBackupJob(tx, request),
   "Backup.Renew": async (tx, request) => (await loadBackups()).renewBackupJob(tx, request),
   "Backup.Finish": async (tx, request) => (await loadBackups()).finishBackupJob(tx, request),
+  "Backup.BeginRecovery": async (tx, request) => (await loadBackups()).beginRecovery(tx, request),
+  "Backup.FinishRecovery": async (tx, request) => (await loadBackups()).finishRecovery(tx, request),
+  "Backup.Confirm": async (tx, request) => (await loadBackups()).confirmRestore(tx, request),
 };
 
 /**

@@ -1,17 +1,19 @@
 import { omitCodes, withExplanations } from "../../model/index.ts";
 import {
+  describeFailedRestore,
   formatVolumeReference,
   getActiveBackupJob,
   getVolumeDisplayName,
   getVolumeTenant,
   hasBackupLabels,
   type VolumeBackupStatus,
+  type VolumeRow,
   type WorkloadQuery,
 } from "../../model/workload/index.ts";
 import { canShareStop, listBackupCompanions } from "../control/backups/shared-stop.ts";
 import { indexMounts } from "../control/volumes/companions.ts";
-import { findVolume } from "../control/volumes/references.ts";
-import { isAbsentFromNode } from "../plan/index.ts";
+import { findVolume, isDataMissing } from "../control/volumes/references.ts";
+import { isTaskTerminal } from "../plan/index.ts";
 import type { QueryContext } from "./context.ts";
 
 export function* listBackupStatuses(
@@ -42,13 +44,33 @@ export function* listBackupStatuses(
       isMissing:
         node === undefined
           ? Boolean(row.binding?.nodeId)
-          : row.data === "required" && isAbsentFromNode(row, node),
+          : row.data === "required" && isDataMissing(view, row, node),
       ...(companions.length > 0 && { group, sharesStop: canShareStop(row) }),
       savedAt,
-      job: job && { id: job.id, kind: job.kind, ...(waitsFor && { waitsFor }) },
+      job: job && {
+        id: job.id,
+        kind: job.kind,
+        ...(waitsFor && { waitsFor }),
+        ...(job.bytes && { bytes: job.bytes }),
+      },
+      ...(job === undefined && describeRecovery(view, row)),
       // Only the page of one volume shows the explanations.
       outcome: outcome && (only ? withExplanations(outcome) : omitCodes(outcome)),
     });
   }
   return statuses;
+}
+
+function describeRecovery(
+  view: QueryContext["view"],
+  row: VolumeRow,
+): Pick<VolumeBackupStatus, "recovery"> {
+  if (row.backup?.recovery === undefined) return {};
+  const { hook, attempt } = row.backup.recovery;
+  const task = view.tasks.get(attempt?.taskId ?? "");
+  const isRunning =
+    task && !isTaskTerminal(task) && view.nodes.get(task.nodeId)?.status.state === "ready";
+  const hookState = isRunning ? "running" : "pending";
+  const state = hook === undefined ? "unconfirmed" : hookState;
+  return { recovery: { state, message: describeFailedRestore(row) } };
 }

@@ -7,12 +7,14 @@ import {
   isVolumeHeld,
   type NodeReport,
   type NodeRow,
+  predatesBackup,
   type VolumeDetails,
   type VolumeList,
   type VolumeRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { getNodeHostname, iterateServiceVolumes, listRows } from "../control/index.ts";
+import { isDataMissing } from "../control/volumes/references.ts";
 import { isAbsentFromNode } from "../plan/index.ts";
 
 /** The sizes that the nodes have last reported. They are not replicated. */
@@ -65,9 +67,8 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
       const sizeBytes = volumeSizes?.get(nodeId, localName);
       return { nodeId, node: hostname, ...(sizeBytes !== undefined && { sizeBytes }) };
     };
-    const node = view.nodes.get(row.binding?.nodeId ?? "");
-    const state = getState(row, node, services.length > 0, now);
-    const hold = state === "held" && { hold: row.hold?.reason ?? "" };
+    const state = getState(view, row, services.length > 0, now);
+    const hold = state === "held" && { hold: row.hold?.reason ?? "its restore hook" };
     const backedUpAt = row.backup?.savedAt;
     const isMoving = isTransferActive(row) && row.transfer?.kind === "move";
     const movingTo = isMoving ? row.transfer.target?.hostname : undefined;
@@ -77,8 +78,9 @@ export function* listVolumes(call: VolumeQueryContext): Generator<void, VolumeLi
       const holder = view.nodes.get(copy.nodeId);
       // A restore can bring back the entry of a copy that has been deleted.
       if (holder === undefined || isAbsentFromNode(row, holder)) continue;
+      const age = { staleSince: copy.since, predatesBackup: predatesBackup(row, copy) };
       const copyState = copy.removing || row.removing ? "removing" : "stale";
-      volumes.push({ ...common, ...describePlace(copy), state: copyState, services: [] });
+      volumes.push({ ...common, ...describePlace(copy), state: copyState, services: [], ...age });
     }
     yield;
   }
@@ -126,15 +128,16 @@ function* indexVolumeUsers(
 }
 
 function getState(
+  view: WorkloadStateView,
   row: VolumeRow,
-  node: NodeRow | undefined,
   isUsed: boolean,
   now: number,
 ): VolumeDetails["state"] {
+  const node = view.nodes.get(row.binding?.nodeId ?? "");
   if (row.removing === true) return "removing";
-  if (isVolumeHeld(row, now)) return "held";
+  if (isVolumeHeld(row, now) || row.backup?.recovery !== undefined) return "held";
   if (!row.binding?.nodeId) return "unbound";
-  if (node === undefined || (row.data !== undefined && isAbsentFromNode(row, node)))
+  if (node === undefined || (row.data !== undefined && isDataMissing(view, row, node)))
     return "missing";
   if (node.status.state === "down") return "unreachable";
   const localName = getVolumeLocalName(row);

@@ -2,10 +2,14 @@ import { findVolumes } from "../../model/workload/index.ts";
 import { type MethodAclChecks, requirePermission } from "./authorization.ts";
 import { canAccessVolume, checkVolumeDataAccess } from "./volumes.ts";
 
-type UserMethod = "Backup.Authorize" | "Backup.Request" | "Backup.Status";
+type UserMethod = "Backup.Authorize" | "Backup.Confirm" | "Backup.Request" | "Backup.Status";
 
 export const BACKUP_ACL_CHECKS: { readonly [M in UserMethod]: MethodAclChecks<M> } = {
   "Backup.Authorize": {}, // the handler makes the same check as for a snapshot
+  "Backup.Confirm": {
+    authorize: ({ authorizer, state }, { volumeId }) =>
+      checkVolumeDataAccess(authorizer, state.workloads.view().volumes.get(volumeId)),
+  },
   "Backup.Request": {
     authorize({ authorizer, state }, { volumeId, node, allowsEarlierNamespace }) {
       const row = state.workloads.view().volumes.get(volumeId);

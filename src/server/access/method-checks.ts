@@ -260,6 +260,8 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
   "Backup.Begin": { authorize: checkKnownNode },
   "Backup.Renew": { authorize: checkKnownNode },
   "Backup.Finish": { authorize: checkKnownNode },
+  "Backup.BeginRecovery": { authorize: checkKnownNode },
+  "Backup.FinishRecovery": { authorize: checkKnownNode },
   "Workload.List": operatorRead,
   ...APPLICATION_ACL_CHECKS,
   "Service.Describe": operatorRead,

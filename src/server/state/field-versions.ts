@@ -296,6 +296,8 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     ["spec.HostPath", "service", "data", "generation", "hold", "staleCopies", "transfer"],
   ),
   "volumes/backup": [4, "reject"],
+  "volumes/backup.recovery": [7, "reject"],
+  "volumes/backup.job.bytes": [7, "keep"],
 
   // Kubernetes objects
   "clusters/kubernetes": [3, "reject"],

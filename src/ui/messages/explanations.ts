@@ -848,9 +848,9 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Чтобы перенести её данные, выполните: {command}",
     zh: "若要迁移其数据，请运行：{command}",
   },
-  "fix-restore": {
-    ru: "Чтобы запустить её с последней резервной копии, потеряв более поздние записи, выполните: {command}",
-    zh: "若要从最新备份启动（丢失此后的写入），请运行：{command}",
+  "fix-restore-since": {
+    ru: "Чтобы запустить её с последней резервной копии, потеряв записи после {text}, выполните: {command}",
+    zh: "若要从最新备份启动（丢失 {text} 之后的写入），请运行：{command}",
   },
   "fix-adopt": {
     ru: "Если данные есть на другом узле, выполните: {command}",

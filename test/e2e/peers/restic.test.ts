@@ -1,7 +1,7 @@
 // The repository and the leader's schedule, with the real restic and a directory.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { createSecretKey, randomBytes } from "node:crypto";
+import { createHash, createSecretKey, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -28,6 +28,7 @@ const RESTIC = process.env["KVORUM_TEST_RESTIC"] ?? findCurrentProgram("restic")
 const VOLUME: BackupDescription = {
   ...{ kind: "volume", name: "team/a,b=c", node: "n1", clusterId: "old", volumeId: "v1" },
   ...{ tenant: "team", series: "s1", dataId: "d1", retain: 1 },
+  ...{ copy: "live", restoreHook: 'cd "$DATA" &&\nrm a,b + 100%' },
 };
 
 describe("a restic repository", { timeout: 240_000 }, () => {
@@ -97,6 +98,29 @@ describe("a restic repository", { timeout: 240_000 }, () => {
     assert.ok(id.startsWith(saved));
     assert.deepEqual(description, VOLUME);
     assert.ok(data.equals(await buffer(repository.read(backup, signal))));
+  });
+
+  it("reports a snapshot that it cannot read", async (t) => {
+    if (RESTIC === undefined) return cannotRun(t, "restic");
+    const data = randomBytes(200);
+    const id = createHash("sha256").update(data).digest("hex");
+    const path = join(settings.repository, "snapshots", id);
+    writeFileSync(path, data);
+    t.after(() => rmSync(path));
+    const problems: string[] = [];
+    const listed = await repository.list(signal, { onIncomplete: (one) => problems.push(one) });
+    assert.equal(listed.length, 1);
+    assert.match(problems.join(), new RegExp(id.slice(0, 8)));
+  });
+
+  it("says that an append-only server refuses deletions", async (t) => {
+    const rclone = findCurrentProgram("rclone");
+    if (RESTIC === undefined || rclone === undefined) return cannotRun(t, "restic and rclone");
+    const PATH = `${dirname(rclone)}:${settings.env.PATH}`;
+    const env = { PATH, RCLONE_APPEND_ONLY: "true", RCLONE_CONFIG: "/dev/null" };
+    const guarded = open({ repository: `rclone:${settings.repository}`, env });
+    const ids = (await repository.list(signal)).map(({ id }) => id);
+    await assert.rejects(guarded.remove(ids, false, signal), /refuses deletions(?!.*\.go:)/);
   });
 
   it("saves nothing if the producer fails after the last byte", async (t) => {

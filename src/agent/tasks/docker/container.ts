@@ -124,6 +124,34 @@ export function buildTaskSandboxConfig(
   };
 }
 
+/** Builds the body of `POST /containers/create` for a hook in a copy of an inspected container. */
+export function buildIsolatedCopyConfig(
+  source: JsonObject,
+  entrypoint: readonly string[],
+  command: string,
+): JsonObject {
+  const { Image, Env, User, WorkingDir } = getObjectField(source, "Config");
+  return {
+    ...omitUndefined({ Image, Env, User, WorkingDir }),
+    Entrypoint: entrypoint,
+    Cmd: [command],
+    Healthcheck: { Test: ["NONE"] },
+    AttachStdin: true,
+    OpenStdin: true,
+    StdinOnce: true,
+    HostConfig: {
+      ...getObjectField(source, "HostConfig"),
+      NetworkMode: "none",
+      PortBindings: {},
+      Sysctls: {},
+      // In a PID namespace of its own, a server that the hook starts ends with the hook.
+      PidMode: "",
+      AutoRemove: true,
+      LogConfig: { Type: "none" },
+    },
+  };
+}
+
 /** Returns the settings of the container that owns the task's network, UTS and IPC namespaces. */
 function buildNamespaceConfig(
   task: TaskRow,

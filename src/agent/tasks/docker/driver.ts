@@ -55,6 +55,7 @@ import { VolumeDataGuard } from "./data-guard.ts";
 import { wasStoppedByEngine } from "./engine-restart.ts";
 import { isDockerErrorWithStatus, wrapDockerErrors } from "./errors.ts";
 import { ContainerCommandRunner } from "./exec.ts";
+import type { StartingContainer } from "./hook-container.ts";
 import { buildHostsFile, HOSTS_PATH, needsHostsFile } from "./hosts-file.ts";
 import { ImagePuller, type ImagePullerOptions } from "./images.ts";
 import { LogConfigBuilder } from "./log-config.ts";
@@ -101,6 +102,10 @@ export interface DockerTaskDriverOptions
   readonly orphanCleaner: OrphanedContainerCleaner;
   readonly nodeId: string;
   readonly deliveries?: TaskDeliveries | undefined;
+  /** Resolves once a container may start on its volumes. */
+  readonly beforeStart?:
+    | ((work: TaskAssignment, container: StartingContainer, signal: AbortSignal) => Promise<void>)
+    | undefined;
   readonly sharedNetworks: OverlayNetworkProvider | undefined;
   node(): Promise<NodeDescription>;
   judgeUnhealthy(taskId: string): Promise<UnhealthyVerdict>;
@@ -214,11 +219,12 @@ export class DockerTaskDriver implements TaskDriver {
         throw new TaskError(explain("network-owner-ended"));
       const expansion = expandTemplates(work, await this.#options.node());
       await this.#writePayloads(work, expansion);
-      const call = { method: "POST", path: `/containers/${name}/start`, signal };
-      const start = () => this.#engine.request(call);
-      await wrapDockerErrors(() => this.#mounts.start(work, expansion.spec, start), {
-        prefix: START_FAILED,
-      });
+      const start = (target: string): Promise<void> =>
+        this.#mounts.start(work, expansion.spec, () =>
+          this.#engine.request({ method: "POST", path: `/containers/${target}/start`, signal }),
+        );
+      await this.#options.beforeStart?.(work, { engine: this.#engine, name, start }, signal);
+      await wrapDockerErrors(() => start(name), { prefix: START_FAILED });
       state = await this.#inspect(work, signal);
     }
     if (state.running && state.sandbox === undefined) await this.#networks.confine(work, name);

@@ -18,6 +18,7 @@ import type { VolumeDataGuard } from "./data-guard.ts";
 import { wrapDockerErrors } from "./errors.ts";
 import { getScratchVolumeName } from "./names.ts";
 import { removeContainer } from "./operations.ts";
+import { findTaskId } from "./ownership.ts";
 import type { VolumeInventoryReporter } from "./volume-inventory.ts";
 import type { VolumeKeeper } from "./volume-keeper.ts";
 import { listContainerMounts } from "./volume-users.ts";
@@ -128,6 +129,7 @@ export class DockerVolumeManager {
       const { Id, State } = container;
       const names = listContainerMounts(container).map(({ Name }) => String(Name));
       if (State === "running" || State === "paused" || !names.includes(name)) continue;
+      if ((await findTaskId(this.#engine, container)) === undefined) continue;
       const keepsVolumes = names.some((one) => inventory.mustKeep(one));
       await removeContainer(this.#engine, String(Id), { keepsVolumes });
     }

@@ -134,7 +134,8 @@ function findWriter({ project }: TranslatedProject, mounts: readonly Mount[]): s
   const overlaps = (one: string, other: string): boolean =>
     `${one}/`.startsWith(`${other}/`) || `${other}/`.startsWith(`${one}/`);
   for (const { Source = "", ReadOnly } of mounts) {
-    if (!ReadOnly) return `${Source} is mounted writable; add :ro to copy it to every node`;
+    if (!ReadOnly)
+      return `${Source} is mounted writable, so it counts as data; only read-only mounts are copied`;
     for (const [key, { volumes = [] }] of Object.entries(project.allServices))
       if (
         volumes.some(

@@ -35,6 +35,7 @@ import { TaskServiceRegistrar } from "./registrations.ts";
 import { TaskStreamAcceptor } from "./stream-acceptor.ts";
 import { TaskDockerSocketServer } from "./task-socket.ts";
 import { getPublishedPortOptions } from "./traffic.ts";
+import { createRecoveryHooks } from "./volume-recovery.ts";
 import { startVolumeTransfers } from "./volume-transfers.ts";
 
 export interface RunTasksOptions {
@@ -96,13 +97,14 @@ const WRITE = { datacenter: "", token: "" } as const;
 export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<TaskRunnerHandle> {
   const { agent, nodeId, work, platform, logger, environment, engine, overlay, traffic } = options;
   const { config, ownBackend: backend } = agent;
+  const { clock } = platform;
   const directory = getTaskDirectory(config, environment.userId);
   await platform.files.makeDirectory(directory, { private: true });
   // The package's uninstall script uses this ID to find the node's containers and secrets.
   await platform.privateFiles
     .write(join(directory, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 })
     .catch(crashOnBug);
-  const registrations = new TaskServiceRegistrar(agent, { clock: platform.clock, logger });
+  const registrations = new TaskServiceRegistrar(agent, { clock, logger });
   const fence = await openFence(scope, options, directory);
   const nameServers = await followNetworks(scope, options, fence);
   const socket = new TaskDockerSocketServer(scope, {
@@ -125,6 +127,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   let ending = false;
   const backupModule =
     config.backup.repository === "" ? undefined : await import("./volume-backups.ts");
+  const recovery = createRecoveryHooks({ nodeId, backend, clock, logger });
   let markDescribed = (): void => undefined;
   const described = new Promise<void>((resolve) => (markDescribed = resolve));
   const runner: TaskRunner = startTaskRunner(scope, {
@@ -145,6 +148,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
         else traffic.setLocalTasks(response.value.tasks);
         if (ending) return rejectOnAbort(signal);
         await transfers?.runner.setVolumes(response.value.volumes ?? []);
+        recovery.setVolumes(response.value.volumes ?? []);
         backups?.update(response.value.volumes ?? []);
         const value = await socket.redirect(response.value);
         if ((value.delta ?? value).tasks.length > 0) options.usage.notifyTasksAssigned();
@@ -176,6 +180,7 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
     tls: () => undefined,
     engine: engineAddress,
     deliveries,
+    beforeStart: recovery.beforeStart,
     isVolumeHidden: (name) =>
       isDeliveryVolume(name) || transfers?.runner.isPendingCopy(name) === true,
     missingCapabilities: () => listMissingCapabilities(options),
@@ -202,19 +207,11 @@ export async function runTasks(scope: Scope, options: RunTasksOptions): Promise<
   const backups =
     transfers &&
     backupModule?.startVolumeBackups(scope, { ...options, runner, volumes: transfers.launcher });
-  const logSender = new LogSender({
-    nodeId,
-    backend,
-    runner,
-    logger,
-    clock: platform.clock,
-    signal: scope.signal,
-  });
+  const logSender = new LogSender({ nodeId, backend, runner, logger, clock, signal: scope.signal });
   const streams = new TaskStreamAcceptor({ nodeId, backend, runner, logger, signal: scope.signal });
   if (agent.pools !== undefined)
     for (const listener of [logSender, streams])
       scope.use(agent.pools.lan.onEvent((event) => listener.receive(event)));
-  const { clock } = platform;
   return {
     described,
     isIdle: () => runner.idle,

@@ -140,6 +140,8 @@ export const PEER_AUTHORIZATION_RULES: {
   "Backup.Begin": ownNode,
   "Backup.Renew": ownNode,
   "Backup.Finish": ownNode,
+  "Backup.BeginRecovery": ownNode,
+  "Backup.FinishRecovery": ownNode,
   "Workload.List": createAdminOnlyRule,
   "Cluster.Inventory": createAdminOnlyRule,
   "Project.List": createAdminOnlyRule,

@@ -1,5 +1,6 @@
 // The steps that a node reports while it runs a backup or a restore. The leader keeps nothing in
 // memory, so a job continues after a leader change.
+
 import { getNextCronTime } from "../../../lib/platform/index.ts";
 import {
   buildResourceId,
@@ -22,32 +23,32 @@ import {
   describeFailedRestore,
   describeOmittedDirectories,
   formatVolumeReference,
-  getContainerName,
   getNextBackupAttemptTime,
   getVolumeLocalName,
   getVolumeTenant,
   isHeldAfterFailedRestore,
   isVolumeHeld,
+  RECOVERY_LOG_VERSION,
   RESTORE_HOLD_REASONS,
   type ServiceRow,
-  type TaskRow,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
 import { createPreconditionError } from "../errors.ts";
-import { hasTaskHostAccess } from "../host-privileges.ts";
 import { BACKUP_HOOK_DELAY_MS, MAX_BACKUP_MESSAGE_LENGTH, MAX_BACKUP_WARNINGS } from "../limits.ts";
 import type { Transaction } from "../transaction.ts";
 import { listPlacementWarnings } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
 import { listVolumeServices, listVolumeTasks } from "../volumes/references.ts";
+import { listHookTasks, locateHook } from "./hooks.ts";
 import {
   describeCompanions,
   hasUnrestoredCompanion,
   leavesMixedData,
   listWaitingRestores,
 } from "./joint-restore.ts";
+import { putRecovery } from "./recovery.ts";
 import { checkCanStartJob, releaseFailedRestore, requireVolume } from "./requests.ts";
 import {
   buildHold,
@@ -57,6 +58,7 @@ import {
   requestCompanionBackups,
 } from "./shared-stop.ts";
 
+export { beginRecovery, confirmRestore, finishRecovery } from "./recovery.ts";
 export { requestBackupJob } from "./requests.ts";
 
 type NodeJob = ControlRequest<"Backup.Begin">;
@@ -138,11 +140,21 @@ export function renewBackupJob(
       ...((job.kind === "backup" ? holds : isNewHold) && { hold: buildHold(job, expiresAt) }),
       backup: {
         ...row.backup,
-        job: { ...running, expiresAt, ...(holds && { holds }), ...(waitsFor && { waitsFor }) },
+        job: {
+          ...running,
+          expiresAt,
+          ...(holds && { holds }),
+          ...(waitsFor && { waitsFor }),
+          ...(request.bytes && { bytes: request.bytes }),
+        },
       },
     });
   }
+  const supportsRecovery = tx.context.logVersion() >= RECOVERY_LOG_VERSION;
+  if (request.marksUnusable && supportsRecovery)
+    putRecovery(tx, requireVolume(tx.view, row.id), { id: job.id });
   return {
+    supportsRecovery,
     isQuiet: job.holds === true && listVolumeTasks(view, row).length === 0,
     ...(request.listsCompanions && { companions: describeCompanions(tx, row) }),
   };
@@ -182,9 +194,9 @@ function failRestore(tx: Transaction, row: VolumeRow, job: BackupJob, result: Ba
   const isUncertain = result.mayHaveCommitted === true && job.replaces === true;
   const isMixed = leavesMixedData(tx, row, job) || (isUncertain && hasUnrestoredCompanion(tx, row));
   if (mayHold && isMixed) {
-    const warnings = encodeWarnings([quote(describeFailedRestore(row))]);
-    recordOutcome(tx, row, job, { ...result, ...warnings });
     const hold = { id: job.id, reason: RESTORE_HOLD_REASONS.failed };
+    const warnings = encodeWarnings([quote(describeFailedRestore({ ...row, hold }))]);
+    recordOutcome(tx, row, job, { ...result, ...warnings });
     tx.put("volumes", { ...omitStoreMetadata(requireVolume(tx.view, row.id)), hold });
     return;
   }
@@ -231,6 +243,11 @@ function recordOutcome(
       ...(isBackup && (hasFailed ? { failures: failures + 1 } : { savedAt: tx.now })),
     },
   });
+  if (isBackup) return;
+  const recovery = hasFailed
+    ? state.recovery
+    : result.recovery && { ...result.recovery, id: job.id };
+  putRecovery(tx, requireVolume(tx.view, row.id), recovery);
 }
 
 /**
@@ -239,6 +256,8 @@ function recordOutcome(
  */
 export function cancelBackupJob(tx: Transaction, row: VolumeRow): boolean {
   const job = row.backup?.job;
+  if (job === undefined && row.backup?.recovery && row.hold?.reason !== RESTORE_HOLD_REASONS.failed)
+    throw createPreconditionError(describeFailedRestore(row));
   if (job?.kind !== "backup") return releaseFailedRestore(tx, row);
   const result = encodeError(quote("the backup was canceled"));
   finishBackupJob(tx, { nodeId: job.nodeId, volumeId: row.id, jobId: job.id, result });
@@ -261,46 +280,4 @@ function findJob({ backup }: VolumeRow, { nodeId, jobId }: NodeJob): BackupJob |
 
 function createLostJobError(): Error {
   return createPreconditionError("the job has expired, or the volume has changed nodes");
-}
-
-/**
- * Chooses the container for a volume's hook. The author of a label needs only access to the volume,
- * so the hook must not reach another tenant's task, or gain host privileges.
- */
-function locateHook(view: WorkloadStateView, row: VolumeRow): BackupGrant["hook"] {
-  const command = row.spec.Labels[BACKUP_LABELS.hook];
-  if (!command) return undefined;
-  const tasks = listHookTasks(view, row);
-  const task = tasks.find(
-    (one) =>
-      !hasTaskHostAccess(view, one) ||
-      one.spec.ContainerSpec?.Labels?.[BACKUP_LABELS.hook] === command,
-  );
-  if (task !== undefined) return { taskId: task.id, container: findMountingContainer(task, row) };
-  return {
-    error:
-      tasks[0] === undefined
-        ? "the hook cannot run, because no running task uses the volume"
-        : `service ${tasks[0].serviceName} has host privileges, such as a bind mount, so the hook runs only if its container has the same ${BACKUP_LABELS.hook} label`,
-  };
-}
-
-/** Lists the running tasks that use a volume and belong to its tenant. */
-function listHookTasks(view: WorkloadStateView, row: VolumeRow): readonly TaskRow[] {
-  const tenant = getVolumeTenant(row);
-  return listVolumeTasks(view, row).filter(({ status, desiredState, serviceId }) => {
-    const service = view.services.get(serviceId);
-    const isOwn = tenant === "" || (service !== undefined && getVolumeTenant(service) === tenant);
-    return isOwn && status.state === "running" && desiredState === "running";
-  });
-}
-
-/** Returns the name of the first container that mounts a volume. */
-function findMountingContainer({ spec, volumes }: TaskRow, row: VolumeRow): string {
-  const name = volumes?.find(({ volumeId }) => volumeId === row.id)?.name;
-  const { ContainerSpec: main = {}, Sidecars = [] } = spec;
-  const container = [main, ...Sidecars].find(({ Mounts = [] }) =>
-    Mounts.some(({ Type, Source }) => Type === "task" && Source === name),
-  );
-  return getContainerName(container ?? main);
 }

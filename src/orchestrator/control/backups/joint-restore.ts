@@ -6,9 +6,9 @@ import {
   getActiveBackupJob,
   getVolumeDisplayName,
   getVolumeTenant,
-  isEngineManagedVolume,
   isVolumeHeld,
   RESTORE_HOLD_REASONS,
+  supportsBackups,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -26,7 +26,7 @@ export function describeCompanions(
   const tenant = getVolumeTenant(row);
   const { rows } = findCompanions(view, row);
   return rows
-    .filter((other) => getVolumeTenant(other) === tenant && isEngineManagedVolume(other))
+    .filter((other) => getVolumeTenant(other) === tenant && supportsBackups(other))
     .map((other) => {
       const job = getActiveBackupJob(other, now);
       const isRestoring = job?.kind === "restore";

@@ -1,4 +1,6 @@
 // Users' requests for backups and restores. The volume's node finds them in its assignments.
+
+import { formatGoJsonTime } from "../../../lib/platform/index.ts";
 import {
   BACKUP_LEASE_MS,
   type BackupJob,
@@ -8,13 +10,14 @@ import {
   getActiveBackupJob,
   getVolumeDisplayName,
   getVolumeLocalName,
-  isEngineManagedVolume,
-  isHeldAfterFailedRestore,
   type NodeRow,
+  predatesBackup,
   protectStaleCopies,
   RESTORE_HOLD_REASONS,
+  supportsBackups,
   UNSUPPORTED_BACKUP_MESSAGE,
   type VolumeRow,
+  withRecovery,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { isAbsentFromNode, omitStoreMetadata } from "../../plan/index.ts";
@@ -28,7 +31,8 @@ import {
   meetsConstraints,
 } from "../volumes/companions.ts";
 import { rebindVolumes } from "../volumes/rebind.ts";
-import { checkVolumeIsIdle } from "../volumes/references.ts";
+import { checkVolumeIsIdle, isDataMissing } from "../volumes/references.ts";
+import { buildHold } from "./shared-stop.ts";
 
 export function requestBackupJob(
   tx: Transaction,
@@ -37,7 +41,7 @@ export function requestBackupJob(
   const { volumeId, kind, backupId, replaces, allowsEarlierNamespace, node: nodeName } = request;
   const isRetry = kind === "restore" && releaseFailedRestore(tx, requireVolume(tx.view, volumeId));
   const stored = requireVolume(tx.view, volumeId);
-  if (!isEngineManagedVolume(stored)) throw createBadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
+  if (!supportsBackups(stored)) throw createBadRequestError(UNSUPPORTED_BACKUP_MESSAGE);
   const target = kind === "restore" && nodeName ? findNode(tx.view, nodeName) : undefined;
   const isNew = kind === "restore" && stored.binding === undefined;
   const node = target ?? (isNew ? chooseNode(tx, stored) : requireVolumeNode(tx.view, stored));
@@ -50,14 +54,17 @@ export function requestBackupJob(
   const isMove = node.id !== previousNodeId;
   if (isMove) moveForRestore(tx, stored, node);
   const row = requireVolume(tx.view, volumeId);
-  checkCanStartJob(row, tx.now);
+  checkCanStartJob(kind === "restore" ? withRecovery(row, undefined) : row, tx.now);
+  // The new node may have a directory of that name, on which the tasks would start at once.
+  const movesDirectory = isMove && row.spec.HostPath !== undefined;
+  const holds = isRetry || movesDirectory || row.backup?.recovery !== undefined;
   const job: BackupJob = {
     id: generateSwarmId(tx.context.platform.random),
     kind,
     nodeId: node.id,
     expiresAt: tx.now + BACKUP_LEASE_MS,
     ...(backupId && { backupId: checkBackupId(backupId) }),
-    ...(isRetry && { holds: true }),
+    ...(holds && { holds }),
     ...(replaces && { replaces }),
     ...(request.needsOwnBackup && { needsOwnBackup: true }),
     ...(allowsEarlierNamespace && { allowsEarlierNamespace }),
@@ -66,17 +73,18 @@ export function requestBackupJob(
   const isLost = kind === "restore" && isAbsentFromNode(row, node);
   tx.put("volumes", {
     ...omitStoreMetadata(isLost ? protectStaleCopies(row) : row),
+    ...(holds && { hold: buildHold(job, job.expiresAt) }),
     ...(isRetry && { hold: { id: job.id, reason: RESTORE_HOLD_REASONS.remaining } }),
-    backup: { ...row.backup, job },
+    backup: { ...row.backup, job, ...(movesDirectory && { recovery: { id: job.id } }) },
   });
   return job.id;
 }
 
 /** Removes the hold that a failed restore has left. Returns false if there is none. */
 export function releaseFailedRestore(tx: Transaction, row: VolumeRow): boolean {
-  if (!isHeldAfterFailedRestore(row)) return false;
-  const { hold: _hold, ...released } = omitStoreMetadata(row);
-  tx.put("volumes", released);
+  const { hold, ...released } = row;
+  if (hold?.reason !== RESTORE_HOLD_REASONS.failed) return false;
+  tx.put("volumes", omitStoreMetadata(withRecovery(released, row.backup?.recovery)));
   return true;
 }
 
@@ -88,12 +96,16 @@ export function requireVolume(view: WorkloadStateView, id: string): VolumeRow {
 
 /** Throws unless a job can start on a volume. */
 export function checkCanStartJob(row: VolumeRow, now: number): void {
+  checkHasNoJob(row, now);
+  checkVolumeIsIdle(row, now);
+}
+
+export function checkHasNoJob(row: VolumeRow, now: number): void {
   const job = getActiveBackupJob(row, now);
   if (job !== undefined)
     throw createPreconditionError(
       `a ${job.kind} of volume ${formatVolumeReference(row)} is in progress; try again when it has ended`,
     );
-  checkVolumeIsIdle(row, now);
 }
 
 function requireVolumeNode(view: WorkloadStateView, row: VolumeRow): NodeRow {
@@ -144,7 +156,7 @@ function moveForRestore(tx: Transaction, row: VolumeRow, node: NodeRow): void {
   const name = formatVolumeReference(row);
   const current = tx.view.nodes.get(row.binding?.nodeId ?? "");
   const isReachable = current !== undefined && current.status.state !== "down";
-  if (isReachable && !isAbsentFromNode(row, current))
+  if (isReachable && !isDataMissing(tx.view, row, current))
     throw createPreconditionError(
       `volume ${name} has its data on node ${getNodeHostname(current)}; use kvorum volume move`,
     );
@@ -154,7 +166,7 @@ function moveForRestore(tx: Transaction, row: VolumeRow, node: NodeRow): void {
   // A lost node cannot finish its job, so the job's hold goes with it.
   const { hold, ...released } = row;
   const isAbandoned = !isReachable && hold?.id === row.backup?.job?.id;
-  if (isReachable) checkCanStartJob(row, tx.now);
+  if (isReachable) checkCanStartJob(withRecovery(row, undefined), tx.now);
   rebindVolumes(tx, [isAbandoned ? released : row], node);
 }
 
@@ -173,5 +185,8 @@ function describeTakenName(row: VolumeRow, target: NodeRow, current: NodeRow | u
   const mayBeLastCopy = current === undefined || isAbsentFromNode(row, current);
   const reference = `${getVolumeDisplayName(row)}@${stale.hostname}`;
   const command = `kvorum volume rm ${mayBeLastCopy ? "--force " : ""}${reference}`;
-  return `${subject}, which may be newer or older than the backup; choose another node, use the copy with kvorum volume adopt, or export and then delete the copy with ${command} and try again`;
+  const dated = `${subject} from ${formatGoJsonTime(stale.since)}`;
+  if (predatesBackup(row, stale))
+    return `${dated}, which is older than the last backup; delete the copy with ${command} and try again`;
+  return `${dated}, which may be newer than the last backup; choose another node, use the copy with kvorum volume adopt, or export and then delete the copy with ${command} and try again`;
 }

@@ -9,10 +9,10 @@ import {
   getVolumeDisplayName,
   getVolumeTenant,
   hasBackupLabels,
-  isEngineManagedVolume,
   isTransferActive,
   isVolumeHeld,
   RESTORE_HOLD_REASONS,
+  supportsBackups,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
@@ -34,7 +34,7 @@ export function listBackupCompanions(
     (other) =>
       other.binding?.nodeId === row.binding?.nodeId &&
       getVolumeTenant(other) === getVolumeTenant(row) &&
-      isEngineManagedVolume(other),
+      supportsBackups(other),
   );
 }
 
@@ -47,7 +47,7 @@ export function requestCompanionBackups(tx: Transaction, row: VolumeRow): void {
   if (schedule === undefined) return;
   for (const other of listUnheldCompanions(tx, row)) {
     if (!canShareStop(other) || other.spec.Labels[BACKUP_LABELS.schedule] !== schedule) continue;
-    if (isTransferActive(other)) continue;
+    if (isTransferActive(other) || other.backup?.recovery !== undefined) continue;
     if (getActiveBackupJob(other, tx.now) !== undefined || isAbsentFromNode(other, node)) continue;
     const job: BackupJob = {
       id: generateSwarmId(tx.context.platform.random),

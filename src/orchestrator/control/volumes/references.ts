@@ -1,3 +1,4 @@
+import { findPart, readError } from "../../../model/index.ts";
 import {
   describeFailedRestore,
   findStaleCopies,
@@ -11,6 +12,7 @@ import {
   isVolumeHeld,
   listSlotStorage,
   type NodeRow,
+  normalizeMountPath,
   type ServiceRow,
   type StaleVolumeCopy,
   type TaskRow,
@@ -18,7 +20,13 @@ import {
   type VolumeRow,
 } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
-import { isTaskScheduled, isTaskTerminal, usesVolumes } from "../../plan/index.ts";
+import {
+  isAbsentFromNode,
+  isRunning,
+  isTaskScheduled,
+  isTaskTerminal,
+  usesVolumes,
+} from "../../plan/index.ts";
 import { createBadRequestError, createNotFoundError, createPreconditionError } from "../errors.ts";
 import { listRows } from "../references.ts";
 
@@ -69,6 +77,19 @@ export function listVolumeTasks(view: WorkloadStateView, row: VolumeRow): readon
     const service = view.services.get(task.serviceId);
     const storage = service ? listSlotStorage(service, task, view.nodes.get(nodeId)) : [];
     return storage.some((one) => one.localName === localName);
+  });
+}
+
+/** Reports whether a volume's node lacks its data. */
+export function isDataMissing(view: WorkloadStateView, row: VolumeRow, node: NodeRow): boolean {
+  const path = row.spec.HostPath;
+  if (path === undefined) return isAbsentFromNode(row, node);
+  // Nodes do not list directories. One is missing on a replaced machine, or if a task says so.
+  const isNewMachine = (row.backup?.series?.agentId ?? node.agentId) !== node.agentId;
+  if (isNewMachine && !listVolumeTasks(view, row).some(isRunning)) return true;
+  return view.tasksOfNode(node.id).some((task) => {
+    const reason = !isTaskTerminal(task) && findPart(readError(task.status), "directory-missing");
+    return reason && normalizeMountPath(String(reason.Params?.["text"])) === path;
   });
 }
 

@@ -246,8 +246,11 @@ function describeUse(
   const isRequired = row.binding !== undefined && (isBackedUp || !isPerNode);
   const used = isRequired && row.data !== "required" ? { ...row, data: "required" as const } : row;
   if (storage === undefined || !draft.isCurrent(task)) return used;
-  if (row.service !== spec.Name && row.service !== "") return used;
   const current = buildSlotVolumeSpec(row.id, storage, spec);
+  // Of the services that share a directory, the one with backup labels describes it.
+  const addsBackups =
+    storage.kind === "bind" && !hasBackupLabels(row) && hasBackupLabels({ ...row, spec: current });
+  if (row.service !== spec.Name && row.service !== "" && !addsBackups) return used;
   const isCurrent = row.service === spec.Name && deepEqual(current, row.spec);
   return isCurrent ? used : { ...used, spec: current, service: spec.Name };
 }

@@ -155,5 +155,10 @@ function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: strin
 
 function suggestRestore(rows: readonly VolumeRow[]): Explanation {
   const names = rows.map(formatVolumeReference).join(" ");
-  return explain("fix-restore", { command: `kvorum volume restore --node NODE ${names}` });
+  const savedAt = Math.min(...rows.map(({ backup }) => backup?.savedAt ?? 0));
+  return explain("fix-restore-since", {
+    // biome-ignore lint/style/noRestrictedGlobals: converts a time without reading the clock
+    text: new Date(savedAt).toISOString(),
+    command: `kvorum volume restore --node NODE ${names}`,
+  });
 }

@@ -8,6 +8,7 @@ import {
   type NodeRow,
   toVolumeNodeRef,
   type VolumeRow,
+  withRecovery,
 } from "../../../model/workload/index.ts";
 import type { Steps } from "../steps.ts";
 import { replaceEmptyClaimVolumes } from "./claims.ts";
@@ -25,8 +26,11 @@ export function* mergeVolumes(restore: Restore): Steps {
   for (const row of listRows(restore.restored, "volumes")) {
     yield 1;
     const current = restore.current.objects.rows.volumes.get(row.id);
-    if (current === undefined) continue;
-    const merged = keepBackups(endTransfer(row, current), current);
+    const kept = current === undefined ? row : keepBackups(endTransfer(row, current), current);
+    const saved = row.backup?.recovery;
+    // The snapshot's hook may have run since, and would now replace newer data with its dump.
+    const recovery = current?.backup ? current.backup.recovery : saved && { id: saved.id };
+    const merged = saved || recovery ? withRecovery(kept, recovery) : kept;
     if (merged !== row) putRow(restore, "volumes", merged);
   }
 }

@@ -82,7 +82,7 @@ const ROUTES = {
     PUT /v1/volume/import/*name; GET,DELETE /v1/volume/transfer/*name;
     GET /v1/volumes; GET,DELETE /v1/volume/info/*name; POST /v1/volume/adopt;
     POST /v1/backup/init; GET /v1/backups; GET /v1/backup/archive/*id; GET /v1/backup/volumes;
-    POST /v1/volume/backup/*id; POST /v1/volume/restore/*id;
+    POST /v1/volume/backup/*id; POST /v1/volume/restore/*id; POST /v1/volume/confirm/*id;
     GET /v1/notify; PUT,DELETE /v1/notify/receiver/*name; POST /v1/notify/test/*name;
     PUT,DELETE /v1/notify/silence/*match;
     PUT,DELETE /v1/kv-history/rule/*key; DELETE /v1/kv-history/versions/*key;
@@ -123,7 +123,7 @@ const METHODS = {
     Network.Remove; Network.Prune; Cluster.Update; Cluster.Restrict;
     Delivery.Authorize; Transfer.Start; Transfer.Get; Transfer.Cancel;
     Volume.List; Volume.Adopt; Volume.Remove; Workload.Summarize;
-    Backup.Authorize; Backup.Request; Backup.Status; Kubelet.Locate;
+    Backup.Authorize; Backup.Confirm; Backup.Request; Backup.Status; Kubelet.Locate;
     Notify.List; Notify.SetReceiver; Notify.DeleteReceiver; Notify.Test; Notify.SetSilence;
     Notify.DeleteSilence; Application.List; Application.Describe; History.Retain; History.Purge;
     Swarm.TakeLogs; Operator.RaftTrace; Operator.Keyring; Operator.RaftRemovePeer;
@@ -140,7 +140,7 @@ const METHODS = {
   `,
   own: `
     Transfer.Sync; Delivery.Request; Delivery.Offer; Delivery.Keep;
-    Backup.Begin; Backup.Renew; Backup.Finish;
+    Backup.Begin; Backup.Renew; Backup.Finish; Backup.BeginRecovery; Backup.FinishRecovery;
     Swarm.Report; Swarm.Assignments; Swarm.JoinVersion; Swarm.Networks; Swarm.RenewToken;
     Swarm.TellLogs; Swarm.Traffic; Swarm.Attach; Swarm.NameAttached; Swarm.Detach; Swarm.Retire;
     Swarm.StaleNodes;

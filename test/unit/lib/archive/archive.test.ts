@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { Readable } from "node:stream";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
 import type { Entry } from "../../../../src/lib/archive/entry.ts";
@@ -78,6 +79,19 @@ describe("an archive of a tree", () => {
       assert.deepEqual([entry.uid, entry.gid], [7, 8]);
     await extract(remapped, archive);
     assert.equal(statSync(tree.root).uid, uid);
+  });
+
+  it("marks an export as inconsistent if a file changes after it was read", async () => {
+    using scratch = new Scratch();
+    const source = scratch.createTree("source", "echo 1 > early; seq 200000 > late");
+    for (const [at, change] of ["true", "echo 2 >> early"].entries()) {
+      const chunks: Buffer[] = [];
+      for (const chunk of new TreePacker(source).pack({ isMarked: true }))
+        if (chunks.push(chunk) === 1) runIn(source, change);
+      const extractor = new TreeExtractor(scratch.createTree(`copy${at}`), { keepsSetuid: true });
+      await extractor.extract(Readable.from(chunks));
+      assert.equal(extractor.isConsistent, change === "true");
+    }
   });
 
   it("reports a file that changes while it is read, and omits removed ones", async () => {

@@ -41,16 +41,21 @@ export const backupRoutes: readonly Route[] = [
     description: "List the backups in the repository, or those of one volume",
     parameters: [VOLUME],
     body: NO_BODY,
-    responses: { 200: "The backups, oldest first" },
+    responses: { 200: "The backups, oldest first. `X-Kvorum-Incomplete` says why any are omitted" },
     async handle(call, context) {
+      const headers: string[] = [];
+      const list = (store: BackupStore): ReturnType<BackupStore["list"]> =>
+        store.list(call.caller, (problem) =>
+          headers.push("X-Kvorum-Incomplete", problem.replace(/[^ -~]/g, "?")),
+        );
       if (call.query.get("volume") === "")
-        return toResponse(await (await openWholeRepository(call, context)).list(call.caller));
+        return toResponse(await list(await openWholeRepository(call, context)), headers);
       const request = { target: call.query.get("volume"), options: getOptions(call) };
       const [volume] = unwrapControlResult(
         await context.backend.call("Backup.Status", request, call.onGone),
       );
-      const backups = await requireRepository(context).list(call.caller);
-      return toResponse(volume === undefined ? [] : listVolumeBackups(backups, volume));
+      const backups = await list(requireRepository(context));
+      return toResponse(volume === undefined ? [] : listVolumeBackups(backups, volume), headers);
     },
   },
   {
@@ -107,6 +112,20 @@ export const backupRoutes: readonly Route[] = [
         allowsEarlierNamespace: call.query.has("earlier-namespace"),
       }),
   },
+  {
+    method: "POST",
+    path: "/v1/volume/confirm/*id",
+    description: "Let tasks start on a restored volume",
+    parameters: [VOLUME_ID, queryParam("hook", "presence", "First run its current restore hook")],
+    body: NO_BODY,
+    responses: { 200: "The restore is confirmed" },
+    async handle(call, { backend }) {
+      const request = { volumeId: call.name, runsHook: call.query.has("hook") };
+      const options = getOptions(call);
+      unwrapControlResult(await backend.call("Backup.Confirm", { ...request, options }));
+      return emptyResponse(200);
+    },
+  },
 ];
 
 /** The repository is this datacenter's, so no other may authorize a call. */
@@ -148,6 +167,6 @@ function requireRepository({ agent }: RouteContext): BackupStore {
   throw new KvorumError("bad-request", "backup.repository is not set on this agent");
 }
 
-function toResponse(value: object): RouteResponse {
-  return jsonResponse(JSON.stringify(value));
+function toResponse(value: object, headers?: readonly string[]): RouteResponse {
+  return jsonResponse(JSON.stringify(value), headers);
 }

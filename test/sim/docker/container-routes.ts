@@ -12,7 +12,7 @@ import {
   STDOUT,
   StreamedResponse,
 } from "./route.ts";
-import { runVolumeWorker } from "./volume-worker.ts";
+import { runRestoreHook, runVolumeWorker } from "./volume-worker.ts";
 
 export const CONTAINER_ROUTES: Routes = {
   "GET /containers/json": listContainers,
@@ -34,7 +34,8 @@ export const CONTAINER_ROUTES: Routes = {
   },
   "POST /containers/*/attach": ({ engine, target }) => {
     const container = engine.getContainer(target);
-    return new StreamedResponse((sink) => runVolumeWorker(engine, container, sink));
+    const run = container.name.startsWith("kvorum-restore-") ? runRestoreHook : runVolumeWorker;
+    return new StreamedResponse((sink) => run(engine, container, sink));
   },
   "GET /containers/*/logs": streamLogs,
   "GET /containers/*/stats": (call) => ({ id: getRunning(call).id }),
@@ -121,7 +122,10 @@ function inspectContainer(container: SimContainer): object {
 }
 
 function describeHostConfig({ config }: SimContainer): object {
-  return { NetworkMode: config.HostConfig?.NetworkMode ?? "bridge" };
+  return {
+    NetworkMode: config.HostConfig?.NetworkMode ?? "bridge",
+    Mounts: config.HostConfig?.Mounts,
+  };
 }
 
 function describeMounts({ mounts }: SimContainer): readonly object[] {

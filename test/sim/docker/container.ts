@@ -17,6 +17,7 @@ export interface ContainerConfig {
   readonly Image: string;
   readonly Labels?: Labels;
   readonly Env?: readonly string[];
+  readonly Cmd?: readonly string[];
   readonly StopSignal?: string;
   readonly Healthcheck?: {
     readonly Test?: readonly string[];

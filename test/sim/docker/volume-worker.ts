@@ -1,7 +1,9 @@
-// The program that copies a volume in a move. It speaks the real worker's protocol to its agent.
+// The programs that copy and repair volumes. They speak the real protocols to their agent.
+
 import type { WorkerEvent, WorkerRequest } from "../../../src/agent/transfer/worker-jobs.ts";
 import { encodeDockerFrame } from "../../../src/lib/docker-client/index.ts";
 import type { Scheduler } from "../engine/scheduler.ts";
+import { listeningWorkers } from "../world/backups/link.ts";
 import type { SimContainer } from "./container.ts";
 import type { SimEngine } from "./engine.ts";
 import { type ResponseSink, STDOUT } from "./route.ts";
@@ -12,6 +14,9 @@ interface Worker {
   print(event: WorkerEvent): void;
 }
 
+/** The record that makes a copy unusable, because its program was running while it was read. */
+export const TORN = "torn";
+const stagedContents = new WeakMap<string[], readonly string[]>();
 const LINK_FAILURE_CHANCE = 0.1;
 /** The senders of each world that wait for a receiver, by the key of their link. */
 const sendersByWorld = new WeakMap<Scheduler, Map<string, Worker>>();
@@ -35,13 +40,13 @@ export function runVolumeWorker(
     void container.waitForExit().then(() => sink.end());
     if (container.state !== "running") return;
     const { job, listen }: WorkerRequest = JSON.parse(line.toString());
-    if (job.kind === "send") {
+    if (job.kind === "send" && job.isCopy) {
       senders.set(listen.key, worker);
       worker.print({ endpoint: { ...listen, port: engine.allocatePort() } });
     } else if (job.kind === "copy") {
       copy(engine, senders.get(job.from.key), worker);
       senders.delete(job.from.key);
-    } else engine.scheduler.fail("simulated engine", `the job ${job.kind} is not simulated`);
+    } else runBackupJob(engine, worker, { job, listen });
   });
 }
 
@@ -58,5 +63,50 @@ function copy({ random }: SimEngine, sender: Worker | undefined, receiver: Worke
     if (isComplete) receiver.contents.push(...records.slice(-1));
     for (const worker of [sender, receiver])
       worker.print(isComplete ? { warnings: [] } : { error: "the copy was interrupted" });
+  });
+}
+
+function runBackupJob(
+  engine: SimEngine,
+  { container, contents, print }: Worker,
+  { job, listen }: Pick<WorkerRequest, "job" | "listen">,
+): void {
+  const finish = (event: WorkerEvent): void =>
+    container.after(engine.random.between(10, 500), () => print({ ...event, warnings: [] }));
+  if (job.kind === "commit") contents.splice(0, Infinity, ...(stagedContents.get(contents) ?? []));
+  if (job.kind !== "send" && job.kind !== "stage")
+    return finish({ isEmpty: contents.length === 0 });
+  const isInUse = engine
+    .listRunning()
+    .some((one) => !one.isHelper && one.mounts.some(({ volume }) => volume?.contents === contents));
+  const records = isInUse ? [...contents, TORN] : [...contents];
+  listeningWorkers.set(listen.key, {
+    records,
+    finish(received = records) {
+      stagedContents.set(contents, [...received, "restored"]);
+      finish({ isConsistent: !received.includes(TORN) });
+    },
+  });
+  print({ endpoint: { ...listen, port: engine.allocatePort() } });
+}
+
+/** Repairs a torn copy after a while, unless the hook is `false`. */
+export function runRestoreHook(
+  engine: SimEngine,
+  container: SimContainer,
+  sink: ResponseSink,
+): void {
+  const contents = container.mounts[0]?.volume?.contents ?? [];
+  sink.onClose(() => container.exit(1));
+  engine.onEvent((event) => {
+    if (event.type !== "container" || event.container !== container) return;
+    if (event.action === "die" || event.action === "destroy") sink.end();
+    if (event.action !== "start") return;
+    container.after(engine.random.between(100, 3000), () => {
+      const exitCode = container.config.Cmd?.[0] === "false" ? 1 : 0;
+      if (exitCode === 0) contents.splice(0, Infinity, "repaired");
+      sink.write(encodeDockerFrame(STDOUT, Buffer.from(`${exitCode}\n`)));
+      container.exit(0);
+    });
   });
 }

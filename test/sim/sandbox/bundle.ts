@@ -17,6 +17,11 @@ const substitutions: Plugin = {
         ? { path: join(ROOT, "test/sim/world/slow-terms.ts") }
         : undefined,
     );
+    onResolve({ filter: /^\.\/(restic|link)\.ts$/ }, ({ path, resolveDir }) =>
+      /(agent\/backup|lib\/archive)$/.test(resolveDir)
+        ? { path: join(ROOT, "test/sim/world/backups", path) }
+        : undefined,
+    );
     onResolve({ filter: /^[^./]/ }, ({ path }) =>
       BUNDLED_PACKAGES.test(path) ? undefined : { path, external: true },
     );

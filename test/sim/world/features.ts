@@ -1,4 +1,5 @@
 import { engineFaultsFeature, engineFeature } from "../docker/feature.ts";
+import { backupsFeature } from "./backups/feature.ts";
 import { catalogFeature } from "./discovery/catalog.ts";
 import { localAgentFeature } from "./discovery/local-agent.ts";
 import { registrationsFeature } from "./discovery/services.ts";
@@ -33,6 +34,7 @@ export const FEATURES: readonly Feature[] = [
   mirrorsFeature,
   expiryFeature,
   volumesFeature,
+  backupsFeature,
   registrationsFeature,
   ...FRONT_END_FEATURES,
   // The final checks of these features change the cluster, so they come last.

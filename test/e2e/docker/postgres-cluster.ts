@@ -13,7 +13,15 @@ import { Host } from "./host.ts";
 
 const POSTGRES = findCurrentProgram("postgres");
 const BIN = dirname(POSTGRES ?? "");
-const PROGRAMS = ["postgres", "initdb", "psql", "pg_dump", "pg_isready"];
+const PROGRAMS = [
+  "postgres",
+  "initdb",
+  "psql",
+  "pg_dump",
+  "pg_basebackup",
+  "pgbench",
+  "pg_isready",
+];
 
 /** The program that these tests need and this machine lacks, if any. */
 export const missingForPostgres: string | undefined =
@@ -21,6 +29,7 @@ export const missingForPostgres: string | undefined =
 /** Has busybox too. Like the official image, it runs `initdb` once and stops in fast mode. */
 export const POSTGRES_IMAGE = "postgres:test";
 export const POSTGRES_DATA = "/var/lib/postgresql/data";
+export const POSTGRES_ENV = { PATH: `${BIN}:/bin`, PGDATA: POSTGRES_DATA, PGUSER: "postgres" };
 
 const FILES = {
   "etc/passwd": "root:x:0:0::/:/bin/sh\npostgres:x:999:999::/tmp:/bin/sh\n",
@@ -175,7 +184,10 @@ export class WriteLoad implements AsyncDisposable {
 }
 
 /** PostgreSQL's files keep their paths, because its build looks for them there. */
-async function buildPostgresArchive(directory: string): Promise<string> {
+export async function buildPostgresArchive(
+  directory: string,
+  extra: { readonly programs?: readonly string[]; readonly files?: readonly string[] } = {},
+): Promise<string> {
   const archive = join(directory, "postgres.tar");
   const root = join(directory, "image");
   await buildBusyboxArchive(archive);
@@ -184,13 +196,15 @@ async function buildPostgresArchive(directory: string): Promise<string> {
     writeFileSync(join(root, name), text, { mode: 0o755 });
   }
   execFileSync("tar", ["-C", root, "-rf", archive, ...Object.keys(FILES)]);
-  const programs = PROGRAMS.map((name) => join(BIN, name));
+  const programs = [...PROGRAMS.map((name) => join(BIN, name)), ...(extra.programs ?? [])];
   const modules = ["plpgsql", "dict_snowball"].map((name) => join(BIN, `../lib/${name}.so`));
   const libraries =
     execFileSync("ldd", programs, { encoding: "utf8" }).match(/\/\S+(?= \()/g) ?? [];
   const share = execFileSync(join(BIN, "pg_config"), ["--sharedir"], { encoding: "utf8" }).trim();
   const unused = ["doc", "man", "terminfo", "locale", "icu"].map((name) => `--exclude=${name}`);
-  const paths = new Set([...programs, ...modules, ...libraries, share].map(normalize));
+  const paths = new Set(
+    [...programs, ...modules, ...libraries, share, ...(extra.files ?? [])].map(normalize),
+  );
   const relative = [...paths].map((path) => path.slice(1));
   execFileSync("tar", ["-C", "/", "--dereference", ...unused, "-rf", archive, ...relative]);
   return archive;

@@ -37,7 +37,7 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
   const { client, target, view } = request;
   const options = await readDeletion(request);
   const { object, isRemoved } = await client.delete({ target, ...options, evict: false });
-  if (!options.dryRun) await waitForFinishedPodRemoval(request, object);
+  if (!options.dryRun) await waitForPodRemoval(request, object);
   if (!isRemoved) return view.present(await convertDeleted(request, object));
   const { group, plural } = getResourceInfo(target.kind);
   const details = { name: target.name, group, kind: plural, uid: object.metadata.uid };
@@ -45,16 +45,20 @@ export async function deleteObject(request: ApiRequest): Promise<object> {
 }
 
 /**
- * Waits until the controller has removed a finished standalone pod. Kubernetes removes one at once,
- * so scripts reuse its name right after `kubectl run --rm`. Does nothing for other objects.
+ * Waits until the controller has removed a force-deleted pod, or a finished standalone one.
+ * Kubernetes removes them at once, so scripts reuse their names right away, as after
+ * `kubectl run --rm`. Does nothing for other objects.
  */
-async function waitForFinishedPodRemoval(
+async function waitForPodRemoval(
   { clock, getLocalRows }: ApiRequest,
   object: VersionedObject,
 ): Promise<void> {
-  const { uid, finalizers, ownerReferences } = object.metadata;
-  if (object.kind !== "Pod" || finalizers?.length || ownerReferences?.length) return;
-  if (object.status?.phase !== "Succeeded" && object.status?.phase !== "Failed") return;
+  const { uid, finalizers, ownerReferences, deletionGracePeriodSeconds } = object.metadata;
+  if (object.kind !== "Pod" || finalizers?.length) return;
+  const isFinished = object.status?.phase === "Succeeded" || object.status?.phase === "Failed";
+  const isForced =
+    deletionGracePeriodSeconds === 0 && object.spec.terminationGracePeriodSeconds > 0;
+  if (!isForced && (!isFinished || ownerReferences?.length)) return;
   const deadline = clock.now() + MAX_POD_REMOVAL_WAIT_MS;
   const id = getResourceId(object);
   while (getLocalRows().get(id)?.object.metadata.uid === uid && clock.now() < deadline)

@@ -6,6 +6,14 @@ import { findCustomResource } from "./custom/resources.ts";
 import { SERVED_RESOURCES, type ServedResource, type Subresource } from "./resources.ts";
 import { FINALIZE_VIEW, type ResourceView, SCALE_VIEW } from "./views.ts";
 
+const UNSERVED_POD_SUBRESOURCES = new Map([
+  [
+    "ephemeralcontainers",
+    "Kvorum does not support ephemeral containers; use kubectl exec, or kubectl debug --copy-to",
+  ],
+  ["resize", "Kvorum cannot resize a running pod; change the resources in its template instead"],
+]);
+
 /** The collection, object or subresource that a URL path names. */
 export interface ResourceRoute {
   readonly target: ResourceTarget;
@@ -33,6 +41,8 @@ export function parseRoute(path: string, rows?: TreeView<ResourceRow>): Resource
     ) ??
     (rows && findCustomResource(rows, grouped ?? "", plural));
   const subresource = resource?.subresources.find((each) => each === child);
+  const refusal = resource?.kind === "Pod" ? UNSERVED_POD_SUBRESOURCES.get(child ?? "") : undefined;
+  if (refusal !== undefined) throw new StatusError(404, "NotFound", refusal, {});
   if (resource === undefined || subresource !== child || excess !== undefined)
     throw createPathNotFoundError();
   const hasValidScope = getResourceInfo(resource.kind).namespaced

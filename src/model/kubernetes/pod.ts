@@ -30,6 +30,7 @@ export interface PodSpec {
   readonly volumes?: readonly Volume[];
   readonly restartPolicy: "Always" | "OnFailure" | "Never";
   readonly terminationGracePeriodSeconds: number;
+  readonly tolerations?: readonly { readonly key?: string; readonly effect?: string }[];
   readonly activeDeadlineSeconds?: number;
   readonly dnsPolicy: "ClusterFirst" | "ClusterFirstWithHostNet" | "Default" | "None";
   readonly dnsConfig?: {

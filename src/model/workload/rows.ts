@@ -380,6 +380,8 @@ export interface TaskRow extends Row {
   readonly annotations?: Labels;
   /** Among equally ready tasks, scaling down removes the one with the lowest cost. Defaults to 0. */
   readonly deletionCost?: number;
+  /** When the task fails, in Unix milliseconds, if a user has edited its `ActiveDeadline`. */
+  readonly deadlineAt?: number;
   /** Keeps a new task unscheduled until the admission webhooks have reviewed its pod. */
   readonly needsAdmission?: boolean;
   /** Increases with each change to the labels, annotations or grace period that the node needs. */

@@ -7,6 +7,7 @@ import type {
   KubeObject,
   ObjectMeta,
   OwnerReference,
+  PodSpec,
 } from "../../model/kubernetes/index.ts";
 import {
   formatTime,
@@ -20,6 +21,7 @@ import type { ObjectOwner } from "../../model/workload/index.ts";
 import { EVENT_TTL_MS } from "./limits.ts";
 
 const HASH_LENGTH = 10;
+const TOLERATED_TAINTS = ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"];
 
 /** The namespaces that cannot be deleted. */
 export const PERMANENT_NAMESPACES = ["default", "kube-system", "kube-public"];
@@ -94,6 +96,17 @@ export function withoutFinalizer<T extends KubeObject>(object: T, name: string):
   const { finalizers = [], ...metadata } = object.metadata;
   const others = finalizers.filter((finalizer) => finalizer !== name);
   return { ...object, metadata: { ...metadata, ...(others.length > 0 && { finalizers: others }) } };
+}
+
+/** Adds the tolerations that clients expect on every pod. Nodes have no taints to tolerate. */
+export function withDefaultTolerations(spec: PodSpec): PodSpec {
+  const { tolerations = [] } = spec;
+  const evictions = tolerations.filter(({ effect }) => !effect || effect === "NoExecute");
+  const missing = TOLERATED_TAINTS.filter((taint) =>
+    evictions.every(({ key }) => key && key !== taint),
+  );
+  const rule = { operator: "Exists", effect: "NoExecute", tolerationSeconds: 300 };
+  return { ...spec, tolerations: [...tolerations, ...missing.map((key) => ({ key, ...rule }))] };
 }
 
 export function findCondition(

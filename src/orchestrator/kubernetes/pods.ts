@@ -1,20 +1,20 @@
 import { deriveUid } from "../../lib/platform/index.ts";
-import { deepEqual } from "../../lib/util/deep-equal.ts";
 import { memoizeByObject } from "../../lib/util/memoize.ts";
 import { getDelayEnd } from "../../lib/util/wall-time.ts";
 import {
+  API_ACCESS_VOLUME_NAME,
   type KubeObject,
   listContainers,
   type Pod,
   type PodSpec,
   type PodTemplateSpec,
   TASK_ID_ANNOTATION,
+  withApiAccess,
 } from "../../model/kubernetes/index.ts";
 import { getSchemaForKind, normalizeObject } from "../../model/kubernetes/schema/index.ts";
 import {
   getInstanceName,
   getOrdinalHostname,
-  getTaskLabels,
   getTaskReadyTime,
   isTaskNodeUnreachable,
   type TaskRow,
@@ -24,19 +24,18 @@ import {
   evictTask,
   isTaskLive,
   isTaskTerminal,
-  omitStoreMetadata,
   shouldTaskRun,
 } from "../plan/index.ts";
 import { findAdmittedTemplate } from "./admitted-templates.ts";
 import { recordCreationFailure } from "./events.ts";
 import { PROPAGATION_FINALIZERS } from "./garbage.ts";
-import { MAX_TERMINATION_GRACE_SECONDS } from "./limits.ts";
 import {
   findController,
   hashValue,
   isTerminating,
   toControllerReference,
   withAnnotation,
+  withDefaultTolerations,
   withMetadata,
 } from "./objects.ts";
 import { findService } from "./orphans.ts";
@@ -46,11 +45,16 @@ import { findPodTask, isControllerCreatedPod, isPodOfTask } from "./pod-tasks.ts
 import type { ReconcileContext } from "./reconcile-context.ts";
 import { reportMissingToken } from "./service-accounts.ts";
 import type { Steps } from "./steps.ts";
+import {
+  isForced,
+  putTask,
+  stopForDeletion,
+  syncTaskMetadata,
+  withDeletionGrace,
+} from "./task-edits.ts";
 import { releasePod } from "./workloads/pod-owners.ts";
 import { getTaskRevision } from "./workloads/template-revision.ts";
 import { syncService } from "./workloads/workloads.ts";
-
-const DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost";
 
 /** The owner and contents of the Pod object for a task. */
 export interface PodOwnerAndTemplate {
@@ -182,7 +186,9 @@ function createPod(
 ): Pod {
   const template = findAdmittedTemplate(task.spec) ?? original;
   const hostname = task.spec.Instance?.Suffix === "ordinal" ? name : getOrdinalHostname(task);
-  const spec = { ...applyPodDefaults(template.spec), ...(hostname && { hostname }) };
+  const hasToken = task.spec.Volumes?.some(({ Name }) => Name === API_ACCESS_VOLUME_NAME);
+  const defaulted = applyPodDefaults(hasToken ? withTokenMount(template.spec) : template.spec);
+  const spec = { ...defaulted, ...(hostname && { hostname }) };
   const header = pass.buildHeader("Pod", name, {
     uid: deriveUid(task.id),
     generateName: `${task.spec.Instance?.Prefix}-`,
@@ -200,8 +206,12 @@ function createPod(
  */
 const applyPodDefaults = memoizeByObject(
   (spec: PodSpec): PodSpec =>
-    normalizeObject({ spec }, getSchemaForKind("v1", "Pod"))["spec"] as PodSpec,
+    normalizeObject({ spec: withDefaultTolerations(spec) }, getSchemaForKind("v1", "Pod"))[
+      "spec"
+    ] as PodSpec,
 );
+
+const withTokenMount = memoizeByObject((spec: PodSpec): PodSpec => withApiAccess(spec, undefined));
 
 function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined): Pod {
   const nodeName = pass.getNodeName(task?.nodeId ?? "");
@@ -216,32 +226,6 @@ function updatePod(pass: ReconcileContext, pod: Pod, task: TaskRow | undefined):
     reportMissingToken(pass, pod, task);
   }
   return updated;
-}
-
-/**
- * Copies a pod's labels and deletion cost to its task, for Services and the planner. Annotations
- * can be large, so they are copied only if a file of the task shows them.
- */
-function syncTaskMetadata(pass: ReconcileContext, { metadata }: Pod, task: TaskRow): void {
-  const { labels = {}, annotations = {} } = metadata;
-  const shown = (task.spec.Volumes ?? []).flatMap(({ Files = [] }) =>
-    Files.flatMap(({ Metadata }) => Metadata ?? []),
-  );
-  const deletionCost = Number.parseInt(annotations[DELETION_COST_ANNOTATION] ?? "", 10) || 0;
-  const changes = {
-    ...(deletionCost !== (task.deletionCost ?? 0) && { deletionCost }),
-    ...(!deepEqual(labels, getTaskLabels(task)) && { labels }),
-    ...(shown.includes("annotations") &&
-      !deepEqual(annotations, task.annotations) && { annotations }),
-  };
-  if (Object.keys(changes).length === 0) return;
-  const changed = { ...task, ...changes };
-  putTask(pass, task, shown.length > 0 ? markEdited(changed) : changed);
-}
-
-/** Makes the servers send a task to its node again. */
-function markEdited(task: TaskRow): TaskRow {
-  return { ...task, edits: (task.edits ?? 0) + 1 };
 }
 
 /** Reports whether a task will never report its end, because its node was removed. */
@@ -282,24 +266,6 @@ function stopTask(pass: ReconcileContext, pod: Pod, task: TaskRow): void {
 }
 
 /**
- * Returns the task with the grace period that the pod's deletion asked for, or the same task if it
- * needs no change. Even a forced deletion leaves the containers a second to react to their signal.
- */
-function withDeletionGrace(task: TaskRow, { metadata, spec }: Pod): TaskRow {
-  const { deletionGracePeriodSeconds: seconds = spec.terminationGracePeriodSeconds } = metadata;
-  const isDefault =
-    seconds === spec.terminationGracePeriodSeconds && task.stopGraceMs === undefined;
-  const stopGraceMs = Math.min(Math.max(seconds, 1), MAX_TERMINATION_GRACE_SECONDS) * 1000;
-  const isSettled = isDefault || isTaskTerminal(task) || task.stopGraceMs === stopGraceMs;
-  return isSettled ? task : markEdited({ ...task, stopGraceMs });
-}
-
-function putTask(pass: ReconcileContext, stored: TaskRow, changed: TaskRow): void {
-  if (changed !== stored)
-    pass.write({ table: "tasks", seen: stored.modifyIndex, put: omitStoreMetadata(changed) });
-}
-
-/**
  * Removes a terminating pod once the store shows both that its task was told to stop and that the
  * task has stopped.
  */
@@ -311,10 +277,6 @@ function removeIfStopped(pass: ReconcileContext, pod: Pod, task: TaskRow | undef
     task.nodeId === "" ||
     (isForced(pod) && withDeletionGrace(task, pod) === task);
   if (isStopped && pod.metadata.finalizers === undefined) pass.remove(pod);
-}
-
-function isForced({ metadata, spec }: Pod): boolean {
-  return metadata.deletionGracePeriodSeconds === 0 && spec.terminationGracePeriodSeconds > 0;
 }
 
 /**
@@ -358,17 +320,6 @@ function* reconcileStandalonePod(pass: ReconcileContext, pod: Pod): Steps {
 function stopStandalonePod(pass: ReconcileContext, stored: Pod): void {
   const task = findPodTask(pass, stored);
   const pod = task === undefined || isPodFinished(stored) ? stored : updatePod(pass, stored, task);
-  if (task !== undefined) {
-    const reason = {
-      kind: "stopped",
-      at: pass.now,
-      by: "policy",
-      message: "the pod was deleted",
-    } as const;
-    const stopped: TaskRow = isTaskLive(task)
-      ? { ...task, desiredState: "shutdown", reason }
-      : task;
-    putTask(pass, task, withDeletionGrace(stopped, pod));
-  }
+  if (task !== undefined) putTask(pass, task, stopForDeletion(task, pod, pass.now));
   if (findService(pass, pod) === undefined) removeIfStopped(pass, pod, task);
 }

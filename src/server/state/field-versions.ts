@@ -177,7 +177,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   ...declareKept(4, TASK_SPECS, ["VolumeGroupChange"]),
   "tasks/labels": [3, "reject"],
   "tasks/annotations": [5, "keep"],
-  ...declareKept(7, ["tasks/"], ["deletionCost", "needsAdmission"]),
+  ...declareKept(7, ["tasks/"], ["deadlineAt", "deletionCost", "needsAdmission"]),
   "tasks/edits": [5, "omit"],
   ...declareKept(5, ["tasks/status.containers."], ["imageId", "lastExit.output"]),
   ...declareKept(5, TASK_SPECS, [
@@ -323,6 +323,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
     "topologySpreadConstraints.minDomains",
     "topologySpreadConstraints.matchLabelKeys",
   ]),
+  ...declareKept(7, POD_SPECS, ["tolerations"]),
   ...declareKept(5, TASK_SPECS, ["AdmittedTemplate"]),
   "resources/object.spec.podSelector": [4, "keep"],
   "resources/object.spec.policyTypes": [4, "keep"],

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { Deadline, type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
+import { type Logger, sleepUnlessAborted } from "../../../lib/platform/index.ts";
 import { crashOnBug } from "../../../lib/util/assert.ts";
 import { createChildAbortController, raceWithAbortSignal } from "../../../lib/util/async/abort.ts";
 import { getBackoffMs } from "../../../lib/util/async/backoff.ts";
@@ -191,17 +191,31 @@ export class TaskSupervisor implements TaskLifecycle {
   async #runToDeadline(signal: AbortSignal): Promise<TaskOutcome> {
     const { clock } = this.#options;
     const { ActiveDeadline } = this.#work.task.spec;
-    if (ActiveDeadline === undefined) return this.#runToEnd(signal);
     const { beganAt = clock.wall() } = this.#record;
-    await this.#save({ beganAt });
-    using deadline = new Deadline(clock, beganAt + ActiveDeadline / 1e6 - clock.wall(), signal);
+    if (ActiveDeadline !== undefined) await this.#save({ beganAt });
+    const specifiedAt = ActiveDeadline === undefined ? undefined : beganAt + ActiveDeadline / 1e6;
+    using deadline = createChildAbortController(signal);
+    let timer: Disposable | undefined;
+    let scheduledAt: number | undefined;
+    const followDeadline = (): void => {
+      const { deadlineAt = specifiedAt } = this.#work.task;
+      if (deadlineAt === undefined || deadlineAt === scheduledAt) return;
+      scheduledAt = deadlineAt;
+      timer?.[Symbol.dispose]();
+      timer = clock.after(deadlineAt - clock.wall(), () => deadline.abort());
+    };
+    this.#waiters.add(followDeadline);
+    followDeadline();
     try {
       return await this.#runToEnd(deadline.signal);
     } catch (error) {
       crashOnBug(error);
-      if (!deadline.hasExpired) throw error;
+      if (signal.aborted || !deadline.signal.aborted) throw error;
       const reason = explain("task-deadline");
       return { exitCode: KILLED_EXIT_CODE, ...encodeError(reason), outOfMemory: false };
+    } finally {
+      this.#waiters.delete(followDeadline);
+      timer?.[Symbol.dispose]();
     }
   }
 

@@ -21,6 +21,7 @@ import { ISOLATION_LOG_VERSION } from "../../../model/workload/index.ts";
 import { generateUuid } from "../../../server/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { withForeignDefaultClass } from "../network/ingress-classes.ts";
+import { withDefaultTolerations } from "../objects.ts";
 import { markExternalClass } from "../storage/external-provisioners.ts";
 import type { RegistryContext } from "./context.ts";
 
@@ -75,6 +76,9 @@ export function prepareCreate(
       return withJobSelector(object);
     case "PersistentVolumeClaim":
       return withDefaultClass(object, view);
+    case "Pod":
+      // The object has not been validated yet, so it may lack its spec.
+      return object.spec ? { ...object, spec: withDefaultTolerations(object.spec) } : object;
     case "StorageClass":
       return markExternalClass(object);
     default:

@@ -18,9 +18,13 @@ const DELIBERATE_DIFFERENCES: readonly DeliberateDifference[] = [
     path: /\.(annotations|labels)\.(kvorum\.io\/|deprecated\.daemonset|pod-template-generation|deployment\.kubernetes\.io\/(desired|max)-replicas)/,
   },
   {
-    reason: "Kvorum has no priorities or taints",
-    path: /\.spec\.(priority|preemptionPolicy|tolerations\..*)$/,
+    reason: "Kvorum has no priorities",
+    path: /\.spec\.(priority|preemptionPolicy)$/,
     when: isAbsent,
+  },
+  {
+    reason: "Kvorum has no taints, so a DaemonSet's pod has only the default tolerations",
+    path: /^Pod\.\d+\.spec\.tolerations\./,
   },
   {
     reason: "A DaemonSet's pod is assigned to its node without an affinity rule",

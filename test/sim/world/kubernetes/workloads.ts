@@ -2,6 +2,7 @@ import { getResource } from "../../../../src/model/index.ts";
 import type { KubeObjectOfKind, PodSpec } from "../../../../src/model/kubernetes/index.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import type { SimRandom } from "../../engine/random.ts";
+import type { Connection } from "../workloads/connection.ts";
 import {
   buildPadding,
   HELPER_IMAGE,
@@ -109,15 +110,19 @@ function createWorkload(
     const selector = { matchLabels: { app: name } };
     return { selector, template, ...(isScalable && { replicas: release.replicas }) };
   };
+  const setPaused = (paused: boolean) => (connection: Connection) =>
+    new KubernetesClient(connection, namespace).apply(kind, name, { spec: { paused } });
   return {
     name,
     isJob,
     maxReplicas: isScalable ? maxReplicas : undefined,
-    operations: {},
+    operations: kind === "Deployment" ? { pause: setPaused(true), resume: setPaused(false) } : {},
     async deploy(connection, release) {
       const client = new KubernetesClient(connection, namespace);
       if (namespace !== "default") await client.apply("Namespace", namespace, {});
-      await client.apply(kind, name, { spec: { ...buildSpec(release), ...variant.spec } });
+      await client.apply(kind, name, {
+        spec: { ...buildSpec(release), ...variant.spec, paused: undefined },
+      });
     },
     remove(connection) {
       const propagationPolicy = random.pick(["Background", "Foreground"] as const);

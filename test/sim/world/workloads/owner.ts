@@ -53,6 +53,8 @@ export class WorkloadOwner {
     const release = workload.readRelease(this.#cluster.view);
     if (release === undefined) return;
     if (isBrokenImage(release.image)) return workload.isJob ? this.remove() : this.deploy();
+    const { resume } = workload.operations;
+    if (resume) await this.#cluster.call(`resume ${workload.name}`, resume);
     const { updateStatus } = this.listServices().find(isPaused) ?? {};
     const { promote } = workload.operations;
     if (updateStatus?.awaitsPromotion && promote)

@@ -189,6 +189,7 @@ describe("Kubernetes API", () => {
   it("includes the details field that kubectl debug needs in a 404 for an unknown subresource", async () => {
     const reply = await api.send("GET", `${CORE}/pods/any/ephemeralcontainers`);
     assert.deepEqual([reply.status, reply.at("details")], [404, {}]);
+    assert.match(String(reply.at("message")), /does not support ephemeral containers/);
   });
 
   it("keeps an object until its finalizers are removed", async () => {

@@ -443,8 +443,8 @@ function warnAboutClientAddress(
 export function planCleanup(name: string, current: NamespaceContents): ApplyRequest {
   const specs = current.services.flatMap((row) => [row.spec, ...listRollbackSpecs(row)]);
   // A replica of an unfinished update is replaced with its own spec.
-  const wanted = current.tasks.filter(({ desiredState }) =>
-    ["ready", "running"].includes(desiredState),
+  const wanted = current.tasks.filter(
+    ({ nodeId, desiredState }) => nodeId !== "" && ["ready", "running"].includes(desiredState),
   );
   const tasks = [
     ...specs.map(({ TaskTemplate }) => TaskTemplate),

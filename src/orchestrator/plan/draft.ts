@@ -21,7 +21,6 @@ import {
 } from "./service-tasks.ts";
 import { isRunning } from "./states.ts";
 import { omitStoreMetadata } from "./store-metadata.ts";
-import type { RevisionSize } from "./updates/revision-sizes.ts";
 import { TaskSpecMatcher } from "./updates/spec-matcher.ts";
 
 /** The planner's external inputs. */
@@ -59,6 +58,13 @@ export interface PlanContext {
     schedule: { readonly expression: string; readonly timeZone: string },
     after: number,
   ): number | undefined;
+}
+
+export interface RevisionSize {
+  readonly sample: TaskRow;
+  /** Number of replicas before the plan added any. */
+  readonly replicas: number;
+  added: number;
 }
 
 export interface StopReason {

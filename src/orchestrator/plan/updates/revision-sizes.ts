@@ -1,7 +1,7 @@
 // Each revision has its own size: only a rollout moves a replica to another revision. Sizes are
 // derived from the tasks, and a revision is represented by any one of its tasks.
 import type { TaskRow } from "../../../model/workload/index.ts";
-import type { ServiceDraft } from "../draft.ts";
+import type { RevisionSize, ServiceDraft } from "../draft.ts";
 import { isEvicted } from "../eviction.ts";
 import { isTaskScheduled } from "../placement/node-loads.ts";
 import { getSlotKey, type SlotTaskList } from "../service-tasks.ts";
@@ -9,13 +9,6 @@ import { shouldTaskRun } from "../states.ts";
 import { haveSameWorkload } from "./spec-changes.ts";
 import { isBelowPartition } from "./update-config.ts";
 import { isUpdatePaused, isUpdating } from "./update-status.ts";
-
-export interface RevisionSize {
-  readonly sample: TaskRow;
-  /** Number of replicas before the plan added any. */
-  readonly replicas: number;
-  added: number;
-}
 
 /**
  * Reports whether a service's revisions have sizes: those of Compose services and rolling

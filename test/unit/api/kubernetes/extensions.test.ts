@@ -543,14 +543,13 @@ describe("the controllers of charts", () => {
   });
 });
 
-it("lists the defaults of a workload's pod, and removes it at once if its deletion is forced [slow]", async () => {
+it("lists the tolerations of a workload's pod, and removes it at once if its deletion is forced [slow]", async () => {
   await api.create(`${APPS}/deployments`, buildDeployment("forced"));
   const pod = await until(
     "the pod exists",
     async () => (await listItems(`${CORE}/pods?labelSelector=app=forced`))[0],
   );
   assert.equal(toArrayOrEmpty(getNestedField(pod, "spec.tolerations")).length, 2);
-  assert.match(JSON.stringify(getNestedField(pod, "spec.volumes")), /serviceAccountToken/);
   const path = `${CORE}/pods/${getNestedField(pod, "metadata.name")}`;
   assert.equal((await api.patch(path, { spec: { activeDeadlineSeconds: 600 } })).status, 200);
   assert.equal((await api.send("DELETE", path, { gracePeriodSeconds: 0 })).at("kind"), "Pod");

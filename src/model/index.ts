@@ -38,6 +38,7 @@ export type * from "./kv.ts";
 export * from "./limits.ts";
 export { RPC_TIMEOUT_MS, readOptionsSchema, writeOptionsSchema } from "./method.ts";
 export * from "./methods.ts";
+export * from "./node-checks.ts";
 export * from "./notifications.ts";
 export type * from "./operator.ts";
 export type * from "./options.ts";

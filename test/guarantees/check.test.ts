@@ -143,7 +143,13 @@ const EXAMPLES: Record<RuleName, { readonly rejects: Examples; readonly accepts:
     },
   },
   "monotonic/dns": {
-    rejects: { "a replaced address": (h) => showTwoAddresses(h).read({ k: 1 }, DNS) },
+    rejects: {
+      "a replaced address": (h) => showTwoAddresses(h).read({ k: 1 }, DNS),
+      "a last answer that is not the last": (h) =>
+        showTwoAddresses(h)
+          .read({ k: 2 }, DNS)
+          .read({ k: 1 }, { ...DNS, mayBeLastAnswer: true }),
+    },
     accepts: { "a stale address": (h) => showTwoAddresses(h).set("k", 3).read({ k: 2 }, DNS) },
   },
   "monotonic/indexes": {

@@ -52,6 +52,8 @@ export interface Read extends Call, Query {
   readonly entries: readonly Entry[];
   /** DNS does not report it. */
   readonly index: number | undefined;
+  /** True if DNS may have repeated its last answer, because no server responded. */
+  readonly mayBeLastAnswer?: boolean;
   /** Set for a blocking query, which waits for a higher index than that of `previous`. */
   readonly blocking?: { readonly previous: Read; readonly waitMs: number } | undefined;
 }

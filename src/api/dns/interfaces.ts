@@ -80,3 +80,8 @@ export interface DnsAgentCache {
     onCancel: (cancel: () => void) => void,
   ): Promise<{ readonly response: MethodResponse<M> }>;
 }
+
+/** The LAN gossip pool. */
+export interface DnsMemberList {
+  member(name: string): { readonly status: string } | undefined;
+}

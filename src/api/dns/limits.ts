@@ -117,3 +117,22 @@ export const MAX_CONCURRENT_RECURSIONS = 512;
 export const REVERSE_INDEX_ROWS_PER_STEP = 256;
 /** Size of a message header (RFC 1035 §4.1.1). */
 export const HEADER_BYTES = 12;
+
+/**
+ * How long a query waits for the servers before it gets the last answer. This leaves time to replace
+ * one stalled server, and is below the 2 s after which many resolvers give up (RFC 8767 §5).
+ */
+export const LAST_ANSWER_DELAY_MS = 1_500;
+/** The same in an outage, which lasts from a failed lookup to the next successful one. */
+export const OUTAGE_ANSWER_DELAY_MS = 100;
+/** An outage also ends after this long without a failure. */
+export const OUTAGE_MEMORY_MS = 30_000;
+/** Minimum interval between the retries of a lookup in an outage. */
+export const OUTAGE_RETRY_INTERVAL_MS = 1_000;
+/** The lower end of the range that RFC 8767 §5 suggests. */
+export const MAX_LAST_ANSWER_AGE_MS = 24 * 3_600_000;
+/** Estimated memory of the last answers with and without records. An instance takes about 2 KB. */
+export const MAX_LAST_ANSWER_BYTES = 32 * 1024 * 1024;
+export const MAX_EMPTY_LAST_ANSWER_BYTES = 1024 * 1024;
+/** RFC 8767 §4 requires a TTL above 0. It is short, so that clients soon notice a recovery. */
+export const LAST_ANSWER_TTL_S = 5;

@@ -15,13 +15,20 @@ import type {
   DnsAgentCache,
   DnsLocalReadResult,
   DnsLocalStateReader,
+  DnsMemberList,
   DnsReadMethod,
   DnsRpcBackend,
   LocalPreparedQueryResult,
 } from "./interfaces.ts";
+import { LastAnswers } from "./last-answers.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
 import { LookupCache } from "./lookup-cache.ts";
-import type { CatalogLookup, LookupResult } from "./lookups.ts";
+import {
+  type CatalogLookup,
+  FAILED_LOOKUP,
+  type FetchedLookup,
+  type LookupResult,
+} from "./lookups.ts";
 import type { DnsMetrics } from "./metrics.ts";
 import type { UpstreamDnsForwarder } from "./recursors.ts";
 import type { ResponseDependencyTracker } from "./response-dependencies.ts";
@@ -35,6 +42,7 @@ export interface LookupResolverOptions {
   readonly local: DnsLocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
+  readonly members?: DnsMemberList | undefined;
   readonly recursors: UpstreamDnsForwarder;
   readonly metrics: DnsMetrics;
   readonly logger: Logger;
@@ -59,22 +67,31 @@ interface FetchedReverseIndex {
   readonly rows: number;
 }
 
-const FAILED: LookupResult = { kind: "failed" };
+type InstancesRead = MethodResponse<"Health.ServiceNodes">;
 
 /** Executes DNS lookups: synchronously from local state when allowed, otherwise by RPC. */
 export class LookupResolver {
   readonly #options: LookupResolverOptions;
   readonly #lookups = new LookupCache();
-  readonly #sharedInstances: SharedLookups<readonly InstanceWithChecks[]>;
+  readonly #sharedInstances: SharedLookups<InstancesRead>;
   readonly #sharedIndexes: SharedLookups<FetchedReverseIndex>;
+  readonly #lastAnswers: LastAnswers;
   #reverse: CachedReverseIndex | undefined;
   /** When the index of a large catalog may be loaded again. */
   #nextReverseLoadAt = 0;
 
   constructor(options: LookupResolverOptions) {
     this.#options = options;
-    this.#sharedInstances = new SharedLookups(options.clock, ({ length }) => length);
+    this.#sharedInstances = new SharedLookups(options.clock, ({ value }) => value.length);
     this.#sharedIndexes = new SharedLookups(options.clock, ({ rows }) => rows);
+    const { clock, identity, members, metrics } = options;
+    const { datacenter } = identity;
+    this.#lastAnswers = new LastAnswers({
+      clock,
+      datacenter,
+      members,
+      served: metrics.lastAnswers,
+    });
   }
 
   /** Whether ACLs filter the results. Permissions can change without any change to the data. */
@@ -98,6 +115,7 @@ export class LookupResolver {
 
   clearCache(): void {
     this.#lookups.clear();
+    this.#lastAnswers.clear();
     this.#sharedInstances.clear();
     this.#sharedIndexes.clear();
     this.#reverse?.forget();
@@ -167,7 +185,7 @@ export class LookupResolver {
       sources.markUncacheable();
       return error.code === "not-found"
         ? { kind: "query", found: undefined, needsShuffle: false }
-        : FAILED;
+        : FAILED_LOOKUP;
     }
     if (run === undefined || run.execution.meta.lastContactMs > settings.maxStaleMs)
       return undefined;
@@ -278,49 +296,62 @@ export class LookupResolver {
     return reverse;
   }
 
-  async #findRemote(
+  #findRemote(
     lookup: CatalogLookup,
     settings: DnsSettings,
     sources: ResponseDependencyTracker,
   ): Promise<LookupResult> {
     sources.markUncacheable();
-    try {
-      return await this.#fetch(lookup, settings);
-    } catch (error) {
-      crashOnBug(error);
-      if (error instanceof KvorumError && error.code === "unknown-datacenter")
-        return emptyResult(lookup);
-      this.#options.logger.warn("Lookup failed", {
-        kind: lookup.kind,
-        error: getErrorMessage(error),
-      });
-      return FAILED;
-    }
+    const { local, identity } = this.#options;
+    const fetch = (): Promise<FetchedLookup | undefined> =>
+      this.#fetch(lookup, settings).catch((error: unknown) => this.#handleError(lookup, error));
+    // A server also answers from its own state, so its last remote result may not be its newest.
+    if (local !== undefined || lookup.kind === "elsewhere")
+      return fetch().then((fetched) => fetched?.found ?? FAILED_LOOKUP);
+    const { datacenter } = lookup.kind === "reverse" ? identity : lookup;
+    const name = lookup.kind === "reverse" ? lookup.name : getCacheKey(lookup);
+    const key = `${datacenter}\n${name}\n${lookup.kind === "query" ? lookup.clientIp : ""}`;
+    return this.#lastAnswers.find({ key, datacenter, settings, sources, fetch });
   }
 
-  async #fetch(lookup: CatalogLookup, settings: DnsSettings): Promise<LookupResult> {
+  /** Returns the result that an error stands for, or `undefined` if the lookup has failed. */
+  #handleError(lookup: CatalogLookup, error: unknown): FetchedLookup | undefined {
+    crashOnBug(error);
+    const code = error instanceof KvorumError ? error.code : undefined;
+    if (code === "unknown-datacenter" || (code === "not-found" && lookup.kind === "query"))
+      return { found: emptyResult(lookup) };
+    if (code === "permission-denied") this.#lastAnswers.clear();
+    this.#options.logger.warn("Lookup failed", {
+      kind: lookup.kind,
+      error: getErrorMessage(error),
+    });
+    return undefined;
+  }
+
+  async #fetch(lookup: CatalogLookup, settings: DnsSettings): Promise<FetchedLookup> {
     const { backend, recursors } = this.#options;
     switch (lookup.kind) {
-      case "elsewhere":
-        return {
-          kind: "elsewhere",
-          records: await recursors.resolveAddresses(lookup.name, settings),
-        };
+      case "elsewhere": {
+        const records = await recursors.resolveAddresses(lookup.name, settings);
+        return { found: { kind: "elsewhere", records } };
+      }
       case "query":
         return this.#query(lookup, settings);
       case "node": {
-        const { value } = this.#trackStaleness(
+        const { value, meta } = this.#trackStaleness(
           await backend.call("Catalog.NodeServices", {
             node: lookup.node,
             options: buildReadOptions(lookup.datacenter, settings),
           }),
         );
-        return { kind: "node", node: value?.node };
+        return { found: { kind: "node", node: value?.node }, meta };
       }
-      case "instances":
-        return { kind: "instances", instances: await this.#instances(lookup, settings) };
+      case "instances": {
+        const { value, meta } = await this.#instances(lookup, settings);
+        return { found: { kind: "instances", instances: value }, meta };
+      }
       case "reverse":
-        return this.#findAddressOwner(lookup.name, settings);
+        return { found: await this.#findAddressOwner(lookup.name, settings) };
       default:
         return assertNever(lookup);
     }
@@ -358,41 +389,36 @@ export class LookupResolver {
     return { index: isSmall ? runAllSteps(steps) : await runPageSteps(clock, steps), rows };
   }
 
-  async #instances(
+  #instances(
     lookup: Extract<CatalogLookup, { kind: "instances" }>,
     settings: DnsSettings,
-  ): Promise<readonly InstanceWithChecks[]> {
+  ): Promise<InstancesRead> {
     const { backend, cache } = this.#options;
     const request = instancesRequest(lookup, settings);
     if (!settings.useCache || cache === undefined) {
-      const load = async (): Promise<readonly InstanceWithChecks[]> =>
-        this.#trackStaleness(await backend.call("Health.ServiceNodes", request)).value;
+      const load = async (): Promise<InstancesRead> =>
+        this.#trackStaleness(await backend.call("Health.ServiceNodes", request));
       const key = `${lookup.datacenter}\n${getCacheKey(lookup)}`;
       return settings.allowStale ? this.#sharedInstances.get(key, load) : load();
     }
-    return (await cache.get("Health.ServiceNodes", request, buildCacheOptions(settings), () => {}))
-      .response.value;
+    return cache
+      .get("Health.ServiceNodes", request, buildCacheOptions(settings), () => {})
+      .then(({ response }) => response);
   }
 
   async #query(
     lookup: Extract<CatalogLookup, { kind: "query" }>,
     settings: DnsSettings,
-  ): Promise<LookupResult> {
+  ): Promise<FetchedLookup> {
     const { backend, cache, identity } = this.#options;
     const request = queryRequest(lookup, identity, settings);
-    try {
-      const answer =
-        settings.useCache && cache !== undefined
-          ? (await cache.get("Query.Execute", request, buildCacheOptions(settings), () => {}))
-              .response
-          : await backend.call("Query.Execute", request);
-      this.#countIfStale(answer.meta.lastContactMs);
-      return { kind: "query", found: answer.found, needsShuffle: false };
-    } catch (error) {
-      if (error instanceof KvorumError && error.code === "not-found")
-        return { kind: "query", found: undefined, needsShuffle: false };
-      throw error;
-    }
+    const { found, meta } =
+      settings.useCache && cache !== undefined
+        ? (await cache.get("Query.Execute", request, buildCacheOptions(settings), () => {}))
+            .response
+        : await backend.call("Query.Execute", request);
+    this.#countIfStale(meta.lastContactMs);
+    return { found: { kind: "query", found, needsShuffle: false }, meta };
   }
 
   #trackStaleness<R extends MethodResponse<DnsReadMethod>>(read: R): R {
@@ -405,7 +431,7 @@ export class LookupResolver {
   }
 }
 
-/** Returns the empty result for a lookup in an unknown datacenter. */
+/** Returns the empty result for a lookup of an unknown datacenter or prepared query. */
 function emptyResult(lookup: CatalogLookup): LookupResult {
   switch (lookup.kind) {
     case "node":

@@ -1,4 +1,9 @@
-import type { CatalogNode, InstanceWithChecks, PreparedQueryResult } from "../../model/index.ts";
+import type {
+  CatalogNode,
+  InstanceWithChecks,
+  PreparedQueryResult,
+  ReadMeta,
+} from "../../model/index.ts";
 import type { DnsRecord } from "./records.ts";
 
 /** A request for data needed to build a response. Names are lowercase. */
@@ -41,3 +46,11 @@ export type LookupResult =
   | { readonly kind: "reverse"; readonly target: string | undefined }
   | { readonly kind: "elsewhere"; readonly records: readonly DnsRecord[] }
   | { readonly kind: "failed" };
+
+export const FAILED_LOOKUP: LookupResult = { kind: "failed" };
+
+/** The result of a remote lookup, with the metadata of its read if there was one. */
+export interface FetchedLookup {
+  readonly found: LookupResult;
+  readonly meta?: ReadMeta;
+}

@@ -9,6 +9,7 @@ export interface DnsMetrics {
   readonly dropped: Counter;
   readonly unsent: Counter;
   readonly recursorFailed: Counter;
+  readonly lastAnswers: Counter;
   readonly cacheHits: Counter;
 }
 
@@ -40,6 +41,11 @@ export function createDnsMetrics(metrics: Metrics, node: string): DnsMetrics {
     recursorFailed: metrics.counter(
       "dns.recursor_failed",
       "Recursor queries that failed or timed out",
+      labels,
+    ),
+    lastAnswers: metrics.counter(
+      "dns.last_answers",
+      "Lookups that got their last answer because no server responded",
       labels,
     ),
     cacheHits: metrics.counter("dns.kept", "Responses served from the cache", labels),

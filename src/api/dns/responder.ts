@@ -11,6 +11,7 @@ import { RCODE } from "./codes.ts";
 import { type EncodedReply, encodeCacheableReply, encodeReply } from "./encode.ts";
 import {
   HEADER_BYTES,
+  LAST_ANSWER_TTL_S,
   LONG_CACHE_TTL_MS,
   SHORT_CACHE_TTL_MS,
   UDP_DEFAULT_BYTES,
@@ -298,7 +299,7 @@ export class DnsResponder {
   }
 
   /** Runs a response generator, staying synchronous until a lookup returns a promise. */
-  #run<T>(
+  #run<T extends DnsReply | undefined>(
     steps: DnsLookupGenerator<T>,
     settings: DnsSettings,
     sources: ResponseDependencyTracker,
@@ -313,7 +314,7 @@ export class DnsResponder {
     return step.value;
   }
 
-  async #wait<T>(
+  async #wait<T extends DnsReply | undefined>(
     steps: DnsLookupGenerator<T>,
     first: Promise<LookupResult>,
     settings: DnsSettings,
@@ -322,8 +323,14 @@ export class DnsResponder {
     let step = steps.next(await first);
     while (step.done !== true)
       step = steps.next(await this.#options.resolver.find(step.value, settings, sources));
+    if (sources.usesLastAnswer && step.value !== undefined) setLastAnswerTtl(step.value);
     return step.value;
   }
+}
+
+function setLastAnswerTtl(reply: DnsReply): void {
+  for (const section of ["answers", "authorities", "additionals"] as const)
+    reply[section] = reply[section].map((record) => ({ ...record, ttl: LAST_ANSWER_TTL_S }));
 }
 
 /**

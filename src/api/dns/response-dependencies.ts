@@ -4,6 +4,8 @@
  * never cached.
  */
 export class ResponseDependencyTracker {
+  /** Whether the servers failed a lookup, so that its last result was used. */
+  usesLastAnswer = false;
   #watches: ((changed: () => void) => Disposable)[] | undefined = [];
 
   /** Records a watchable dependency. `arm` must be called in the same event-loop tick. */

@@ -3,7 +3,12 @@ import { TickBudget } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { PerClientNameResolver } from "./client-names.ts";
 import type { AuthoritativeZone } from "./client-zone.ts";
-import type { DnsAgentCache, DnsLocalStateReader, DnsRpcBackend } from "./interfaces.ts";
+import type {
+  DnsAgentCache,
+  DnsLocalStateReader,
+  DnsMemberList,
+  DnsRpcBackend,
+} from "./interfaces.ts";
 import { TIME_SLICE_MS } from "./limits.ts";
 import { LookupResolver } from "./lookup-resolver.ts";
 import { createDnsMetrics } from "./metrics.ts";
@@ -22,6 +27,7 @@ export interface DnsOptions {
   readonly local: DnsLocalStateReader | undefined;
   readonly backend: DnsRpcBackend;
   readonly cache: DnsAgentCache | undefined;
+  readonly members?: DnsMemberList | undefined;
   readonly platform: Platform;
   /** Network to listen on, if different from the process's own. */
   readonly listenOn?: Network;
@@ -53,6 +59,7 @@ export async function startDnsServer(options: DnsOptions): Promise<DnsServer> {
     local,
     backend,
     cache,
+    members: options.members,
     recursors,
     metrics,
     logger,

@@ -100,9 +100,16 @@ export async function startAgentComponents(
         readCache.get(method, applyDefaultToken(request, acl ? tokens.all.dns : ""), ...rest),
     },
     local: reads && backends.guardReads(reads),
+    members: pools?.lan,
     scope,
   });
-  scope.use(tokens.onChange(() => dns?.clearCache()));
+  let dnsToken = tokens.forDns;
+  scope.use(
+    tokens.onChange(() => {
+      if (tokens.forDns !== dnsToken) dns?.clearCache();
+      dnsToken = tokens.forDns;
+    }),
+  );
   const secure = await loadHttpsOptions(config, platform.files, agent.identity);
   if (config.http.secureListen.length > 0 && secure === undefined)
     platform.log.logger

@@ -1,6 +1,7 @@
 import type { ReadCache } from "../../agent/discovery/index.ts";
 import {
   type DnsLocalStateReader,
+  type DnsOptions,
   type DnsServer,
   type DnsSettings,
   startDnsServer,
@@ -15,6 +16,7 @@ interface DnsDeps {
   readonly backend: RpcBackend;
   readonly cache: Pick<ReadCache, "get">;
   readonly local: DnsLocalStateReader | undefined;
+  readonly members: DnsOptions["members"];
   readonly scope: Scope;
 }
 
@@ -24,6 +26,7 @@ export async function startDnsIfConfigured({
   backend,
   cache,
   local,
+  members,
   scope,
 }: DnsDeps): Promise<DnsServer | undefined> {
   const { config, platform } = options;
@@ -44,6 +47,7 @@ export async function startDnsIfConfigured({
       local,
       backend,
       cache,
+      members,
       platform,
     }),
   );

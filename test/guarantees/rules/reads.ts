@@ -39,17 +39,20 @@ export function* checkListsAreSnapshots(evidence: Evidence): Findings {
 
 /**
  * Checks that an agent's answer includes all writes up to the newest one that it has shown. Keys
- * and the catalog are ordered separately.
+ * and the catalog are ordered separately, and a last answer follows only the other DNS answers.
  */
 export function* checkAgentsMoveForward(evidence: Evidence, isDns: boolean): Findings {
   const getSequence = ({ agent, run, view }: Read): string =>
     `${agent} ${run} ${view === "key" || view === "prefix" ? "keys" : "catalog"}`;
   for (const reads of groupBy(evidence.reads, getSequence)) {
     const advances: { readonly read: Read; readonly index: number }[] = [];
+    const dnsAdvances: typeof advances = [];
     for (const read of reads) {
-      const floor = advances.findLast((advance) => advance.read.toMs <= read.fromMs);
+      const earlier = read.mayBeLastAnswer === true ? dnsAdvances : advances;
+      const floor = earlier.findLast((advance) => advance.read.toMs <= read.fromMs);
       const index = getNewestIndex(evidence, read);
-      if (index > (advances.at(-1)?.index ?? 0)) advances.push({ read, index });
+      for (const list of read.view === "dns" ? [advances, dnsAdvances] : [advances])
+        if (index > (list.at(-1)?.index ?? 0)) list.push({ read, index });
       if (floor === undefined || (read.view === "dns") !== isDns) continue;
       const missing = findMissingWrite(evidence, read, floor.index);
       yield missing &&

@@ -100,7 +100,8 @@ export class DataClient {
     const { target } = this.#recorder;
     const { client, agent = this.#recorder.pickAgent() } = caller;
     const start = { client, agent: agent.name, run: agent.getRun(), fromMs: target.now() };
-    const addresses = await agent.resolve(`${query.key}.service.consul`);
+    const records = await agent.resolve(`${query.key}.service.consul`);
+    const addresses = records?.map(({ address }) => address);
     target.trace?.(`${client} on ${agent.name}: DNS ${query.key} -> ${addresses}`);
     return {
       ...start,
@@ -109,6 +110,8 @@ export class DataClient {
       toMs: target.now(),
       outcome: addresses === undefined ? "unknown" : "ok",
       index: undefined,
+      // A negative answer does not show its TTL.
+      mayBeLastAnswer: records?.every(({ ttl }) => ttl > 0) === true,
       entries: (addresses ?? []).map((value) => ({
         key: query.key,
         value,

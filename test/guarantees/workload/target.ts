@@ -21,7 +21,9 @@ export interface TargetAgent {
   /** Never rejects. `unknown` means that the request timed out or its connection broke. */
   send(request: AgentRequest): Promise<AgentResponse | "unsent" | "unknown">;
   /** Returns a name's A records, none for NXDOMAIN, or `undefined` if the query fails. */
-  resolve(name: string): Promise<readonly string[] | undefined>;
+  resolve(
+    name: string,
+  ): Promise<readonly { readonly address: string; readonly ttl: number }[] | undefined>;
 }
 
 /** A real or simulated cluster, as its clients see it. */

@@ -57,6 +57,7 @@ export async function startContainerDns(
     clientZone: createEndpointZone(scope, traffic.endpointNames),
     local: undefined,
     cache: undefined,
+    members: agent.pools?.lan,
     backend,
     platform,
   };

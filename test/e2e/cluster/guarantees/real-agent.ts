@@ -24,7 +24,7 @@ export function toTargetAgent(agent: ServerProcess): TargetAgent {
       const resolver = new Resolver({ timeout: DNS_TIMEOUT_MS, tries: 1 });
       resolver.setServers([`${agent.address}:8600`]);
       try {
-        return await resolver.resolve4(name);
+        return await resolver.resolve4(name, { ttl: true });
       } catch (error) {
         const code = getSystemErrorCode(error);
         return code === "ENOTFOUND" || code === "ENODATA" ? [] : undefined;

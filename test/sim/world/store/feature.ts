@@ -67,7 +67,9 @@ function toTargetAgent(agent: WorldAgent): TargetAgent {
       const packet = await agent.dns(name, "A");
       const code = packet !== undefined && "rcode" in packet ? packet.rcode : undefined;
       if (code !== "NOERROR" && code !== "NXDOMAIN") return undefined;
-      return (packet?.answers ?? []).flatMap((answer) => (answer.type === "A" ? answer.data : []));
+      return (packet?.answers ?? []).flatMap((answer) =>
+        answer.type === "A" ? { address: answer.data, ttl: answer.ttl ?? 0 } : [],
+      );
     },
   };
 }

@@ -1,0 +1,187 @@
+import { type Clock, type Counter, waitAtMost } from "../../lib/platform/index.ts";
+import { LruCache } from "../../lib/util/collections/lru-cache.ts";
+import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
+import {
+  type InstanceWithChecks,
+  MAX_SMALL_LOOKUP_ROWS,
+  SERF_CHECK_ID,
+} from "../../model/index.ts";
+import type { DnsMemberList } from "./interfaces.ts";
+import {
+  LAST_ANSWER_DELAY_MS,
+  MAX_EMPTY_LAST_ANSWER_BYTES,
+  MAX_LAST_ANSWER_AGE_MS,
+  MAX_LAST_ANSWER_BYTES,
+  OUTAGE_ANSWER_DELAY_MS,
+  OUTAGE_MEMORY_MS,
+  OUTAGE_RETRY_INTERVAL_MS,
+} from "./limits.ts";
+import { FAILED_LOOKUP, type FetchedLookup, type LookupResult } from "./lookups.ts";
+import type { ResponseDependencyTracker } from "./response-dependencies.ts";
+import type { DnsSettings } from "./settings.ts";
+
+interface LastAnswersOptions {
+  readonly clock: Clock;
+  readonly datacenter: string;
+  readonly members: DnsMemberList | undefined;
+  readonly served: Counter;
+}
+
+interface RemoteLookup {
+  readonly key: string;
+  readonly datacenter: string;
+  readonly settings: DnsSettings;
+  readonly sources: ResponseDependencyTracker;
+  /** Asks the servers. Resolves with `undefined` if that fails. */
+  readonly fetch: () => Promise<FetchedLookup | undefined>;
+}
+
+interface Entry {
+  found: LookupResult;
+  readonly index: number;
+  receivedAt: number;
+  /** How stale the server's state already was. */
+  lastContactMs: number;
+  /** In an outage, the time before which the servers are not asked again. */
+  retryAt: number;
+  /** `found` without dead nodes, kept until the next retry if it is large. */
+  filtered: LookupResult | undefined;
+}
+
+/** Keeps the last result of each lookup, and serves it when the servers give none (RFC 8767). */
+export class LastAnswers {
+  readonly #options: LastAnswersOptions;
+  readonly #entries = new LruCache<string, Entry>(MAX_LAST_ANSWER_BYTES);
+  /** A separate cache, so that queries for unknown names cannot evict the known ones. */
+  readonly #emptyEntries = new LruCache<string, Entry>(MAX_EMPTY_LAST_ANSWER_BYTES);
+  /** When each datacenter last failed a lookup, unless it has answered one since. */
+  readonly #failedAt = new Map<string, number>();
+  #generation = 0;
+
+  constructor(options: LastAnswersOptions) {
+    this.#options = options;
+  }
+
+  /** Discards all results, including those of pending lookups. */
+  clear(): void {
+    this.#generation++;
+    this.#entries.clear();
+    this.#emptyEntries.clear();
+  }
+
+  /** Returns the servers' result, or the last one if they fail or are late. */
+  async find(lookup: RemoteLookup): Promise<LookupResult> {
+    const { clock } = this.#options;
+    const now = clock.now();
+    const entry = this.#getUsableEntry(lookup, now);
+    if (entry === undefined) return (await this.#refresh(lookup, now)) ?? FAILED_LOOKUP;
+    const failedAt = this.#failedAt.get(lookup.datacenter);
+    const isOutage = failedAt !== undefined && now - failedAt < OUTAGE_MEMORY_MS;
+    if (isOutage && now < entry.retryAt) return this.#serve(lookup) ?? FAILED_LOOKUP;
+    entry.retryAt = now + OUTAGE_RETRY_INTERVAL_MS;
+    entry.filtered = undefined;
+    const refreshing = this.#refresh(lookup, now);
+    const delayMs = isOutage ? OUTAGE_ANSWER_DELAY_MS : LAST_ANSWER_DELAY_MS;
+    const found = await waitAtMost(clock, delayMs, refreshing);
+    if (found !== undefined) return found;
+    this.#failedAt.set(lookup.datacenter, clock.now());
+    return this.#serve(lookup) ?? (await refreshing) ?? FAILED_LOOKUP;
+  }
+
+  #getUsableEntry({ key, settings }: RemoteLookup, now: number): Entry | undefined {
+    const entry = this.#entries.get(key) ?? this.#emptyEntries.get(key);
+    if (entry === undefined) return undefined;
+    const ageMs = now - entry.receivedAt + entry.lastContactMs;
+    return ageMs < getMaxAgeMs(settings) ? entry : undefined;
+  }
+
+  async #refresh(lookup: RemoteLookup, requestedAt: number): Promise<LookupResult | undefined> {
+    const generation = this.#generation;
+    const fetched = await lookup.fetch();
+    if (fetched === undefined) return undefined;
+    this.#failedAt.delete(lookup.datacenter);
+    if (generation === this.#generation) this.#store(lookup.key, fetched, requestedAt);
+    return fetched.found;
+  }
+
+  #store(key: string, { found, meta }: FetchedLookup, requestedAt: number): void {
+    const previous = this.#entries.peek(key) ?? this.#emptyEntries.peek(key);
+    const index = meta?.dataIndex ?? meta?.index ?? previous?.index ?? 0;
+    // Responses to overlapping requests can arrive out of order.
+    if (previous !== undefined && previous.receivedAt > requestedAt && previous.index > index)
+      return;
+    const receivedAt = this.#options.clock.now();
+    const lastContactMs = meta?.lastContactMs ?? 0;
+    const rows = countRows(found);
+    // Most results are unchanged, and need not be measured again.
+    if (previous?.index === index && countRows(previous.found) === rows) {
+      previous.found = found;
+      previous.retryAt = 0;
+      previous.filtered = undefined;
+      previous.receivedAt = receivedAt;
+      previous.lastContactMs = lastContactMs;
+      return;
+    }
+    this.#entries.delete(key);
+    this.#emptyEntries.delete(key);
+    const entry = { found, index, receivedAt, lastContactMs, retryAt: 0, filtered: undefined };
+    const cache = rows === 0 ? this.#emptyEntries : this.#entries;
+    cache.set(key, entry, estimateSizeBySampling([key, entry]));
+  }
+
+  #serve(lookup: RemoteLookup): LookupResult | undefined {
+    const entry = this.#getUsableEntry(lookup, this.#options.clock.now());
+    if (entry === undefined) return undefined;
+    const found = entry.filtered ?? this.#omitDeadNodes(entry.found, lookup.datacenter);
+    const rows = countRows(entry.found);
+    if (rows > MAX_SMALL_LOOKUP_ROWS) entry.filtered = found;
+    // Other instances may have replaced the dead ones, so the name is not known to be absent.
+    if (rows > 0 && countRows(found) === 0) return FAILED_LOOKUP;
+    this.#options.served.add(1);
+    lookup.sources.usesLastAnswer = true;
+    return found;
+  }
+
+  #omitDeadNodes(result: LookupResult, datacenter: string): LookupResult {
+    const { members, datacenter: ownDatacenter } = this.#options;
+    const origin = result.kind === "query" ? result.found?.datacenter : datacenter;
+    if (members === undefined || origin !== ownDatacenter) return result;
+    const isLive = ({ node, checks }: Pick<InstanceWithChecks, "node" | "checks">): boolean => {
+      const status = members.member(node.node)?.status;
+      // A node that gossip does not list is either external, or an agent that has been removed.
+      if (status === undefined) return !checks.some(({ checkId }) => checkId === SERF_CHECK_ID);
+      return status !== "failed" && status !== "left";
+    };
+    if (result.kind === "instances")
+      return { ...result, instances: result.instances.filter(isLive) };
+    if (result.kind === "query" && result.found !== undefined) {
+      const instances = result.found.instances.filter(isLive);
+      return { ...result, found: { ...result.found, instances } };
+    }
+    if (result.kind === "node" && result.node !== undefined)
+      return isLive({ node: result.node, checks: [] }) ? result : FAILED_LOOKUP;
+    return result;
+  }
+}
+
+function getMaxAgeMs({ allowStale, maxStaleMs, useCache, cacheMaxAgeMs }: DnsSettings): number {
+  if (!allowStale) return 0;
+  const maxAgeMs = Math.min(maxStaleMs, MAX_LAST_ANSWER_AGE_MS);
+  return useCache && cacheMaxAgeMs > 0 ? Math.min(maxAgeMs, cacheMaxAgeMs) : maxAgeMs;
+}
+
+function countRows(result: LookupResult): number {
+  switch (result.kind) {
+    case "instances":
+      return result.instances.length;
+    case "query":
+      return result.found?.instances.length ?? 0;
+    case "node":
+      return Number(result.node !== undefined);
+    case "reverse":
+      return Number(result.target !== undefined);
+    case "elsewhere":
+    case "failed":
+      return 0;
+  }
+}

@@ -1,0 +1,127 @@
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { DnsSettings } from "../../../../src/api/dns/index.ts";
+import { LastAnswers } from "../../../../src/api/dns/last-answers.ts";
+import {
+  LAST_ANSWER_DELAY_MS,
+  MAX_LAST_ANSWER_AGE_MS,
+  MAX_LAST_ANSWER_BYTES,
+} from "../../../../src/api/dns/limits.ts";
+import type { FetchedLookup } from "../../../../src/api/dns/lookups.ts";
+import { ResponseDependencyTracker } from "../../../../src/api/dns/response-dependencies.ts";
+import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
+import { queryDns } from "./client.ts";
+import { buildInstances, SETTINGS, TestDns } from "./support.ts";
+
+/** Returns a result whose index is its number of instances. */
+function buildResult(count: number, lastContactMs = 0): FetchedLookup {
+  const meta = { index: count, lastContactMs, knownLeader: true };
+  return { found: { kind: "instances", instances: buildInstances("web", count) }, meta };
+}
+
+function setUp(changes: Partial<DnsSettings> = {}, datacenter = "dc1") {
+  const clock = new ManualClock();
+  const dead = new Set<string>();
+  const members = { member: (name: string) => ({ status: dead.has(name) ? "failed" : "alive" }) };
+  const answers = new LastAnswers({ clock, datacenter: "dc1", members, served: { add() {} } });
+  const settings = { ...SETTINGS, ...changes };
+  /** Counts the instances in the answer. Without a response, the servers fail. */
+  const count = async (response?: FetchedLookup | Promise<FetchedLookup>, key = "web") => {
+    const sources = new ResponseDependencyTracker();
+    const found = await answers.find({
+      key,
+      datacenter,
+      settings,
+      sources,
+      fetch: async () => response,
+    });
+    return found.kind === "instances" ? found.instances.length : found.kind;
+  };
+  const respondAt = (ms: number, instances: number) =>
+    new Promise<FetchedLookup>((resolve) => clock.after(ms, () => resolve(buildResult(instances))));
+  return { clock, dead, count, respondAt };
+}
+
+describe("last DNS answers", () => {
+  it("are served when the servers are late, and then without waiting", async () => {
+    const { clock, count, respondAt } = setUp();
+    await count(buildResult(2));
+    const late = count(respondAt(60_000, 3));
+    clock.advanceTo(LAST_ANSWER_DELAY_MS);
+    assert.equal(await late, 2);
+    assert.equal(await count(), 2);
+    assert.equal(await count(respondAt(60_000, 3)), 2);
+  });
+
+  it("are not replaced by an older response that arrives later", async () => {
+    const { clock, count, respondAt } = setUp();
+    const older = count(respondAt(20, 1));
+    clock.advanceTo(10);
+    await count(buildResult(2));
+    clock.advanceTo(20);
+    await older;
+    assert.equal(await count(), 2);
+  });
+
+  for (const [name, settings, maxAgeMs] of [
+    ["a day", {}, MAX_LAST_ANSWER_AGE_MS],
+    ["max_stale", { maxStaleMs: 5_000 }, 5_000],
+    ["cache_max_age", { useCache: true, cacheMaxAgeMs: 7_000 }, 7_000],
+  ] as const)
+    it(`expire after ${name}, including the server's own staleness`, async () => {
+      const { clock, count } = setUp(settings);
+      await count(buildResult(2, 1_000));
+      clock.advanceTo(maxAgeMs - 1_001);
+      assert.equal(await count(), 2);
+      clock.advanceTo(maxAgeMs - 1_000);
+      assert.equal(await count(), "failed");
+    });
+
+  it("are not served with allow_stale off", async () => {
+    const { count } = setUp({ allowStale: false });
+    await count(buildResult(2));
+    assert.equal(await count(), "failed");
+  });
+
+  it("omit dead nodes of this datacenter only, and fail if no node is left", async () => {
+    for (const [datacenter, expected] of Object.entries({ dc1: [1, "failed"], dc2: [2, 2] })) {
+      const { dead, count } = setUp({}, datacenter);
+      await count(buildResult(2));
+      for (const [at, result] of expected.entries()) {
+        dead.add(`node-${at}`);
+        assert.equal(await count(), result);
+      }
+    }
+  });
+
+  it("are evicted by size, but not by empty answers", async () => {
+    const { count } = setUp();
+    const hugeKey = "x".repeat(MAX_LAST_ANSWER_BYTES);
+    await count(buildResult(2));
+    await count(buildResult(0), hugeKey);
+    assert.equal(await count(), 2);
+    await count(buildResult(1), hugeKey);
+    assert.equal(await count(), "failed");
+  });
+
+  it("are counted, unless the servers have rejected the token", async () => {
+    for (const [code, expected] of [
+      ["no-leader", 1],
+      ["permission-denied", 0],
+    ] as const) {
+      let failure: ErrorCode | undefined;
+      await using dns = await TestDns.start({
+        get web() {
+          if (failure !== undefined) throw new KvorumError(failure, "failed");
+          return buildInstances("web", 1);
+        },
+      });
+      const query = { server: "127.0.0.1", port: dns.port, text: "A web.service.consul" };
+      await queryDns(query);
+      failure = code;
+      assert.equal((await queryDns(query))?.answer.length, expected);
+      assert.equal(await dns.getCounter("last_answers"), expected);
+    }
+  });
+});

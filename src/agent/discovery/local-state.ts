@@ -223,7 +223,9 @@ export class LocalState {
     const { value } = old;
     if (value.status === status && value.output === output) return;
     const { clock, checkUpdateIntervalMs } = this.#options;
-    if (value.status === status && checkUpdateIntervalMs > 0) {
+    // A new check starts as critical, so its first failure changes only the output.
+    const isFirstReason = status !== "passing" && value.output === "";
+    if (value.status === status && checkUpdateIntervalMs > 0 && !isFirstReason) {
       this.#checks.set(id, { ...old, value: { ...value, output } });
       this.#defer(id);
       return;

@@ -50,6 +50,17 @@ describe("anti-entropy", () => {
     assert.equal(catalog.checks.get("c")?.output, "two");
   });
 
+  it("syncs the first output of a check that has never passed, and delays the next", async () => {
+    const { agent, catalog, clock } = await startAgent({});
+    await agent.registerCheck(check({ id: "c", name: "c", ttlMs: 600_000 }));
+    await clock.pass(0);
+    for (const output of ["refused", "refused again"]) {
+      await agent.report("c", "critical", output);
+      await clock.pass(0);
+      assert.equal(catalog.checks.get("c")?.output, "refused");
+    }
+  });
+
   it("removes catalog entries that the agent does not have, except serfHealth and the consul service", async () => {
     const catalog = new OneNodeCatalog();
     const other = await startAgent({ catalog });

@@ -6,6 +6,7 @@ export {
   type ChangeEvent,
   type ClientOptions,
   clientOptionsOf,
+  type ExternalService,
   type HistoryClient,
   type HistoryPoint,
   type Indexed,

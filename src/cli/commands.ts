@@ -25,7 +25,7 @@ export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts"
 
 const catalog: CommandGroup = {
   kind: "group",
-  synopsis: "Reads the catalog",
+  synopsis: "Reads the catalog, and registers external services",
   usage: "catalog <subcommand> [options] [args]",
   help: "Reads the catalog, which contains everything that a datacenter's agents have registered. For example:\n\n    $ kvorum catalog datacenters\n    $ kvorum catalog nodes -service=web\n    $ kvorum catalog services -tags",
   commands: {
@@ -33,9 +33,17 @@ const catalog: CommandGroup = {
       "Lists the datacenters",
       async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacentersCommand,
     ),
+    deregister: createLeafCommand(
+      "Removes a service or a node",
+      async () => (await import("./catalog/external.ts")).catalogDeregisterCommand,
+    ),
     nodes: createLeafCommand(
       "Lists the nodes of a datacenter",
       async () => (await import("./consul/catalog-nodes.ts")).catalogNodesCommand,
+    ),
+    register: createLeafCommand(
+      "Registers an external service with a health check",
+      async () => (await import("./catalog/external.ts")).catalogRegisterCommand,
     ),
     services: createLeafCommand(
       "Lists the services of a datacenter",

@@ -22,7 +22,7 @@ export interface ClusterOverview {
   readonly Nodes: readonly OverviewNode[];
   /** Total counts, including entries that were truncated from the lists. */
   readonly Totals: OverviewTotals;
-  /** The condition of every service and node of the orchestrator, if the caller asked for them. */
+  /** The condition of the orchestrator's services and nodes, and of unchecked nodes, on request. */
   readonly Conditions?: {
     readonly Services: readonly NamedCondition<ServiceCondition>[];
     readonly Nodes: readonly NamedCondition<NodeCondition>[];
@@ -188,7 +188,8 @@ export interface OverviewNode {
   /** The orchestrator's node ID, or empty if the node does not run tasks. */
   readonly ID: string;
   readonly Server: boolean;
-  readonly Status: "ready" | "down" | "draining" | "paused";
+  /** Servers never send `unchecked`, which the UI of an older agent cannot show. The route sets it. */
+  readonly Status: "ready" | "down" | "draining" | "paused" | "unchecked";
   readonly Condition: NodeCondition;
   readonly Capacity: OverviewResources;
   readonly Reserved: OverviewResources;

@@ -99,6 +99,8 @@ export const COMPOSED_SENTENCES = {
   "node-state-active": "The node is ready and takes tasks",
   "node-tasks": ["{n} task is here", "{n} tasks are here"],
   "capability-missing": "{what} are unavailable ({text})",
+  "fix-unchecked":
+    "Nothing checks this node. It needs the metadata external-node=true, an HTTP or TCP check, and an agent with enable_external_checks whose token may write that check",
   "fix-no-leader":
     "Start or reconnect servers until a majority of the voters can reach each other. Until then, the cluster accepts no writes and replaces no tasks",
   "fix-deleted-job":

@@ -96,6 +96,7 @@ export interface ServerSettings extends QuotaSettings {
   readonly version: string;
   /** The log version to report, if it is older than that of this build. */
   readonly logVersion?: number | undefined;
+  readonly runsExternalChecks?: boolean;
   /** Minimum session TTL. */
   readonly sessionTtlMinMs: number;
   readonly defaultQueryTimeMs: number;

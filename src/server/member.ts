@@ -17,4 +17,6 @@ export interface Member {
   readonly expect: number;
   /** True if the member runs with `-bootstrap`. */
   readonly bootstrap: boolean;
+  /** Set while the member runs its share of the external checks. */
+  readonly runsExternalChecks?: true;
 }

@@ -12,6 +12,7 @@ export const CONDITION_STATUSES: Readonly<Record<Condition, ConditionStatus>> = 
   stopped: "none",
   completed: "none",
   paused: "none",
+  unchecked: "none",
   degraded: "warning",
   draining: "warning",
   unready: "warning",

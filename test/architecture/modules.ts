@@ -88,6 +88,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "agent/tasks",
     "agent/usage",
   ],
+  "agent/external-checks": ["lib/platform", "model", "cluster/gossip", "agent/discovery"],
   "agent/network/fence": ["lib/platform", "model", "agent/network/host"],
   "agent/network/host": ["lib/platform"],
   "agent/network/ingress": ["lib/platform", "lib/pki", "model", "agent/network/proxy"],
@@ -223,6 +224,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
     "api/dns",
     "api/client",
     "agent/watch",
+    "agent/external-checks",
   ],
   cli: [
     "api/compose",

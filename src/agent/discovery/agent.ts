@@ -275,6 +275,17 @@ export class LocalAgent implements AsyncDisposable {
     return this.#registrar.registerCheck(definition, "remote");
   }
 
+  /** Runs another node's check under this agent's limits, until the result is disposed. */
+  runCheck(
+    id: string,
+    definition: CheckDefinition,
+    onResult: (result: CheckResult) => void,
+  ): Disposable | undefined {
+    const report = (result: CheckResult): void =>
+      onResult(this.#local.discardOutput ? { ...result, output: "" } : result);
+    return this.#runs.createRunner({ id, serviceId: "", definition, report });
+  }
+
   deregisterCheck(id: string): Promise<void> {
     return this.#registrar.deregisterCheck(id);
   }

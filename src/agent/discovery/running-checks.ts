@@ -34,23 +34,29 @@ export class RunningChecks implements Disposable {
     // A configuration reload can call this method after the agent has stopped.
     if (this.#closed) return;
     this.stop(id);
-    const kind = getCheckKind(definition);
-    const own = definition.outputMaxBytes;
-    const job: CheckJob = {
-      id,
-      serviceId,
-      definition,
-      outputMaxBytes: own > 0 ? Math.min(own, this.#outputMaxBytes) : this.#outputMaxBytes,
-      report: ({ status, output }) => this.#dependencies.local.updateCheck(id, status, output),
-    };
-    const runner =
-      kind === undefined
-        ? undefined
-        : kind === "ttl" && remainingMs !== undefined
-          ? new TtlCheck(job, this.#dependencies, remainingMs)
-          : startCheck(kind, job, withServerName(this.#dependencies, definition));
+    const report: CheckJob["report"] = ({ status, output }) =>
+      this.#dependencies.local.updateCheck(id, status, output);
+    const runner = this.createRunner({ id, serviceId, definition, report }, remainingMs);
     this.#runs.set(id, { definition, runner });
     this.#dependencies.local.resetCriticalSince(id);
+  }
+
+  /** Starts a check that the caller owns. Returns `undefined` if it is not runnable. */
+  createRunner(
+    check: Omit<CheckJob, "outputMaxBytes">,
+    remainingMs?: number,
+  ): CheckRunner | undefined {
+    const { definition } = check;
+    const kind = getCheckKind(definition);
+    if (kind === undefined) return undefined;
+    const own = definition.outputMaxBytes;
+    const job: CheckJob = {
+      ...check,
+      outputMaxBytes: own > 0 ? Math.min(own, this.#outputMaxBytes) : this.#outputMaxBytes,
+    };
+    return kind === "ttl" && remainingMs !== undefined
+      ? new TtlCheck(job, this.#dependencies, remainingMs)
+      : startCheck(kind, job, withServerName(this.#dependencies, definition));
   }
 
   stop(id: string): void {

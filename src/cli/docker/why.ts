@@ -6,13 +6,16 @@ import type {
 import { escapeToSingleLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
 import { formatHumanDuration } from "./display.ts";
+import { EngineResponseError } from "./engine-api.ts";
 
 /** Maximum number of task names to list when several tasks share an explanation. */
 const MAX_MERGED_NAMES = 3;
+/** The workload does not exist, the caller may not read workloads, or this agent serves none. */
+const NO_WORKLOAD_STATUSES: ReadonlySet<number> = new Set([404, 403, 503]);
 
 export const whyCommand: DockerCommand = {
   usage: "why [OPTIONS] SERVICE[:PORT]|TASK|NODE",
-  help: "Explains task placement, why tasks are not running, and where ports are routed\n\n    $ kvorum why web       all tasks of the service\n    $ kvorum why web.2     a single task\n    $ kvorum why shop/web  a Kubernetes workload, as NAMESPACE/NAME\n    $ kvorum why node-3    the tasks on a node\n    $ kvorum why web:8080  where this node routes connections to port 8080\n    $ kvorum why :8080     the same, for whichever service publishes the port",
+  help: "Explains task placement, why tasks are not running, and where ports are routed\n\n    $ kvorum why web       all tasks of the service, or its instances in the catalog\n    $ kvorum why web.2     a single task\n    $ kvorum why shop/web  a Kubernetes workload, as NAMESPACE/NAME\n    $ kvorum why node-3    the tasks on a node\n    $ kvorum why web:8080  where this node routes connections to port 8080\n    $ kvorum why :8080     the same, for whichever service publishes the port",
   flags: [
     {
       name: "format",
@@ -34,9 +37,25 @@ export const whyCommand: DockerCommand = {
     const [, service = "", port] = /^(.*):(\d+)$/.exec(name) ?? [];
     const subject =
       port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
-    const explanation = await api.get("/swarm/why", { query: subject });
+    const catalog = await import("../catalog/explain.ts");
+    const mayBeInCatalog = api.isAgentApi && port === undefined && ["", "service"].includes(kind);
+    const explanation = await api
+      .get("/swarm/why", { query: subject })
+      .catch(async (error: unknown) => {
+        const hasNoWorkload =
+          error instanceof EngineResponseError && NO_WORKLOAD_STATUSES.has(error.status);
+        const found =
+          hasNoWorkload &&
+          mayBeInCatalog &&
+          (await catalog.explainCatalogService(api.client, name));
+        if (!found) throw error;
+        return found;
+      });
     const { realClock } = await import("../../lib/platform/index.ts");
-    const lines = formatExplanation(explanation, realClock.wall());
+    const lines =
+      explanation.kind === "catalog-service"
+        ? catalog.formatCatalogExplanation(explanation)
+        : formatExplanation(explanation, realClock.wall());
     if (flags.string("format") === "json")
       terminal.print(JSON.stringify(explanation, undefined, 2));
     else for (const line of lines) terminal.print(escapeToSingleLine(line));

@@ -4,6 +4,7 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RpcBackend } from "../../model/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
+import { withDefaultToken } from "./access/default-token.ts";
 import { isSyncRequest } from "./announcements.ts";
 import { loadCheckTlsIdentity } from "./https.ts";
 import { CatalogRemovalNotifier } from "./membership/removal-notifier.ts";
@@ -52,6 +53,23 @@ export async function startLocalAgent(
         if (isSyncRequest(event, config.nodeName)) local.serverUp();
       }),
     );
+  if (config.agent.externalChecks) {
+    const { ExternalChecker } = await import("../../agent/external-checks/index.ts");
+    const { nodeName, agent: settings } = config;
+    const { clock } = platform;
+    const logger = platform.log.logger.named("external_checks");
+    scope.use(
+      new ExternalChecker({
+        nodeName,
+        settings,
+        local,
+        lan: pools?.lan,
+        backend: withDefaultToken(backend, () => settings.externalChecksToken),
+        clock,
+        logger,
+      }),
+    );
+  }
   return local;
 }
 

@@ -31,6 +31,7 @@ export function buildServerSettings(
     maxQueryTimeMs: config.maxQueryTimeMs,
     rpcHoldTimeoutMs: config.rpcHoldTimeoutMs,
     schedulesBackups: config.backup.directory !== "" || config.backup.repository !== "",
+    runsExternalChecks: config.agent.externalChecks,
     autopilot: config.autopilot,
     coordinatePeriodMs: config.gossip.coordinates.flushMs,
     failedAfterMs: SERVER_FAILURE_TIMEOUT_MS,

@@ -29,7 +29,14 @@ export type TaskCondition =
   | "completed"
   | "failed";
 
-export type NodeCondition = "ready" | "restarting" | "draining" | "paused" | "degraded" | "down";
+export type NodeCondition =
+  | "ready"
+  | "restarting"
+  | "draining"
+  | "paused"
+  | "degraded"
+  | "down"
+  | "unchecked";
 export type Condition = ServiceCondition | TaskCondition | NodeCondition;
 
 /** How a condition is colored and sorted. `none` is neither good nor bad. */
@@ -46,6 +53,7 @@ export const CONDITION_STATUSES: Readonly<Record<Condition, ConditionStatus>> = 
   stopped: "none",
   completed: "none",
   paused: "none",
+  unchecked: "none",
   degraded: "warning",
   draining: "warning",
   unready: "warning",

@@ -10,6 +10,7 @@ import {
   explain,
   getCaller,
   getProblemId,
+  isHttpOrTcpCheck,
   isMaintenanceCheck,
   type MethodRequest,
   type OverviewNode,
@@ -17,6 +18,7 @@ import {
   quote,
   type ReportedProblem,
   recognizeExplanation,
+  SERF_CHECK_ID,
   toProblemText,
 } from "../../model/index.ts";
 import { TASK_CHECK_NAME } from "../../model/workload/index.ts";
@@ -36,6 +38,7 @@ import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
 import { fetchLeaderProblems, listLeaderProblems } from "./leader-problems.ts";
 import { selectTenantWorkloads } from "./tenant-overview.ts";
+import { createCheckedNodeTest } from "./unchecked-nodes.ts";
 
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],
@@ -49,7 +52,6 @@ const NO_WORKLOADS: WorkloadSummary = {
   backups: [],
 };
 const NO_RESOURCES = { NanoCPUs: 0, MemoryBytes: 0 };
-const NODE_HEALTH_CHECK_ID = "serfHealth";
 
 /** Reports whether the caller's token may read a node or a service of the catalog. */
 type CanRead = (resource: "node" | "service", name: string) => boolean;
@@ -131,7 +133,9 @@ export async function readClusterOverview(
     ...(conditions === true && {
       Conditions: {
         Services: adjustConditions(scheduled, otherProblems),
-        Nodes: scheduled.nodes.map(({ Name, Condition }) => ({ Name, Condition })),
+        Nodes: [...scheduled.nodes, ...found.nodes.filter(isUnchecked)].map(
+          ({ Name, Condition }) => ({ Name, Condition }),
+        ),
       },
     }),
   };
@@ -349,6 +353,10 @@ function isDown({ Status }: OverviewNode): boolean {
   return Status === "down";
 }
 
+function isUnchecked({ Condition }: OverviewNode): boolean {
+  return Condition === "unchecked";
+}
+
 /** Reports whether a node's own state explains its failing checks and its absence from the quorum. */
 function isAbsent({ Condition }: OverviewNode): boolean {
   return Condition === "down" || Condition === "restarting";
@@ -394,27 +402,32 @@ interface AgentNodeQuery {
 
 /** Returns the readable catalog nodes that are not managed by the orchestrator. */
 function* listAgentNodes(
-  { raft }: ServerContext,
+  context: ServerContext,
   view: StateStore,
   { scheduled, failing, canRead }: AgentNodeQuery,
 ): Generator<void, readonly OverviewNode[]> {
   const known = new Set(scheduled.map(({ Name }) => Name));
-  const servers = new Set(raft.status().configuration.servers.map(({ name }) => name));
+  const servers = new Set(context.raft.status().configuration.servers.map(({ name }) => name));
   const down = new Set(
-    failing.filter(({ checkId }) => checkId === NODE_HEALTH_CHECK_ID).map(({ node }) => node),
+    failing.filter(({ checkId }) => checkId === SERF_CHECK_ID).map(({ node }) => node),
   );
+  const isChecked = createCheckedNodeTest(context, view);
+  // Only the checks of external nodes have a definition in the catalog.
+  const degraded = new Set(failing.filter(isHttpOrTcpCheck).map(({ node }) => node));
   const nodes: OverviewNode[] = [];
   yield* visitRows(
     (scan) => view.catalog.nodes({}, undefined, scan),
-    ({ node }) => {
+    (row) => {
+      const { node } = row;
       if (known.has(node) || !canRead("node", node)) return;
       const Status = down.has(node) ? "down" : "ready";
+      const health = Status === "ready" && degraded.has(node) ? "degraded" : Status;
       nodes.push({
         Name: node,
         ID: "",
         Server: servers.has(node),
         Status,
-        Condition: Status,
+        Condition: isChecked(row) ? health : "unchecked",
         Capacity: NO_RESOURCES,
         Reserved: NO_RESOURCES,
         TaskCount: 0,
@@ -437,6 +450,7 @@ function* groupFailingChecks(
 ): Generator<void, readonly ClusterProblem[]> {
   const absent = new Set(nodes.filter(isAbsent).map(({ Name }) => Name));
   const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
+  const unchecked = new Set(nodes.filter(isUnchecked).map(({ Name }) => Name));
   const groups = new Map<string, ClusterProblem>();
   for (const check of checks) {
     yield;
@@ -446,7 +460,9 @@ function* groupFailingChecks(
     const cause = isEffect && { CausedBy: getProblemId(buildNodeProblem("node-down", node)) };
     const key = JSON.stringify([serviceName, serviceName === "" || isEffect ? node : ""]);
     const group = groups.get(key);
-    const problem = { ...buildCheckProblem(check), ...cause };
+    const isNeverRun = unchecked.has(node) && isHttpOrTcpCheck(check);
+    const remedy = isNeverRun && { Remedies: [explain("fix-unchecked")] };
+    const problem = { ...buildCheckProblem(check), ...cause, ...remedy };
     const worst = group === undefined || compareProblems(problem, group) < 0 ? problem : group;
     groups.set(key, { ...worst, Count: (group?.Count ?? 0) + 1 });
   }

@@ -171,6 +171,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "node-state-active": { ru: "Узел готов и принимает задачи", zh: "节点已就绪并接受任务" },
   "node-tasks": { ru: "задач на нём: {n}", zh: "此处有 {n} 个任务" },
   "capability-missing": { ru: "недоступны {what} ({text})", zh: "{what}不可用（{text}）" },
+  "fix-unchecked": {
+    ru: "Этот узел не проверяется. Нужны метаданные external-node=true, проверка HTTP или TCP и агент с enable_external_checks, токен которого может записывать эту проверку",
+    zh: "此节点未被检查。它需要元数据 external-node=true、HTTP 或 TCP 检查，以及启用了 enable_external_checks 且令牌可写入该检查的代理",
+  },
   "fix-no-leader": {
     ru: "Запустите серверы или восстановите связь между большинством голосующих. До тех пор кластер не принимает записи и не заменяет задачи",
     zh: "请启动或重新连接服务器，使多数投票成员能够互相通信。在此之前，集群不接受写入，也不替换任务",

@@ -90,6 +90,7 @@ export const CONDITION_MESSAGES = {
   "condition-stopped": { en: "Stopped", ru: "Остановлено", zh: "已停止" },
   "condition-completed": { en: "Completed", ru: "Выполнено", zh: "已完成" },
   "condition-paused": { en: "Paused", ru: "Приостановлен", zh: "已暂停" },
+  "condition-unchecked": { en: "Not checked", ru: "Не проверяется", zh: "未检查" },
   "condition-degraded": { en: "Degraded", ru: "Есть неполадки", zh: "已降级" },
   "condition-draining": { en: "Draining", ru: "Освобождается", zh: "排空中" },
   "condition-unready": { en: "Unready", ru: "Не готова", zh: "未就绪" },

@@ -90,7 +90,7 @@ export function NodesPage() {
   );
 }
 
-/** Shows a node's condition, unless it is ready but has a failing check of its own. */
+/** Shows a node's condition, unless it is ready or unchecked but has a failing check of its own. */
 function NodeBadge({
   condition,
   status,
@@ -99,7 +99,8 @@ function NodeBadge({
   readonly status: HealthStatus;
 }) {
   const hasFailingCheck = status === "critical" || status === "warning";
-  if (condition === undefined || (condition === "ready" && hasFailingCheck))
+  const isNeutral = condition === "ready" || condition === "unchecked";
+  if (condition === undefined || (isNeutral && hasFailingCheck))
     return <StatusBadge status={status} />;
   return <ConditionBadge condition={condition} />;
 }
@@ -120,7 +121,8 @@ export function NodePage({ name }: { readonly name: string }) {
   const overview = useOverview().value;
   const isOrchestrated = overview?.Orchestrated === true;
   const summary = overview?.Nodes.find(({ Name }) => Name === name);
-  const condition = summary?.ID === "" ? undefined : summary?.Condition;
+  const showsChecks = summary?.ID === "" && summary.Condition !== "unchecked";
+  const condition = showsChecks ? undefined : summary?.Condition;
   const live = useLiveQuery(
     [
       `v1/internal/ui/node/${path}`,

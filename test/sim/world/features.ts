@@ -1,6 +1,8 @@
 import { engineFaultsFeature, engineFeature } from "../docker/feature.ts";
 import { backupsFeature } from "./backups/feature.ts";
 import { catalogFeature } from "./discovery/catalog.ts";
+import { externalChecksFeature } from "./discovery/external-checks.ts";
+import { lastAnswersFeature } from "./discovery/last-answers.ts";
 import { localAgentFeature } from "./discovery/local-agent.ts";
 import { registrationsFeature } from "./discovery/services.ts";
 import type { Feature } from "./interfaces.ts";
@@ -36,6 +38,7 @@ export const FEATURES: readonly Feature[] = [
   volumesFeature,
   backupsFeature,
   registrationsFeature,
+  externalChecksFeature,
   ...FRONT_END_FEATURES,
   // The final checks of these features change the cluster, so they come last.
   notificationsFeature,
@@ -46,6 +49,7 @@ export const FEATURES: readonly Feature[] = [
   operatorFeature,
   tenantsFeature,
   largeListsFeature,
+  lastAnswersFeature,
   departuresFeature,
   archiveFeature,
   consulImportFeature,

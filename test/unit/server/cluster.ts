@@ -143,6 +143,8 @@ export function createServerConfig(
       translateWanAddrs: false,
     },
     agent: {
+      externalChecks: false,
+      externalChecksToken: "",
       checkUpdateIntervalMs: 300_000,
       checkOutputMaxBytes: 0,
       discardCheckOutput: false,

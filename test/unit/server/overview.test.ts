@@ -71,7 +71,7 @@ describe("the overview of a cluster without the orchestrator", () => {
         status: () => ({ ...status, configuration: { servers } }),
         listLowDisks: () => ["lost"],
       },
-      members: { servers: () => [{ id: self.id, status: "alive" }] },
+      members: { members: () => [], servers: () => [{ id: self.id, status: "alive" }] },
       state: new StateStore({ pause: async () => undefined }),
     } as unknown as ServerContext;
     const request = { service: "", workloads: false, options: WRITE };
@@ -100,7 +100,7 @@ function createLeaderContext(state: object): ServerContext {
       status: () => ({ configuration: { servers: [] }, leader: { address: "s1" } }),
       listLowDisks: () => [],
     },
-    members: { servers: () => [] },
+    members: { pooled: true, members: () => [], servers: () => [] },
     state,
   } as unknown as ServerContext;
 }
@@ -202,7 +202,11 @@ describe("the notifier's view of the cluster", () => {
       { ...check, checkId: "http", serviceName: "web" },
     ];
     const view = {
-      health: { state: (status: string) => ({ value: status === "critical" ? checks : [] }) },
+      health: {
+        checks: () => ({ value: [] }),
+        findCheck: () => ({ checkId: "serfHealth" }),
+        state: (status: string) => ({ value: status === "critical" ? checks : [] }),
+      },
       catalog: { nodes: () => ({ value: [{ node: "n1" }] }) },
     };
     const state = { freeze: () => view, notifications: { listReceivers: () => [] } };
@@ -243,7 +247,11 @@ describe("the notifier's view of the cluster", () => {
       { ...check, checkId: "http", serviceName: "web" },
     ];
     const view = {
-      health: { state: (status: string) => ({ value: status === "critical" ? checks : [] }) },
+      health: {
+        checks: () => ({ value: [] }),
+        findCheck: () => ({ checkId: "serfHealth" }),
+        state: (status: string) => ({ value: status === "critical" ? checks : [] }),
+      },
       catalog: { nodes: () => ({ value: [] }) },
     };
     const state = { freeze: () => view, notifications: { listReceivers: () => [] } };

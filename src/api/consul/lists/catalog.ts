@@ -85,7 +85,7 @@ export const listNodeRows: UiListHandler = async (call, context, add) => {
 
 /**
  * Builds a node's row. Its status ignores service checks. `leader` is the leader's Raft address, and
- * `condition` is set for a node of the orchestrator.
+ * `condition` is set for a node of the orchestrator, and for one that nothing checks.
  */
 function nodeRow(
   { node, services, checks }: CatalogNodeDetails,
@@ -93,8 +93,10 @@ function nodeRow(
   condition: NodeCondition | undefined,
 ): UiListRow {
   const worst = findWorstCheck(checks.filter(({ serviceId }) => serviceId === ""));
-  // A node that is ready for tasks may still have a failing check of its own.
-  const isSpecial = condition !== undefined && condition !== "ready";
+  // A node that is ready or unchecked may still have a failing check of its own.
+  const showsChecks =
+    condition === "ready" || (condition === "unchecked" && worst.check !== undefined);
+  const isSpecial = condition !== undefined && !showsChecks;
   const status = isSpecial ? CONDITION_STATUSES[condition] : worst.status;
   const check = condition === "restarting" ? undefined : worst.check;
   const failing = checks.filter(

@@ -1,4 +1,9 @@
-import type { Client, Indexed } from "../../../api/client/index.ts";
+import {
+  buildExternalRegistration,
+  type Client,
+  type ExternalService,
+  type Indexed,
+} from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type ReadOptions, type RequestOptions, read, write } from "./request.ts";
 import type {
@@ -70,6 +75,15 @@ export class CatalogApi {
   /** Registers a node that has no agent. To register with an agent, use `agent.registerService`. */
   async register(registration: CatalogRegistration, options: RequestOptions = {}): Promise<void> {
     await write(this.#client, { path: "/v1/catalog/register", body: registration }, options);
+  }
+
+  /**
+   * Registers a service that the agents with `enable_external_checks` check. Returns its node's name.
+   */
+  async registerExternal(service: ExternalService, options: RequestOptions = {}): Promise<string> {
+    const body = buildExternalRegistration(service);
+    await write(this.#client, { path: "/v1/catalog/register", body }, options);
+    return body.Node;
   }
 
   /** Removes a service or a check, or the whole node if neither is named. */

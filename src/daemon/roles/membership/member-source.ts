@@ -8,6 +8,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { asNodeId } from "../../../lib/util/ids.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type { JournalPayload } from "../../../model/index.ts";
+import { EXTERNAL_CHECKER_TAG } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
 import { MEMBERS_CACHE_TTL_MS } from "../limits.ts";
@@ -159,6 +160,7 @@ export function toLanPoolMember(
     version: server?.build ?? "",
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,
+    ...(tags.has(EXTERNAL_CHECKER_TAG) && { runsExternalChecks: true }),
   };
 }
 

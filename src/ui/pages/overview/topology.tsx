@@ -24,6 +24,7 @@ const NODE_STATES = {
   down: ["critical", "nodeDown"],
   draining: ["warning", "nodeDraining"],
   paused: ["warning", "nodePaused"],
+  unchecked: ["none", "condition-unchecked"],
 } as const satisfies Record<OverviewNode["Status"], readonly [HealthStatus, MessageKey]>;
 
 type ColorOf = (service: string) => string;

@@ -109,7 +109,11 @@ describe("anti-entropy", () => {
   it("adopts the catalog's tags when enable_tag_override is set", async () => {
     const { agent, catalog, clock } = await startAgent();
     await agent.registerService(
-      service("db", { tags: ["replica"], enableTagOverride: true, checks: [TTL] }),
+      service("db", {
+        tags: ["replica"],
+        enableTagOverride: true,
+        checks: [{ ...TTL, ttlMs: 600_000 }],
+      }),
       KEEP_EXISTING_CHECKS,
     );
     await clock.pass(0);

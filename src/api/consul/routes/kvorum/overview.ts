@@ -76,7 +76,14 @@ function readOverview(
       await context.backend.call("Internal.Overview", { ...request, workloads }, call.onGone),
       workloads,
     ),
-  ).catch(explainOlderServer);
+  ).then(markUncheckedNodes, explainOlderServer);
+}
+
+function markUncheckedNodes(overview: ClusterOverview): ClusterOverview {
+  const Nodes = overview.Nodes.map((node) =>
+    node.Condition === "unchecked" ? { ...node, Status: node.Condition } : node,
+  );
+  return { ...overview, Nodes };
 }
 
 /** Adds the fields that an older server omits. */

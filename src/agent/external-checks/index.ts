@@ -1,0 +1,1 @@
+export { ExternalChecker } from "./checker.ts";

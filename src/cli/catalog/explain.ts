@@ -1,0 +1,92 @@
+import type { Client } from "../../api/client/index.ts";
+import { formatAddress } from "../../lib/platform/index.ts";
+import { type ClusterOverview, explain } from "../../model/index.ts";
+
+const MAX_INSTANCES = 50;
+/** From the worst to the best. */
+const STATUSES = ["critical", "warning", "passing"];
+
+interface ServiceHealth {
+  readonly Node: { readonly Node: string; readonly Address: string };
+  readonly Service: { readonly ID: string; readonly Address: string; readonly Port: number };
+  readonly Checks: readonly Readonly<Record<"Name" | "Status" | "Output" | "Notes", string>>[];
+}
+
+interface InstanceExplanation {
+  readonly id: string;
+  readonly node: string;
+  readonly address: string;
+  readonly status: string;
+  /** The checks that do not pass, with their output. */
+  readonly reasons: readonly string[];
+  readonly remedies: readonly string[];
+}
+
+interface CatalogExplanation {
+  readonly kind: "catalog-service";
+  readonly name: string;
+  readonly summary: string;
+  /** The least healthy come first. */
+  readonly instances: readonly InstanceExplanation[];
+  readonly omitted: number;
+}
+
+/** Explains the health of a catalog service. Returns `undefined` if no instance can be read. */
+export async function explainCatalogService(
+  client: Client,
+  name: string,
+): Promise<CatalogExplanation | undefined> {
+  const path = `/v1/health/service/${encodeURIComponent(name)}`;
+  const found = (await readJson<readonly ServiceHealth[]>(client, path)) ?? [];
+  if (found.length === 0) return undefined;
+  const overview = await readJson<ClusterOverview>(client, "/v1/internal/ui/overview");
+  const unchecked = overview?.Nodes.filter(({ Condition }) => Condition === "unchecked");
+  const uncheckedNames = new Set(unchecked?.map(({ Name }) => Name));
+  const instances = found
+    .map((each) => explainInstance(each, uncheckedNames.has(each.Node.Node)))
+    .sort((a, b) => STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status));
+  const passing = instances.filter(({ status }) => status === "passing").length;
+  return {
+    kind: "catalog-service",
+    name,
+    summary: `${passing} of ${instances.length} passing in the catalog`,
+    instances: instances.slice(0, MAX_INSTANCES),
+    omitted: Math.max(0, instances.length - MAX_INSTANCES),
+  };
+}
+
+export function formatCatalogExplanation(explanation: CatalogExplanation): readonly string[] {
+  const { name, summary, instances, omitted } = explanation;
+  return [
+    `${name}: ${summary}`,
+    ...instances.flatMap(({ id, node, address, status, reasons, remedies }) => [
+      `  ${id} on ${node} (${address})  ${status}${status === "critical" ? ", not in DNS" : ""}`,
+      ...reasons.map((reason) => `    ${reason}`),
+      ...remedies.map((remedy) => `    → ${remedy}`),
+    ]),
+    ...(omitted > 0 ? [`  … and ${omitted} more`] : []),
+  ];
+}
+
+function explainInstance(
+  { Node, Service, Checks }: ServiceHealth,
+  isUnchecked: boolean,
+): InstanceExplanation {
+  const failing = Checks.filter(({ Status }) => Status !== "passing");
+  const worst = failing.find(({ Status }) => Status === "critical") ?? failing[0];
+  return {
+    id: Service.ID,
+    node: Node.Node,
+    address: formatAddress(Service.Address || Node.Address, Service.Port),
+    status: worst?.Status ?? (isUnchecked ? "unchecked" : "passing"),
+    reasons: failing.map(
+      ({ Name, Output, Notes }) => `${Name}: ${Output.trim() || Notes || "no output"}`,
+    ),
+    remedies: isUnchecked ? [explain("fix-unchecked").Text] : [],
+  };
+}
+
+async function readJson<T>(client: Client, path: string): Promise<T | undefined> {
+  const { status, body } = await client.call("GET", path);
+  return status === 200 ? (JSON.parse(body.toString("utf8")) as T) : undefined;
+}

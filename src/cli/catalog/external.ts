@@ -1,0 +1,62 @@
+import { buildExternalRegistration } from "../../api/client/index.ts";
+import { CLIENT_FLAGS } from "../api-flags.ts";
+import type { Command } from "../command.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+
+export const catalogRegisterCommand: Command = {
+  usage: "catalog register [options]",
+  help: "Registers a service on a machine that has no agent. The agents with enable_external_checks check it, and it is critical until its check has passed.\n\n    $ kvorum catalog register -name=db -address=10.0.0.5 -port=5432",
+  api: CLIENT_FLAGS,
+  flags: [
+    { name: "address", kind: "string", help: "IP address or host name of the service." },
+    { name: "http", kind: "string", help: "URL to check instead of the TCP port." },
+    { name: "id", kind: "string", help: "ID of the service. Defaults to -name." },
+    { name: "interval", kind: "string", help: "Time between checks. Defaults to 10s." },
+    { name: "name", kind: "string", help: "Name of the service." },
+    { name: "node", kind: "string", help: "Name of its node. Defaults to external-ADDRESS." },
+    { name: "port", kind: "int", help: "Port of the service." },
+    { name: "tag", kind: "strings", value: "value", help: "Tag of the service. May be repeated." },
+  ],
+  async run(flags, terminal) {
+    if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
+    const errorPrefix = "Error registering service";
+    return withApiClient({ flags, terminal, errorPrefix }, async (client) => {
+      const registration = buildExternalRegistration({
+        Name: flags.string("name"),
+        Address: flags.string("address"),
+        Port: flags.int("port", 0),
+        Node: flags.string("node"),
+        ID: flags.string("id"),
+        Tags: flags.strings("tag"),
+        Check: { HTTP: flags.string("http"), Interval: flags.string("interval") },
+      });
+      await client.ask("PUT", "/v1/catalog/register", { body: JSON.stringify(registration) });
+      terminal.print(`Registered service ${flags.string("name")} on node ${registration.Node}`);
+      return 0;
+    });
+  },
+};
+
+export const catalogDeregisterCommand: Command = {
+  usage: "catalog deregister [options]",
+  help: "Removes a service from the catalog, or a node with all its services.\n\n    $ kvorum catalog deregister -node=external-10-0-0-5 -id=db",
+  api: CLIENT_FLAGS,
+  flags: [
+    { name: "id", kind: "string", help: "ID of the service. Without it, removes the node." },
+    { name: "node", kind: "string", help: "Name of the node." },
+  ],
+  async run(flags, terminal) {
+    if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
+    const Node = flags.string("node");
+    const ServiceID = flags.string("id");
+    if (Node === "" || (flags.has("id") && ServiceID === ""))
+      return failCommand(terminal, "-node is required, and -id must not be empty");
+    const errorPrefix = "Error deregistering";
+    return withApiClient({ flags, terminal, errorPrefix }, async (client) => {
+      const body = JSON.stringify({ Node, ServiceID });
+      await client.ask("PUT", "/v1/catalog/deregister", { body });
+      terminal.print(`Deregistered ${ServiceID && `service ${ServiceID} on `}node ${Node}`);
+      return 0;
+    });
+  },
+};

@@ -30,6 +30,7 @@ export const NAVIGATION_MESSAGES = {
     zh: "Kvorum 没有服务网格，因此不支持意图。如需限制服务之间的流量，请将它们连接到不同的网络。",
   },
   applications: { en: "Applications", ru: "Приложения", zh: "应用" },
+  workloadPages: { en: "Workloads", ru: "Рабочие нагрузки", zh: "工作负载" },
   kubernetes: { en: "Kubernetes", ru: "Kubernetes", zh: "Kubernetes" },
   notifications: { en: "Notifications", ru: "Уведомления", zh: "通知" },
   findAnything: { en: "Find anything", ru: "Найти", zh: "全局查找" },

@@ -47,6 +47,9 @@ export const OVERVIEW_MESSAGES = {
     ru: { one: "работает {n} задача", few: "работают {n} задачи", other: "работает {n} задач" },
     zh: "{n} 个任务运行中",
   },
+  nodesUnchecked: { en: "{n} not checked", ru: "не проверяется: {n}", zh: "{n} 个未检查" },
+  browseKeys: { en: "Browse", ru: "Открыть", zh: "浏览" },
+  keyValueStore: { en: "Key-value store", ru: "Хранилище ключей", zh: "键值存储" },
   inCatalog: { en: "In the catalog", ru: "В каталоге", zh: "已在目录中注册" },
 
   nodeReady: { en: "Ready", ru: "Готов", zh: "就绪" },

@@ -15,7 +15,7 @@ interface MenuEntry {
   readonly letter?: string;
   /** Other first path segments that highlight the entry. */
   readonly aliases?: readonly string[];
-  /** True if the entry is hidden in a cluster that serves only the store. */
+  /** True if the entry is folded away in a cluster that serves only the store. */
   readonly needsWorkloads?: true;
 }
 
@@ -60,18 +60,30 @@ const MENU: readonly (readonly MenuEntry[])[] = [
   ],
 ];
 
+const WORKLOAD_ENTRIES = MENU.flat().filter(({ needsWorkloads }) => needsWorkloads);
+const STORE_ENTRIES = ["kv", "services", "nodes"].flatMap((first) =>
+  MENU.flat().filter(({ path }) => path === first),
+);
+/** The menu of a caller who sees no workloads. */
+const STORE_MENU = [STORE_ENTRIES, MENU.flat().filter((entry) => !STORE_ENTRIES.includes(entry))];
+
 /** The logo, the search and the menu. On a phone, it is a bar whose menu opens on request. */
 export function Sidebar({ hasWorkloads }: { readonly hasWorkloads: boolean }) {
   const { segments, datacenter } = useRoute();
   const [area = ""] = segments;
   const [isOpen, setOpen] = useState(false);
   useEffect(() => setOpen(false), [segments.join("/")]);
-  const tenantPaths = useContext(SiteContext).value?.Tenant ? TENANT_PATHS : [];
-  const groups = MENU.map((entries) =>
-    entries.filter(
-      ({ needsWorkloads, path }) => hasWorkloads || !needsWorkloads || tenantPaths.includes(path),
-    ),
-  ).filter((entries) => entries.length > 0);
+  const site = useContext(SiteContext).value;
+  const tenantPaths = site?.Tenant ? TENANT_PATHS : [];
+  const isStoreOnly = !hasWorkloads && site?.Partial === false;
+  const menu = hasWorkloads || site?.Tenant ? MENU : STORE_MENU;
+  const groups = menu
+    .map((entries) =>
+      entries.filter(
+        ({ needsWorkloads, path }) => hasWorkloads || !needsWorkloads || tenantPaths.includes(path),
+      ),
+    )
+    .filter((entries) => entries.length > 0);
   const pages = groups.flat().map(({ path, name, icon }) => ({
     name: t(name),
     kind: "",
@@ -96,23 +108,41 @@ export function Sidebar({ hasWorkloads }: { readonly hasWorkloads: boolean }) {
       </button>
       <nav class="menu" aria-label={t("pages")}>
         {groups.map((entries) => (
-          <ul key={entries[0]?.path}>
-            {entries.map(({ path, name, icon, aliases = [] }) => (
-              <li key={path}>
-                <a
-                  href={buildHref(...path.split("/"))}
-                  aria-current={area === path || aliases.includes(area) ? "page" : undefined}
-                >
-                  <Icon name={icon} />
-                  {t(name)}
-                </a>
-              </li>
-            ))}
-          </ul>
+          <MenuGroup key={entries[0]?.path} entries={entries} area={area} />
         ))}
+        {isStoreOnly ? (
+          <details open={WORKLOAD_ENTRIES.some(({ path }) => path === area)}>
+            <summary>{t("workloadPages")}</summary>
+            <MenuGroup entries={WORKLOAD_ENTRIES} area={area} />
+          </details>
+        ) : null}
       </nav>
       <ConnectionIndicator />
     </header>
+  );
+}
+
+function MenuGroup({
+  entries,
+  area,
+}: {
+  readonly entries: readonly MenuEntry[];
+  readonly area: string;
+}) {
+  return (
+    <ul>
+      {entries.map(({ path, name, icon, aliases = [] }) => (
+        <li key={path}>
+          <a
+            href={buildHref(...path.split("/"))}
+            aria-current={area === path || aliases.includes(area) ? "page" : undefined}
+          >
+            <Icon name={icon} />
+            {t(name)}
+          </a>
+        </li>
+      ))}
+    </ul>
   );
 }
 

@@ -31,9 +31,25 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     const page = await open(t, url("dc1/nodes"));
     if (page === undefined) return;
     await agent.call("PUT", "catalog/register", { Node: "external", Address: agent.address });
-    await page.getByRole("link", { name: /external/ }).waitFor();
+    await page.getByRole("link", { name: /Not checked external/ }).waitFor();
     await page.getByRole("link", { name: /n1.*Leader/ }).waitFor();
     assert.equal(await page.getByRole("link", { name: /Leader/ }).count(), 1);
+  });
+
+  it("leads with the store, folds the workload pages, and shows why a check fails", async (t) => {
+    const page = await open(t, url("dc1/overview"));
+    if (page === undefined) return;
+    await agent.call("PUT", "agent/service/register", { Name: "mail", Check: { TTL: "1h" } });
+    await page.getByRole("link", { name: "mail" }).waitFor();
+    await agent.call("PUT", "agent/check/fail/service:mail?note=queue+full");
+    await page.getByText("queue full").waitFor();
+    const menu = page.getByRole("navigation");
+    const links = await menu.getByRole("link").allInnerTexts();
+    assert.deepEqual(links.slice(0, 3), ["Keys", "Services", "Nodes"]);
+    assert.ok(!links.includes("Volumes"));
+    await menu.getByText("Workloads").click();
+    await menu.getByRole("link", { name: "Volumes" }).waitFor();
+    await assertAccessible(page);
   });
 
   it("shows the holder of a lock, even if the session has no name", async (t) => {
@@ -97,7 +113,7 @@ describe("nodes, keys and URLs in the web UI", { timeout: 300_000 }, () => {
     const page = await open(t, url("dc2/nodes"));
     if (page === undefined) return;
     await page.getByRole("link", { name: /far.*Leader/ }).waitFor();
-    await page.getByRole("link", { name: "Keys" }).click();
+    await page.getByRole("link", { name: "Keys", exact: true }).click();
     await page.getByRole("textbox", { name: "New key" }).fill("region");
     await page.getByRole("textbox", { name: "Value" }).fill("south");
     await page.getByRole("button", { name: "Create" }).click();

@@ -62,7 +62,7 @@ function Problems({ overview }: { readonly overview: ClusterOverview }) {
 }
 
 function Summary({
-  overview: { Quorum, Totals, Orchestrated, Partial },
+  overview: { Quorum, Totals, Orchestrated, Partial, Tenant },
   nodes,
 }: {
   readonly overview: ClusterOverview;
@@ -72,24 +72,43 @@ function Summary({
     "v1/internal/ui/list/services?limit=0",
   ).value;
   const down = nodes.filter(({ Status }) => Status === "down").length;
-  const noneDown = Quorum.Leader === "" ? "stateUnknown" : "allNodesUp";
+  const unchecked = nodes.filter(({ Status }) => Status === "unchecked").length;
+  const allUp = unchecked === 0 ? "allNodesUp" : "nodesUnchecked";
+  const noneDown = Quorum.Leader === "" ? "stateUnknown" : allUp;
+  const nodesTile = (
+    <Tile label={t("nodes")} href={buildHref("nodes")} value={formatNumber(Totals.Nodes)}>
+      {down === 0 ? (
+        t(Partial ? "hiddenByAcls" : noneDown, { n: unchecked })
+      ) : (
+        <StatusBadge status="critical" word={t("nodesDown", { n: down })} />
+      )}
+    </Tile>
+  );
+  const servicesTile = (
+    <Tile
+      label={t("services")}
+      href={buildHref("services")}
+      value={services === undefined ? "–" : formatNumber(services.Total)}
+    >
+      {Orchestrated ? t("runningTasks", { n: Totals.RunningTasks }) : t("inCatalog")}
+    </Tile>
+  );
+  if (!Orchestrated && !Tenant)
+    return (
+      <div class="tiles">
+        <Tile label={t("keys")} href={buildHref("kv")} value={t("browseKeys")}>
+          {t("keyValueStore")}
+        </Tile>
+        {servicesTile}
+        {nodesTile}
+        <QuorumTile quorum={Quorum} />
+      </div>
+    );
   return (
     <div class="tiles">
       <QuorumTile quorum={Quorum} />
-      <Tile label={t("nodes")} href={buildHref("nodes")} value={formatNumber(Totals.Nodes)}>
-        {down === 0 ? (
-          t(Partial ? "hiddenByAcls" : noneDown)
-        ) : (
-          <StatusBadge status="critical" word={t("nodesDown", { n: down })} />
-        )}
-      </Tile>
-      <Tile
-        label={t("services")}
-        href={buildHref("services")}
-        value={services === undefined ? "–" : formatNumber(services.Total)}
-      >
-        {Orchestrated ? t("runningTasks", { n: Totals.RunningTasks }) : t("inCatalog")}
-      </Tile>
+      {nodesTile}
+      {servicesTile}
       {USAGE_METRIC_NAMES.map((metric) => (
         <LoadTile key={metric} nodes={nodes} metric={metric} />
       ))}

@@ -1,4 +1,4 @@
-import { type Clock, type Counter, waitAtMost } from "../../lib/platform/index.ts";
+import type { Clock, Counter } from "../../lib/platform/index.ts";
 import { LruCache } from "../../lib/util/collections/lru-cache.ts";
 import { estimateSizeBySampling } from "../../lib/util/estimate-size.ts";
 import {
@@ -9,6 +9,7 @@ import {
 import type { DnsMemberList } from "./interfaces.ts";
 import {
   LAST_ANSWER_DELAY_MS,
+  LATE_LOOKUP_SWEEP_MS,
   MAX_EMPTY_LAST_ANSWER_BYTES,
   MAX_LAST_ANSWER_AGE_MS,
   MAX_LAST_ANSWER_BYTES,
@@ -36,6 +37,13 @@ interface RemoteLookup {
   readonly fetch: () => Promise<FetchedLookup | undefined>;
 }
 
+/** A pending lookup that has a last result. */
+interface Waiter {
+  readonly lookup: RemoteLookup;
+  readonly lateAt: number;
+  readonly resolve: (result: LookupResult) => void;
+}
+
 interface Entry {
   found: LookupResult;
   readonly index: number;
@@ -56,6 +64,9 @@ export class LastAnswers {
   readonly #emptyEntries = new LruCache<string, Entry>(MAX_EMPTY_LAST_ANSWER_BYTES);
   /** When each datacenter last failed a lookup, unless it has answered one since. */
   readonly #failedAt = new Map<string, number>();
+  /** Bounded by `MAX_PENDING_QUERIES`. */
+  readonly #waiters = new Set<Waiter>();
+  #isSweepScheduled = false;
   #generation = 0;
 
   constructor(options: LastAnswersOptions) {
@@ -65,27 +76,60 @@ export class LastAnswers {
   /** Discards all results, including those of pending lookups. */
   clear(): void {
     this.#generation++;
+    this.#waiters.clear();
     this.#entries.clear();
     this.#emptyEntries.clear();
   }
 
   /** Returns the servers' result, or the last one if they fail or are late. */
-  async find(lookup: RemoteLookup): Promise<LookupResult> {
-    const { clock } = this.#options;
-    const now = clock.now();
+  find(lookup: RemoteLookup): Promise<LookupResult> {
+    const now = this.#options.clock.now();
     const entry = this.#getUsableEntry(lookup, now);
-    if (entry === undefined) return (await this.#refresh(lookup, now)) ?? FAILED_LOOKUP;
     const failedAt = this.#failedAt.get(lookup.datacenter);
     const isOutage = failedAt !== undefined && now - failedAt < OUTAGE_MEMORY_MS;
-    if (isOutage && now < entry.retryAt) return this.#serve(lookup) ?? FAILED_LOOKUP;
-    entry.retryAt = now + OUTAGE_RETRY_INTERVAL_MS;
-    entry.filtered = undefined;
-    const refreshing = this.#refresh(lookup, now);
-    const delayMs = isOutage ? OUTAGE_ANSWER_DELAY_MS : LAST_ANSWER_DELAY_MS;
-    const found = await waitAtMost(clock, delayMs, refreshing);
-    if (found !== undefined) return found;
-    this.#failedAt.set(lookup.datacenter, clock.now());
-    return this.#serve(lookup) ?? (await refreshing) ?? FAILED_LOOKUP;
+    if (entry !== undefined) {
+      if (isOutage && now < entry.retryAt)
+        return Promise.resolve(this.#serve(lookup) ?? FAILED_LOOKUP);
+      entry.retryAt = now + OUTAGE_RETRY_INTERVAL_MS;
+      entry.filtered = undefined;
+    }
+    const generation = this.#generation;
+    const lateAt = now + (isOutage ? OUTAGE_ANSWER_DELAY_MS : LAST_ANSWER_DELAY_MS);
+    return new Promise((resolve, reject) => {
+      const waiter = { lookup, lateAt, resolve };
+      if (entry !== undefined) this.#waiters.add(waiter);
+      this.#scheduleSweep();
+      lookup.fetch().then((fetched) => {
+        if (fetched === undefined) this.#fallBack(waiter);
+        else {
+          this.#waiters.delete(waiter);
+          this.#failedAt.delete(lookup.datacenter);
+          if (generation === this.#generation) this.#store(lookup.key, fetched, now);
+        }
+        resolve(fetched?.found ?? FAILED_LOOKUP);
+      }, reject);
+    });
+  }
+
+  /** Finds late lookups with one timer, because a timer for each would slow down every query. */
+  #scheduleSweep(): void {
+    if (this.#isSweepScheduled || this.#waiters.size === 0) return;
+    const { clock } = this.#options;
+    this.#isSweepScheduled = true;
+    clock.after(LATE_LOOKUP_SWEEP_MS, () => {
+      this.#isSweepScheduled = false;
+      const now = clock.now();
+      for (const waiter of this.#waiters) if (now >= waiter.lateAt) this.#fallBack(waiter);
+      this.#scheduleSweep();
+    });
+  }
+
+  /** Gives a waiting lookup its last result, if that is still usable. */
+  #fallBack(waiter: Waiter): void {
+    if (!this.#waiters.delete(waiter)) return;
+    this.#failedAt.set(waiter.lookup.datacenter, this.#options.clock.now());
+    const found = this.#serve(waiter.lookup);
+    if (found !== undefined) waiter.resolve(found);
   }
 
   #getUsableEntry({ key, settings }: RemoteLookup, now: number): Entry | undefined {
@@ -93,15 +137,6 @@ export class LastAnswers {
     if (entry === undefined) return undefined;
     const ageMs = now - entry.receivedAt + entry.lastContactMs;
     return ageMs < getMaxAgeMs(settings) ? entry : undefined;
-  }
-
-  async #refresh(lookup: RemoteLookup, requestedAt: number): Promise<LookupResult | undefined> {
-    const generation = this.#generation;
-    const fetched = await lookup.fetch();
-    if (fetched === undefined) return undefined;
-    this.#failedAt.delete(lookup.datacenter);
-    if (generation === this.#generation) this.#store(lookup.key, fetched, requestedAt);
-    return fetched.found;
   }
 
   #store(key: string, { found, meta }: FetchedLookup, requestedAt: number): void {

@@ -125,6 +125,8 @@ export const HEADER_BYTES = 12;
 export const LAST_ANSWER_DELAY_MS = 1_500;
 /** The same in an outage, which lasts from a failed lookup to the next successful one. */
 export const OUTAGE_ANSWER_DELAY_MS = 100;
+/** The precision of these two delays. */
+export const LATE_LOOKUP_SWEEP_MS = 50;
 /** An outage also ends after this long without a failure. */
 export const OUTAGE_MEMORY_MS = 30_000;
 /** Minimum interval between the retries of a lookup in an outage. */

@@ -53,8 +53,11 @@ class BackupsRun implements FeatureRun {
   }
 
   async setUp(): Promise<void> {
-    await this.#deploy();
-    const isSaved = (): boolean => this.#row?.backup?.savedAt !== undefined;
+    const isSaved = async (): Promise<boolean> => {
+      // A swarm's workers refuse the command.
+      if (this.#row === undefined) await this.#deploy();
+      return this.#row?.backup?.savedAt !== undefined;
+    };
     if (!(await this.#world.until(isSaved, SET_UP_MS)))
       this.#world.scheduler.fail("backups", `no backup: ${JSON.stringify(this.#row?.backup)}`);
   }

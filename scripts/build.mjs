@@ -50,6 +50,10 @@ const IGNORE = ".npmignore";
  * full one would double their run time. Their modules are `src/cli/consul/NAME.ts` or `NAME-*.ts`.
  */
 const QUICK_COMMANDS = ["catalog", "info", "kv", "members"];
+/** A subcommand whose module is elsewhere, such as `kv restore`, runs from the full bundle. */
+const QUICK_MODULES = readdirSync(join(root, "src/cli/consul"))
+  .map((file) => basename(file, ".ts"))
+  .filter((name) => QUICK_COMMANDS.includes(name.split("-")[0]));
 
 /** Leaves out the modules that the command line loads on demand for all other commands. */
 function onlyCommands(commands) {
@@ -205,7 +209,7 @@ put(
 exports.main = (argv) => {
   if (argv[0] === "agent" && !process.env.COMP_LINE)
     return require("./${CHUNK_LOADER}").openChunks("${agent.name}").importChunk(0).then((cli) => cli.main(argv));
-  const isQuick = ${JSON.stringify(QUICK_COMMANDS)}.includes(argv[0]) && !process.env.COMP_LINE;
+  const isQuick = ${JSON.stringify(QUICK_MODULES)}.some((name) => name === argv[0] || name === argv[0] + "-" + argv[1]) && !process.env.COMP_LINE;
   return require("./${LOADER}").load(isQuick ? "${quickBundle}" : "${cliBundle}").exports.main(argv);
 };
 `,

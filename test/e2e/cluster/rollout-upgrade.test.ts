@@ -54,11 +54,10 @@ describe("a stuck and paused rollout", { timeout: 400_000 }, () => {
       const waitForProcesses = (count: number): Promise<readonly number[]> =>
         until(`${count} processes run`, async () => {
           const tasks = (await server.api.json("GET", "/v1/engine/tasks")) as readonly Task[];
-          const running = tasks.filter(({ Status }) => Status.State === "running");
-          return (
-            running.length === count &&
-            running.flatMap(({ Status }) => Status.ContainerStatus?.PID || [])
-          );
+          // The Engine API shows an unready task as starting.
+          const live = tasks.filter(({ Status }) => ["starting", "running"].includes(Status.State));
+          const pids = live.flatMap(({ Status }) => Status.ContainerStatus?.PID || []);
+          return pids.length === count && pids;
         });
       const deploy = async (release: "good" | "bad"): Promise<void> => {
         const file = join(directory, "web.json");

@@ -18,7 +18,7 @@ const FAN_OUTS = [
   { watchers: 1_000, changes: 40 },
   { watchers: 10_000, changes: 4 },
 ];
-const SINGLE_WATCHER_CHANGES = 400;
+const SINGLE_WATCHER_CHANGES = 200;
 const READ_BUFFER = Buffer.allocUnsafe(64 * 1024);
 
 /** A watch as raw bytes, so that the client spends the same on a notification of either program. */
@@ -111,6 +111,7 @@ class WatcherGroup implements Disposable {
   }
 
   static async open(target: Target, count: number): Promise<WatcherGroup> {
+    console.error(`opening ${count} watches on ${target.column === 0 ? "Kvorum" : "etcd"}`);
     const group = new WatcherGroup(target);
     for (let opened = 1; opened <= count; opened++) {
       group.#connect();

@@ -49,6 +49,10 @@ const catalog: CommandGroup = {
       "Lists the services of a datacenter",
       async () => (await import("./consul/catalog-services.ts")).catalogServicesCommand,
     ),
+    watch: createLeafCommand(
+      "Prints each change to a service's instances (Kvorum only)",
+      async () => (await import("./consul/watch-changes.ts")).catalogWatchCommand,
+    ),
   },
 };
 
@@ -117,6 +121,10 @@ const kv: CommandGroup = {
     retain: createLeafCommand(
       "Turns on durable history for a prefix",
       async () => (await import("./history/commands.ts")).kvRetainCommand,
+    ),
+    watch: createLeafCommand(
+      "Prints each change under a prefix (Kvorum only)",
+      async () => (await import("./consul/watch-changes.ts")).kvWatchCommand,
     ),
   },
 };

@@ -56,7 +56,7 @@ export const ALLOWED_IMPORTS: Readonly<Record<string, readonly string[]>> = {
   "server/service-accounts": ["model", "model/kubernetes", "server/state"],
   "server/consul-snapshot": ["model", "model/acl", "server/state"],
   "server/auth-methods": ["lib/platform", "model/filter", "server"],
-  "server/event-log": ["model"],
+  "server/event-log": ["model", "server/state"],
   "server/snapshot-archive": ["lib/platform"],
   "server/state": ["model", "model/kubernetes"],
   orchestrator: [

@@ -24,9 +24,10 @@ export class RequestAccessPolicy {
 
   blocks(path: string): boolean {
     if (this.#blocked.length === 0) return false;
-    // A rule for keys or transactions also covers their other paths.
+    // A rule for keys, transactions or services also covers their other paths.
     const original = path
-      .replace(/^\/v1\/expiry\//, "/v1/")
+      .replace(/^\/v1\/changes\/service\//, "/v1/health/service/")
+      .replace(/^\/v1\/(expiry|changes)\//, "/v1/")
       .replace(/^\/v1\/kv-history\/\w+\//, "/v1/kv/");
     return this.#blocked.some((prefix) => path.startsWith(prefix) || original.startsWith(prefix));
   }

@@ -30,7 +30,7 @@ export const ACL_SETTINGS = {
   ),
   journalValues: boolSetting(
     "journal.keep_values",
-    "Servers keep recent values of keys in memory for the journal, including overwritten and deleted values.",
+    "Lets clients read recently overwritten and deleted values, such as in the journal or by resuming a change stream.",
     {
       default: true,
       own: true,

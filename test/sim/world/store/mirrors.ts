@@ -4,10 +4,12 @@ import { writeInstanceWithChecks, writeKvEntry } from "../../../../src/model/ind
 import type { StateStore } from "../../../../src/server/state/index.ts";
 import { ChangeMirror } from "../../../support/change-mirror.ts";
 import type { SimRandom } from "../../engine/random.ts";
+import { Api } from "../api.ts";
 import type { Feature, FeatureRun, World, WorldAgent } from "../interfaces.ts";
 
 const PREFIX = "mirror/a/";
 const SERVICE = { service: "mirrored", connect: false, tags: [], nodeMeta: {} };
+const NODES = ["mirrored-1", "mirrored-2"];
 const KEYS = ["mirror/a/1", "mirror/a/2", "mirror/a/b/1", "mirror/a/b/2", "mirror/c"];
 
 /** Reads each subject from the tables, as JSON rows. */
@@ -68,7 +70,7 @@ class MirrorRun implements FeatureRun {
     return late && `a mirror is at index ${late.index} instead of ${this.#finalIndex}`;
   }
 
-  check(): void {
+  async check(): Promise<void> {
     this.#isDone = true;
     for (const mirror of this.#mirrors) mirror.disconnect();
     for (const { subject, index, rows } of this.#reports) {
@@ -77,6 +79,8 @@ class MirrorRun implements FeatureRun {
       const message = `the mirror of ${subject} differs from the store at index ${index}`;
       assert.deepEqual(rows, JSON.parse(`[${stored.join()}]`), message);
     }
+    for (const Node of NODES)
+      await new Api(this.#world, this.#random).put("catalog/deregister", { Node });
   }
 
   #record(state: StateStore, index: number): void {
@@ -104,7 +108,7 @@ class MirrorRun implements FeatureRun {
       const Key = random.pick(Verb === "delete-tree" ? ["mirror/", "mirror/a/b/"] : KEYS);
       return { KV: { Verb, Key, Flags: random.int(1_000) } };
     };
-    const Node = random.pick(["mirrored-1", "mirrored-2"]);
+    const Node = random.pick(NODES);
     const ID = random.pick(["m1", "m2"]);
     const ServiceID = random.pick(["", ID]);
     const kind = random.int(8);

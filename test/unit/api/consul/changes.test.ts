@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { startHttpServer } from "../../../../src/api/consul/index.ts";
+import { runCli } from "../../../../src/cli/main.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { ChangeMirror } from "../../../support/change-mirror.ts";
@@ -90,6 +91,56 @@ describe("/v1/changes [slow]", () => {
     assert.deepEqual([live.resets, live.list], [["start", "restored"], []]);
     for (const from of [index, 1e12])
       assert.deepEqual((await follow(t, "kv/r/", from)).resets, ["restored"]);
+  });
+
+  /** Runs a command until it has printed `count` lines. Returns them without their indexes. */
+  async function watch(
+    args: string,
+    count: number,
+    change: () => Promise<void>,
+  ): Promise<string[]> {
+    const lines: string[] = [];
+    let interrupt = (): void => undefined;
+    const exited = runCli(args.split(" "), {
+      env: { CONSUL_HTTP_ADDR: `127.0.0.1:${port}` },
+      print: (line) => void lines.push(line.replace(/^\d+/, "N")),
+      error: (line) => assert.fail(line),
+      write: () => assert.fail(),
+      input: () => assert.fail(),
+      onInterrupt(run) {
+        interrupt = () => run("SIGINT");
+        return { [Symbol.dispose]: () => undefined };
+      },
+    });
+    await waitFor(() => lines.includes("N synced"));
+    await change();
+    await waitFor(() => lines.length >= count);
+    interrupt();
+    assert.equal(await exited, 0);
+    return lines;
+  }
+
+  it("serves kv watch, which prints each key on one line", async () => {
+    await put("kv/cli/empty");
+    const lines = await watch("kv watch cli/", 4, () => put("kv/cli/a", "1\n\x1b"));
+    assert.deepEqual(lines, [
+      "listing (start)",
+      '  cli/empty ""',
+      "N synced",
+      'N set cli/a "1\\n\\u001b"',
+    ]);
+  });
+
+  it("serves catalog watch", async () => {
+    const lines = await watch("catalog watch db", 4, async () => {
+      const node = { Node: "d", Address: "192.0.2.2", Check: { Name: "disk", Status: "warning" } };
+      await put(
+        "catalog/register",
+        JSON.stringify({ ...node, Service: { Service: "db", Port: 5 } }),
+      );
+      await put("catalog/deregister", '{"Node":"d"}');
+    });
+    assert.deepEqual(lines.slice(2), ["N set d/db 192.0.2.2:5 warning", "N delete d/db"]);
   });
 
   it("rejects invalid and blocked requests", async () => {

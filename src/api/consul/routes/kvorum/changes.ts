@@ -1,6 +1,4 @@
-import { KvorumError } from "../../../../lib/util/errors.ts";
 import type { ChangeSubject } from "../../../../model/index.ts";
-import { RequestAccessPolicy } from "../../access-policy.ts";
 import { createBadRequestError } from "../../errors.ts";
 import { parseReadOptions, READ_PARAMETERS } from "../../reads.ts";
 import type { HttpApiRequest } from "../../request.ts";
@@ -59,10 +57,6 @@ async function streamChanges(
   context: RouteContext,
   subject: ChangeSubject,
 ): Promise<RouteResponse> {
-  // `block_endpoints` that predate these routes must keep hiding the data.
-  const listPath = call.path.replace("/changes/", subject.kind === "kv" ? "/" : "/health/");
-  if (new RequestAccessPolicy(context.config).blocks(listPath))
-    throw new KvorumError("permission-denied", "Endpoint is blocked by agent configuration");
   const selection = SELECTION_PARAMETERS.find((name) => call.query.has(name));
   if (selection !== undefined)
     throw createBadRequestError(

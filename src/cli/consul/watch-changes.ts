@@ -1,0 +1,89 @@
+import { ChangeFeed } from "../../api/client/index.ts";
+import { formatAddress } from "../../lib/platform/index.ts";
+import {
+  asJsonObject,
+  asString,
+  isJsonArray,
+  type JsonValue,
+  writeJson,
+} from "../../lib/util/json.ts";
+import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
+import type { Command } from "../command.ts";
+import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
+import { escapeToSingleLine } from "../escape.ts";
+
+export const kvWatchCommand: Command = {
+  usage: "kv watch [options] [PREFIX]",
+  help: "Prints the keys under a prefix, and then each change with its index, until it is interrupted. It resumes after an outage.\n\n    $ kvorum kv watch config/",
+  ...createWatchCommand("kv", describeKey),
+};
+
+export const catalogWatchCommand: Command = {
+  usage: "catalog watch [options] SERVICE",
+  help: "Prints a service's instances with their health, and then each change with its index, until it is interrupted. It resumes after an outage.\n\n    $ kvorum catalog watch web",
+  ...createWatchCommand("service", describeInstance),
+};
+
+function createWatchCommand(
+  kind: "kv" | "service",
+  describeRow: (row: JsonValue) => string,
+): Omit<Command, "usage" | "help"> {
+  const describeChange = (change: JsonValue): string => {
+    const { Op, Entry, Key, Prefix, Node, ServiceID } = asJsonObject(change);
+    const name = Key ?? Prefix ?? `${asString(Node)}/${asString(ServiceID)}`;
+    return `${asString(Op)} ${Entry === undefined ? asString(name) : describeRow(Entry)}`;
+  };
+  return {
+    api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+    flags: [
+      { name: "index", kind: "string", help: "Starts after this index, without listing first." },
+      { name: "json", kind: "bool", help: "Prints each event as one line of JSON." },
+    ],
+    async run(flags, terminal) {
+      if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArgsError(flags, "1"));
+      const name = (flags.rest[0] ?? "").replace(/^\//, "");
+      if (kind === "service" && name === "")
+        return failCommand(terminal, "Missing SERVICE argument");
+      const index = flags.string("index", "0");
+      if (!/^\d+$/.test(index)) return failCommand(terminal, "-index must be a whole number");
+      return withApiClient({ flags, terminal, errorPrefix: "Error watching" }, async (client) => {
+        const stop = new AbortController();
+        using _ = terminal.onInterrupt(() => stop.abort());
+        const print = (line: string): void => terminal.print(escapeToSingleLine(line));
+        const onError = ({ message }: Error): void => terminal.error(`Retrying: ${message}`);
+        const feed = new ChangeFeed(client, {
+          kind,
+          name,
+          index,
+          query: client.readQuery,
+          onError,
+        });
+        for await (const event of feed.follow(stop.signal)) {
+          if (flags.bool("json")) terminal.print(writeJson(event));
+          else if (event.type === "reset") print(`listing (${event.reason})`);
+          else if (event.type === "synced") print(`${event.index} synced`);
+          else if (event.type === "list")
+            for (const row of event.entries) print(`  ${describeRow(row)}`);
+          else if (event.type === "change")
+            for (const change of event.changes) print(`${event.index} ${describeChange(change)}`);
+        }
+        return 0;
+      });
+    },
+  };
+}
+
+function describeKey(row: JsonValue): string {
+  const { Key, Value } = asJsonObject(row);
+  return `${asString(Key)} ${JSON.stringify(Buffer.from(asString(Value), "base64").toString())}`;
+}
+
+function describeInstance(row: JsonValue): string {
+  const { Node, Service, Checks } = asJsonObject(row);
+  const node = asJsonObject(Node);
+  const { ID, Address, Port } = asJsonObject(Service);
+  const statuses = isJsonArray(Checks) ? Checks.map((check) => asJsonObject(check)["Status"]) : [];
+  const health = ["critical", "warning"].find((status) => statuses.includes(status)) ?? "passing";
+  const address = formatAddress(asString(Address || node["Address"]), Number(Port ?? 0));
+  return `${asString(node["Node"])}/${asString(ID)} ${address} ${health}`;
+}

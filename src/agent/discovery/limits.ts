@@ -4,6 +4,11 @@ export const USER_EVENT_BUFFER_SIZE = 256;
 export const CHECK_HISTORY_MAX_ENTRIES = 10;
 /** Default limit on a check's output. Matches Consul's `check_output_max_size`. */
 export const CHECK_OUTPUT_MAX_BYTES = 4096;
+/**
+ * Maximum delay before the first output of a failing check is synced. As in Consul, a service that
+ * is only starting causes no write, but an operator soon sees why a broken one fails.
+ */
+export const FIRST_FAILURE_OUTPUT_DELAY_MS = 15_000;
 /** Minimum check interval. Matches Consul. */
 export const CHECK_INTERVAL_MIN_MS = 1_000;
 /** Default timeouts for network checks and script checks. They match Consul. */

@@ -8,7 +8,7 @@ import {
   type LocalCheck,
   type LocalService,
 } from "../../model/index.ts";
-import { CHECK_HISTORY_MAX_ENTRIES } from "./limits.ts";
+import { CHECK_HISTORY_MAX_ENTRIES, FIRST_FAILURE_OUTPUT_DELAY_MS } from "./limits.ts";
 
 /** A local service or check with its catalog sync state. */
 interface Entry<T> {
@@ -225,9 +225,9 @@ export class LocalState {
     const { clock, checkUpdateIntervalMs } = this.#options;
     // A new check starts as critical, so its first failure changes only the output.
     const isFirstReason = status !== "passing" && value.output === "";
-    if (value.status === status && checkUpdateIntervalMs > 0 && !isFirstReason) {
+    if (value.status === status && checkUpdateIntervalMs > 0) {
       this.#checks.set(id, { ...old, value: { ...value, output } });
-      this.#defer(id);
+      this.#defer(id, isFirstReason ? FIRST_FAILURE_OUTPUT_DELAY_MS : Number.POSITIVE_INFINITY);
       return;
     }
     const newTransitions =
@@ -387,7 +387,7 @@ export class LocalState {
     this.#changed();
   }
 
-  #defer(id: string): void {
+  #defer(id: string, maxDelayMs: number): void {
     if (this.#deferred.has(id)) return;
     const { clock, random, checkUpdateIntervalMs } = this.#options;
     const after =
@@ -399,7 +399,7 @@ export class LocalState {
       this.#checks.set(id, { ...entry, inSync: false });
       this.#markCheck(id);
     };
-    this.#deferred.set(id, clock.after(after, flush));
+    this.#deferred.set(id, clock.after(Math.min(after, maxDelayMs), flush));
   }
 
   #cancelDeferredSync(id: string): void {

@@ -56,7 +56,7 @@ describe("anti-entropy", () => {
     await clock.pass(0);
     for (const output of ["refused", "refused again"]) {
       await agent.report("c", "critical", output);
-      await clock.pass(0);
+      await clock.pass(15_000);
       assert.equal(catalog.checks.get("c")?.output, "refused");
     }
   });

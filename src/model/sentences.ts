@@ -16,6 +16,7 @@ export const COMPOSED_SENTENCES = {
   "task-unscheduled": "it has not been scheduled yet",
   "task-node-left": "Was on node {node}, which has left the cluster",
   "task-node-down": "Was last seen on {node}, which is down",
+  "task-keeps-traffic": "its last task, on {node}, still gets traffic and may be serving it",
   "task-no-engine": "Was last seen on {node}, whose Docker Engine is unavailable",
   "task-running": "Runs on {node}",
   "task-unready": "Runs on {node}, but is not ready",

@@ -133,6 +133,8 @@ export interface NodeRow extends Row {
     readonly state: NodeState;
     readonly address: string;
     readonly code?: NodeStatusCode;
+    /** Set if the node is down after its agent announced a stop, which leaves containers running. */
+    readonly wasStopped?: boolean;
   };
 }
 
@@ -444,6 +446,11 @@ export interface TaskRestartHistory {
    * did not exit early.
    */
   readonly inRow?: number;
+  /**
+   * How often the program has exited by itself since its last stable run, and when it first did.
+   * Unlike `count`, this omits tasks that were rejected, or stopped by their node or engine.
+   */
+  readonly exits?: { readonly count: number; readonly since: number };
 }
 
 export interface TaskStatus extends CodedMessage, CodedError {

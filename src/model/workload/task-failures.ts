@@ -51,11 +51,30 @@ export function listTaskFailures(task: TaskRow): readonly TaskFailure[] {
       cause: outOfMemory === true ? "out-of-memory" : (cause ?? state),
       container: "",
       at,
-      exitCode,
+      // The program did not cause a failure with status 0: it was stopped, or never started.
+      exitCode: exitCode === 0 ? undefined : exitCode,
       reason,
       isOngoing: false,
     },
   ];
+}
+
+/** A replica that has run for this long is no longer in a crash loop. */
+export const CRASH_LOOP_RESET_AFTER_MS: number = 2 * 60_000;
+
+/** Reports whether a container failed by itself, as opposed to being rejected or interrupted. */
+export function isOwnFailure({ cause, reason }: TaskFailure): boolean {
+  return !isCreationFailure(cause) && getTraits(reason).stoppedBy === undefined;
+}
+
+export function isCreationFailure(cause: TaskFailure["cause"]): boolean {
+  return cause === "image-pull-failed" || cause === "rejected";
+}
+
+/** Reports whether a task has ended because of its own program, with any exit code. */
+export function hasExitedByItself(task: TaskRow): boolean {
+  const { state } = task.status;
+  return state === "complete" || (state === "failed" && listTaskFailures(task).some(isOwnFailure));
 }
 
 function isStopRequested({ desiredState }: TaskRow): boolean {

@@ -8,8 +8,12 @@ import {
 } from "../../model/index.ts";
 import {
   type ContainerStatus,
+  CRASH_LOOP_RESET_AFTER_MS,
   findLatestFailure,
   getContainerName,
+  hasExitedByItself,
+  isCreationFailure,
+  isOwnFailure,
   isTaskReady,
   isTaskServing,
   listContainers,
@@ -26,7 +30,6 @@ import {
 } from "../plan/index.ts";
 import {
   CRASH_LOOP_FAILURE_THRESHOLD,
-  CRASH_LOOP_RESET_AFTER_MS,
   RECENT_FAILURE_WINDOW_MS,
   RECOVERED_AFTER_MS,
 } from "./limits.ts";
@@ -40,6 +43,8 @@ const PROBLEM_CODES: Readonly<Record<TaskFailure["cause"], ProblemCode>> = {
   failed: "task-failed",
 };
 
+type FailureDetails = Partial<ClusterProblem> & { readonly task: TaskRow };
+
 interface FailingSlot {
   readonly tasks: readonly TaskRow[];
   readonly failures: readonly TaskFailure[];
@@ -47,7 +52,9 @@ interface FailingSlot {
 
 /** Returns at most two problems: that an image cannot be pulled, and why tasks end. */
 export function listTaskFailureProblems(state: ServiceState): readonly ClusterProblem[] {
-  const slots = state.slots.map((tasks) => ({ tasks, failures: listSlotFailures(state, tasks) }));
+  const slots = state.slots
+    .flatMap((slot) => splitSharedSlot(state, slot))
+    .map((tasks) => ({ tasks, failures: listSlotFailures(state, tasks) }));
   const looping = slots.filter(({ tasks, failures }) => isCrashLoop(tasks, failures, state.now));
   const select = (isPull: boolean): readonly FailingSlot[] =>
     slots.flatMap(({ tasks, failures: all }) => {
@@ -60,6 +67,12 @@ export function listTaskFailureProblems(state: ServiceState): readonly ClusterPr
   ].filter((problem) => problem !== undefined);
 }
 
+/** Separates the revisions that share a slot, because one may work while the other fails. */
+function splitSharedSlot(state: ServiceState, slot: readonly TaskRow[]): ServiceState["slots"] {
+  if (state.service.job !== undefined || slot.filter(shouldTaskRun).length < 2) return [slot];
+  return [slot.filter(state.isCurrent), slot.filter((task) => !state.isCurrent(task))];
+}
+
 function describeFailures(
   state: ServiceState,
   slots: readonly FailingSlot[],
@@ -70,8 +83,8 @@ function describeFailures(
   const isRecovered = slots.every((slot) => hasRecovered(slot, state.now));
   return buildServiceProblem(state, PROBLEM_CODES[latest.cause], {
     ...getFailureDetails(latest),
-    Count: failures.length,
-    Since: getEarliestTime(failures, state.now),
+    Count: failures.filter(({ cause }) => cause === latest.cause).length,
+    ...toStart(failures.map(({ at }) => at)),
     ...(isRecovered && { Recovered: true, Severity: "warning" }),
   });
 }
@@ -82,45 +95,39 @@ function describeCrashLoop(
 ): ClusterProblem | undefined {
   const [first] = slots;
   if (first === undefined) return undefined;
-  const { service, desired, now } = state;
-  const failures = slots.flatMap((slot) => slot.failures);
+  const { desired, running, now } = state;
+  const failures = slots.flatMap((slot) => slot.failures).filter(isOwnFailure);
   const latest = findLatestFailure(failures);
-  // A crash loop may have no recorded failure, because the program can keep exiting with code 0.
-  const task = first.tasks.find(isTaskTerminal) ?? first.tasks[0];
-  const container = task?.status.containers?.find((each) => isContainerLooping(each, now));
-  const details = latest
-    ? getFailureDetails(latest)
-    : task && {
-        task,
-        ExitCode: task.status.exitCode ?? 0,
-        ...(container && { Container: container.name }),
-      };
-  const isTotal = desired > 0 && slots.length >= desired;
-  // The history holds only the last few tasks, but a version that has never worked has been failing
-  // since it was deployed.
-  const deployedAt = service.versions[0]?.at ?? service.createdAt;
-  const hasNeverWorked = isTotal && slots.every(({ tasks }) => hasAlwaysExitedEarly(tasks));
-  // During a rollout, the previous version may still serve in the same slots.
-  const hasServingPredecessor = slots.some(({ tasks }) =>
-    tasks.filter(shouldTaskRun).slice(1).some(isTaskServing),
+  const starts = slots.flatMap(
+    ({ tasks }) => tasks.find(shouldTaskRun)?.restarts?.exits?.since ?? [],
   );
+  const looping = new Set(slots.flatMap(({ tasks }) => tasks));
+  const isOtherServing = running.some((task) => !looping.has(task) && isTaskServing(task));
+  const isTotal = desired > 0 && slots.length >= desired && !isOtherServing;
   const code = latest?.cause === "out-of-memory" ? "out-of-memory" : "crash-loop";
   return buildServiceProblem(state, code, {
-    ...details,
-    Count: slots.reduce((sum, slot) => sum + countRestarts(slot.tasks), 0),
-    Since: hasNeverWorked ? deployedAt : getEarliestTime(failures, now),
+    ...(latest ? getFailureDetails(latest) : describeLastExit(first.tasks, now)),
+    Count: slots.reduce((sum, slot) => sum + countExits(slot), 0),
+    ...toStart([...starts, ...failures.map(({ at }) => at)]),
     // The severity must not drop during the moments in which the tasks run.
-    ...(isTotal && !hasServingPredecessor && { Severity: "critical" }),
+    ...(isTotal && { Severity: "critical" }),
   });
 }
 
-function hasAlwaysExitedEarly(slot: readonly TaskRow[]): boolean {
-  const restarts = slot.find(shouldTaskRun)?.restarts;
-  return restarts !== undefined && restarts.inRow === restarts.count;
+/** Describes a loop that has no failure, as when the program keeps exiting with code 0. */
+function describeLastExit(slot: readonly TaskRow[], now: number): FailureDetails | undefined {
+  for (const task of slot) {
+    const container = task.status.containers?.find((each) => isContainerLooping(each, now));
+    if (container?.lastExit)
+      return { task, Container: container.name, ExitCode: container.lastExit.code };
+    const { exitCode } = task.status;
+    if (hasExitedByItself(task) && exitCode !== undefined) return { task, ExitCode: exitCode };
+  }
+  return undefined;
 }
 
-function getEarliestTime(failures: readonly TaskFailure[], now: number): number {
-  return Math.round(failures.reduce((earliest, { at }) => Math.min(earliest, at), now));
+function toStart(times: readonly number[]): Pick<ClusterProblem, "Since"> {
+  return times.length === 0 ? {} : { Since: Math.round(times.reduce((a, b) => Math.min(a, b))) };
 }
 
 /** Reports whether a slot has completed or become ready again, and does not keep failing. */
@@ -186,10 +193,16 @@ function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readon
   const isExhausted = hasSlotExhaustedRestarts(slot) && state.service.job === undefined;
   const hasStarted = slot.some((task) => shouldTaskRun(task) && isRunning(task));
   const blocked = slot.find((task) => isBlockedOnNode(task, state.now));
+  const latest = findLatestFailure(failures);
+  const rejection = latest && !hasStarted && isCreationFailure(latest.cause) ? latest : undefined;
   return failures.filter(({ task, cause, at, isOngoing }) => {
     if (task.desiredState === "remove" || !(shouldTaskRun(task) || state.isCurrent(task)))
       return false;
+    // While no task can be created, that is the replica's only problem.
+    if (rejection && task !== rejection.task && cause !== rejection.cause) return false;
     if (isOngoing || isExhausted) return true;
+    // A restore onto other machines deletes the successors that showed the replica's recovery.
+    if (task.nodeId !== "" && state.view.nodes.get(task.nodeId) === undefined) return false;
     // An earlier task's failure must not hide the reason why its replacement cannot start.
     if (blocked !== undefined && task !== blocked && cause !== "image-pull-failed") return false;
     const isResolved = hasStarted && isCreationFailure(cause);
@@ -201,15 +214,6 @@ function listSlotFailures(state: ServiceState, slot: readonly TaskRow[]): readon
 function isBlockedOnNode(task: TaskRow, now: number): boolean {
   const { state, error } = task.status;
   return shouldTaskRun(task) && state === "preparing" && error !== "" && isSlowToStart(task, now);
-}
-
-/** Reports whether a failure counts toward a crash loop, which an engine restart does not. */
-function isOwnFailure({ reason }: TaskFailure): boolean {
-  return getTraits(reason).stoppedBy !== "engine";
-}
-
-function isCreationFailure(cause: TaskFailure["cause"]): boolean {
-  return cause === "image-pull-failed" || cause === "rejected";
 }
 
 function isCrashLoop(
@@ -226,8 +230,21 @@ function isCrashLoop(
   const latest = findLatestFailure(failures);
   if (latest !== undefined && isCreationFailure(latest.cause)) return false;
   const current = hasRecovered({ tasks: slot, failures }, now) ? [] : failures;
-  const failedTasks = new Set(current.filter(isOwnFailure).map((failure) => failure.task)).size;
-  return Math.max(failedTasks, task.restarts?.inRow ?? 0) >= CRASH_LOOP_FAILURE_THRESHOLD;
+  // Rejected and interrupted tasks also lengthen the backoff.
+  const earlyExits = Math.min(countRecordedExits(slot), task.restarts?.inRow ?? 0);
+  return Math.max(countFailedTasks(current), earlyExits) >= CRASH_LOOP_FAILURE_THRESHOLD;
+}
+
+/** Counts a slot's current series of exits. Older leaders record only the tasks themselves. */
+function countRecordedExits(slot: readonly TaskRow[]): number {
+  const { exits, inRow = 0 } = slot.find(shouldTaskRun)?.restarts ?? {};
+  return (
+    exits?.count ?? slot.filter(isTaskTerminal).slice(0, inRow).filter(hasExitedByItself).length
+  );
+}
+
+function countFailedTasks(failures: readonly TaskFailure[]): number {
+  return new Set(failures.filter(isOwnFailure).map(({ task }) => task)).size;
 }
 
 function isContainerLooping(container: ContainerStatus, now: number): boolean {
@@ -244,16 +261,14 @@ function isContainerLooping(container: ContainerStatus, now: number): boolean {
   return exits >= 2 && wasShort && !isStable;
 }
 
-function countRestarts(slot: readonly TaskRow[]): number {
-  const task = slot.find(shouldTaskRun);
+function countExits({ tasks, failures }: FailingSlot): number {
+  const task = tasks.find(shouldTaskRun);
   const inPlace = task?.status.containers?.reduce((sum, { restarts }) => sum + restarts, 0) ?? 0;
-  return inPlace + (task?.restarts?.count ?? 0);
+  return Math.max(inPlace + countRecordedExits(tasks), countFailedTasks(failures));
 }
 
 /** Returns the fields that describe a failure in a problem. */
-export function getFailureDetails(
-  failure: TaskFailure,
-): Partial<ClusterProblem> & { readonly task: TaskRow } {
+export function getFailureDetails(failure: TaskFailure): FailureDetails {
   const { task, cause, container, at, exitCode, reason } = failure;
   const spec =
     listContainers(task.spec).find((each) => getContainerName(each) === container) ??

@@ -4,8 +4,6 @@ export const RECENT_FAILURE_WINDOW_MS = 15 * 60_000;
 export const RECENT_ROLLBACK_WINDOW_MS = 60 * 60_000;
 /** The number of failures of one replica that make a crash loop. */
 export const CRASH_LOOP_FAILURE_THRESHOLD = 3;
-/** A replica that has run for this long is no longer in a crash loop. */
-export const CRASH_LOOP_RESET_AFTER_MS = 2 * 60_000;
 /** A replica has recovered from a failure once it has run for this long since. */
 export const RECOVERED_AFTER_MS = 30_000;
 /** Maximum number of problems that get remedies. Finding them examines every node. */

@@ -42,7 +42,7 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
   if (condition === "down") {
     const command = formatNodeRemoval(node);
     const Remedies = [explain("fix-node-down", { node: Node, command })];
-    const text = toProblemText(readMessage(status));
+    const text = toProblemText(status.wasStopped ? explain("agent-stopped") : readMessage(status));
     return [{ ...subject, Code: "node-down", ...text, Since: updatedAt, Remedies }];
   }
   const problems: ClusterProblem[] = [];

@@ -22,6 +22,7 @@ import {
   isTaskReady,
   listContainers,
   listPersistentVolumes,
+  listTaskFailures,
   type NodeRow,
   type ServiceCondition,
   type ServiceRow,
@@ -45,6 +46,7 @@ import {
   shouldTaskRun,
   TASK_STARTUP_GRACE_PERIOD_MS,
 } from "../plan/index.ts";
+import { rankBackend } from "../routing/backend-ranks.ts";
 import { listTaskFailureProblems } from "./failures.ts";
 import { findMissingGlobalTasks } from "./global.ts";
 import { attributeToCronJob, listJobFailures } from "./jobs.ts";
@@ -78,12 +80,33 @@ export function assessService(
   now: number,
 ): ServiceAssessment {
   const state = getServiceState(view, service, now);
-  const problems = attributeToCronJob(state, listServiceProblems(state));
+  const problems = attributeToCronJob(state, noteLastBackend(state, listServiceProblems(state)));
   const rollout = getRollout(state);
   const faults = problems.filter(({ Code }) => Code !== "update-rolled-back");
   const condition = applyProblems(getNormalCondition(state, rollout), faults);
   // The user who runs a one-off job sees its result, so its failure needs no other attention.
   return { state, problems: isOneOff(service.spec) ? [] : problems, rollout, condition };
+}
+
+/**
+ * Makes a service's problems warnings while its traffic goes to a node whose agent was only stopped.
+ * They stay critical if the node fell silent, because its containers may have ended with it.
+ */
+function noteLastBackend(
+  { view, tasks, ready }: ServiceState,
+  problems: readonly ClusterProblem[],
+): readonly ClusterProblem[] {
+  if (ready > 0 || problems.length === 0) return problems;
+  const backend = tasks.find((task) => rankBackend(view, task) === "presumed");
+  const node = backend && view.nodes.get(backend.nodeId);
+  if (node?.status.state !== "down" || node.status.wasStopped !== true) return problems;
+  const note = explain("task-keeps-traffic", { node: getNodeName(node) });
+  return problems.map((problem) => ({
+    ...problem,
+    ...(problem.CausedBy === findOutageId(node) &&
+      toProblemText(joinExplanations([problem.Reason, note]))),
+    Severity: "warning",
+  }));
 }
 
 function getNormalCondition(state: ServiceState, rollout: Rollout | undefined): ServiceCondition {
@@ -120,7 +143,7 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
   );
   const knownCause = known.find(({ Recovered }) => Recovered !== true);
   const symptom = knownCause
-    ? undefined
+    ? findUnreadyPredecessors(state)
     : (stuck ??
       findPaused(state) ??
       findUnready(state) ??
@@ -316,6 +339,14 @@ function findUnready(state: ServiceState): ClusterProblem | undefined {
     At: Math.round(readyChangedAt ?? startedAt ?? at),
     ...(container && { Container: container.name }),
   });
+}
+
+/** Finds unready tasks of an earlier revision, which the current one's failure does not explain. */
+function findUnreadyPredecessors(state: ServiceState): ClusterProblem | undefined {
+  const active = state.running.filter(
+    (task) => !isTaskReady(task) && !state.isCurrent(task) && listTaskFailures(task).length === 0,
+  );
+  return findUnready({ ...state, active, slots: [] });
 }
 
 function findMissingReplicas(state: ServiceState): ClusterProblem | undefined {

@@ -170,8 +170,10 @@ function deriveStatus(node: NodeRow, agent: AgentGossipState | undefined): NodeR
   // Keep the `left` status even after gossip has reaped the member, which happens after a few days.
   if (agent?.status === "left" || (agent === undefined && hasLeftCluster(node)))
     return buildNodeStatus("left", address);
-  if (agent === undefined || agent.status === "failed")
-    return { state: "down", ...encodeMessage(explain("heartbeat-failure")), address };
+  if (agent === undefined || agent.status === "failed") {
+    const stop = getNodeStatusCode(status) === "stopped" && { wasStopped: true };
+    return { state: "down", ...encodeMessage(explain("heartbeat-failure")), address, ...stop };
+  }
   if (agent.status === "leaving")
     return { state: "disconnected", ...encodeMessage(explain("agent-leaving")), address };
   // Keep the `leaving` status until the agent has left, or restarts and is admitted again.

@@ -1,7 +1,9 @@
 import { getDelayEnd, isWithinWindow } from "../../lib/util/wall-time.ts";
 import {
+  CRASH_LOOP_RESET_AFTER_MS,
   getServiceView,
   getTaskView,
+  hasExitedByItself,
   type ServiceRow,
   type TaskRestartHistory,
   type TaskRow,
@@ -70,12 +72,22 @@ export function buildRestartHistory(
   const { windowMs } = getTaskView(task.spec).restart.replacement;
   const stored = windowMs === 0 ? [] : [now, ...times].slice(0, MAX_RESTART_TIMESTAMPS);
   const inRow = countConsecutiveFailures(task);
+  const exits = countOwnExits(task);
   return {
     count: count + 1,
     times: stored,
     ...(early === undefined ? {} : { earlyAt: early }),
     ...(inRow === 0 ? {} : { inRow }),
+    ...(exits && { exits }),
   };
+}
+
+/** Adds an ended task to its slot's series of exits. A stable run starts a new series. */
+function countOwnExits(task: TaskRow): TaskRestartHistory["exits"] {
+  const { at, startedAt = at } = task.status;
+  const earlier = at - startedAt < CRASH_LOOP_RESET_AFTER_MS ? task.restarts?.exits : undefined;
+  if (!hasExitedByItself(task)) return earlier;
+  return { count: (earlier?.count ?? 0) + 1, since: earlier?.since ?? Math.round(at) };
 }
 
 /** Returns whether a finished task ended within the update monitor period. */

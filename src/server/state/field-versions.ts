@@ -128,6 +128,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
 
   // Nodes
   "nodes/status.code": [2, "keep"],
+  "nodes/status.wasStopped": [7, "keep"],
   "nodes/description.MissingCapabilities": [2, "keep"],
   "nodes/description.EngineOutage": [2, "keep"],
   "nodes/description.MissingCapabilities.task-options": [3, "keep"],
@@ -178,6 +179,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "tasks/labels": [3, "reject"],
   "tasks/annotations": [5, "keep"],
   ...declareKept(7, ["tasks/"], ["deadlineAt", "deletionCost", "needsAdmission"]),
+  "tasks/restarts.exits": [7, "keep"],
   "tasks/edits": [5, "omit"],
   ...declareKept(5, ["tasks/status.containers."], ["imageId", "lastExit.output"]),
   ...declareKept(5, TASK_SPECS, [

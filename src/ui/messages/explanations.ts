@@ -31,6 +31,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "Последний раз работала на {node}, который недоступен",
     zh: "最后出现在 {node} 上，该节点已宕机",
   },
+  "task-keeps-traffic": {
+    ru: "его последняя задача на {node} по-прежнему получает трафик и, возможно, обслуживает его",
+    zh: "它在 {node} 上的最后一个任务仍在接收流量，并且可能仍在提供服务",
+  },
   "task-no-engine": {
     ru: "Последний раз работала на {node}, где недоступен Docker Engine",
     zh: "最后出现在 {node} 上，其 Docker Engine 不可用",

@@ -7,6 +7,7 @@ import {
   type TaskStatus,
 } from "../../../src/model/workload/index.ts";
 import { handleControlRequest } from "../../../src/orchestrator/control/index.ts";
+import { buildNodeStatus, omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { listTaskEvents } from "../../../src/server/state/objects/journal-events.ts";
 import { ApiSwarm } from "./control/support.ts";
 import type { Behaviour } from "./support/fake-node.ts";
@@ -36,11 +37,16 @@ function listProblems(swarm: ApiSwarm, afterMs = 0): readonly string[] {
   );
 }
 
-async function endTask(swarm: ApiSwarm, service: string, end: Partial<TaskStatus>): Promise<void> {
+async function endTask(
+  swarm: ApiSwarm,
+  service: string,
+  end: Partial<TaskStatus>,
+  runMs = 600,
+): Promise<void> {
   const task = listActive(swarm, service)[0] ?? assert.fail("no active task");
   const status = { ...task.status, at: swarm.clock.wall(), state: "failed", ...end } as const;
   await swarm.context.report([{ taskId: task.id, seen: task.modifyIndex, status }]);
-  await swarm.run(600);
+  if (runMs > 0) await swarm.run(runMs);
 }
 
 describe("the problems of a replica that waits for its node", () => {
@@ -77,6 +83,60 @@ describe("the problems of a replica that waits for its node", () => {
       await swarm.run(1_000);
       assert.equal(listProblems(swarm)[0], "service/db/unschedulable <- node/n2/node-down");
     });
+});
+
+describe("the problems of a service", () => {
+  const rejection = { state: "rejected", cause: "image-pull-failed" } as const;
+
+  it("are only the failed pulls while those last, and no crash loop afterwards", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    await endTask(swarm, "db", { exitCode: 0, error: "the Docker Engine stopped" });
+    assert.equal(summarize(swarm).problems[0]?.ExitCode, undefined);
+    for (let round = 0; round < 5; round++) {
+      await endTask(swarm, "db", rejection, 0);
+      assert.deepEqual(listProblems(swarm), ["service/db/image-pull-failed"]);
+      await swarm.run(600);
+    }
+    assert.deepEqual(listProblems(swarm, 40_000), []);
+  });
+
+  it("count and date a crash loop by the program's own exits", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { TaskTemplate: template({ RestartPolicy }) });
+    await swarm.run(600);
+    await endTask(swarm, "db", rejection);
+    await endTask(swarm, "db", { exitCode: 255, error: "the node shut down" });
+    const firstExitAt = swarm.clock.wall();
+    for (let round = 0; round < 6; round++) await endTask(swarm, "db", { exitCode: 3 });
+    const [{ Code, Count, ExitCode, Since } = assert.fail()] = summarize(swarm).problems;
+    assert.deepEqual([Code, Count, ExitCode, Since], ["crash-loop", 6, 3, firstExitAt]);
+  });
+
+  it("omit the failures on a node that is no longer a member", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { TaskTemplate: { ...ON_N2, RestartPolicy } });
+    await swarm.run(600);
+    await endTask(swarm, "db", { exitCode: 1, cause: "unhealthy" });
+    swarm.write([{ table: "nodes", seen: undefined, delete: "n2" }]);
+    assert.ok(!listProblems(swarm).includes("service/db/failing"));
+  });
+
+  it("are warnings while its last task outlives a stopped agent", async () => {
+    await using swarm = createCluster();
+    swarm.addService("db", { TaskTemplate: ON_N2 });
+    await swarm.run(600);
+    const node = omitStoreMetadata(swarm.view.nodes.get("n2") ?? assert.fail());
+    const put = { ...node, status: buildNodeStatus("stopped", node.status.address) };
+    swarm.write([{ table: "nodes", seen: undefined, put }]);
+    swarm.setMemberStatus("n2", "failed");
+    await swarm.run(33_000);
+    assert.deepEqual(await readConditions(swarm), { db: "degraded" });
+    const [effect, outage] = summarize(swarm).problems;
+    assert.match(effect?.Message ?? "", /on n2, still gets traffic/);
+    assert.deepEqual([outage?.Severity, outage?.Message], ["critical", "the agent was stopped"]);
+  });
 });
 
 describe("the condition of a service", () => {
@@ -128,7 +188,10 @@ describe("the condition of a service", () => {
     await using swarm = createCluster();
     swarm.addService("web", { TaskTemplate: CRASH });
     swarm.addService("next", { DependsOn: [{ Service: "web", Condition: "completed" }] });
-    await swarm.run(2_500);
+    let firstExitAt: number | undefined;
+    await swarm.run(2_500, () => {
+      firstExitAt ??= swarm.tasks("web").find(({ status }) => status.state === "failed")?.status.at;
+    });
     const seen = new Set<string>();
     const observe = (): void => {
       for (const problem of summarize(swarm).problems) {
@@ -140,8 +203,10 @@ describe("the condition of a service", () => {
     await swarm.run(1_000, observe);
     swarm.electLeader();
     await swarm.run(1_000, observe);
-    const { createdAt } = swarm.service("web");
-    assert.deepEqual([...seen], [`service/web/failing crash-loop critical ${createdAt} 1 failed`]);
+    assert.deepEqual(
+      [...seen],
+      [`service/web/failing crash-loop critical ${firstExitAt} 1 failed`],
+    );
     assert.deepEqual(await readConditions(swarm), { web: "failing", next: "waiting" });
     const [problem = assert.fail("no problem")] = summarize(swarm).problems;
     assert.equal(describeProblem(problem).path, `services/web/logs?task=${problem.TaskID}`);

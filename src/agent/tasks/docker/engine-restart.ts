@@ -15,7 +15,7 @@ interface EngineProbeOptions {
 }
 
 /**
- * Reports whether a container stopped with its engine, if that affects its restart. Rejects with a
+ * Reports whether a container stopped with its engine, and so did not crash. Rejects with a
  * transient error if the task's replacement depends on an answer that the engine cannot give yet.
  */
 export async function wasStoppedByEngine(
@@ -26,9 +26,10 @@ export async function wasStoppedByEngine(
   if (info.exitCode === 0 && endsForGoodOnSuccess(task))
     return hasEngineRestartedSince(finishedAt, options);
   const { restart } = getTaskView(task.spec);
-  if (restart.kind !== "in-place" || restart.condition !== "always" || info.outOfMemory)
-    return false;
-  // The container restarts in any case. Waiting for the engine would keep it in the routes.
+  const isAffected =
+    restart.kind === "in-place" ? restart.condition === "always" : info.exitCode !== 0;
+  if (!isAffected || info.outOfMemory) return false;
+  // The answer does not decide the restart. Waiting for the engine would delay the exit's report.
   return hasEngineRestartedSince(finishedAt, options).catch((error: unknown) => {
     if (options.signal.aborted || !isTransient(error)) throw error;
     return true;

@@ -50,6 +50,16 @@ describe("a task of a Compose project", { timeout: 120_000 }, () => {
       assert.equal((await servers.ended(row.id)).state, state);
     });
 
+  it("names the engine as the cause if it was killed by the engine's restart", async () => {
+    await using engine = await MockEngine.start(directory);
+    engine.networks = [{ Name: "bridge", Created: "2026-01-03T00:00:00Z" }];
+    await using _node = new TestNode(servers, { engine: engine.url, directory });
+    const row = assign({ Image: "a" });
+    await servers.reached(row.id, "running");
+    engine.exit(buildTaskName(row), 137);
+    assert.match((await servers.ended(row.id)).error, /\(137\): the Docker Engine stopped$/);
+  });
+
   it("waits as a sidecar until its owner has a container", async () => {
     await using engine = await MockEngine.start(directory);
     await using _node = new TestNode(servers, { engine: engine.url, directory });

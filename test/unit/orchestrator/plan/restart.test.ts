@@ -113,12 +113,14 @@ describe("a restart policy", () => {
     assert.deepEqual(buildRestartHistory(task("failed", {}, 5000), monitored, NOW), {
       count: 1,
       times: [],
+      exits: { count: 1, since: NOW },
     });
     assert.deepEqual(buildRestartHistory(task("failed", policy({ Window: 1e9 })), monitored, NOW), {
       count: 1,
       times: [NOW],
       earlyAt: NOW,
       inRow: 1,
+      exits: { count: 1, since: NOW },
     });
   });
 

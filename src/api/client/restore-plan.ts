@@ -31,12 +31,12 @@ export function compareEntries(
   existing: readonly (KvPair & RestoreEntry)[],
   wanted: readonly RestoreEntry[],
 ): readonly RestoreChange[] {
-  const unmatched = new Map(existing.map((entry) => [encodeKey(entry), entry]));
+  const unmatched = new Map(existing.map((entry) => [identifyKey(entry), entry]));
   const changes: RestoreChange[] = [];
   const add = (action: RestoreChange["action"], entry: RestoreEntry, current?: KvPair): number =>
     changes.push({ action, key: entry.key, entry, current, isLocked: Boolean(current?.session) });
   for (const entry of wanted) {
-    const id = encodeKey(entry);
+    const id = identifyKey(entry);
     const current = unmatched.get(id);
     unmatched.delete(id);
     if (current === undefined) add("create", entry);
@@ -67,6 +67,11 @@ export function* encodeBatches(changes: readonly RestoreChange[]): Generator<str
     bytes += row.length;
   }
   if (rows.length > 0) yield `[${rows.join(",")}]`;
+}
+
+/** Tells keys apart even if their invalid bytes decode to the same replacement character. */
+function identifyKey(entry: RestoreEntry): string {
+  return entry.key.includes("\ufffd") ? `\ufffd${encodeKey(entry)}` : entry.key;
 }
 
 function encodeKey({ key, keyBytes = Buffer.from(key) }: RestoreEntry): string {

@@ -57,7 +57,8 @@ async function readPast<Row>(
     isVisible: (key) => authorizer.allows("key", key, "read"),
     showsRecentValues: settings.journalValues !== false,
   });
-  const rows = await new TimeSlicer(platform.clock).drive(read(past));
+  const slicer = new TimeSlicer(platform.clock, { kind: "rpc", name: "History" });
+  const rows = await slicer.drive(read(past), "history");
   const pages = splitBySize(rows);
   const value: readonly Row[] = pages.next().value;
   if (value.length === rows.length || !acceptsPages(request)) return { value: rows };

@@ -19,6 +19,7 @@ const MAX_WRITER_LENGTH = 0xff;
 
 /** Consecutive entries usually have the same writer and time, and then share these objects. */
 let lastStamp = NO_STAMP;
+let lastWriter = { text: "", bytes: Buffer.alloc(0) };
 
 /** Returns the number of bytes that `writeStamp` writes. */
 export function measureStamp({ writer }: WriteStamp): number {
@@ -31,7 +32,9 @@ export function writeStamp(entry: Uint8Array, stamp: WriteStamp): void {
   for (let at = TIME_BYTES, rest = stamp.timeMs; at > 0; at--, rest = Math.floor(rest / 256))
     entry[at] = rest & 0xff;
   entry[HEADER_BYTES - 1] = length;
-  for (let at = 0; at < length; at++) entry[HEADER_BYTES + at] = stamp.writer.charCodeAt(at);
+  if (length === 0) return;
+  if (stamp.writer !== lastWriter.text) cacheWriter(stamp.writer.slice(0, length));
+  entry.set(lastWriter.bytes, HEADER_BYTES);
 }
 
 /** Returns the offset of an entry's command number, which is 0 unless the entry has a stamp. */
@@ -44,15 +47,23 @@ export function readStamp(entry: Uint8Array): WriteStamp {
   if (end === 0) return NO_STAMP;
   let timeMs = 0;
   for (let at = 1; at <= TIME_BYTES; at++) timeMs = timeMs * 256 + (entry[at] ?? 0);
-  const writer = hasWriter(entry, lastStamp.writer)
-    ? lastStamp.writer
-    : Buffer.from(entry.buffer, entry.byteOffset, end).toString("latin1", HEADER_BYTES);
+  const writer = end === HEADER_BYTES ? "" : readWriter(entry, end);
   if (timeMs !== lastStamp.timeMs || writer !== lastStamp.writer) lastStamp = { timeMs, writer };
   return lastStamp;
 }
 
-function hasWriter(entry: Uint8Array, writer: string): boolean {
-  for (let at = 0; at < writer.length; at++)
-    if (entry[HEADER_BYTES + at] !== writer.charCodeAt(at)) return false;
-  return entry[HEADER_BYTES - 1] === writer.length;
+function readWriter(entry: Uint8Array, end: number): string {
+  const { bytes } = lastWriter;
+  let isCached = bytes.length === end - HEADER_BYTES;
+  for (let at = HEADER_BYTES; isCached && at < end; at++)
+    isCached = entry[at] === bytes[at - HEADER_BYTES];
+  if (!isCached)
+    cacheWriter(Buffer.from(entry.buffer, entry.byteOffset, end).toString("latin1", HEADER_BYTES));
+  return lastWriter.text;
+}
+
+function cacheWriter(writer: string): void {
+  const bytes = Buffer.from(writer, "latin1");
+  // Decoding gives the text that every other server reads.
+  lastWriter = { text: bytes.toString("latin1"), bytes };
 }

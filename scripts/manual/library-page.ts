@@ -7,6 +7,7 @@ import { cell, table } from "./markdown.ts";
 const CLASSES = [
   ["client", "Client", "daemon/embed/client.ts"],
   ["client.kv", "KvClient", "api/client/kv.ts"],
+  ["client.history", "HistoryClient", "api/client/history.ts"],
   ["client.agent", "AgentApi", "daemon/embed/apis/agent.ts"],
   ["client.catalog", "CatalogApi", "daemon/embed/apis/catalog.ts"],
   ["client.health", "HealthApi", "daemon/embed/apis/catalog.ts"],

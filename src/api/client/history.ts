@@ -146,6 +146,7 @@ export class HistoryClient {
     await this.#send("DELETE", buildPath("rule", prefix), withQuery(options));
   }
 
+  /** Lists the prefixes that have durable history. */
   listRules(options: KvCallOptions = {}): Promise<readonly RetentionRule[]> {
     return this.#list("/v1/kv-history/rules", withQuery(options), (row) => ({
       prefix: asString(row["Prefix"]),

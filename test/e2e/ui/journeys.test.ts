@@ -124,6 +124,11 @@ describe("the web UI", { timeout: 600_000 }, () => {
       .getByText(/created/)
       .last()
       .waitFor();
+    const firstChange = at.locator("details.version").filter({ hasText: "− 10" });
+    await at.locator("details.version").nth(3).waitFor();
+    await firstChange.locator("summary").click();
+    await firstChange.getByRole("button", { name: "Restore the earlier value" }).click();
+    await until("the first value is back", async () => (await value("config/limit")) === "10");
   });
 
   it("tracks a deployment, scales it and shows its logs", async (t) => {

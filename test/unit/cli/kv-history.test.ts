@@ -17,7 +17,11 @@ describe("history and undo [slow]", () => {
 
   before(async () => {
     const acl = { enabled: true, default_policy: "deny", tokens: { master: ROOT, agent: ROOT } };
-    const settings = { acl, limits: { store_quota_bytes: QUOTA_BYTES } };
+    const settings = {
+      acl,
+      http_config: { block_endpoints: ["/v1/kv/blocked"] },
+      limits: { store_quota_bytes: QUOTA_BYTES },
+    };
     agent = await startAgent({ config: await loadConfig({ dev: true, settings }) });
     client = agent.client({ token: ROOT });
     await until("the token works", () => client.kv.put("ready", "").catch(() => false));
@@ -113,6 +117,12 @@ describe("history and undo [slow]", () => {
     assert.match((await run(`kv get -at=${index} odd/large`)).err, /reaches back only to index/);
   });
 
+  it("takes a prefix from a snapshot of Consul", async () => {
+    const file = "test/fixtures/consul-snapshots/keys-and-sessions.snap";
+    await print(`kv restore -snapshot=${file} -yes dir/`);
+    assert.equal(await print("kv get -recurse dir/"), "dir/a:again\ndir/b:2\n");
+  });
+
   it("restores and lists more keys than fit in one request or page", async () => {
     const entries = Array.from({ length: 1_200 }, (_, at) => ({
       key: `many/${at}`,
@@ -141,6 +151,7 @@ describe("history and undo [slow]", () => {
       "purge-history t/shown",
     ])
       assert.match((await run(`kv ${line}`, secret)).err, /403/, line);
+    assert.match((await run("kv history blocked")).err, /Endpoint is blocked/);
     const body = JSON.stringify([{ Action: "create", Key: "outside", ExpectedIndex: 0 }]);
     await assert.rejects(client.ask("PUT", "/v1/kv-history/restore/t/", { body }), { status: 400 });
   });

@@ -228,6 +228,31 @@ describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
       /-d 10\.0\.0\.9\/32 -p udp -j CT --zone-orig 1/,
     );
 
+    // A connection to a task that has vanished moves on when the task is removed.
+    await startContainer(first.devices, "c", "10.0.0.4");
+    await first.addresses.update(web("10.0.0.4"), "here");
+    assert.equal(await collectResponses("a"), "cccc");
+    await run("ip", "-n", "c", "addr", "flush", "dev", "eth0");
+    const pending = run(
+      "timeout",
+      "20",
+      "ip",
+      "netns",
+      "exec",
+      "a",
+      "busybox",
+      "wget",
+      "-qO-",
+      ADDRESS,
+    );
+    await until("the connection is tracked", async () =>
+      (await run("ip", "netns", "exec", "kvorum", "conntrack", "-L")).includes(
+        "[UNREPLIED] src=10.0.0.4",
+      ),
+    );
+    await first.addresses.update(web("10.0.0.3"), "here");
+    assert.equal(await pending, "b");
+
     await first.addresses[Symbol.asyncDispose]();
     const second = await startAgent();
     assert.equal(

@@ -203,6 +203,21 @@ export class KernelNetworkClient {
     await this.run("ip", "netns", "exec", OVERLAY_NAMESPACE, "sh", "-c", script);
   }
 
+  /**
+   * Forgets the unanswered TCP connections to these backends, so that the next SYN of each is
+   * balanced again. Does nothing without the `conntrack` program.
+   */
+  async forgetUnansweredConnections(backends: ReadonlySet<string>): Promise<void> {
+    const filter = ["-p", "tcp", "--state", "SYN_SENT"];
+    const conntrack = (...args: readonly string[]): Promise<string> =>
+      this.run("ip", "netns", "exec", OVERLAY_NAMESPACE, "conntrack", ...args, ...filter).catch(
+        ignoreCommandFailure,
+      );
+    const silent = new Set((await conntrack("-L")).match(/(?<=\[UNREPLIED\] src=)\S+/g));
+    for (const address of silent)
+      if (backends.has(address)) await conntrack("-D", "--reply-src", address);
+  }
+
   /** Returns an empty string if the path does not exist. */
   async #fileSystemType(path: string): Promise<string> {
     return (await this.run("sh", "-c", '[ ! -e "$0" ] || stat -f -c %t "$0"', path)).trim();

@@ -12,6 +12,7 @@ import {
   adoptExistingServiceRules,
   buildServiceRules,
   buildServiceVirtualIps,
+  getBackendAddresses,
   isServiceChain,
   type LocalOverlayNetwork,
   type ServiceVirtualIp,
@@ -118,6 +119,12 @@ export class IptablesVirtualIpBalancer implements AsyncDisposable {
       // Enable IP forwarding only after the rule that isolates the networks is in place.
       if (verify) await kernel.enableBalancing();
       this.#written = desired.chains;
+      // A container that ends unannounced gets connections until its exit has been reported.
+      const removed = (addresses ?? []).flatMap(({ address }) => {
+        const current = new Set(getBackendAddresses(address, desired.chains));
+        return getBackendAddresses(address, actual).filter((one) => !current.has(one));
+      });
+      if (removed.length > 0) await kernel.forgetUnansweredConnections(new Set(removed));
     }
     if (addresses === undefined) return repaired;
     for (const { id, vxlanId } of networks.values()) {

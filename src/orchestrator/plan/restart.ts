@@ -74,7 +74,7 @@ function replaceEvictedInRollout(draft: ServiceDraft, slot: SlotTaskList): void 
   const sharedSince = Math.max(successor.createIndex, predecessor.createIndex);
   // A rollout that is not paused adds the successor again by itself.
   for (const task of draft.view.update.isPaused ? [predecessor, successor] : [predecessor]) {
-    if (!isEvicted(task) || task.reason === undefined || task.modifyIndex <= sharedSince) continue;
+    if (!isEvicted(task) || task.reason === undefined || task.modifyIndex < sharedSince) continue;
     // The eviction must not count again after the rollout has removed the replacement.
     draft.put({ ...task, reason: { ...task.reason, by: "restart" } });
     addTask(draft, {

@@ -8,8 +8,8 @@ import {
   type ReplicaSet,
   type ReplicationController,
 } from "../../../model/kubernetes/index.ts";
-import type { ServiceRow, TaskRow } from "../../../model/workload/index.ts";
-import { isTaskLive, omitStoreMetadata } from "../../plan/index.ts";
+import { generateSwarmId, type ServiceRow, type TaskRow } from "../../../model/workload/index.ts";
+import { evictTask, isTaskLive, omitStoreMetadata } from "../../plan/index.ts";
 import {
   findController,
   isTerminating,
@@ -35,6 +35,7 @@ export function releasePod(pass: ReconcileContext, pod: Pod, task: TaskRow): voi
   if (own?.id === task.serviceId) return followFormerController(pass, pod, own);
   if (!canRelease(pass, task)) return;
   if (own !== undefined) {
+    if (findController(pod)?.kind === "ReplicaSet") recordLoss(pass, task);
     const put = { ...omitStoreMetadata(task), serviceId: own.id, specIndex: own.specIndex };
     return pass.write({ table: "tasks", seen: task.modifyIndex, put });
   }
@@ -50,6 +51,14 @@ export function releasePod(pass: ReconcileContext, pod: Pod, task: TaskRow): voi
     TaskTemplate: task.spec,
     EndpointSpec: { Mode: "dnsrr", Ports: task.ports },
   });
+}
+
+/** Leaves an evicted task in a released one's slot, which tells the planner the lost revision. */
+function recordLoss(pass: ReconcileContext, task: TaskRow): void {
+  const { volumes: _volumes, ...evicted } = omitStoreMetadata(evictTask(task, pass.now));
+  const status = { ...task.status, state: "new" } as const;
+  const put = { ...evicted, id: generateSwarmId(pass.random), nodeId: "", networks: [], status };
+  pass.write({ table: "tasks", seen: 0, put });
 }
 
 function mustRelease(pass: ReconcileContext, pod: Pod, task: TaskRow): boolean {

@@ -77,6 +77,12 @@ it("holds the size of each revision while a Deployment is paused [slow]", async 
     assert.deepEqual(getSizes(swarm), held);
     assert.ok(kept.every((name) => swarm.get("Pod", name)));
   }
+  swarm.raiseVersion();
+  for (const name of swarm.names("Pod")) {
+    swarm.apply("Pod", name, {}, { labels: { app: "debug" } });
+    await swarm.run(500);
+    assert.deepEqual(getSizes(swarm), held);
+  }
   await deploy("web:2", false, 12_000);
   assert.deepEqual(getSizes(swarm), { "web:1": [0, 0], "web:2": [4, 4] });
 });

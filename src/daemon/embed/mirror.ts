@@ -3,9 +3,9 @@ import {
   type ChangeFeed,
   type Client,
   type KvPair,
+  loadClock,
   sleepUnlessAborted,
 } from "../../api/client/index.ts";
-import { Timer } from "../../lib/platform/dial/index.ts";
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import type { KvorumError } from "../../lib/util/errors.ts";
@@ -40,9 +40,6 @@ export interface Mirror extends AsyncDisposable {
   list(prefix?: string): readonly KvPair[];
 }
 
-/** How long `watchPrefix` stays connected for a busy consumer, which may never return. */
-const IDLE_TIMEOUT_MS = 1_000;
-
 /** Starts a mirror. Rejects if the first listing fails; later failures are retried. */
 export async function mirrorPrefix(
   client: Client,
@@ -63,6 +60,7 @@ export async function* watchEntries(
   feed: ChangeFeed,
   signal: AbortSignal,
 ): AsyncGenerator<readonly KvPair[], void, undefined> {
+  const clock = await loadClock();
   let wake: (() => void) | undefined;
   const notify = (): void => wake?.();
   signal.addEventListener("abort", notify);
@@ -76,7 +74,9 @@ export async function* watchEntries(
       });
       const entries = mirror.list();
       if (!isDeepStrictEqual(entries, previous)) {
-        using _idle = new Timer(IDLE_TIMEOUT_MS, () => void mirror[Symbol.asyncDispose]());
+        // A consumer that waits for I/O may write, or never return. Resuming afterwards makes the
+        // next result include its writes.
+        using _idle = clock.after(0, () => void mirror[Symbol.asyncDispose]());
         previous = entries;
         // The consumer may sort its array.
         yield [...entries];

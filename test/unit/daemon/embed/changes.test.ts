@@ -32,8 +32,18 @@ describe("the library's copies of a real store", () => {
     await waitFor(() => mirror.get("m/old/1") === undefined);
     const { value: expected } = await client.kv.list("m/");
     assert.deepEqual(mirror.list(), expected);
-    for await (const entries of watch)
-      if (entries[0]?.key !== "m/old/1") return assert.deepEqual(entries, expected);
+    assert.deepEqual((await watch.next()).value, expected);
+    await watch.return();
+  });
+
+  it("include the writes that the consumer of watchPrefix has awaited", async () => {
+    let count = 0;
+    for await (const entries of client.watchPrefix("own/")) {
+      assert.equal(entries.length, count);
+      if (count === 10) break;
+      await client.kv.put(`own/${count++}`, "");
+      await client.kv.put(`own/${count++}`, "");
+    }
   });
 
   it("resolve the instances that DNS serves, and pick them by weight", async () => {
@@ -125,13 +135,13 @@ describe("a change stream", () => {
   });
 
   it("closes while the consumer of watchPrefix is busy, and then coalesces", async (t) => {
-    const { client, accept, expire } = await startScriptedAgent(t);
+    const { client, accept } = await startScriptedAgent(t);
     const watch = client.watchPrefix("p");
     const first = watch.next();
     const stream = await accept(STREAM);
     stream.write(START);
     await first;
-    await Promise.all([once(stream, "close"), expire(1_000)]);
+    await once(stream, "close");
     const second = watch.next();
     const missed = formatSet(6, "p2") + formatSet(7, "p3") + formatEvent("synced", 7);
     (await accept(`${STREAM}?index=5`)).write(missed);

@@ -165,7 +165,7 @@ export function buildRpcSample(
     }),
     ...(method.startsWith("Backup") && {
       ...fillFields("web", "volumeId jobId"),
-      ...{ kind: "restore", holds: false, result: {} },
+      ...{ kind: "restore", holds: false, canRunHook: false, runsHook: false, result: {} },
     }),
     ...(method.startsWith("Notify") && {
       ...fillFields("", "name match comment"),

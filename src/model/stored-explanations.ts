@@ -131,7 +131,9 @@ export interface ExplainedOutcome {
 
 type WithoutCodes<T> = Omit<T, "errorCode" | "warningCodes">;
 
-export function encodeWarnings(all: readonly Explanation[]): CodedOutcome {
+export function encodeWarnings(
+  all: readonly Explanation[],
+): Pick<CodedOutcome, "warnings" | "warningCodes"> {
   return { warnings: all.map(({ Text }) => Text), warningCodes: all.map(encodeReason) };
 }
 

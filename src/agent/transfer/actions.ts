@@ -1,6 +1,7 @@
 import { type Clock, sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { assertNever } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
+import { ExplainedError, explain, joinExplanations } from "../../model/index.ts";
 import {
   type ArrivingTask,
   buildEngineVolumeLabels,
@@ -155,7 +156,10 @@ export class TransferActionRunner {
       const user = await volumes.findRunningUser(this.#name);
       if (user === undefined) return;
       if (clock.now() > deadline || this.#signal.aborted)
-        throw new KvorumError("conflict", `container ${user} is using the volume; stop it first`);
+        throw new ExplainedError(
+          "conflict",
+          joinExplanations([explain("volume-used-by", { name: user }), explain("stop-it-first")]),
+        );
       await sleepUnlessAborted(clock, TRANSFER_SYNC_INTERVAL_MS, this.#signal);
     }
   }

@@ -4,6 +4,7 @@ import { raceWithAbortSignal } from "../../lib/util/async/abort.ts";
 import { waitForAbort } from "../../lib/util/async/wait-for-abort.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
+import { encodeError, encodeWarnings, explain, explainError, quote } from "../../model/index.ts";
 import {
   getTransferJobId,
   isTransferActive,
@@ -29,7 +30,7 @@ export interface TransferRunnerOptions extends ActionContext {
 
 interface RunningJob {
   readonly stop: AbortController;
-  report: TransferReport;
+  report: TransferReport & Pick<WorkerProgress, "failure" | "lastWarning">;
 }
 
 /** Runs this node's part of volume transfers. It calls the leader only while there is one. */
@@ -141,19 +142,25 @@ export class VolumeTransferRunner {
     const action = new TransferActionRunner(this.#options, job, signal, onProgress);
     while (!signal.aborted) {
       try {
-        const warnings = await action.run();
+        const warnings = (await action.run()).map(quote);
+        const { lastWarning } = running.report;
+        if (lastWarning !== undefined) warnings.splice(-1, 1, explain(lastWarning));
         // The planner must know that a volume is gone before the hold is released.
         if (job.action === "discard") await this.#options.refreshInventory();
-        running.report = { ...running.report, warnings, error: undefined };
+        running.report = { ...running.report, ...encodeWarnings(warnings), error: undefined };
         return this.#wake.abort();
       } catch (cause) {
         crashOnBug(cause);
         if (signal.aborted) return;
-        const origin = cause instanceof WorkerJobError ? "" : `${nodeName}: `;
-        const error = origin + getErrorMessage(cause);
+        const { failure } = running.report;
+        const reason = failure === undefined ? explainError(cause) : explain(failure);
+        const namesNode = failure === undefined && cause instanceof WorkerJobError;
+        const { error, errorCode } = encodeError(
+          namesNode ? reason : explain("because", { what: nodeName, reason }),
+        );
         if (error !== running.report.error)
           logger.warn("A volume transfer failed", { volume: job.volume.spec.Name, error });
-        running.report = { jobId, error };
+        running.report = { jobId, error, errorCode };
         this.#wake.abort();
       }
       if (job.action !== "commit" && job.action !== "discard") return;

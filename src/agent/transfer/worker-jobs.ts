@@ -61,6 +61,9 @@ export interface WorkerProgress {
   readonly isConsistent?: boolean;
   /** The result of `identify`. Absent if the volume cannot store an ID. */
   readonly dataId?: string | undefined;
+  /** The codes of the job's error and of its last warning, if they are translated sentences. */
+  readonly failure?: "move-volume-written" | "move-copy-differs";
+  readonly lastWarning?: "import-empty";
 }
 
 /** A line of JSON on a worker's standard output. The last one has `warnings` or `error`. */
@@ -141,8 +144,10 @@ export class WorkerJobRunner {
     const link = await this.#accept();
     const packer = this.#track(new TreePacker(tree));
     await link.sendArchive(packer.pack({ isMarked: !isCopy }), { totalBytes }, () => {
-      if (isCopy && packer.sawChanges)
+      if (isCopy && packer.sawChanges) {
+        this.#context.emit({ failure: "move-volume-written" });
         throw new KvorumError("conflict", "another program is writing to the volume");
+      }
       const warnings = packer.warnings.list();
       return { warnings, ...(isCopy && { digest: digestTree(tree), checksum: packer.checksum }) };
     });
@@ -159,8 +164,10 @@ export class WorkerJobRunner {
     checkFreeSpace(tree.root, totalBytes);
     const extractor = this.#track(new TreeExtractor(tree, { keepsSetuid: true }));
     const { digest, checksum, warnings = [] } = await extractFrom(link, extractor);
-    if (checksum !== extractor.checksum || digest !== digestTree(tree))
+    if (checksum !== extractor.checksum || digest !== digestTree(tree)) {
+      this.#context.emit({ failure: "move-copy-differs" });
       throw new KvorumError("corrupt", "the copy differs from the original");
+    }
     await link.sendMessage({});
     return [...warnings, ...extractor.warnings.list()];
   }
@@ -183,8 +190,10 @@ export class WorkerJobRunner {
         );
       this.#context.emit({ isConsistent: extractor.isConsistent });
       warnings = extractor.warnings.list();
-      if (readdirSync(staged.root).length === 0)
+      if (readdirSync(staged.root).length === 0) {
+        this.#context.emit({ lastWarning: "import-empty" });
         warnings = [...warnings, "the archive has no files, so the volume is now empty"];
+      }
     });
     await link.sendMessage({});
     return warnings;

@@ -650,7 +650,8 @@ export interface VolumeTransfer {
   /** A move that has an error and has not ended is returning to its origin. */
   readonly error?: string;
   readonly errorCode?: StoredCode;
-  readonly warnings?: readonly string[];
+  readonly warnings?: readonly string[] | undefined;
+  readonly warningCodes?: readonly StoredCode[] | undefined;
 }
 
 interface VolumeBackupState {

@@ -7,10 +7,16 @@ import {
   optional,
   record,
   stringSchema,
+  validateListedFields,
 } from "../../lib/util/schema.ts";
 import { defineMethod, returns } from "../method.ts";
 import { ORCHESTRATOR_QUERY, ORCHESTRATOR_WRITE } from "../method-classes.ts";
-import type { ExplainedOutcome } from "../stored-explanations.ts";
+import type {
+  CodedError,
+  CodedOutcome,
+  ExplainedOutcome,
+  StoredCode,
+} from "../stored-explanations.ts";
 import type { SecretRow, TaskRow, VolumeRow, VolumeTransfer } from "./rows.ts";
 
 /** `volume` is a user's reference. Without `node`, the leader chooses one if it needs one. */
@@ -77,7 +83,7 @@ export interface TransferJob {
 }
 
 /** The state of a job. A node repeats its report for as long as the leader lists the job. */
-export interface TransferReport {
+export interface TransferReport extends CodedOutcome {
   /** See `getTransferJobId`. */
   readonly jobId: string;
   readonly endpoint?: TransferEndpoint | undefined;
@@ -115,13 +121,13 @@ export function hasTransferEnded({ phase }: Pick<VolumeTransfer, "phase">): bool
  * Returns a transfer after a failure. An import that has begun to write must first discard that, or
  * finish replacing the contents. A move that has switched nodes only stops waiting for its tasks.
  */
-export function interruptTransfer(transfer: VolumeTransfer, error: string): VolumeTransfer {
+export function interruptTransfer(transfer: VolumeTransfer, failure: CodedError): VolumeTransfer {
   const { kind, phase } = transfer;
   if (phase === "replacing" || phase === "discarding") return transfer;
   if (phase === "starting")
     return { ...transfer, phase: transfer.error === undefined ? "done" : "failed" };
   const hasWritten = kind === "import" && phase === "copying";
-  return { ...transfer, phase: hasWritten ? "discarding" : "failed", error };
+  return { ...transfer, phase: hasWritten ? "discarding" : "failed", ...failure };
 }
 
 export function getTransferJobId({ transfer, volume, action }: TransferJob): string {
@@ -130,6 +136,7 @@ export function getTransferJobId({ transfer, volume, action }: TransferJob): str
 
 type Request<Kind> = Extract<TransferRequest, { readonly kind: Kind }>;
 
+const storedCodeSchema = validateListedFields<StoredCode>({ code: stringSchema });
 const volume = stringSchema;
 const node = optional(stringSchema);
 const requestSchema = discriminatedUnion<TransferRequest>("kind", {
@@ -151,7 +158,9 @@ const reportSchema = record<TransferReport>({
   bytes: optional(nonNegativeIntSchema),
   totalBytes: optional(nonNegativeIntSchema),
   warnings: optional(list(stringSchema)),
+  warningCodes: optional(list(storedCodeSchema)),
   error: optional(stringSchema),
+  errorCode: optional(storedCodeSchema),
 });
 const pendingCopySchema = record<PendingCopy>({
   transferId: stringSchema,

@@ -93,7 +93,7 @@ export class JobTracker {
     const node = job.node.hostname;
     const { report, heardAt, changedAt } = this.#getState(job);
     const now = this.#clock.now();
-    if (report?.error !== undefined) return readReason(report.error, undefined);
+    if (report?.error !== undefined) return readReason(report.error, report.errorCode);
     if (now - heardAt > TRANSFER_SILENCE_TIMEOUT_MS) return explain("move-silent", { node });
     if (report?.warnings !== undefined) return undefined;
     const awaitsClient =

@@ -91,6 +91,7 @@ export class VolumeTransferManager {
     return withExplanations({
       ...{ id, kind, phase, warnings, bytes, totalBytes, volumeId: row.id },
       ...(error !== undefined && { error, errorCode }),
+      warningCodes: row.transfer.warningCodes,
       name: getVolumeDisplayName(row),
       node: (staleCopy ?? row.binding)?.hostname ?? "",
       target: target?.hostname,

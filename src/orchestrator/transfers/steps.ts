@@ -4,10 +4,12 @@ import { assertNever } from "../../lib/util/assert.ts";
 import {
   type Explanation,
   encodeError,
+  encodeWarnings,
   explain,
   joinExplanations,
   quote,
   readError,
+  readWarnings,
   shortenExplanation,
 } from "../../model/index.ts";
 import {
@@ -142,7 +144,7 @@ export function failTransfer(
 ): void {
   const reasons = joinExplanations([transfer.origin && readError(transfer), why]);
   const failure = encodeError(shortenExplanation(reasons, MAX_TRANSFER_MESSAGE_LENGTH));
-  const { phase } = interruptTransfer(transfer, failure.error);
+  const { phase } = interruptTransfer(transfer, failure);
   if (
     transfer.phase === "starting" &&
     transfer.origin !== undefined &&
@@ -222,10 +224,9 @@ function finishCopying(
   const lastPhase = transfer.origin === undefined ? "done" : "starting";
   const phase = transfer.kind === "import" ? "replacing" : lastPhase;
   const rows = active.rows.map((row, at) => {
-    const { warnings = [], bytes = 0 } = reports[at] ?? {};
-    const listed = warnings.slice(0, MAX_TRANSFER_WARNINGS);
-    const short = listed.map((text) => text.slice(0, MAX_TRANSFER_MESSAGE_LENGTH));
-    return withPhase(row, { phase, bytes, warnings: short });
+    const listed = readWarnings(reports[at] ?? {}).slice(0, MAX_TRANSFER_WARNINGS);
+    const short = listed.map((each) => shortenExplanation(each, MAX_TRANSFER_MESSAGE_LENGTH));
+    return withPhase(row, { phase, bytes: reports[at]?.bytes ?? 0, ...encodeWarnings(short) });
   });
   if (target !== undefined) rebindVolumes(tx, rows, target, { isMove: true });
   else
@@ -270,14 +271,17 @@ function listDrainMoves(view: WorkloadStateView, { drainId }: VolumeTransfer): V
 
 function finishImport(tx: Transaction, rows: readonly VolumeRow[]): void {
   for (const row of rows) {
-    const warnings = [...listPlacementWarnings(tx, row.id), ...(row.transfer?.warnings ?? [])];
-    putPhase(tx, [row], { phase: "done", warnings });
+    const warnings = [
+      ...listPlacementWarnings(tx, row.id).map(quote),
+      ...readWarnings(row.transfer ?? {}),
+    ];
+    putPhase(tx, [row], { phase: "done", ...encodeWarnings(warnings) });
   }
 }
 
 type PhaseChange = Pick<
   VolumeTransfer,
-  "phase" | "error" | "errorCode" | "bytes" | "warnings" | "origin" | "target"
+  "phase" | "error" | "errorCode" | "bytes" | "warnings" | "warningCodes" | "origin" | "target"
 >;
 
 function putPhase(tx: Transaction, rows: readonly VolumeRow[], change: PhaseChange): void {

@@ -269,6 +269,7 @@ export const FIELD_VERSIONS: Readonly<Record<string, FieldVersion>> = {
   "routes/spec.Rules.Options.ClosedCode": [6, "keep"],
   ...declareKept(6, ["volumes/backup.outcome."], ["errorCode", "warningCodes"]),
   "volumes/transfer.errorCode": [6, "keep"],
+  "volumes/transfer.warningCodes": [7, "keep"],
   "volumes/transfer.origin": [7, "reject"], // Only such a move reaches the phase `starting`.
 
   // Networks, secrets and configs

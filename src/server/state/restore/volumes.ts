@@ -1,4 +1,5 @@
 // Keeps the facts about disks and backup repositories, which a restore does not change.
+import { encodeError, quote } from "../../../model/index.ts";
 import {
   getVolumeLocalName,
   hasTransferEnded,
@@ -15,6 +16,8 @@ import { replaceEmptyClaimVolumes } from "./claims.ts";
 import { KEEP_HISTORY_LOG_VERSION, listRows, putRow, type Restore } from "./context.ts";
 import { keepSlotVolumes } from "./slots.ts";
 
+const ERROR_CODE_LOG_VERSION = 7;
+
 /** Finds the data of each volume, then keeps the state of its backups and transfers. */
 export function* mergeVolumes(restore: Restore): Steps {
   yield* keepVolumeLocations(restore);
@@ -26,7 +29,8 @@ export function* mergeVolumes(restore: Restore): Steps {
   for (const row of listRows(restore.restored, "volumes")) {
     yield 1;
     const current = restore.current.objects.rows.volumes.get(row.id);
-    const kept = current === undefined ? row : keepBackups(endTransfer(row, current), current);
+    const kept =
+      current === undefined ? row : keepBackups(endTransfer(row, current, restore), current);
     const saved = row.backup?.recovery;
     // The snapshot's hook may have run since, and would now replace newer data with its dump.
     const recovery = current?.backup ? current.backup.recovery : saved && { id: saved.id };
@@ -109,10 +113,12 @@ function* dropFinishedRemovals({ current, restored }: Restore): Steps {
  * the restored tasks may write to the volume. An import that has written keeps its hold until its
  * node has finished.
  */
-function endTransfer(backup: VolumeRow, current: VolumeRow): VolumeRow {
+function endTransfer(backup: VolumeRow, current: VolumeRow, { logVersion }: Restore): VolumeRow {
   if (current.transfer === undefined) return backup;
+  const error = "the cluster was restored";
+  const failure = logVersion < ERROR_CODE_LOG_VERSION ? { error } : encodeError(quote(error));
   const transfer = isTransferActive(current)
-    ? interruptTransfer(current.transfer, "the cluster was restored")
+    ? interruptTransfer(current.transfer, failure)
     : current.transfer;
   const { hold: backupHold, ...row } = backup;
   const unrelatedHold = backupHold?.id === backup.transfer?.id ? undefined : backupHold;

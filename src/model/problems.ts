@@ -9,6 +9,7 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "store-nearly-full": "Store nearly full",
   "node-down": "Node down",
   "node-draining": "Node draining",
+  "node-drained": "Node drained",
   "engine-down": "Docker Engine down",
   "disk-pressure": "Node short of disk space",
   "backup-missed": "Backup missed",
@@ -35,6 +36,7 @@ const TITLES: Readonly<Record<ProblemCode, string>> = {
   "route-conflict": "Route conflict",
   "policy-unenforced": "Policy not enforced",
   "certificate-invalid": "No valid certificate",
+  "certificate-expiring": "Certificate expires soon",
   "certificate-not-issued": "Certificate not issued",
   "autoscaler-failing": "Autoscaler failing",
   "claim-unbound": "Claim has no volume",
@@ -64,6 +66,8 @@ const CODES_WITH_LOGS: ReadonlySet<ProblemCode> = new Set([
 /** Maps a code to the code of the same problem at another stage. */
 const STAGES: Readonly<Partial<Record<ProblemCode, ProblemCode>>> = {
   "server-unhealthy": "node-down",
+  "node-drained": "node-draining",
+  "certificate-expiring": "certificate-invalid",
   "store-nearly-full": "store-full",
 };
 

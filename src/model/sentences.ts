@@ -21,8 +21,8 @@ export const COMPOSED_SENTENCES = {
   "task-running": "Runs on {node}",
   "task-unready": "Runs on {node}, but is not ready",
   "task-unhealthy": "Runs on {node}, but {reason}",
-  "task-awaits-previous": "Is ready on {node} and starts when the task before it has ended",
-  "task-awaits-delay": "Is ready on {node} and starts when the restart delay is over",
+  "task-awaits-previous": "Is prepared on {node} and starts when the task before it has ended",
+  "task-awaits-delay": "Is prepared on {node} and starts when the restart delay is over",
   "task-assigned": "Was assigned to {node}, which has not accepted it yet",
   "task-starting": "Is being started on {node} ({reason})",
   "task-completed": "Completed",
@@ -88,6 +88,7 @@ export const COMPOSED_SENTENCES = {
   "stop-overdue":
     "The task has not stopped within its grace period. Check its processes and mounts on {node}",
   "port-closed": "port {port} is closed on {node}: {text}",
+  "certificate-expires": "its certificate expires at {time}",
   "port-closed-on-many": "port {port} is closed on {n} nodes, such as {node}: {text}",
 
   // Nodes.
@@ -96,6 +97,7 @@ export const COMPOSED_SENTENCES = {
   "node-state-disconnected": "The node is disconnected",
   "node-gets-no-tasks": "it gets no tasks",
   "node-state-drain": "The node is drained: its tasks move to others",
+  "node-empty": "All of its tasks have stopped, so it is ready for maintenance",
   "node-state-pause": "The node is paused: it keeps its tasks and gets no others",
   "node-state-active": "The node is ready and takes tasks",
   "node-tasks": ["{n} task is here", "{n} tasks are here"],

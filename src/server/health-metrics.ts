@@ -42,7 +42,11 @@ async function listProblemGauges(
   { platform }: ServerContext,
   orchestrator: OrchestratorService | undefined,
 ): Promise<readonly GaugeReading[]> {
-  const { problems = [], backups = [] } = (await orchestrator?.summarize()) ?? {};
+  const {
+    problems = [],
+    backups = [],
+    certificateExpiries = [],
+  } = (await orchestrator?.summarize()) ?? {};
   const ofServices = await new TimeSlicer(platform.clock).drive(
     filterInSteps(problems, ({ Service }) => Service !== ""),
   );
@@ -66,5 +70,11 @@ async function listProblemGauges(
       value: Math.max(0, Math.floor((platform.clock.wall() - savedAt) / 1000)),
     },
   ]);
-  return [...services, ...volumes];
+  const certificates = [...certificateExpiries].map(([secret, expiresAt]) => ({
+    name: "route.certificate.expiry_seconds",
+    help: "Seconds until the certificate in a route's secret expires",
+    labels: { secret },
+    value: Math.floor((expiresAt - platform.clock.wall()) / 1000),
+  }));
+  return [...services, ...volumes, ...certificates];
 }

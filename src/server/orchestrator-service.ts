@@ -96,6 +96,8 @@ export interface WorkloadSummary {
   readonly updating: ReadonlySet<string>;
   readonly runningTasks: number;
   readonly backups: readonly VolumeBackupSummary[];
+  /** When the certificate in each secret of a route expires, in Unix milliseconds. */
+  readonly certificateExpiries?: ReadonlyMap<string, number>;
 }
 
 /** A volume that has backup labels. */

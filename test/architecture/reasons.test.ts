@@ -6,8 +6,7 @@ import { listProjectFiles, readProjectFile } from "./files.ts";
 const PARSER_USERS = [
   "src/cli/docker/update-outcome.ts",
   "src/model/stored-explanations.ts",
-  "src/orchestrator/queries/explain.ts",
-  "src/server/overview/overview.ts",
+  "src/orchestrator/overview/stuck-objects.ts",
 ];
 
 const WORKLOAD_CODE =

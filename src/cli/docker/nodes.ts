@@ -41,9 +41,7 @@ export const nodeListCommand: DockerCommand = {
       call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
     // The table gets an extra column if any node lacks a capability. A missing `processes`
     // capability does not count, because process tasks are disabled by default.
-    const isDegraded = nodes.some((node) =>
-      node.MissingCapabilities?.some(({ Name }) => Name !== "processes"),
-    );
+    const isDegraded = nodes.some((node) => formatMissingCapabilities(node) !== "");
     const format = call.flags.string("format");
     const showsUnavailable =
       format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
@@ -83,9 +81,9 @@ export const nodeListCommand: DockerCommand = {
 
 /** Formats the capabilities that a node lacks. If it cannot run containers, includes the reason. */
 function formatMissingCapabilities({ MissingCapabilities = [] }: EngineNode): string {
-  return MissingCapabilities.map(({ Name, Reason }) =>
-    Name === "containers" ? `${Name} (${Reason})` : Name,
-  ).join(", ");
+  return MissingCapabilities.filter(({ Name }) => Name !== "processes")
+    .map(({ Name, Reason }) => (Name === "containers" ? `${Name} (${Reason})` : Name))
+    .join(", ");
 }
 
 function formatManagerStatus({ ManagerStatus: status }: EngineNode): string {

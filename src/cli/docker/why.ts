@@ -72,7 +72,7 @@ function formatExplanation(
     // The summary of a healthy object already says that it runs or is ready.
     ...([undefined, "running", "ready"].includes(condition) ? [] : [`  State: ${condition}`]),
     ...(autoscaling === undefined ? [] : formatAutoscaling(autoscaling, now)),
-    ...(kind === "task" ? tasks.flatMap(formatRemedies) : mergeRepeats(tasks)),
+    ...(kind === "task" ? tasks.flatMap(formatRemedies) : formatTasks(tasks, now)),
     ...(omitted > 0 ? [`  … and ${omitted} more`] : []),
   ];
 }
@@ -88,11 +88,25 @@ function formatAutoscaling(
   return [decision, `    Scaled from ${from} to ${to}, ${age} ago: ${reason}`];
 }
 
+/** Lists the current tasks, and then those that have ended, the most recent first. */
+function formatTasks(tasks: readonly TaskPlacementExplanation[], now: number): readonly string[] {
+  const current = tasks.filter(({ endedAt }) => endedAt === undefined);
+  const ended = tasks
+    .filter(({ endedAt }) => endedAt !== undefined)
+    .sort((a, b) => Number(b.endedAt) - Number(a.endedAt));
+  const heading = ended.length > 0 ? ["Ended tasks:"] : [];
+  return [...mergeRepeats(current, now), ...heading, ...mergeRepeats(ended, now)];
+}
+
+function formatEnd({ endedAt }: TaskPlacementExplanation, now: number): string {
+  return endedAt === undefined ? "" : ` (${formatHumanDuration(now - endedAt).toLowerCase()} ago)`;
+}
+
 /**
  * Formats the tasks' explanations. Tasks that are not running and have the same explanation are
  * merged into one entry.
  */
-function mergeRepeats(tasks: readonly TaskPlacementExplanation[]): readonly string[] {
+function mergeRepeats(tasks: readonly TaskPlacementExplanation[], now: number): readonly string[] {
   const groups = new Map<
     string,
     { readonly task: TaskPlacementExplanation; readonly names: string[] }
@@ -105,7 +119,7 @@ function mergeRepeats(tasks: readonly TaskPlacementExplanation[]): readonly stri
     groups.set(key, group);
   }
   return [...groups.values()].flatMap(({ task, names }) => [
-    `  ${summarizeNames(names)}  ${task.text}`,
+    `  ${summarizeNames(names)}  ${task.text}${formatEnd(task, now)}`,
     ...formatRemedies(task),
   ]);
 }

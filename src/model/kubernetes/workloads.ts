@@ -85,11 +85,6 @@ export interface DaemonSet extends KubeObject<"DaemonSet"> {
 export const JOB_SUCCEEDED_REASON = "CompletionsReached";
 export const FAILED_JOB_DELETED_REASON = "FailedJobDeleted";
 
-/** The message of a `FailedCreate` event. The store's own error could name another tenant. */
-export const QUOTA_REFUSAL_MESSAGE =
-  "Store quota exceeded: the servers have no room for this revision. " +
-  "Delete objects, or ask an operator for a higher quota or more disk space";
-
 /** Keeps a deleted StatefulSet until its claims follow the retention policy that it ended with. */
 export const CLAIM_RETENTION_FINALIZER = "kvorum.io/claim-retention";
 

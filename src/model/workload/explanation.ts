@@ -41,6 +41,8 @@ export interface TaskPlacementExplanation {
   readonly explanation?: Explanation;
   /** The text that Docker shows in the ERROR column. */
   readonly error: string;
+  /** When the task ended, in Unix milliseconds. */
+  readonly endedAt?: number;
   /** The source, time and store index of the decision, if they were recorded. */
   readonly by?: TaskDecisionSource;
   readonly at?: number;

@@ -61,8 +61,9 @@ function followReview(pass: ReconcileContext, workload: KubeObject, review: Revi
   pass.subscribe(TOPICS.spec(buildResourceId("Namespace", "", pass.namespace)));
   if (review.kind === "admitted") return;
   pass.scheduleAt(review.retryAt);
-  if (review.refusal !== undefined)
-    recordCreationFailure(pass, workload, explain("pods-refused", { text: review.refusal }).Text);
+  if (review.refusal === undefined) return;
+  const reason = explain("pods-refused", { text: review.refusal });
+  recordCreationFailure(pass, workload, reason.Text, reason);
 }
 
 function buildRequest(

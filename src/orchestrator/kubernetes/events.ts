@@ -1,8 +1,5 @@
-import {
-  formatTime,
-  type KubeObject,
-  QUOTA_REFUSAL_MESSAGE,
-} from "../../model/kubernetes/index.ts";
+import { type Explanation, encodeReason, explain, quote, readReason } from "../../model/index.ts";
+import { type Event, formatTime, type KubeObject } from "../../model/kubernetes/index.ts";
 import { MAX_EVENTS_PER_NAMESPACE } from "./limits.ts";
 import type { ObjectEditor } from "./object-editor.ts";
 import { getEventExpiry, hashValue, isTerminating } from "./objects.ts";
@@ -36,7 +33,15 @@ export interface EventReport {
   readonly type: "Normal" | "Warning";
   readonly reason: string;
   readonly message: string;
+  /** The message as a code, if the overview shows it and it is one of the translated sentences. */
+  readonly explanation?: Explanation | undefined;
 }
+
+const MESSAGE_CODE_ANNOTATION = "kvorum.io/message-code";
+/** Bounds the work for an annotation that a user has written. */
+const MAX_MESSAGE_CODE_LENGTH = 2_000;
+/** The store's own error could name another tenant. */
+const QUOTA_REASON = explain("store-revision-refused");
 
 /**
  * Maximum length of an event name's prefix. It leaves room for a suffix within the 253-character
@@ -46,22 +51,27 @@ const MAX_PREFIX_LENGTH = 240;
 const QUOTA_REFUSAL: EventReport = {
   type: "Warning",
   reason: "FailedCreate",
-  message: QUOTA_REFUSAL_MESSAGE,
+  message: QUOTA_REASON.Text,
 };
 
 /** Records an occurrence. Repeats increment the count of the existing event. */
 export function recordEvent(
   pass: ObjectEditor,
   involvedObject: KubeObject,
-  report: EventReport,
+  { explanation, ...report }: EventReport,
 ): void {
   const namespace = pass.peek("Namespace", pass.namespace);
   if (namespace === undefined || isTerminating(namespace)) return;
   const name = getEventName(involvedObject, report);
   const existing = pass.peek("Event", name);
   const { apiVersion, kind, metadata } = involvedObject;
+  const header = existing ?? pass.buildHeader("Event", name);
+  const annotations = explanation && {
+    [MESSAGE_CODE_ANNOTATION]: JSON.stringify(encodeReason(explanation)),
+  };
   pass.put({
-    ...(existing ?? pass.buildHeader("Event", name)),
+    ...header,
+    metadata: { ...(annotations && { annotations }), ...header.metadata },
     ...report,
     involvedObject: {
       apiVersion,
@@ -77,6 +87,17 @@ export function recordEvent(
   });
 }
 
+/** Returns an event's message with its recorded code, or else as plain text. */
+export function explainEvent({ message = "", metadata }: Event): Explanation {
+  const code = metadata.annotations?.[MESSAGE_CODE_ANNOTATION];
+  if (code === undefined || code.length > MAX_MESSAGE_CODE_LENGTH) return quote(message);
+  try {
+    return readReason(message, JSON.parse(code));
+  } catch {
+    return quote(message); // Users can edit events.
+  }
+}
+
 /**
  * Records a Warning event for a persistent problem. Does nothing if the event already exists or the
  * namespace has reached its event limit.
@@ -86,8 +107,9 @@ export function recordWarning(
   involvedObject: KubeObject,
   reason: LastingReason,
   message: string,
+  explanation?: Explanation,
 ): void {
-  const report = { type: "Warning", reason, message } as const;
+  const report = { type: "Warning", reason, message, explanation } as const;
   if (pass.get("Event", getEventName(involvedObject, report)) !== undefined) return;
   if (pass.countEvents() < MAX_EVENTS_PER_NAMESPACE) recordEvent(pass, involvedObject, report);
 }
@@ -97,9 +119,10 @@ export function recordCreationFailure(
   pass: ReconcileContext,
   workload: KubeObject,
   message: string,
+  explanation?: Explanation,
 ): void {
   pass.creationFailure = message;
-  recordWarning(pass, workload, "FailedCreate", message);
+  recordWarning(pass, workload, "FailedCreate", message, explanation);
 }
 
 /** Names the quota as the reason if a workload has to repeat a write that its pods depend on. */
@@ -109,7 +132,7 @@ export function reportQuotaRefusal(
   isRefused = pass.wasOverQuota,
 ): void {
   if (!isRefused || pass.creationFailure !== undefined) return;
-  recordCreationFailure(pass, workload, QUOTA_REFUSAL.message);
+  recordCreationFailure(pass, workload, QUOTA_REFUSAL.message, QUOTA_REASON);
   // Each workload has at most one such event.
   pass.batch.neutralIds.add(pass.getId("Event", getEventName(workload, QUOTA_REFUSAL)));
 }
@@ -138,4 +161,10 @@ export function expireEvents(pass: ReconcileContext): void {
 
 function getEventName({ metadata }: KubeObject, { reason, message }: EventReport): string {
   return `${metadata.name.slice(0, MAX_PREFIX_LENGTH)}.${hashValue([metadata.uid, reason, message])}`;
+}
+
+/** Explains a Job's `Failed` condition by its reason, if the controller sets that reason. */
+export function explainJobFailure(reason: string | undefined): Explanation | undefined {
+  if (reason === "BackoffLimitExceeded") return explain("job-backoff-limit");
+  return reason === "DeadlineExceeded" ? explain("job-deadline") : undefined;
 }

@@ -4,6 +4,7 @@ import { createSecureContext } from "node:tls";
 import { getValidityPeriod } from "../../lib/pki/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import { type ClusterProblem, type Explanation, explain } from "../../model/index.ts";
+import { formatTime } from "../../model/kubernetes/index.ts";
 import {
   findCoveringWildcard,
   getRouteTenant,
@@ -16,9 +17,13 @@ import {
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { readKeyPair } from "../routing/route-certificates.ts";
+import { CERTIFICATE_EXPIRY_WARNING_MS } from "./limits.ts";
 
 type Subject = Pick<ClusterProblem, "Service" | "Resource">;
-type Finding = Pick<ClusterProblem, "Severity"> & { readonly Reason: Explanation };
+type Finding = Pick<ClusterProblem, "Severity"> & {
+  readonly Reason: Explanation;
+  readonly Code?: "certificate-expiring";
+};
 
 /** Each secret's certificate, or why it is unusable. Parsing takes a while. */
 const inspections = new WeakMap<SecretRow, X509Certificate | Explanation>();
@@ -29,30 +34,51 @@ export function* listCertificateProblems(
   now: number,
 ): Generator<void, ClusterProblem[]> {
   const problems: ClusterProblem[] = [];
-  const check = (spec: RouteSpec, subject: Subject): void => {
+  yield* visitRoutes(view, (spec, subject) => {
     const add = (Code: ClusterProblem["Code"], findings: readonly Finding[]): void => {
       const worst = findings.find(({ Severity }) => Severity === "critical") ?? findings[0];
       if (worst === undefined) return;
       const details = { ...worst, Message: worst.Reason.Text };
-      problems.push({ ...subject, ...details, Code, Node: "", Count: findings.length });
+      problems.push({ ...subject, Code, ...details, Node: "", Count: findings.length });
     };
     add("certificate-invalid", listSecretFindings(view, spec, now));
     add("certificate-not-issued", listAcmeFindings(view, spec, now));
-  };
+  });
+  return problems;
+}
+
+/** Returns when the certificates of routes expire, in Unix milliseconds, by their secrets' names. */
+export function* listCertificateExpiries(
+  view: WorkloadStateView,
+): Generator<void, ReadonlyMap<string, number>> {
+  const expiries = new Map<string, number>();
+  yield* visitRoutes(view, ({ Tls = [] }) => {
+    for (const { Secret } of Tls) {
+      const secret = view.secrets.get(view.idOf("secrets", Secret) ?? "");
+      const leaf = secret && getLeaf(secret);
+      if (leaf && !("Code" in leaf)) expiries.set(Secret, getValidityPeriod(leaf).to);
+    }
+  });
+  return expiries;
+}
+
+function* visitRoutes(
+  view: WorkloadStateView,
+  visit: (spec: RouteSpec, subject: Subject) => void,
+): Generator<void> {
   for (const [, { spec }] of view.routes.entries()) {
     const isIngress = getRouteTenant(spec) !== OPERATOR_TENANT;
     const Resource = isIngress
       ? `Ingress ${spec.Namespace}/${spec.Owner?.Name}`
       : `Route ${spec.Name}`;
-    check(spec, { Service: "", Resource });
+    visit(spec, { Service: "", Resource });
     yield;
   }
   for (const [, { spec }] of view.services.entries()) {
     const route = toRouteSpec(spec.Name, spec.Labels);
-    if (route !== undefined) check(route, { Service: spec.Name });
+    if (route !== undefined) visit(route, { Service: spec.Name });
     yield;
   }
-  return problems;
 }
 
 export function listAcmeFindings(view: WorkloadStateView, spec: RouteSpec, now: number): Finding[] {
@@ -105,19 +131,26 @@ function inspectSecret(
   hosts: readonly string[],
   now: number,
 ): Finding | undefined {
-  const leaf = inspections.get(secret) ?? readLeaf(secret);
-  inspections.set(secret, leaf);
+  const leaf = getLeaf(secret);
   const report = (Severity: Finding["Severity"], reason: Explanation): Finding => ({
     Severity,
     Reason: explain("replace-secret", { name: secret.spec.Name, reason }),
   });
   if ("Code" in leaf) return report("critical", leaf);
-  if (getValidityPeriod(leaf).to <= now) return report("critical", explain("certificate-expired"));
+  const expiresAt = getValidityPeriod(leaf).to;
+  if (expiresAt <= now) return report("critical", explain("certificate-expired"));
   const host = hosts.find((one) => !isValidFor(leaf, one));
   // This is only a warning, because a load balancer in front may not verify the name.
-  return host === undefined
-    ? undefined
-    : report("warning", explain("certificate-host", { name: host }));
+  if (host !== undefined) return report("warning", explain("certificate-host", { name: host }));
+  if (expiresAt - now > CERTIFICATE_EXPIRY_WARNING_MS) return undefined;
+  const reason = explain("certificate-expires", { time: formatTime(expiresAt) });
+  return { ...report("warning", reason), Code: "certificate-expiring" };
+}
+
+function getLeaf(secret: SecretRow): X509Certificate | Explanation {
+  const leaf = inspections.get(secret) ?? readLeaf(secret);
+  inspections.set(secret, leaf);
+  return leaf;
 }
 
 function isValidFor(leaf: X509Certificate, host: string): boolean {

@@ -1,4 +1,10 @@
-import { type ClusterProblem, explain, getResource, iterateResources } from "../../model/index.ts";
+import {
+  type ClusterProblem,
+  explain,
+  getResource,
+  iterateResources,
+  toProblemText,
+} from "../../model/index.ts";
 import {
   type Event,
   FAILED_JOB_DELETED_REASON,
@@ -6,6 +12,7 @@ import {
   JOB_SUCCEEDED_REASON,
 } from "../../model/kubernetes/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { explainEvent } from "../kubernetes/events.ts";
 
 /**
  * Finds the failed Jobs that their TTL or a history limit of 0 has deleted. Each is a problem until
@@ -33,7 +40,7 @@ export function* listDeletedJobFailures(
       Node: "",
       Namespace: namespace,
       Count: 1,
-      Message: event.message ?? "",
+      ...toProblemText(explainEvent(event)),
       Remedies: [explain("fix-deleted-job", { command })],
       At: updatedAt,
       Deleted: true,

@@ -1,6 +1,7 @@
-import { type ClusterProblem, getResource } from "../../model/index.ts";
+import { type ClusterProblem, getResource, quote, toProblemText } from "../../model/index.ts";
 import { type CronJob, type Job, parseTime } from "../../model/kubernetes/index.ts";
 import { findLatestFailure, listTaskFailures } from "../../model/workload/index.ts";
+import { explainJobFailure } from "../kubernetes/events.ts";
 import { findCondition, findController } from "../kubernetes/objects.ts";
 import { hasSlotExhaustedRestarts } from "../plan/index.ts";
 import { getFailureDetails, listTaskFailureProblems } from "./failures.ts";
@@ -40,9 +41,9 @@ export function listJobFailures(state: ServiceState): readonly ClusterProblem[] 
   const At = parseTime(failed.lastTransitionTime ?? job.metadata.creationTimestamp);
   const succeededAt = findCronJob(state, job)?.status?.lastSuccessfulTime;
   if (succeededAt !== undefined && parseTime(succeededAt) >= At) return [];
-  const Message = problem?.Message || (failed.message ?? "");
+  const reason = problem?.Reason ?? explainJobFailure(failed.reason) ?? quote(failed.message ?? "");
   const known = problem ?? buildServiceProblem(state, "job-failed", { Severity: "critical" });
-  return [{ ...known, Message, At }];
+  return [{ ...known, ...toProblemText(reason), At }];
 }
 
 function findKubernetesJob({ view, service }: ServiceState): Job | undefined {

@@ -20,6 +20,7 @@ import {
   type ServiceRow,
 } from "../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
+import { explainEvent } from "../kubernetes/events.ts";
 import {
   explainUnknownClass,
   findIngressRoute,
@@ -129,7 +130,7 @@ function* listInvalidWorkloads(
       ...describeObject(object, service),
       Code: "workload-invalid",
       Severity: service === undefined ? "critical" : "warning",
-      Message: event.message ?? "",
+      ...toProblemText(explainEvent(event)),
       At: updatedAt,
     });
   }
@@ -184,11 +185,12 @@ export function findStalledUpdate(
     ({ reason }) => reason === "ProgressDeadlineExceeded",
   );
   if (stalled === undefined) return undefined;
+  const replicaSet = `${Owner.Name}-${getTemplateRevision(deployment.spec.template)}`;
   return {
     ...describeObject(deployment, service),
     Code: "update-stalled",
     Severity: "warning",
-    Message: stalled.message ?? "",
+    ...toProblemText(explain("rollout-stalled", { name: `"${replicaSet}"` })),
     At: parseTime(stalled.lastTransitionTime ?? deployment.metadata.creationTimestamp),
   };
 }

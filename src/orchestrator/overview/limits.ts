@@ -35,3 +35,5 @@ export const MAX_SCHEDULE_DELAY_MS = 15 * 60_000;
 export const MAX_STOP_DELAY_MS = 5 * 60_000;
 /** A replica with a health check counts as a server once it has run for this long. */
 export const MIN_SERVER_UPTIME_MS = 5 * 60_000;
+/** How long before its expiry the certificate in a route's secret becomes a problem. */
+export const CERTIFICATE_EXPIRY_WARNING_MS = 14 * 86_400_000;

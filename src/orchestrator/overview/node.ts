@@ -46,12 +46,6 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
     return [{ ...subject, Code: "node-down", ...text, Since: updatedAt, Remedies }];
   }
   const problems: ClusterProblem[] = [];
-  if (isDraining(node)) {
-    const command = `kvorum node update --availability active ${node.id}`;
-    const Remedies =
-      status.code === "leaving" ? [] : [explain("fix-node-drained", { node: Node, command })];
-    problems.push({ ...subject, Code: "node-draining", Severity: "warning", Remedies });
-  }
   if (description?.DiskPressure !== undefined) {
     const reason = explain("disk-pressure", { text: description.DiskPressure });
     problems.push({ ...subject, Code: "disk-pressure", ...toProblemText(reason) });
@@ -62,6 +56,20 @@ export function listNodeProblems(node: NodeRow): readonly ClusterProblem[] {
     problems.push({ ...subject, Code: "engine-down", ...toProblemText(reason) });
   }
   return problems;
+}
+
+/** Returns the progress of a node's drain. `taskCount` counts its tasks that have not ended. */
+export function listDrainProblems(node: NodeRow, taskCount: number): readonly ClusterProblem[] {
+  if (!isDraining(node) || ["down", "restarting"].includes(getNodeCondition(node))) return [];
+  const Node = getNodeName(node);
+  const command = `kvorum node update --availability active ${node.description?.Hostname || node.id}`;
+  const isLeaving = node.status.code === "leaving";
+  const Remedies = isLeaving ? [] : [explain("fix-node-drained", { node: Node, command })];
+  const Code = taskCount === 0 ? "node-drained" : "node-draining";
+  const reason = taskCount === 0 ? explain("node-empty") : explain("node-tasks", { n: taskCount });
+  return [
+    { Code, Severity: "warning", Service: "", Node, Count: 1, ...toProblemText(reason), Remedies },
+  ];
 }
 
 /** Returns the ID of the problem that keeps a node from running tasks, if it has one. */

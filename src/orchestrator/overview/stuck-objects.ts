@@ -9,6 +9,7 @@ import {
   getResource,
   iterateResources,
   listDefinitions,
+  recognizeExplanation,
 } from "../../model/index.ts";
 import {
   type AnyKubeObject,
@@ -195,7 +196,9 @@ function findFailingAutoscaler(
   if (now - Since < graceMs) return undefined;
   const { kind, name } = spec.scaleTargetRef;
   const related = `${kind} ${metadata.namespace}/${name}`;
-  return { Code: "autoscaler-failing", Message: failed.message ?? "", Since, related };
+  // A condition has no field for the parameters of its sentence.
+  const reason = recognizeExplanation(failed.message ?? "");
+  return { ...toFinding("autoscaler-failing", reason), Since, related };
 }
 
 function findUnboundClaim(

@@ -19,7 +19,7 @@ import type { WorkloadSummary } from "../../server/index.ts";
 import type { WorkloadStateView } from "../../server/state/index.ts";
 import { hasLeftCluster, isTaskScheduled, isTaskTerminal, suggestRemedies } from "../plan/index.ts";
 import { summarizeBackups } from "./backups.ts";
-import { listCertificateProblems } from "./certificates.ts";
+import { listCertificateExpiries, listCertificateProblems } from "./certificates.ts";
 import { listDeletedJobFailures } from "./deleted-jobs.ts";
 import { isRepeatingFailedRun } from "./jobs.ts";
 import { listKubernetesProblems } from "./kubernetes.ts";
@@ -30,6 +30,7 @@ import {
   getNodeName,
   isDraining,
   isEngineOutageId,
+  listDrainProblems,
   listNodeProblems,
 } from "./node.ts";
 import { ObjectProblems } from "./object-problems.ts";
@@ -76,8 +77,9 @@ export function* summarizeWorkloads(
   for (const [id, row] of view.nodes.entries()) {
     // A node that has left is not a failure. Its row stays until a user removes it.
     if (hasLeftCluster(row)) continue;
-    nodes.push(summarizeNode(row, tasksByNode.get(id) ?? []));
-    problems.push(...listNodeProblems(row));
+    const tasks = tasksByNode.get(id) ?? [];
+    nodes.push(summarizeNode(row, tasks));
+    problems.push(...listDrainProblems(row, tasks.length), ...listNodeProblems(row));
     yield;
   }
   const { backups, problems: missed } = yield* summarizeBackups(view, now);
@@ -97,6 +99,7 @@ export function* summarizeWorkloads(
     rollouts,
     nodes,
     backups,
+    certificateExpiries: yield* listCertificateExpiries(view),
     services: view.services.size,
     conditions: yield* mapInSteps(conditions, ({ Name, Condition }) => ({
       Name,

@@ -6,7 +6,7 @@ import {
   type Explanation,
   explain,
   joinExplanations,
-  recognizeExplanation,
+  quote,
 } from "../../model/index.ts";
 import type {
   ServiceRow,
@@ -113,7 +113,7 @@ function* explainObject(
 }
 
 function getReason({ Reason, Message }: ClusterProblem): Explanation {
-  return Reason ?? recognizeExplanation(Message);
+  return Reason ?? quote(Message);
 }
 
 function describeNextRun({ now }: QueryContext, service: ServiceRow): Explanation | undefined {

@@ -1,7 +1,7 @@
 import { sleepUnlessAborted } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import { getProblemId, type NotifiedProblem } from "../../model/index.ts";
+import { getProblemId, type NotifiedProblem, quote, toProblemText } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { CourierPool } from "./couriers.ts";
 import { ELECTION_GRACE_MS, QUORUM_CHECK_INTERVAL_MS, SERVER_PROBE_TIMEOUT_MS } from "./limits.ts";
@@ -63,7 +63,7 @@ export async function reportQuorumLoss(
 function describeQuorumLoss({ settings, raft }: ServerContext, Since: number): NotifiedProblem {
   const voters = raft.status().configuration.servers.filter(({ suffrage }) => suffrage === "voter");
   const names = voters.map(({ name }) => name).join(", ");
-  const Message =
+  const text =
     `Server ${settings.nodeName} cannot reach a leader. The cluster accepts no writes and ` +
     `replaces no tasks unless a majority of these servers can reach each other: ${names}`;
   const problem = {
@@ -72,7 +72,7 @@ function describeQuorumLoss({ settings, raft }: ServerContext, Since: number): N
     Service: "",
     Node: "",
     Count: 1,
-    Message,
+    ...toProblemText(quote(text)),
   } as const;
   return toNotifiedProblem({ ...problem, ID: getProblemId(problem), Since });
 }

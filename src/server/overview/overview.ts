@@ -17,7 +17,6 @@ import {
   type OverviewQuorum,
   quote,
   type ReportedProblem,
-  recognizeExplanation,
   SERF_CHECK_ID,
   toProblemText,
 } from "../../model/index.ts";
@@ -509,7 +508,7 @@ function addReasons(problem: ReportedProblem): ReportedProblem {
 function addReason<P extends ClusterProblem>(problem: P): P {
   const { Code, Message, Reason } = problem;
   if (Reason !== undefined || Message === "" || Code === "check-failing") return problem;
-  return { ...problem, Reason: recognizeExplanation(Message) };
+  return { ...problem, Reason: quote(Message) };
 }
 
 function shortenMessage<P extends ClusterProblem>(problem: P): P {

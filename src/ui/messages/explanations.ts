@@ -156,6 +156,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
     ru: "порт {port} закрыт на {node}: {text}",
     zh: "端口 {port} 在 {node} 上未开放：{text}",
   },
+  "certificate-expires": {
+    ru: "срок его сертификата истекает {time}",
+    zh: "其证书将于 {time} 过期",
+  },
   "port-closed-on-many": {
     ru: "порт {port} закрыт на нескольких узлах ({n}), например на {node}: {text}",
     zh: "端口 {port} 在 {n} 个节点（如 {node}）上未开放：{text}",
@@ -167,6 +171,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "node-state-drain": {
     ru: "Узел освобождается: его задачи переходят на другие",
     zh: "节点正在排空：其任务将迁移到其他节点",
+  },
+  "node-empty": {
+    ru: "Все его задачи остановлены, узел готов к обслуживанию",
+    zh: "其所有任务均已停止，可以进行维护",
   },
   "node-state-pause": {
     ru: "Узел приостановлен: он сохраняет свои задачи и не получает новых",

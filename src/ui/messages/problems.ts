@@ -15,6 +15,7 @@ export const PROBLEM_MESSAGES = {
   },
   "node-down": { en: "Node down", ru: "Узел недоступен", zh: "节点宕机" },
   "node-draining": { en: "Node draining", ru: "Узел освобождается", zh: "节点排空中" },
+  "node-drained": { en: "Node drained", ru: "Узел освобождён", zh: "节点已排空" },
   "engine-down": {
     en: "Docker Engine down",
     ru: "Docker Engine недоступен",
@@ -56,6 +57,11 @@ export const PROBLEM_MESSAGES = {
     en: "No valid certificate",
     ru: "Нет действующего сертификата",
     zh: "没有有效证书",
+  },
+  "certificate-expiring": {
+    en: "Certificate expires soon",
+    ru: "Срок сертификата истекает",
+    zh: "证书即将过期",
   },
   "certificate-not-issued": {
     en: "Certificate not issued",

@@ -254,6 +254,20 @@ describe("compose ps", () => {
       assert.match((await kvorum(args, agent)).out, expected);
     });
 
+  it("lists a replica between two failed pulls", async () => {
+    const status = { state: "rejected", at: 0, error: "no image" };
+    const tasks = [{ ...task, desiredState: "ready", restarts: { count: 2 }, status }];
+    await using agent = await ScriptedAgent.start([
+      {
+        request: "GET /v1/workload/namespace/shop",
+        answer: JSON.stringify({ ...contents, tasks }),
+      },
+      { request, answer: JSON.stringify(inventory) },
+    ]);
+    const args = ["compose", "ps", "-p", "shop", "--format", "{{.State}} {{.Status}}"];
+    assert.equal((await kvorum(args, agent)).out, "restarting Rejected: no image\n");
+  });
+
   it("shows a task that has never passed its health check as up and unhealthy", async () => {
     const status = { state: "starting", at: 0, pid: 1, error: "fails", cause: "unhealthy" };
     const answer = JSON.stringify({ ...contents, tasks: [{ ...task, status }] });

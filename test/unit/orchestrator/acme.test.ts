@@ -7,7 +7,10 @@ import { runAllSteps } from "../../../src/lib/util/steps.ts";
 import type { AcmeSettings, RouteSpec } from "../../../src/model/workload/index.ts";
 import { AcmeError, type AcmeSession } from "../../../src/orchestrator/acme/authority.ts";
 import { CertificateManager } from "../../../src/orchestrator/acme/manager.ts";
-import { listCertificateProblems } from "../../../src/orchestrator/overview/certificates.ts";
+import {
+  listCertificateExpiries,
+  listCertificateProblems,
+} from "../../../src/orchestrator/overview/certificates.ts";
 import { IngressResolver } from "../../../src/orchestrator/routing/ingress-resolver.ts";
 import type { WorkloadStateView } from "../../../src/server/state/index.ts";
 import { CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../support/tls.ts";
@@ -381,5 +384,19 @@ describe("ACME certificates", () => {
     site.elect();
     await site.run();
     assert.deepEqual([site.problems, site.orders], [[], []]);
+
+    const { view } = site.swarm;
+    const expiresAt = runAllSteps(listCertificateExpiries(view)).get("tls") ?? assert.fail();
+    const listCodes = (daysLeft: number): readonly string[] => {
+      const problems = runAllSteps(
+        listCertificateProblems(view, expiresAt - daysLeft * 86_400_000),
+      );
+      return [...new Set(problems.map(({ Code, Severity }) => `${Code} ${Severity}`))];
+    };
+    assert.deepEqual([15, 1, 0].map(listCodes), [
+      [],
+      ["certificate-expiring warning"],
+      ["certificate-invalid critical"],
+    ]);
   });
 });

@@ -309,6 +309,10 @@ describe("the workload summary", () => {
     await deploy("web:1");
     await deploy("web:2");
     assert.equal(findProblem(swarm, "update-stalled").Resource, "Deployment default/web");
+    const { Reason } = findProblem(swarm, "update-stalled");
+    const conditions = swarm.list("Deployment")[0]?.status?.conditions;
+    assert.ok(conditions?.some(({ message }) => message === Reason?.Text));
+    assert.equal(Reason?.Code, "rollout-stalled");
     assert.equal(summarize(swarm).conditions[0]?.Condition, "degraded");
     const { problems } = summarize(swarm, TASK_STARTUP_GRACE_PERIOD_MS);
     assert.deepEqual(
@@ -481,9 +485,19 @@ describe("the workload summary", () => {
     swarm.setMemberStatus("n1", "failed");
     swarm.setNode("n2", { Availability: "drain" });
     await swarm.run(1_000);
-    assert.deepEqual(listCodes(swarm), ["n1 node-down critical", "n2 node-draining warning"]);
-    const [remedy] = findProblem(swarm, "node-draining").Remedies ?? [];
+    assert.deepEqual(listCodes(swarm), ["n1 node-down critical", "n2 node-drained warning"]);
+    const [remedy] = findProblem(swarm, "node-drained").Remedies ?? [];
     assert.match(remedy?.Text ?? "", /node update --availability active n2$/);
+  });
+
+  it("reports a drain as finished only when the node's last task has ended", async () => {
+    await using swarm = createSwarm(2);
+    swarm.addService("web", { ...replicas(2), TaskTemplate: template() });
+    await swarm.run(600);
+    swarm.setNode("n2", { Availability: "drain" });
+    assert.equal(findProblem(swarm, "node-draining").Message, "1 task is here");
+    await swarm.run(2_000);
+    assert.match(findProblem(swarm, "node-drained").Message, /ready for maintenance/);
   });
 
   it("advises to demote a lost manager before removing it", async () => {

@@ -7,7 +7,6 @@ import {
   recognizeExplanation,
   type SentenceCode,
 } from "../../../src/model/index.ts";
-import { QUOTA_REFUSAL_MESSAGE } from "../../../src/model/kubernetes/index.ts";
 import { CONDITION_STATUSES } from "../../../src/model/workload/index.ts";
 import { CONDITION_STATUSES as UI_STATUSES } from "../../../src/ui/condition-statuses.ts";
 import { EXPLANATION_MESSAGES, formatExplanation } from "../../../src/ui/messages/explanations.ts";
@@ -115,9 +114,8 @@ describe("UI messages", () => {
   });
 });
 
-it("recognizes the stored messages about the quota, rollbacks, engines and sidecars", () => {
+it("recognizes the stored messages about rollbacks, engines and sidecars", () => {
   const messages = {
-    "store-revision-refused": QUOTA_REFUSAL_MESSAGE,
     "rollback-requested": "manually requested rollback",
     "capability-lost": "containers are unavailable on the assigned node",
     "sidecar-beside": "no suitable node (missing plugin on 1 node): it must run beside db on n1",

@@ -128,7 +128,10 @@ export const composePsCommand: DockerCommand = {
 
 /** Maps a task's state to that of a container in docker compose. */
 function getState(task: TaskRow): "created" | "restarting" | "running" | "paused" | "exited" {
-  if (!isTaskLive(task)) return "exited";
+  // A rejected task has not exited. It stands for its replica until the next attempt.
+  const isRetried =
+    task.status.state === "rejected" && ["ready", "running"].includes(task.desiredState);
+  if (!isTaskLive(task) && !isRetried) return "exited";
   if (isTaskPaused(task)) return "paused";
   if (task.status.state === "running" || isTaskAwaitingHealth(task)) return "running";
   return task.restarts === undefined ? "created" : "restarting";

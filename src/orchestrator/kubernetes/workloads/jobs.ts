@@ -17,7 +17,7 @@ import {
 } from "../../../model/workload/index.ts";
 import { hasJobTaskFailed, isTaskLive, isTaskTerminal } from "../../plan/index.ts";
 import { deleteIfAdmitted } from "../admitted-deletions.ts";
-import { recordEvent } from "../events.ts";
+import { explainJobFailure, recordEvent } from "../events.ts";
 import { EVENT_TTL_MS } from "../limits.ts";
 import {
   findCondition,
@@ -221,7 +221,7 @@ function expireJob(pass: ReconcileContext, job: Job): void {
 /** Deletes a finished Job. A recent failure leaves an event, which the overview reports. */
 export function deleteFinishedJob(pass: ReconcileContext, job: Job): void {
   if (isTerminating(job) || !deleteIfAdmitted(pass, job)) return;
-  const { type, message = "", lastTransitionTime = "" } = findJobOutcome(job) ?? {};
+  const { type, reason, message = "", lastTransitionTime = "" } = findJobOutcome(job) ?? {};
   const failedAt = parseTime(lastTransitionTime);
   if (type !== "Failed" || pass.now - failedAt >= EVENT_TTL_MS) return;
   const owner = findController(job);
@@ -231,5 +231,6 @@ export function deleteFinishedJob(pass: ReconcileContext, job: Job): void {
     type: "Warning",
     reason: FAILED_JOB_DELETED_REASON,
     message,
+    explanation: explainJobFailure(reason),
   });
 }

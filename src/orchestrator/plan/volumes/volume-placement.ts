@@ -497,6 +497,9 @@ function checkPlace(place: VolumePlace, node: NodeRow, now: number): DataObstacl
   if (row.removing === true) return block(explain("volume-removing", { volume: name }));
   if (isVolumeHeld(row, now)) return describeHold(row);
   if (row.data !== "required" || !isAbsentFromNode(row, node)) return undefined;
+  // A node lists the copy of a move only after it has learned that the copy is now the volume.
+  if (row.transfer?.phase === "starting")
+    return block(explain("awaits-inventory", { text: hostname, volume: name }));
   const reference = formatVolumeReference(row);
   const namesakes = node.inventory?.volumes.filter((volume) => volume.name === name) ?? [];
   return block(

@@ -122,6 +122,7 @@ function explainTask(
     condition: getTaskCondition(task, isTaskNodeUnreachable(task, node)),
     explanation,
     error: status.error,
+    ...(isTaskTerminal(task) && { endedAt: Math.round(status.at) }),
     ...(reason === undefined ? {} : { by: reason.by, at: reason.at }),
     ...(reason?.index === undefined ? {} : { index: reason.index }),
     excluded: needsScheduling(task) ? (reason?.excluded ?? {}) : {},

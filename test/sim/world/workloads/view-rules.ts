@@ -1,4 +1,5 @@
 // Invariants about what the APIs show of services.
+
 import { deepEqual } from "../../../../src/lib/util/deep-equal.ts";
 import {
   type ClusterOverview,
@@ -12,12 +13,14 @@ import {
   isTaskReady,
   type ServiceDetails,
   type ServiceRow,
+  type TaskRow,
   type WorkloadExplainResponse,
 } from "../../../../src/model/workload/index.ts";
 import {
   type DetailedSummary,
   summarizeWorkloads,
 } from "../../../../src/orchestrator/overview/summary.ts";
+import { shouldTaskRun } from "../../../../src/orchestrator/plan/index.ts";
 import { listApplications } from "../../../../src/orchestrator/queries/applications/summaries.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
 import { finish, listUntranslated } from "../../../unit/orchestrator/support/views.ts";
@@ -35,6 +38,7 @@ import {
 import { SwarmClient } from "./swarm-client.ts";
 
 const MAX_UDP_ANSWERS = 3;
+const FAILURE_CODES = ["crash-loop", "task-failed", "task-unhealthy", "out-of-memory"];
 
 interface ServiceViews {
   readonly listed: EngineService | undefined;
@@ -68,7 +72,11 @@ export async function findConditionMismatch(cluster: Cluster): Promise<string | 
       cluster.world.leader() === leader &&
       deepEqual(later.conditions, summary.conditions);
     const mismatch = isUnchanged ? getFirst(checkServiceViews(view, summary, views)) : undefined;
-    return mismatch ?? getFirst(checkProblems(view, summary, now));
+    return (
+      mismatch ??
+      getFirst(checkProblems(view, summary, now)) ??
+      getFirst(checkEvidence(view, summary))
+    );
   };
   return (await cluster.call("read conditions", read, leader)).output;
 }
@@ -131,6 +139,42 @@ function* checkReasonCodes(view: WorkloadStateView, serviceId: string): Violatio
       !deepEqual(encodeMessage(readMessage(stored)).messageCode, stored.messageCode)
     )
       yield `a reason has no valid code: ${stored.message}`;
+}
+
+/** The exit code, count and start of a failure are in the rows of its service's tasks. */
+function* checkEvidence(view: WorkloadStateView, { problems }: DetailedSummary): Violations {
+  for (const { Code, Service, TaskID = "", ExitCode, Since, Count } of problems) {
+    const task = view.tasks.get(TaskID);
+    if (task === undefined || !FAILURE_CODES.includes(Code)) continue;
+    const subject = `${Code} of ${Service}`;
+    const exits = listExits(task);
+    if (ExitCode !== undefined && !exits.some(({ code }) => code === ExitCode))
+      yield `${subject} has the exit code ${ExitCode}, which task ${TaskID} never had`;
+    if (Code !== "crash-loop") continue;
+    if (exits.length === 0) yield `${subject} blames task ${TaskID}, which never exited`;
+    const tasks = view.tasksOfService(task.serviceId);
+    const times = tasks.flatMap(listExits).map(({ at }) => Math.round(at));
+    const series = tasks.flatMap(({ restarts }) => restarts?.exits ?? []);
+    if (Since !== undefined && ![...times, ...series.map(({ since }) => since)].includes(Since))
+      yield `${subject} began at ${Since}, when no task exited`;
+    const repeats = tasks
+      .filter(shouldTaskRun)
+      .flatMap(({ restarts, status: { containers = [] } }) => [
+        restarts?.exits?.count ?? 0,
+        ...containers.map((container) => container.restarts),
+      ]);
+    const recorded = repeats.reduce((sum, count) => sum + count, times.length);
+    if (Count > recorded)
+      yield `${subject} counts ${Count} exits, but at most ${recorded} happened`;
+  }
+}
+
+function listExits({ status }: TaskRow): { code: number | undefined; at: number }[] {
+  const { state, exitCode, at, containers = [] } = status;
+  const exits = containers.flatMap(({ lastExit }) =>
+    lastExit ? { code: lastExit.code, at: lastExit.finishedAt } : [],
+  );
+  return state === "failed" || state === "complete" ? [...exits, { code: exitCode, at }] : exits;
 }
 
 /** A node, service or stack is down, failing or degraded exactly if it has such a problem. */

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { explainEvent } from "../../../../src/orchestrator/kubernetes/events.ts";
 import { summarize } from "../support/views.ts";
 import { exhaustQuota } from "./exhaust-quota.ts";
 import { buildTemplate, buildWorkload, KubeSwarm } from "./support.ts";
@@ -206,6 +207,8 @@ describe("a store whose reserve is used up", () => {
       swarm.list("Event").map(({ reason }) => reason),
       ["FailedCreate"],
     );
+    const refusal = swarm.list("Event").find(({ reason }) => reason === "FailedCreate");
+    assert.equal(explainEvent(refusal ?? assert.fail()).Code, "store-revision-refused");
   });
 
   it("replaces a CronJob's run only when the next one fits", async () => {

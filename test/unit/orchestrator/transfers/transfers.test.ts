@@ -63,6 +63,18 @@ describe("a move", () => {
     world.swarm.write([{ table: "volumes", seen: undefined, put }]);
   }
 
+  it("does not call the data missing before the target has listed it", async () => {
+    await using world = await startDatabase();
+    await world.transfers.start(MOVE);
+    world.reportsInventory = false;
+    await reachPhase(world, "starting");
+    await world.run(500);
+    const errors = world.swarm.tasks("db").map(({ status }) => status.error);
+    assert.match(errors.join(), /waiting for n2 to report/);
+    world.reportsInventory = true;
+    assert.equal(await settle(world), "n2");
+  });
+
   for (const kind of ["backup", "restore"] as const)
     it(`waits for a queued ${kind} while the tasks keep running`, async () => {
       await using world = await startDatabase();

@@ -47,6 +47,7 @@ interface Listener {
 
 export class TransferWorld implements AsyncDisposable {
   readonly swarm: FakeSwarm;
+  reportsInventory = true;
   readonly machines = new Map<string, Machine>();
   transfers: VolumeTransferManager;
   /** Whether the client of an import or export connects. */
@@ -200,7 +201,7 @@ export class TransferWorld implements AsyncDisposable {
   #reportInventory(nodeId: string): void {
     const { volumes, agent } = this.machine(nodeId);
     const node = this.swarm.view.nodes.get(nodeId);
-    if (agent === undefined || node === undefined) return;
+    if (agent === undefined || node === undefined || !this.reportsInventory) return;
     const listed = [...volumes]
       .filter(([localName]) => !agent.runner.isPendingCopy(localName))
       .map(([localName, { labels }]) => {

@@ -5,8 +5,10 @@ import {
   TASK_LOG_REQUEST_EVENT,
 } from "../../model/index.ts";
 import {
+  encodeLogRequest,
   generateSwarmId,
   isTaskAwaitingHealth,
+  type LogRequestEvent,
   type LogSource,
   type NodeRow,
   type TaskLogChunk,
@@ -15,7 +17,6 @@ import {
   type TaskRow,
 } from "../../model/workload/index.ts";
 import { LOG_IDLE_TIMEOUT_MS, LOG_POLL_TIMEOUT_MS } from "./limits.ts";
-import { encodeLogRequest, type LogRequestEvent } from "./log-event.ts";
 
 export interface ClusterLogStreamOptions {
   readonly backend: RpcBackend;

@@ -35,6 +35,7 @@ export type {
 } from "./explanation.ts";
 export { generateSwarmId, isSwarmId } from "./ids.ts";
 export * from "./instances.ts";
+export * from "./log-event.ts";
 export type * from "./logs.ts";
 export * from "./network/exposed-ports.ts";
 export * from "./network/ingress-annotations.ts";

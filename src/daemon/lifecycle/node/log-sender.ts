@@ -4,8 +4,8 @@ import { asPromise } from "../../../lib/util/async/maybe-async.ts";
 import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type RpcBackend, TASK_LOG_REQUEST_EVENT } from "../../../model/index.ts";
 import type { LogLine, TaskLogChunk } from "../../../model/workload/index.ts";
+import { decodeLogRequest } from "../../../model/workload/index.ts";
 import { LOG_CHUNK_BYTES, LOG_READER_CHECK_INTERVAL_MS } from "../limits.ts";
-import { decodeLogRequest } from "../log-event.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
 

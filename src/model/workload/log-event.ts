@@ -1,6 +1,6 @@
 import { parseJson } from "../../lib/util/encoding/json-parse.ts";
 import { isJsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
-import type { LogSource, TaskLogOptions } from "../../model/workload/index.ts";
+import type { LogSource, TaskLogOptions } from "./logs.ts";
 
 export interface LogRequestEvent {
   /** The ID of the log session to which nodes send their logs. */

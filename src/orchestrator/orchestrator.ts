@@ -33,6 +33,7 @@ import { startKubernetesControllers } from "./kubernetes/start.ts";
 import { TaskLogBroker } from "./log-broker.ts";
 import { NetworkPolicyPublisher } from "./network-policy/publisher.ts";
 import { removeEndedOneOffs } from "./one-offs.ts";
+import { readLogTail } from "./overview/log-tail.ts";
 import { OverviewReader } from "./overview/reader.ts";
 import { ServiceTaskCounter } from "./queries/task-counts.ts";
 import { VolumeSizeCache } from "./queries/volumes.ts";
@@ -229,6 +230,8 @@ export function createOrchestrator(
     summarize: async () =>
       context.view().cluster === undefined ? undefined : overview.summarize(),
     listRefusingUpstreams: async () => traffic.listRefusingUpstreams(),
+    readLogTail: (problem, fireEvent) =>
+      readLogTail(problem, { platform: context.platform, logs, fireEvent }),
     listClosedPorts: async () => traffic.listClosedPorts(),
   };
 }

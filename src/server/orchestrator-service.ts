@@ -77,6 +77,11 @@ export interface OrchestratorService {
    * the other methods, it is also called on followers.
    */
   summarize(): Promise<WorkloadSummary | undefined>;
+  /** Asks a node, through a gossip event, for the last log lines of a problem's task. */
+  readLogTail?(
+    problem: ClusterProblem,
+    fireEvent: (name: string, payload: Uint8Array) => void,
+  ): Promise<readonly string[]>;
   /** Returns, by node ID, why each port such as `8080/tcp` is closed. It is empty on a follower. */
   listClosedPorts(): Promise<ReadonlyMap<string, Readonly<Record<string, string>>>>;
   /** Returns the route backends, as `ID:PORT`, that refuse connections. Empty on a follower. */

@@ -110,6 +110,7 @@ export function createOnDemandOrchestrator(
       areWorkloadsActive(context.view()) ? (await load()).summarize() : undefined,
     listRefusingUpstreams: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listRefusingUpstreams() : [],
+    readLogTail: async (...args) => (await load()).readLogTail?.(...args) ?? [],
     listClosedPorts: async () =>
       areWorkloadsActive(context.view()) ? (await load()).listClosedPorts() : new Map(),
   };

@@ -37,3 +37,7 @@ export const MAX_STOP_DELAY_MS = 5 * 60_000;
 export const MIN_SERVER_UPTIME_MS = 5 * 60_000;
 /** How long before its expiry the certificate in a route's secret becomes a problem. */
 export const CERTIFICATE_EXPIRY_WARNING_MS = 14 * 86_400_000;
+/** The number of a failed task's log lines in a notification. */
+export const LOG_TAIL_LINES = 3;
+/** How long a notification waits for those lines. */
+export const LOG_TAIL_TIMEOUT_MS = 3_000;

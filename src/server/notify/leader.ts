@@ -1,7 +1,7 @@
 import { type Logger, sleepUnlessAborted, TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
-import type { ReceiverRow } from "../../model/index.ts";
+import type { ReceiverRow, ReportedProblem } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { OrchestratorService } from "../orchestrator-service.ts";
 import { listClusterProblems } from "../overview/overview.ts";
@@ -12,6 +12,7 @@ import {
   MIN_SCAN_INTERVAL_MS,
   SCAN_PAUSE_MULTIPLIER,
 } from "./limits.ts";
+import { addLogLines } from "./log-lines.ts";
 import type { MessageSender } from "./sender.ts";
 import { listSightings, type Sighting } from "./sightings.ts";
 import { listActiveSilences, recordFailure, writeNotices } from "./store.ts";
@@ -25,11 +26,17 @@ export async function notifyAsLeader(
   const { state, raft } = context;
   const { clock } = context.platform;
   const logger = context.logger.named("notify");
+  let problems: readonly ReportedProblem[] = [];
+  const readLogTail = async (problem: ReportedProblem): Promise<readonly string[]> =>
+    deps.orchestrator?.readLogTail?.(problem, (...event) => context.pools.fireEvent(...event)) ??
+    [];
   await using couriers = new CourierPool({
     clock,
     logger,
     listNotices: (receiver) => state.notifications.listNotices(receiver),
-    writeNotices: (receiver, changes) => writeNotices(context, receiver, changes),
+    async writeNotices(receiver, changes) {
+      await writeNotices(context, receiver, await addLogLines(changes, problems, readLogTail));
+    },
     recordFailure: (receiver, error) => recordFailure(context, receiver, error),
     async send({ spec }, notices) {
       // A leader that is cut off must not repeat its successor's messages, or send a heartbeat.
@@ -42,7 +49,7 @@ export async function notifyAsLeader(
     const needsProblems = state.notifications
       .listReceivers()
       .some(({ spec }) => spec.type !== "heartbeat");
-    const problems = needsProblems ? await listClusterProblems(context, deps.orchestrator) : [];
+    problems = needsProblems ? await listClusterProblems(context, deps.orchestrator) : [];
     const {
       unavailable,
       updating,

@@ -423,3 +423,16 @@ describe("compose start", () => {
     assert.equal(err, "Would start service shop_app\n");
   });
 });
+
+it("lists a service's ended tasks in why after the current ones, with their ages", async () => {
+  const tasks = [
+    { name: "db.1", state: "failed", text: "Failed", endedAt: Date.now() - 5 * 3_600_000 },
+    { name: "db.2", state: "running", text: "Runs" },
+  ];
+  const answer = JSON.stringify({ kind: "service", name: "db", summary: "1 runs", tasks });
+  await using agent = await ScriptedAgent.start([
+    { request: "GET /v1/engine/swarm/why?name=db", answer },
+  ]);
+  const { out } = await kvorum(["why", "db"], agent);
+  assert.equal(out, "db: 1 runs\n  db.2  Runs\nEnded tasks:\n  db.1  Failed (5 hours ago)\n");
+});

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { isTaskReady, type ServiceSpec } from "../../../../src/model/workload/index.ts";
 import type { FakeSwarm } from "../support/fake-swarm.ts";
+import { summarize } from "../support/views.ts";
 import {
   budget,
   countReady,
@@ -91,6 +92,20 @@ describe("a Compose service whose update does not finish", () => {
         await swarm.run(12_000);
         assert.deepEqual(listImagesBySlot(swarm, "web"), Array(3).fill("app:2"));
       });
+
+  it("is critical only while none of its old replicas is ready [slow]", async () => {
+    const UpdateConfig = updateConfig({ Order: "start-first" });
+    await using swarm = await startUpdate({ Owner, UpdateConfig }, "exits");
+    await swarm.run(20_000);
+    const listProblems = (): readonly string[] =>
+      summarize(swarm).problems.map(({ Code, Severity }) => `${Code} ${Severity}`);
+    assert.deepEqual(listProblems(), ["task-failed warning", "update-paused warning"]);
+    for (const { id, modifyIndex, status } of listActive(swarm, "web").filter(isTaskReady)) {
+      const unready = { ...status, ready: false, readyChangedAt: swarm.clock.wall() };
+      await swarm.context.report([{ taskId: id, seen: modifyIndex, status: unready }]);
+    }
+    assert.ok(listProblems().includes("task-unready critical"), String(listProblems()));
+  });
 
   it("returns with its old replicas after a stop, and scales in proportion [slow]", async () => {
     await using swarm = await startUpdate({ Owner }, "exits");

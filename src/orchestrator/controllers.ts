@@ -208,7 +208,7 @@ export class ControllerManager {
     const view = this.#context.view();
     const batches = splitPlan(plan).flatMap((batch) => deferReplacements(batch, view));
     const { label } = planner;
-    let rejected: readonly WorkloadChange[] = [];
+    const rejected: WorkloadChange[] = [];
     let written = 0;
     try {
       for (const { changes: planned, isAtomic } of batches) {
@@ -219,8 +219,9 @@ export class ControllerManager {
         const { added: dropped, others: changes } = separateNewTasks(planned, rejected);
         const { conflicts } = await this.#context.write(changes, { atomic: isAtomic, label });
         if (isAtomic && conflicts.length > 0) return;
-        rejected = conflicts.flatMap(({ at }) => changes[at] ?? []);
-        planner.requeue([...dropped, ...rejected]);
+        const conflicting = conflicts.flatMap(({ at }) => changes[at] ?? []);
+        rejected.push(...conflicting);
+        planner.requeue([...dropped, ...conflicting]);
         written += 1;
       }
     } catch (error) {

@@ -2,6 +2,7 @@ import { estimateSize } from "../lib/util/estimate-size.ts";
 import type { WorkloadChange } from "../model/workload/index.ts";
 import type { WorkloadStateView } from "../server/state/index.ts";
 import { MAX_ENTRY_CHANGES, MAX_ENTRY_SPEC_BYTES } from "./limits.ts";
+import { isTaskTerminal } from "./plan/index.ts";
 
 /** The changes for one log entry. */
 export interface PlanBatch {
@@ -23,14 +24,18 @@ export function splitPlan(changes: readonly WorkloadChange[]): readonly PlanBatc
 }
 
 /**
- * Moves the replacements of stopped tasks to a batch of their own, if their service has a surge
- * limit. A stop can conflict with the task's report, and its replacement must then be dropped.
+ * Moves the replacements of stopped tasks to a batch of their own, if they may start at once or count
+ * toward a surge limit. A stop can conflict with the task's report, and its replacement must then be
+ * dropped. Any other replacement waits for its slot, and an ended task sends no more reports.
  */
 export function deferReplacements(batch: PlanBatch, view: WorkloadStateView): readonly PlanBatch[] {
+  const startingSlots = new Set(batch.changes.filter(addsStartingTask).map(getSlotId));
   const stops = batch.changes.filter((change) => {
     if (change.table !== "tasks" || !("put" in change)) return false;
     const { desiredState, serviceId } = change.put;
-    return desiredState === "shutdown" && view.services.get(serviceId)?.spec.UpdateConfig?.Budget;
+    if (desiredState !== "shutdown") return false;
+    if (view.services.get(serviceId)?.spec.UpdateConfig?.Budget) return true;
+    return !isTaskTerminal(change.put) && startingSlots.has(getSlotId(change));
   });
   const { added, others } = separateNewTasks(batch.changes, stops);
   if (batch.isAtomic || added.length === 0) return [batch];
@@ -46,6 +51,11 @@ export function separateNewTasks(
   const isAdded = (change: WorkloadChange): boolean =>
     slots.size > 0 && change.seen === 0 && slots.has(getSlotId(change) ?? "");
   return { added: changes.filter(isAdded), others: changes.filter((change) => !isAdded(change)) };
+}
+
+function addsStartingTask(change: WorkloadChange): boolean {
+  if (change.table !== "tasks" || !("put" in change)) return false;
+  return change.seen === 0 && change.put.desiredState === "running";
 }
 
 function getSlotId(change: WorkloadChange): string | undefined {

@@ -4,7 +4,7 @@ import {
   getServiceView,
   type ServiceRow,
 } from "../../../model/workload/index.ts";
-import { hasBeenReady } from "../availability.ts";
+import { checkAvailable, hasBeenReady } from "../availability.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { DEFAULT_UPDATE_DEADLINE_MS } from "../limits.ts";
 import { addUpdatedTask, stopOutdatedTask } from "../replace-task.ts";
@@ -57,8 +57,10 @@ export function planUpdate(draft: ServiceDraft, strategy: BatchStrategy): void {
 function replace(draft: ServiceDraft, slot: SlotTaskList, { order }: BatchStrategy): void {
   const last = slot.find(shouldTaskRun) ?? slot[0];
   if (last === undefined) return;
-  for (const task of slot)
-    if (shouldTaskRun(task) && !hasBeenReady(task)) stopOutdatedTask(draft, task);
+  // An earlier handover may be unfinished. Only one task serves until the new one takes over.
+  const wanted = slot.filter(shouldTaskRun);
+  const serving = wanted.find((task) => checkAvailable(draft, task)) ?? wanted.find(hasBeenReady);
+  for (const task of wanted) if (task !== serving) stopOutdatedTask(draft, task);
   addUpdatedTask(draft, last, order === "start-first" ? "running" : "ready");
 }
 

@@ -19,6 +19,7 @@ import {
   readError,
 } from "../../model/index.ts";
 import {
+  type ContainerStatus,
   hasTaskContainerExited,
   listDeliveries,
   mayReceiveTraffic,
@@ -448,12 +449,21 @@ export class TaskController {
     const { containers, ready } = this.#progress ?? this.#status;
     if (containers === undefined) return {};
     const address = this.#progress?.info?.address ?? this.#status.address;
+    // A restored row can list containers that this agent has removed and forgotten since.
+    const isOutdated = this.#progress === undefined && isTerminalTaskState(state);
     return {
-      containers,
+      containers: isOutdated ? containers.map(markEnded) : containers,
       ready: ready === true && state === "running",
       ...(address && { address }),
     };
   }
+}
+
+/** Returns the status of a container that no longer runs, and whose exit was not observed. */
+function markEnded(container: ContainerStatus): ContainerStatus {
+  if (container.state !== "running") return container;
+  const { lastExit: _previousRun, ...rest } = container;
+  return { ...rest, state: "exited", started: false, ready: false };
 }
 
 /** Reports whether a task that counts as running fails its health check or has exited. */

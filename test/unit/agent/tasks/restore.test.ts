@@ -260,3 +260,20 @@ describe("tasks of a host that reboots", { timeout: 120_000 }, () => {
     assert.equal(await countFailures(rows), rows.length);
   });
 });
+
+describe("a restored task that was stopping", () => {
+  beforeEach(setUp);
+  afterEach(tearDown);
+
+  it("lists no running container if the agent has already removed them", async () => {
+    const row = KINDS["supervised container"]();
+    const main = { name: "main", containerId: "gone", started: true, ready: true, restarts: 0 };
+    servers.assign({
+      ...row,
+      desiredState: "shutdown",
+      status: { ...row.status, state: "running", containers: [{ ...main, state: "running" }] },
+    });
+    const { containers } = await untilStatus(servers, row, ({ state }) => state === "shutdown");
+    assert.equal(containers?.[0]?.state, "exited");
+  });
+});

@@ -111,17 +111,16 @@ export const LOG_PROBE_NAME_PREFIX = "kvorum-log-defaults-";
 
 /**
  * Returns a task spec without the details that affect no container: the order of its networks, and
- * the labels of declared volumes, which have rows of their own.
+ * the labels of named volumes, which an engine ignores once the volume exists.
  */
 export function omitInertFields(spec: TaskSpec): TaskSpec {
   const Networks = (spec.Networks ?? []).toSorted(({ Target: a = "" }, { Target: b = "" }) =>
     a < b ? -1 : 1,
   );
-  const declared = new Set(spec.Volumes?.flatMap(({ Persistent }) => Persistent?.Name ?? []));
   return mapTaskContainers({ ...spec, Networks }, ({ Mounts = [], ...container }) => ({
     ...container,
     Mounts: Mounts.map((mount) =>
-      declared.has(mount.Source ?? "")
+      mount.Type === "volume" && mount.Source
         ? { ...mount, VolumeOptions: { ...mount.VolumeOptions, Labels: {} } }
         : mount,
     ),

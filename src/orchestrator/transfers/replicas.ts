@@ -35,8 +35,9 @@ export function listArrivingTasks(
 ): readonly ArrivingTask[] {
   const { kind, phase, target } = row.transfer ?? {};
   if (kind !== "move" || phase !== "preparing" || target?.nodeId !== nodeId) return [];
-  const tasks = listVolumeTasks(view, row).filter(hasRunningContainer);
-  return tasks.map((task) => {
+  const users = listVolumeTasks(view, row).filter(hasRunningContainer);
+  const tasks = new Set(users.flatMap((task) => listNetworkGroup(view, task)));
+  return [...tasks].filter(hasRunningContainer).map((task) => {
     const pullSecrets = listContainers(task.spec)
       .flatMap(({ PullSecrets = [] }) => PullSecrets.filter(({ Kind }) => Kind === "secret"))
       .flatMap(({ Name }) => view.secrets.get(view.idOf("secrets", Name) ?? "") ?? [])
@@ -44,6 +45,12 @@ export function listArrivingTasks(
       .filter(({ spec }) => spec.Entries !== undefined);
     return { task, pullSecrets };
   });
+}
+
+/** Lists the tasks that run on one node because they share a network: an owner and its sidecars. */
+function listNetworkGroup(view: WorkloadStateView, task: TaskRow): readonly TaskRow[] {
+  const getOwnerId = ({ id, networkTaskId }: TaskRow): string => networkTaskId ?? id;
+  return view.tasksOfNode(task.nodeId).filter((other) => getOwnerId(other) === getOwnerId(task));
 }
 
 /** Returns the node and the working replicas of volumes whose move is about to stop their tasks. */

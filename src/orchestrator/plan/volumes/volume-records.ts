@@ -178,12 +178,14 @@ function recordTaskVolumes(
   const { volumes } = draft.planState;
   if (!shouldTaskRun(task) || !usesVolumes(service, task)) return false;
   const ref = toVolumeNodeRef(node.id, node);
+  // The labels of a volume can change without a new task.
+  const spec = draft.isCurrent(task) ? draft.view.taskSpec : task.spec;
   const uses = [
     ...(task.volumes ?? []).flatMap(({ name, volumeId }) => {
       const row = name === "" ? undefined : volumes.get(volumeId);
       return row === undefined ? [] : [{ row, storage: undefined }];
     }),
-    ...listSlotStorage(service, task, node)
+    ...listSlotStorage(service, { ...task, spec }, node)
       .filter(({ kind, adopted }) => kind !== "anonymous" || task.keepsAnonymousVolumes || adopted)
       .map((storage) => ({ row: volumes.findPlace(storage.localName, ref)?.row, storage })),
   ];

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   isTransferActive,
+  type TaskSpec,
   type TransferRequest,
   type VolumeRow,
 } from "../../../../src/model/workload/index.ts";
@@ -121,10 +122,20 @@ describe("a move", () => {
 
   it("stops no task if the target cannot get the image", async () => {
     await using world = await startDatabase();
-    world.machine("n2").canPull = false;
+    world.machine("n2").missingImage = "db:1";
     await world.transfers.start(MOVE);
     assert.equal(await settle(world), "n1");
     assert.equal(world.transfers.get("data").error, "n2: No such image: db:1");
+    assert.equal(world.swarm.tasks("db").length, 1);
+  });
+
+  it("stops no task if the target cannot get the image of a sidecar", async () => {
+    const sidecar = { ContainerSpec: { Image: "exporter:1" }, NetworkOwner: { Service: "db" } };
+    await using world = await startDatabase(1, (one) => one.addService("exporter", [], sidecar));
+    world.machine("n2").missingImage = "exporter:1";
+    await world.transfers.start(MOVE);
+    assert.equal(await settle(world), "n1");
+    assert.equal(world.transfers.get("data").error, "n2: No such image: exporter:1");
     assert.equal(world.swarm.tasks("db").length, 1);
   });
 
@@ -383,3 +394,22 @@ describe("transfers with random failures", () => {
       assert.ok(outcomes.has(outcome), outcome);
   });
 });
+
+for (const Mode of [{ Replicated: { Replicas: 1 } }, { Global: {} }])
+  it(`relabels the volume of a ${Object.keys(Mode)} Swarm service without a new task`, async () => {
+    await using world = new TransferWorld();
+    const withLabels = (Labels: Record<string, string>): TaskSpec => {
+      const mount = { Type: "volume", Source: "data", Target: "/data" } as const;
+      return {
+        ForceUpdate: 0,
+        ContainerSpec: { Mounts: [{ ...mount, VolumeOptions: { Labels } }] },
+      };
+    };
+    await world.addNode("n1");
+    world.swarm.addService("db", { Mode, TaskTemplate: withLabels({ tier: "cold" }) });
+    await world.run(700);
+    world.swarm.setService("db", { TaskTemplate: withLabels({ "kvorum.backup": "6h" }) });
+    await world.run(200);
+    assert.equal(world.swarm.tasks("db").length, 1);
+    assert.deepEqual(world.row("data").spec.Labels, { "kvorum.backup": "6h" });
+  });

@@ -31,7 +31,7 @@ interface FakeVolume {
 export class Machine {
   readonly volumes = new Map<string, FakeVolume>();
   isDiskFull = false;
-  canPull = true;
+  missingImage = "";
   /** Whether tasks exit soon after they start, without becoming ready. */
   breaksTasks = false;
   /** The agent's record of pending copies. */
@@ -127,7 +127,8 @@ export class TransferWorld implements AsyncDisposable {
       sync: async (reports, copies) => this.transfers.sync({ nodeId, reports, copies }),
       async prefetch({ task }) {
         const image = task.spec.ContainerSpec?.Image;
-        if (!machine.canPull) throw new KvorumError("not-found", `No such image: ${image}`);
+        if (image === machine.missingImage)
+          throw new KvorumError("not-found", `No such image: ${image}`);
       },
       refreshInventory: async () => this.#reportInventory(nodeId),
     });

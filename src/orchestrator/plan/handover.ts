@@ -6,6 +6,8 @@ import type { ServiceDraft } from "./draft.ts";
 import { MAX_LOST_TASK_SHUTDOWN_DELAY_MS } from "./limits.ts";
 import { getPresumedRunningDeadline } from "./liveness.ts";
 import { findFailingFilter } from "./placement/filters.ts";
+import type { SchedulerNodeInfo } from "./placement/node-loads.ts";
+import { isWithinCapacity } from "./placement/overcommit.ts";
 import { isPendingTaskBlocked, placeBesidePredecessor } from "./placement/place.ts";
 import { getTaskRequirements } from "./placement/task-requirements.ts";
 import { outlastsDrain, splitByJobRun } from "./restart.ts";
@@ -37,7 +39,7 @@ export function planTaskHandover(draft: ServiceDraft): void {
 function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
   const [candidate, ...older] = chain.filter(shouldTaskRun);
   if (candidate === undefined || isTaskTerminal(candidate)) return;
-  const newest = holdBack(draft, candidate);
+  let newest = holdBack(draft, candidate);
   // If an outdated task's node returns, its replacement would exceed the update's surge limit.
   const isSurplus =
     draft.view.update.kind === "budget" &&
@@ -61,12 +63,15 @@ function handOver(draft: ServiceDraft, chain: SlotTaskList): void {
       remove: !isRunning(newest),
     });
   }
-  for (const task of older)
+  for (const task of older) {
     if (shouldStopOlderTask(draft, task, newest) && !isPostponed(draft, task, newest))
       draft.stop(task, {
         by: newest.reason?.by ?? "restart",
         message: explain("replaced-by", { task: newest.id }),
       });
+    // The newest task may have been placed beside this one.
+    newest = draft.task(newest) ?? newest;
+  }
   if (newest.desiredState === "ready") release(draft, newest);
 }
 
@@ -96,10 +101,11 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
   const fitness = draft.getFitness(task).kind;
   const hasTakenOver = (): boolean =>
     fitness === "lost" ? isTaskReady(newest) : checkAvailable(draft, newest);
+  if (fitness === "moving" && status.state === "pending")
+    return !outlastsDrain(draft, task) || excludesSuccessor(draft, task, newest);
   // If the service has an update budget, only the update logic may stop a task early, because it
   // must account for the budget.
-  if (draft.view.update.kind === "budget")
-    return hasTakenOver() || (fitness === "moving" && status.state === "pending");
+  if (draft.view.update.kind === "budget") return hasTakenOver();
   // If the new task is waiting for addresses, stop the older task to free them.
   if (newest.reason?.excluded?.["addresses"] !== undefined) return task.networks.length > 0;
   if (status.state === "new") return false;
@@ -107,17 +113,39 @@ function shouldStopOlderTask(draft: ServiceDraft, task: TaskRow, newest: TaskRow
     return desiredState === "ready" ? getTaskStateRank(status.state) >= PREPARED : hasTakenOver();
   // The new task is not scheduled yet. If the older task's node is down, keep the older task,
   // because its node may recover before the new task is scheduled.
-  if (fitness !== "good") return fitness === "moving" && !outlastsDrain(draft, task);
-  if (isPendingTaskBlocked(draft, newest)) return false;
-  const { planState } = draft;
+  if (fitness === "lost" || isPendingTaskBlocked(draft, newest)) return false;
+  const host = draft.planState.nodeLoads.host(task.nodeId);
+  if (host === undefined || (nodeId !== "" && nodeId !== task.nodeId)) return false;
+  return fitsWithout(draft, task, newest, [host]) && !placeBesidePredecessor(draft, newest, task);
+}
+
+/** Reports whether a task keeps its pending successor from running on other nodes. */
+function excludesSuccessor(draft: ServiceDraft, task: TaskRow, successor: TaskRow): boolean {
+  const excluded = successor.reason?.excluded ?? {};
+  if ("addresses" in excluded) return task.networks.length > 0;
+  if (!("affinity" in excluded || "exclusive-volume" in excluded)) return false;
+  return fitsWithout(draft, task, successor, [...draft.planState.nodeLoads.hosts()]);
+}
+
+/** Reports whether one of `hosts` could run the successor if `task` had ended. */
+function fitsWithout(
+  { planState }: ServiceDraft,
+  task: TaskRow,
+  successor: TaskRow,
+  hosts: readonly SchedulerNodeInfo[],
+): boolean {
   planState.putTask(task.id, undefined);
-  const host =
-    nodeId === "" || nodeId === task.nodeId ? planState.nodeLoads.host(task.nodeId) : undefined;
-  const fits =
-    host !== undefined &&
-    findFailingFilter(host, getTaskRequirements(newest, planState)) === undefined;
+  const needs = getTaskRequirements(successor, planState);
+  const fits = hosts.some((host) => findFailingFilter(host, needs) === undefined);
   planState.putTask(task.id, task);
-  return fits && !(isStopFirst(draft, newest) && placeBesidePredecessor(draft, newest, task));
+  return fits;
+}
+
+/** Reports whether two tasks of a slot are on a node that may lack the ports or room for both. */
+function sharesPlace(draft: ServiceDraft, task: TaskRow, other: TaskRow): boolean {
+  const host = draft.planState.nodeLoads.host(task.nodeId);
+  if (host === undefined || other.nodeId !== task.nodeId) return false;
+  return !isWithinCapacity(host) || task.ports.some(({ PublishMode }) => PublishMode === "host");
 }
 
 /** Lets a prepared task start once its restart delay is over and no other task blocks it. */
@@ -170,9 +198,9 @@ function blockedUntil(draft: ServiceDraft, task: TaskRow): number {
     if (draft.view.update.kind === "budget" && shouldTaskRun(other)) continue;
     const isSuccessor = hasRevisionSizes(draft) && draft.isCurrent(other) && !draft.isCurrent(task);
     if (isSuccessor && !isStopFirst(draft, task) && !isStopFirst(draft, other)) continue;
+    const mayOverlap = !isStopFirst(draft, task) && !sharesPlace(draft, task, other);
     // Two active runs of a job do not block each other, because the overlap policy allowed both.
-    if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : !isStopFirst(draft, task))
-      continue;
+    if (shouldTaskRun(other) ? other.jobIteration !== task.jobIteration : mayOverlap) continue;
     // Do not wait for a task on a lost node, because that would block failover. Slots with local
     // data never fail over; see volumes.ts.
     if (other.nodeId !== task.nodeId && draft.getFitness(other).kind === "lost") continue;

@@ -205,11 +205,15 @@ function relocateTask(draft: ServiceDraft, task: TaskRow, fitness: TaskPlacement
   });
 }
 
-/** Reports whether a task on a drained node runs until it has a successor, unlike a Swarm task. */
+/**
+ * Reports whether a task on a drained node runs until it has a successor. Swarm stops its tasks in
+ * any case, a standalone pod gets no successor, and a task with an identity must end first.
+ */
 export function outlastsDrain(draft: ServiceDraft, task: TaskRow): boolean {
   const { spec, job } = draft.service;
   const node = draft.findNode(task.nodeId);
-  if (spec.Owner?.FrontEnd !== "compose" || job !== undefined || !isRunning(task)) return false;
+  if (spec.Owner === undefined || spec.Owner.Kind === "Pod") return false;
+  if (job !== undefined || draft.view.identity !== "none" || !isRunning(task)) return false;
   const isDrained = node?.spec.Availability === "drain" && node.status.state !== "disconnected";
   return isDrained && draft.getFitness(task).kind === "moving";
 }

@@ -5,6 +5,7 @@ import {
   type ServiceSpec,
   serviceSpecSchema,
   type TaskRow,
+  type WorkloadChange,
 } from "../../../src/model/workload/index.ts";
 import { applyService } from "../../../src/orchestrator/control/apply/services.ts";
 import { runTransaction } from "../../../src/orchestrator/control/transaction.ts";
@@ -13,9 +14,11 @@ import { VersionedRoutingTable } from "../../../src/orchestrator/routing/routing
 import { judgeUnhealthyTask } from "../../../src/orchestrator/unhealthy-tasks.ts";
 import type { Behaviour } from "./support/fake-node.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
+import { budget, createSwarm, listActive, template, updateConfig } from "./support/workloads.ts";
 
 const Owner = { FrontEnd: "compose", Kind: "project", Name: "shop" } as const;
 const TaskTemplate = { ForceUpdate: 0, ContainerSpec: { Image: "web:1" } };
+const START_FIRST = updateConfig({ Order: "start-first" });
 const PORT = {
   Protocol: "tcp",
   TargetPort: 80,
@@ -123,24 +126,90 @@ describe("a working Compose task", () => {
       await swarm.run(1_500);
       assert.deepEqual(swarm.running("web"), ["1@n2"]);
     });
+});
 
-  it("keeps its host port and reservation until its successor has the image", async () => {
-    const Resources = { Reservations: { NanoCPUs: 3e9, MemoryBytes: 0 } };
-    await using swarm = await startWeb(
-      { prepares: ({ spec }) => spec.ContainerSpec?.Image !== "typo" },
-      {
-        TaskTemplate: { ...TaskTemplate, Resources },
-        EndpointSpec: { Ports: [{ ...PORT, PublishMode: "host" }] },
-      },
-    );
-    const node = swarm.nodes.get("n1") ?? assert.fail();
-    const original = node.running;
-    swarm.setImage("web", "typo");
+describe("a working task on a full node", () => {
+  const limits: Readonly<Record<string, Partial<ServiceSpec>>> = {
+    "host port": { EndpointSpec: { Ports: [{ ...PORT, PublishMode: "host" }] } },
+    reservation: { TaskTemplate: template({ Resources: { Reservations: { NanoCPUs: 3e9 } } }) },
+  };
+  const services: Readonly<Record<string, Partial<ServiceSpec>>> = {
+    "stop-first Compose": { Owner },
+    "start-first Compose": { Owner, UpdateConfig: START_FIRST },
+    "start-first Swarm": { UpdateConfig: START_FIRST },
+    "global Swarm": { Mode: { Global: {} } },
+  };
+  for (const [limit, needs] of Object.entries(limits))
+    for (const [kind, service] of Object.entries(services))
+      it(`of a ${kind} service keeps its ${limit} until its successor has the image`, async () => {
+        await using swarm = createSwarm(1, {
+          ready: () => undefined,
+          startMs: 0,
+          stopMs: 200,
+          prepares: ({ spec }) => spec.ContainerSpec?.Image !== "typo",
+        });
+        swarm.addService("web", { ...service, ...needs });
+        await swarm.run(300);
+        const node = swarm.nodes.get("n1") ?? assert.fail();
+        const [original] = node.running;
+        swarm.setImage("web", "typo");
+        await swarm.run(500);
+        assert.deepEqual(node.running, [original]);
+        swarm.setImage("web", "web:2");
+        await swarm.run(700, () => assert.ok(node.running.length <= 1));
+        assert.deepEqual(swarm.images("web"), ["web:2"]);
+      });
+});
+
+describe("a Deployment's pod on a drained node", () => {
+  const deployment = {
+    Owner: { FrontEnd: "kubernetes", Kind: "Deployment", Name: "web" },
+    UpdateConfig: budget(1, 0),
+  } as const;
+
+  it("runs until another node can run it", async () => {
+    await using swarm = await startWeb({}, deployment);
+    swarm.setNode("n1", { Availability: "drain" });
+    await swarm.run(400);
+    assert.deepEqual(swarm.running("web"), ["1@n1"]);
+    swarm.addNode("n2");
     await swarm.run(1_000);
-    assert.deepEqual(node.running, original);
+    assert.deepEqual(swarm.running("web"), ["1@n2"]);
+  });
+});
+
+describe("a start-first update that supersedes another", () => {
+  it("adds no task while the stop of the superseded one conflicts", async () => {
+    let conflicts = 0;
+    let mostTasks = 0;
+    const outdateFirstStop = (change: WorkloadChange): WorkloadChange => {
+      mostTasks = Math.max(mostTasks, listActive(swarm, "web").length);
+      const isStop =
+        change.table === "tasks" && "put" in change && change.put.desiredState === "shutdown";
+      return isStop && conflicts++ === 0 ? { ...change, seen: 1 } : change;
+    };
+    await using swarm = new FakeSwarm({ tamper: (changes) => changes.map(outdateFirstStop) });
+    swarm.addNode("n1");
+    swarm.addService("web", { UpdateConfig: START_FIRST });
+    await swarm.run(500);
     swarm.setImage("web", "web:2");
-    await swarm.run(1_000, () => assert.ok(node.running.length <= 1));
-    assert.deepEqual(swarm.images("web"), ["web:2"]);
+    await swarm.run(100);
+    swarm.setImage("web", "web:3");
+    await swarm.run(600);
+    assert.equal(mostTasks, 2);
+    assert.deepEqual(swarm.images("web"), ["web:3"]);
+  });
+
+  it("keeps only one of two tasks that are ready", async () => {
+    await using swarm = createSwarm(1, { ready: () => undefined });
+    swarm.addService("web", { UpdateConfig: START_FIRST });
+    await swarm.run(500);
+    swarm.setImage("web", "web:2");
+    await swarm.run(100);
+    editTasks(swarm, (task) => ({ ...task, status: { ...task.status, state: "running" } }));
+    swarm.setImage("web", "web:3");
+    await swarm.run(100);
+    assert.equal(listActive(swarm, "web").length, 2);
   });
 });
 

@@ -5,6 +5,7 @@ import { AddressPool } from "../../../src/orchestrator/plan/network/address-pool
 import { FakeSwarm } from "./support/fake-swarm.ts";
 import {
   addVolume,
+  budget,
   createSwarm,
   evict,
   explain,
@@ -164,6 +165,21 @@ describe("affinity rules", () => {
     await swarm.run(300);
     assert.deepEqual(listNodes(swarm, "app"), ["", "", "n1", "n2"]);
     assert.match(explain(swarm, "app"), /affinity rules not satisfied on 4 nodes.*another zone/s);
+  });
+
+  it("let a pod leave a drained node if it keeps its successor out of the zone", async () => {
+    await using swarm = createSwarm(2);
+    for (const name of ["n1", "n2"]) swarm.setNode(name, { Labels: { zone: "z" } });
+    swarm.addService("app", {
+      Owner: { FrontEnd: "kubernetes", Kind: "Deployment", Name: "app" },
+      UpdateConfig: budget(1, 0),
+      ...withRule("app", "app", { TopologyKey: "zone" }),
+    });
+    await swarm.run(500);
+    assert.deepEqual(swarm.running("app"), ["1@n1"]);
+    swarm.setNode("n1", { Availability: "drain" });
+    await swarm.run(800);
+    assert.deepEqual(swarm.running("app"), ["1@n2"]);
   });
 
   it("apply anti-affinity to tasks created later, but only in the same namespace", async () => {

@@ -20,7 +20,7 @@ export function resolveSurgeAndUnavailable(
 
 export function buildUpdateConfig(
   { minReadySeconds = 0 }: { readonly minReadySeconds?: number },
-  strategy: Pick<UpdateConfig, "Budget" | "Recreate" | "Manual" | "Partition" | "Paused">,
+  strategy: Partial<UpdateConfig>,
 ): UpdateConfig {
   return {
     Parallelism: 1,

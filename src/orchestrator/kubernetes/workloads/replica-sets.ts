@@ -37,7 +37,7 @@ export function* reconcileReplicaSet(
     replace: "always",
     service: {
       Mode: { Replicated: { Replicas: replicas - adopted.count } },
-      UpdateConfig: buildUpdateConfig(set.spec, { Manual: true }),
+      UpdateConfig: buildUpdateConfig(set.spec, { Manual: true, Order: "start-first" }),
     },
   });
   const live = yield* syncPods(pass, tasks, (task) => ({

@@ -133,24 +133,24 @@ export function isPendingTaskBlocked(draft: ServiceDraft, task: TaskRow): boolea
 }
 
 /**
- * Assigns a stop-first Compose task as if its predecessor had released its ports and reservations,
- * so that the image is pulled while the predecessor runs. Returns whether the task has a node.
+ * Assigns a task as if its predecessor had released its ports and reservations, so that the image is
+ * pulled while the predecessor runs. The task waits in the desired state `ready`, whatever the update
+ * order. Returns whether it has a node.
  */
 export function placeBesidePredecessor(
   draft: ServiceDraft,
   task: TaskRow,
   predecessor: TaskRow,
 ): boolean {
-  const isPlaced = (): boolean => !needsScheduling(draft.task(task) ?? task);
   const canShare =
     getDriverCapability(task) === "containers" && predecessor.genericResources.length === 0;
-  if (draft.service.spec.Owner?.FrontEnd !== "compose" || !canShare || isPlaced())
-    return isPlaced();
+  if (draft.service.spec.Owner?.FrontEnd === "kubernetes" || !canShare) return false;
   const { nodeLoads } = draft.planState;
   nodeLoads.change(predecessor, undefined);
-  for (const _ of placeGroup(draft, [task], buildNodeFailurePredicate(draft)));
+  const waiting: TaskRow = { ...task, desiredState: "ready" };
+  for (const _ of placeGroup(draft, [waiting], buildNodeFailurePredicate(draft)));
   nodeLoads.change(undefined, predecessor);
-  return isPlaced();
+  return !needsScheduling(draft.task(task) ?? task);
 }
 
 function locateData(draft: ServiceDraft, task: TaskRow): DataLocation {

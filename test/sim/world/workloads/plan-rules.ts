@@ -72,8 +72,12 @@ export class PlanRules {
       yield* checkSurge(decision);
       yield* checkStartOrder(decision);
     }
-    if (task.desiredState === "running" && old?.desiredState !== "running")
+    if (task.desiredState === "running" && old?.desiredState !== "running") {
       yield* this.#checkSlotSize(decision);
+      const neighbors = decision.after.tasksOfNode(task.nodeId);
+      const running = neighbors.filter(({ status }) => status.state === "running");
+      if (isPlaced(task)) yield* checkRoom(decision, running);
+    }
     if (old?.status.state === "running" && shouldTaskRun(old) && !shouldTaskRun(task)) {
       yield* this.#checkStop(decision);
       yield* checkAvailability(decision);
@@ -152,27 +156,39 @@ function* checkRevision({ task, basis, service }: Decision): Violations {
 }
 
 /** A task's node accepts it, has its memory and host ports free, and runs no task that repels it. */
-function* checkPlacement({ task, basis, after }: Decision): Violations {
+function* checkPlacement(decision: Decision): Violations {
+  const { task, basis, after } = decision;
   const node = basis.nodes.get(task.nodeId);
   const isSidecar = task.networkTaskId !== undefined;
   if (node === undefined || !(isSidecar || acceptsTask(node, task.spec)))
     yield `was assigned to ${node?.agentName}, which does not accept it`;
   const neighbors = after.tasksOfNode(task.nodeId).filter(isPlaced);
-  const reservedBytes = neighbors.reduce(
-    (sum, { spec }) => sum + (spec.Resources?.Reservations?.MemoryBytes ?? 0),
-    0,
+  // A waiting task takes over the room of its slot, and is checked again when it may start.
+  const isAwaited = (each: TaskRow): boolean =>
+    task.desiredState === "ready" && getSlotKey(each) === getSlotKey(task);
+  yield* checkRoom(
+    decision,
+    neighbors.filter((each) => !isAwaited(each)),
   );
-  if (reservedBytes > (node?.description?.Resources.MemoryBytes ?? 0))
-    yield "overcommits the memory of its node";
-  const ports = neighbors.flatMap((each) => each.ports);
-  const hostPorts = ports.filter(({ PublishMode }) => PublishMode === "host");
-  if (hasDuplicates(hostPorts.map(({ PublishedPort }) => PublishedPort)))
-    yield "shares a host port";
   const repels = task.spec.Placement?.Affinities?.some(
     ({ Effect, Required, Spread }) => Effect === "repel" && Required && Spread === undefined,
   );
   if (repels && neighbors.filter(({ serviceId }) => serviceId === task.serviceId).length > 1)
     yield "shares its node with a task that repels it";
+}
+
+/** The memory and the host ports that a task needs are not taken by its neighbors. */
+function* checkRoom({ task, basis }: Decision, neighbors: readonly TaskRow[]): Violations {
+  const others = neighbors.filter(({ id }) => id !== task.id);
+  const getBytes = ({ spec }: TaskRow): number => spec.Resources?.Reservations?.MemoryBytes ?? 0;
+  const totalBytes = basis.nodes.get(task.nodeId)?.description?.Resources.MemoryBytes;
+  const reservedBytes = others.reduce((sum, each) => sum + getBytes(each), getBytes(task));
+  if (getBytes(task) > 0 && totalBytes !== undefined && reservedBytes > totalBytes)
+    yield "overcommits the memory of its node";
+  const listHostPorts = ({ ports }: TaskRow): readonly unknown[] =>
+    ports.filter(({ PublishMode }) => PublishMode === "host").map((port) => port.PublishedPort);
+  if (hasDuplicates([...listHostPorts(task), ...new Set(others.flatMap(listHostPorts))]))
+    yield "shares a host port";
 }
 
 /** No task is placed beyond the replicas and the surge, not counting tasks that must move. */

@@ -2,6 +2,7 @@
 import {
   hasTaskContainerExited,
   isTaskServing,
+  type ServiceSpec,
   type TaskRow,
 } from "../../../../src/model/workload/index.ts";
 import {
@@ -11,10 +12,10 @@ import {
 } from "../../../../src/orchestrator/plan/index.ts";
 import { VersionedRoutingTable } from "../../../../src/orchestrator/routing/routing-table.ts";
 import type { WorkloadStateView } from "../../../../src/server/state/index.ts";
-import { describeTask, isServing, listSlot, type Violations } from "./rows.ts";
+import { canStay, describeTask, isServing, listSlot, type Violations } from "./rows.ts";
 import { listWrites, type StoreHistory, type StoreStep } from "./store-history.ts";
 
-/** A drain, update or rollback stops a working Compose replica only for a prepared successor. */
+/** A drain, update or rollback stops a working replica only for a prepared successor. */
 export function* checkPreparedStops(
   { before, after }: StoreStep,
   history: StoreHistory,
@@ -22,9 +23,11 @@ export function* checkPreparedStops(
   for (const { old, row: task } of listWrites(before.tasks, after.tasks)) {
     if (old === undefined || !shouldTaskRun(old) || shouldTaskRun(task)) continue;
     const basis = history.findView(task.reason?.index);
-    const { Owner, Mode } = basis?.services.get(task.serviceId)?.spec ?? {};
-    if (basis === undefined || Owner?.FrontEnd !== "compose" || !Mode?.Replicated) continue;
-    const isPlanned = ["drain", "update", "rollback"].includes(task.reason?.by ?? "");
+    const spec = basis?.services.get(task.serviceId)?.spec;
+    if (basis === undefined || !spec?.Mode.Replicated) continue;
+    // Swarm empties a drained node in any case, also during an update.
+    if (spec.Owner === undefined && !canStay(basis, old)) continue;
+    const isPlanned = listPreparedCauses(spec).includes(task.reason?.by ?? "");
     const isWorking =
       isServing(basis, old) && basis.nodes.get(task.nodeId)?.status.state === "ready";
     const hasSuccessor = listSlot(basis, task).some(
@@ -34,6 +37,12 @@ export function* checkPreparedStops(
     if (isPlanned && isWorking && !hasSuccessor && task.networkTaskId === undefined)
       yield `${describeTask(task)} was stopped without a prepared successor`;
   }
+}
+
+/** Lists the causes of a stop that need a prepared successor. Pods follow their update strategy. */
+function listPreparedCauses({ Owner }: ServiceSpec): readonly string[] {
+  if (Owner?.FrontEnd !== "kubernetes") return ["drain", "update", "rollback"];
+  return Owner.Kind === "Deployment" ? ["drain"] : [];
 }
 
 /** Checks the routing table that a leader derives from each state. */

@@ -130,7 +130,10 @@ describe("a move", () => {
   });
 
   it("stops no task if the target cannot get the image of a sidecar", async () => {
-    const sidecar = { ContainerSpec: { Image: "exporter:1" }, NetworkOwner: { Service: "db" } };
+    const sidecar = {
+      ContainerSpec: { Image: "exporter:1" },
+      NetworkOwner: { Service: "db", Aliases: [] },
+    };
     await using world = await startDatabase(1, (one) => one.addService("exporter", [], sidecar));
     world.machine("n2").missingImage = "exporter:1";
     await world.transfers.start(MOVE);

@@ -166,7 +166,7 @@ export class Planner {
       // A sidecar's requirements may be what keeps the owner of its network pending.
       if (old && getServiceView(old.spec).taskSpec.NetworkOwner) woken.add(this.#waiting);
       this.#tasks.get(key)?.markAllDirty();
-      if (old !== undefined && !deepEqual(old.spec.TaskTemplate, after?.spec.TaskTemplate))
+      if (old !== undefined && !deepEqual(old.spec, after?.spec))
         for (const task of view.tasksOfService(key))
           this.#planState.volumes.checkedTasks.delete(task);
       this.#planState.putService(key, after);

@@ -55,15 +55,15 @@ export class Registry implements AsyncDisposable {
       schemaVersion: 2,
       mediaType: MANIFEST,
       config: this.#add(CONFIG, Buffer.from(JSON.stringify(config))),
-      layers: [this.#add(LAYER, gzipSync(files))],
+      layers: [this.#add(LAYER, gzipSync(files, { level: 0 }))],
     };
     this.digest = this.#add(MANIFEST, Buffer.from(JSON.stringify(manifest))).digest;
     this.#manifests.add(this.digest);
   }
 
   /** Starts listening and returns the port. */
-  async listen(address: string): Promise<number> {
-    this.#server.listen(0, address);
+  async listen(address: string, port = 0): Promise<number> {
+    this.#server.listen(port, address);
     await once(this.#server, "listening");
     const bound = this.#server.address();
     return typeof bound === "object" && bound !== null ? bound.port : 0;

@@ -14,7 +14,11 @@ export const missingForImages: string | undefined =
   NGINX === undefined ? "nginx" : REDIS === undefined ? "Redis" : undefined;
 
 /** Loads `nginx:test`, `redis:test` and `node:test` into the engines of the hosts. */
-export async function loadImages(directory: string, hosts: readonly Host[]): Promise<void> {
+export async function loadImages(
+  directory: string,
+  hosts: readonly Host[],
+  names: readonly string[] = ["nginx", "redis", "node"],
+): Promise<void> {
   // The nginx in the package's bin directory is a script that starts this one.
   const nginx = normalize(join(NGINX ?? "", "../../sbin/nginx"));
   const images = [
@@ -24,7 +28,7 @@ export async function loadImages(directory: string, hosts: readonly Host[]): Pro
   ] as const;
   const base = join(directory, "busybox.tar");
   await buildBusyboxArchive(base);
-  for (const [name, program, command] of images) {
+  for (const [name, program, command] of images.filter(([one]) => names.includes(one))) {
     const archive = join(directory, `${name}.tar`);
     copyFileSync(base, archive);
     const libraries = execFileSync("ldd", [program], { encoding: "utf8" }).match(/\/\S+(?= \()/g);

@@ -131,7 +131,7 @@ export class SessionTimers {
   #destroy(id: string, attempt: number): void {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
-    const isLease = this.#context.state.sessions.get(id).value?.isLease;
+    const isLease = this.#context.state.tables.sessions.rows.get(id.toLowerCase())?.isLease;
     const command = isLease ? { id, skipsLockDelay: true } : { id };
     const ending = propose(this.#context, "session.destroy", command).then(
       () => {

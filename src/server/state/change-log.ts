@@ -23,7 +23,7 @@ export interface TreeChange {
 }
 
 /** A change to an instance, its node or its checks. Without `after`, it has left the service. */
-export interface InstanceChange {
+interface InstanceChange {
   readonly kind: "instance";
   /** A version of the instance from during the command. Only its names are meaningful. */
   readonly instance: ServiceInstance;

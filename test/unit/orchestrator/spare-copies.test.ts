@@ -24,6 +24,7 @@ function createCluster(nodeIds: string, Name = "shop_app", Constraints: readonly
       nodes: nodes.freeze(),
       services: services.freeze(),
       tasksOfNode: () => [],
+      volumesInTransfer: () => [],
     }) as unknown as WorkloadStateView;
   const clock = new ManualClock();
   const planner = new SpareCopyPlanner(clock);

@@ -17,7 +17,7 @@ import { COMPUTED_QUERY, LEADER_QUERY, STORE_WRITE } from "./method-classes.ts";
 import { LIST_PAGES } from "./page-formats.ts";
 import { kvWriteSchema } from "./schemas.ts";
 
-/** `start` and `purge` change no key. They mark the point before which nothing is known. */
+/** `start` and the purges change no key. Nothing is known about their keys before them. */
 export const KEY_ACTIONS = [
   "set",
   "lock",
@@ -29,6 +29,7 @@ export const KEY_ACTIONS = [
   "session-unlock",
   "start",
   "purge",
+  "purge-tree",
 ] as const;
 
 /** Describes what happened to a key, or to a prefix. */
@@ -53,6 +54,11 @@ export interface KeyVersion extends KeyEvent {
 export interface KeySelection {
   readonly key: ByteString;
   readonly recurse: boolean;
+}
+
+/** Returns whether a selection includes a key, or with `isPrefix`, every key under it. */
+export function selectsKey(selection: KeySelection, key: string, isPrefix = false): boolean {
+  return selection.recurse ? key.startsWith(selection.key) : !isPrefix && key === selection.key;
 }
 
 /** An index, a time in Unix milliseconds, or a number of milliseconds before the request. */
@@ -85,6 +91,7 @@ export const retentionLimitsSchema: Schema<RetentionLimits> = record<RetentionLi
 
 const HISTORY_LIST = { ...COMPUTED_QUERY, rateLimits: "all", pages: LIST_PAGES } as const;
 const selection = { key: byteStringSchema, recurse: booleanSchema };
+export const keySelectionSchema: Schema<KeySelection> = record<KeySelection>(selection);
 const point = record<HistoryPoint>({ kind: oneOf("index", "time", "age"), value: integerSchema });
 
 /** An older server rejects these methods, whereas it would ignore a new field of `KV.Get`. */
@@ -95,11 +102,11 @@ export const KEY_HISTORY_METHODS = {
     { ...selection, limit: nonNegativeIntSchema },
     returns<HistoryRows<KeyVersion>>(),
   ),
-  /** Reads keys as of a point, or without one, as they are now. */
+  /** Reads keys as of a point, or as they are now. With `partial`, also lists the purged keys. */
   "History.Entries": defineMethod(
     HISTORY_LIST,
-    { ...selection, at: optional(point) },
-    returns<HistoryRows<KvEntry>>(),
+    { ...selection, at: optional(point), partial: booleanSchema },
+    returns<HistoryRows<KvEntry | KeySelection>>(),
   ),
   /** Applies `cas` and `delete-cas` writes. Returns the keys that had changed or were locked. */
   "History.Restore": defineMethod(
@@ -118,5 +125,5 @@ export const KEY_HISTORY_METHODS = {
     { prefix: byteStringSchema, limits: optional(retentionLimitsSchema) },
     returns<void>(),
   ),
-  "History.Purge": defineMethod(STORE_WRITE, { prefix: byteStringSchema }, returns<void>()),
+  "History.Purge": defineMethod(STORE_WRITE, selection, returns<void>()),
 } as const;

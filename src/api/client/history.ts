@@ -11,8 +11,9 @@ import type { CallOptions, Client, Query } from "./client.ts";
 import { isTransient, StatusError } from "./errors.ts";
 import { decodeKvPair, type KvCallOptions, type KvPair } from "./kv.ts";
 import {
-  compareEntries,
+  buildPlan,
   encodeBatches,
+  type PurgedKeys,
   type RestoreEntry,
   type RestorePlan,
 } from "./restore-plan.ts";
@@ -28,7 +29,7 @@ export interface KeyVersion {
   readonly time: string | undefined;
   /** The accessor ID of the writer's token. Empty without ACLs, and for the store's own changes. */
   readonly writer: string;
-  /** `start` and `purge` mark the point before which nothing is known. */
+  /** Nothing is known about the keys of a `start`, `purge` or `purge-tree` before it. */
   readonly action:
     | "set"
     | "lock"
@@ -39,7 +40,8 @@ export interface KeyVersion {
     | "session-delete"
     | "session-unlock"
     | "start"
-    | "purge";
+    | "purge"
+    | "purge-tree";
   readonly key: string;
   /** The value after the change. */
   readonly value: Buffer | undefined;
@@ -74,7 +76,7 @@ export class HistoryClient {
     this.#client = client;
   }
 
-  /** Lists changes, newest first. Unless `limit` cuts it, the list ends with `start` or `purge`. */
+  /** Lists changes, newest first. Unless `limit` cuts it, the list ends with `start` or a purge. */
   async versions(
     key: string,
     { recurse, limit, ...options }: KvCallOptions & { recurse?: boolean; limit?: number } = {},
@@ -96,7 +98,7 @@ export class HistoryClient {
     return (await this.#list(buildPath("entries", key), call, decodeEntry))[0];
   }
 
-  /** Lists the entries under a prefix as of a point. */
+  /** Lists the entries under a prefix as of a point. Fails if one was purged since. */
   async list(
     prefix: string,
     at: HistoryPoint,
@@ -115,8 +117,11 @@ export class HistoryClient {
     // This checks access to the whole prefix. Otherwise, ACLs could hide keys from the plan.
     await this.#send("PUT", buildPath("restore", prefix), { ...withQuery(options), body: "[]" });
     const isPoint = typeof to !== "object" || "toISOString" in to;
-    const wanted = isPoint ? await this.list(prefix, to, options) : to;
-    return { prefix, changes: compareEntries(await this.list(prefix, "now", options), wanted) };
+    const query = isPoint ? { at: formatPoint(to), recurse: true, partial: true } : {};
+    const rows = isPoint
+      ? await this.#list(buildPath("entries", prefix), withQuery(options, query), decodePartialRow)
+      : to;
+    return buildPlan(prefix, await this.list(prefix, "now", options), rows);
   }
 
   /** Applies a plan in transactions of up to 500 keys. After a failure, it can be applied again. */
@@ -157,9 +162,10 @@ export class HistoryClient {
     }));
   }
 
-  /** Deletes the durable history under a prefix, and the recent history of all keys. */
-  async purge(prefix: string, options: KvCallOptions = {}): Promise<void> {
-    await this.#send("DELETE", buildPath("versions", prefix), withQuery(options));
+  /** Deletes the history of a key, or with `recurse`, of all keys under a prefix. */
+  async purge(key: string, options: KvCallOptions & { recurse?: boolean } = {}): Promise<void> {
+    const call = withQuery(options, { recurse: options.recurse });
+    await this.#send("DELETE", buildPath("versions", key), call);
   }
 
   async #restoreBatch(prefix: string, options: CallOptions): Promise<JsonObject> {
@@ -211,6 +217,12 @@ function withQuery({ datacenter, signal, timeoutMs }: KvCallOptions, query?: Que
 
 function formatPoint(at: HistoryPoint): string {
   return typeof at === "object" ? at.toISOString() : String(at);
+}
+
+function decodePartialRow(row: JsonObject): RestoreEntry | PurgedKeys {
+  if (row["PurgedBase64"] === undefined) return decodeEntry(row);
+  const keyBytes = Buffer.from(asString(row["PurgedBase64"]), "base64");
+  return { keyBytes, recurse: row["Recurse"] === true };
 }
 
 function decodeEntry(row: JsonObject): KvPair & RestoreEntry {

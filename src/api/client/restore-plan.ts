@@ -21,29 +21,41 @@ export interface RestoreChange {
 export interface RestorePlan {
   readonly prefix: string;
   readonly changes: readonly RestoreChange[];
+  /** The keys, or with `recurse`, prefixes, that stay as they are because their past was purged. */
+  readonly purged: readonly { readonly keyBytes: Buffer; readonly recurse: boolean }[];
 }
+
+export type PurgedKeys = RestorePlan["purged"][number];
 
 const MAX_BATCH_KEYS = 500;
 const MAX_BATCH_BYTES = 512 * 1024;
 
 /** Returns the changes that turn the `existing` entries into the `wanted` ones, in key order. */
-export function compareEntries(
+export function buildPlan(
+  prefix: string,
   existing: readonly (KvPair & RestoreEntry)[],
-  wanted: readonly RestoreEntry[],
-): readonly RestoreChange[] {
+  wanted: readonly (RestoreEntry | PurgedKeys)[],
+): RestorePlan {
+  const purged = wanted.filter((row) => "recurse" in row);
   const unmatched = new Map(existing.map((entry) => [identifyKey(entry), entry]));
   const changes: RestoreChange[] = [];
   const add = (action: RestoreChange["action"], entry: RestoreEntry, current?: KvPair): number =>
     changes.push({ action, key: entry.key, entry, current, isLocked: Boolean(current?.session) });
-  for (const entry of wanted) {
+  for (const entry of wanted.filter((row) => "value" in row)) {
     const id = identifyKey(entry);
     const current = unmatched.get(id);
     unmatched.delete(id);
     if (current === undefined) add("create", entry);
     else if (!isSameContent(current, entry)) add("update", entry, current);
   }
-  for (const current of unmatched.values()) add("delete", current, current);
-  return changes.sort((a, b) => (a.key < b.key ? -1 : 1));
+  for (const current of unmatched.values())
+    if (!purged.some((keys) => includesEntry(keys, current))) add("delete", current, current);
+  return { prefix, changes: changes.sort((a, b) => (a.key < b.key ? -1 : 1)), purged };
+}
+
+function includesEntry({ keyBytes, recurse }: PurgedKeys, entry: RestoreEntry): boolean {
+  const name = entry.keyBytes ?? Buffer.from(entry.key);
+  return keyBytes.equals(recurse ? name.subarray(0, keyBytes.length) : name);
 }
 
 /** Yields the bodies of the requests that apply changes. */

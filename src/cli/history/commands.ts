@@ -29,20 +29,22 @@ export const kvHistoryCommand: Command = {
   ],
   run: (flags, terminal) =>
     withHistory(flags, terminal, async (history, key) => {
-      const isDirectory = key === "" || key.endsWith("/");
-      const recurse = flags.has("recurse") ? flags.bool("recurse") : isDirectory;
-      const versions = await history.versions(key, {
-        recurse,
-        limit: flags.int("limit", DEFAULT_LIMIT),
-      });
+      const limit = flags.int("limit", DEFAULT_LIMIT);
+      const query = { recurse: isPrefix(key, flags), limit: limit > 0 ? limit + 1 : limit };
+      const found = await history.versions(key, query);
+      const versions = found.slice(0, limit || undefined);
       const header = ["Index", "Time", "Action", "Writer", "Key", "Value"];
       if (wantsJson(flags)) printJson(versions.map(toJson), terminal);
       else terminal.print(formatColumns([header, ...versions.map(toRow)]));
-      if (!versions.some(({ action }) => action === "start" || action === "purge"))
+      if (found.length > versions.length)
         terminal.error("Older rows are not shown. Use -limit=0 for all");
       return 0;
     }),
 };
+
+function isPrefix(key: string, flags: FlagSet): boolean {
+  return flags.has("recurse") ? flags.bool("recurse") : key === "" || key.endsWith("/");
+}
 
 function toRow({ index, time, action, writer, key, value, count }: KeyVersion): string[] {
   const deleted = count === undefined ? "" : `(${formatKeyCount(count)})`;
@@ -108,13 +110,15 @@ function printRules(flags: FlagSet, terminal: Terminal): Promise<number> {
 }
 
 export const kvPurgeHistoryCommand: Command = {
-  usage: "kv purge-history [options] PREFIX",
-  help: "Deletes the earlier versions of all keys with the prefix, and the recent history of all other keys. Current values stay, so overwrite or delete a leaked secret first.",
+  usage: "kv purge-history [options] KEY_OR_PREFIX",
+  help: "Deletes the earlier versions of a key. A name that ends in / is a prefix. Current values stay, so overwrite or delete a leaked secret first.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [{ name: "recurse", kind: "bool", help: "Purges all keys with this prefix." }],
   run: (flags, terminal) =>
-    withHistory(flags, terminal, async (history, prefix) => {
-      await history.purge(prefix);
-      terminal.print(`Success! Purged the history of keys with prefix: ${prefix || "/"}`);
+    withHistory(flags, terminal, async (history, key) => {
+      const recurse = isPrefix(key, flags);
+      await history.purge(key, { recurse });
+      terminal.print(`Success! Purged the history of ${recurse ? "prefix" : "key"}: ${key || "/"}`);
       return 0;
     }),
 };

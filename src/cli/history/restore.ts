@@ -15,7 +15,7 @@ const CONTEXT_LENGTH = 20;
 
 export const kvRestoreCommand: Command = {
   usage: "kv restore [options] PREFIX",
-  help: "Returns the keys with the prefix to an earlier state. Shows the difference and asks first. Locks are not restored. Keys that are locked now, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv restore -at=10m config/\n    $ kvorum kv restore -snapshot=backup.snap config/",
+  help: "Returns the keys with the prefix to an earlier state. Shows the difference and asks first. Locks are not restored. Keys that are locked now, whose history was purged, or that change after the difference was shown, stay as they are, and the exit code is then 2:\n\n    $ kvorum kv restore -at=10m config/\n    $ kvorum kv restore -snapshot=backup.snap config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     { name: "at", kind: "string", help: "An index, an RFC 3339 time, or an age such as 10m." },
@@ -39,7 +39,12 @@ export const kvRestoreCommand: Command = {
       }
       const plan = await history.planRestore(prefix, target);
       printDifference(plan, flags, terminal);
-      if (flags.bool("dry-run") || plan.changes.length === 0) return 0;
+      for (const { keyBytes, recurse } of plan.purged) {
+        const name = escapeToSingleLine(`${recurse ? "keys under " : ""}${keyBytes}`);
+        terminal.error(`Skipped, because the history was purged: ${name}`);
+      }
+      if (flags.bool("dry-run") || plan.changes.length === 0)
+        return plan.purged.length === 0 ? 0 : 2;
       if (!flags.bool("yes") && !(await confirm("Restore these keys?")))
         return failCommand(terminal, "Nothing was restored. To restore without asking, add -yes");
       return applyPlan(history, plan, terminal);
@@ -56,8 +61,9 @@ async function applyPlan(
     for (const key of conflicts)
       terminal.error(`Skipped, because it is locked or has changed: ${escapeToSingleLine(key)}`);
     const summary = `Restored ${formatKeyCount(restored)} under: ${plan.prefix || "/"}`;
-    terminal.print(conflicts.length === 0 ? `Success! ${summary}` : summary);
-    return conflicts.length === 0 ? 0 : 2;
+    const isComplete = conflicts.length === 0 && plan.purged.length === 0;
+    terminal.print(isComplete ? `Success! ${summary}` : summary);
+    return isComplete ? 0 : 2;
   } catch (error) {
     const exitCode = reportCommandError(error, "Error! The restore is incomplete", terminal);
     // The plan may by now be the only copy of the remaining keys.

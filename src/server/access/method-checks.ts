@@ -80,12 +80,12 @@ const readsHistory = {
       : requirePermission(requester.authorizer.allows("key", key, "read")),
 };
 /** Write access to keys must not be enough to erase the record of who wrote them. */
-const managesHistory = {
-  authorize: ({ authorizer }: AuthorizationContext, { prefix }: { readonly prefix: string }) =>
-    requirePermission(
-      authorizer.allowsGlobal("operator", "write") && authorizer.allowsWriteUnder(prefix),
-    ),
-};
+function authorizeHistoryChange({ authorizer }: AuthorizationContext, keys: KeySelection): void {
+  const canWrite = keys.recurse
+    ? authorizer.allowsWriteUnder(keys.key)
+    : authorizer.allows("key", keys.key, "write");
+  requirePermission(canWrite && authorizer.allowsGlobal("operator", "write"));
+}
 
 /**
  * The ACL checks and response filter of each RPC method. The type requires an entry for every
@@ -352,8 +352,10 @@ export const METHOD_ACL_CHECKS: { readonly [M in MethodName]: MethodAclChecks<M>
       requirePermission(authorizer.allowsWriteUnder(prefix)),
   },
   "History.Rules": operatorRead,
-  "History.Retain": managesHistory,
-  "History.Purge": managesHistory,
+  "History.Retain": {
+    authorize: (caller, { prefix: key }) => authorizeHistoryChange(caller, { key, recurse: true }),
+  },
+  "History.Purge": { authorize: authorizeHistoryChange },
   "Notify.List": operatorRead,
   "Notify.SetReceiver": operatorWrite,
   "Notify.DeleteReceiver": operatorWrite,

@@ -143,9 +143,10 @@ function selectKeys(prefix: ByteString, authorizer: Authorizer): ChangeSelector 
   };
   return (change) => {
     if (change.kind === "tree") return selectTree(change);
-    if (change.kind !== "key") return undefined;
+    if (change.kind !== "key" && change.kind !== "erased") return undefined;
+    if (!change.key.startsWith(prefix) || !canRead(change.key)) return undefined;
+    if (change.kind !== "key") return "relist";
     const { key, after } = change;
-    if (!key.startsWith(prefix) || !canRead(key)) return undefined;
     return after === undefined ? { op: "delete-key", key } : { op: "set", row: after };
   };
 }

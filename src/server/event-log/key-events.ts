@@ -36,7 +36,8 @@ export class KeyEventIndex {
     for (let at = this.#end - 1; at >= this.#start; at--) {
       const slot = at % MAX_JOURNAL_BUFFER_EVENTS;
       const position = this.#positions[slot] ?? 0;
-      const change = this.#log.get(position) as KeyChange | TreeChange;
+      const change = this.#log.get(position);
+      if (change.kind !== "key" && change.kind !== "tree") continue;
       const what = toPayload(change, this.#log.getIndex(position));
       yield { id: this.#ids[slot] ?? 0, at: this.#times[slot] ?? 0, what };
     }

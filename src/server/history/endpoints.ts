@@ -1,7 +1,7 @@
 import { formatGoJsonTime, TimeSlicer } from "../../lib/platform/index.ts";
 import { type ByteString, bytesToByteString } from "../../lib/util/byte-string.ts";
 import { quoteGoBytes } from "../../lib/util/encoding/go-quote.ts";
-import { BadRequestError } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import {
   acceptsPages,
   DATA_WRITE,
@@ -39,26 +39,31 @@ export function listEntries(
   deps: ReadDeps,
   request: MethodRequest<"History.Entries">,
 ): Promise<MethodResponse<"History.Entries">> {
-  const { at } = request;
-  return readPast(deps, request, (past) => past.listEntries(at && resolvePoint(deps.context, at)));
+  return readPast(deps, request, function* (past, isVisible) {
+    const entries = yield* past.listEntries(request.at && resolvePoint(deps.context, request.at));
+    // An unreadable prefix may contain readable keys, so only its name is hidden.
+    const purged = past.purged.map((row) =>
+      isVisible(row.key) ? row : { ...row, key: request.key },
+    );
+    if (purged[0] === undefined || request.partial) return [...purged, ...entries];
+    const problem = `The history of ${quoteGoBytes(purged[0].key)} was purged after that point`;
+    throw new KvorumError("conflict", `${problem}. Other keys can still be read or restored`);
+  });
 }
 
 async function readPast<Row>(
   { context, streams }: ReadDeps,
   request: MethodRequest<"History.Versions" | "History.Entries">,
-  read: (past: PastKeys) => Generator<void, readonly Row[]>,
+  read: (past: PastKeys, isVisible: (key: string) => boolean) => Generator<void, readonly Row[]>,
 ): Promise<HistoryRows<Row>> {
   const { raft, state, access, settings, platform } = context;
   await raft.readBarrier();
   const authorizer = access.tokens.authorizer(request.options.token);
-  const past = new PastKeys(state, {
-    key: request.key,
-    recurse: request.recurse,
-    isVisible: (key) => authorizer.allows("key", key, "read"),
-    showsRecentValues: settings.journalValues !== false,
-  });
+  const isVisible = (key: string): boolean => authorizer.allows("key", key, "read");
+  const showsRecentValues = settings.journalValues !== false;
+  const past = new PastKeys(state, { ...request, isVisible, showsRecentValues });
   const slicer = new TimeSlicer(platform.clock, { kind: "rpc", name: "History" });
-  const rows = await slicer.drive(read(past), "history");
+  const rows = await slicer.drive(read(past, isVisible), "history");
   const pages = splitBySize(rows);
   const value: readonly Row[] = pages.next().value;
   if (value.length === rows.length || !acceptsPages(request)) return { value: rows };
@@ -145,9 +150,7 @@ export async function setRule(
 
 export async function purge(
   context: ServerContext,
-  { prefix, options }: MethodRequest<"History.Purge">,
+  { options, ...body }: MethodRequest<"History.Purge">,
 ): Promise<void> {
-  unwrapWriteOutcome(
-    await propose(context, "history.purge", { prefix }, NEUTRAL_WRITE, options.token),
-  );
+  unwrapWriteOutcome(await propose(context, "history.purge", body, NEUTRAL_WRITE, options.token));
 }

@@ -4,6 +4,7 @@ import { CowTree } from "../../lib/util/collections/cow-tree.ts";
 import { quoteGoBytes } from "../../lib/util/encoding/go-quote.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { KeyEvent, KeySelection, KeyVersion, KvEntry } from "../../model/index.ts";
+import { selectsKey } from "../../model/index.ts";
 import { openUndoLog, type StateStore, type UndoRecord } from "../state/index.ts";
 
 export interface PastKeysOptions extends KeySelection {
@@ -20,6 +21,8 @@ export class PastKeys {
   readonly #keys: CowTree<KvEntry>;
   readonly #records: Iterable<UndoRecord>;
   readonly #showsValues: boolean;
+  /** The purges that the read has passed. Its result omits their keys. */
+  readonly purged: KeySelection[] = [];
 
   constructor(state: StateStore, options: PastKeysOptions) {
     const { records, isDurable } = openUndoLog(state, options, !options.showsRecentValues);
@@ -35,23 +38,25 @@ export class PastKeys {
     for (const record of this.#records) {
       const { index, timeMs, writer, action, key } = record;
       const event = { index, timeMs, writer, action, key };
-      const isSelected = this.#isSelected(key);
-      const entry = isSelected && this.#showsValues ? this.#keys.get(key) : undefined;
-      const count = isStart(record) ? 0 : yield* this.#undo(record);
+      const isStart = this.#isStart(record);
+      const shownKey = isStart ? this.#options.key : key;
+      const isSelected = this.#isSelected(shownKey, action === "purge-tree" && !isStart);
+      const entry = isSelected && this.#showsValues ? this.#keys.get(shownKey) : undefined;
+      const count = isStart ? 0 : yield* this.#undo(record);
       if (action === "delete-tree") addTreeDeletion(versions, event, count);
-      else if (isSelected || isStart(record)) versions.push({ ...event, entry });
-      if (versions.length > limit) break;
+      else if (isSelected || isStart) versions.push({ ...event, entry });
+      if (isStart || versions.length > limit) break;
     }
     return versions.slice(0, limit);
   }
 
-  /** Returns the entries as of a point. Throws an error with code `conflict` if it is too old. */
+  /** Returns the entries as of a point, except purged ones. Throws `conflict` if it is too old. */
   *listEntries(point: AbsolutePoint | undefined): Generator<void, readonly KvEntry[]> {
     if (point !== undefined) yield* this.#rewind(point);
     const entries: KvEntry[] = [];
     for (const [key, entry] of this.#keys.entries(this.#options.key)) {
-      if (!this.#matches(key)) break;
-      if (this.#options.isVisible(key)) entries.push(entry);
+      if (!selectsKey(this.#options, key)) break;
+      if (this.#isSelected(key)) entries.push(entry);
       yield;
     }
     return entries;
@@ -69,7 +74,7 @@ export class PastKeys {
       const isReached =
         "index" in point ? record.index <= point.index : hasTime && record.timeMs <= point.timeMs;
       if (isReached) return;
-      if (isStart(record)) throw createTooOldError(record);
+      if (this.#isStart(record)) throw createTooOldError(record);
       if ("timeMs" in point && !hasTime)
         throw new KvorumError(
           "conflict",
@@ -82,7 +87,10 @@ export class PastKeys {
 
   /** Undoes a change of the selected keys, and returns the number of entries that it put back. */
   *#undo({ action, key, before }: UndoRecord): Generator<void, number> {
-    if (action !== "delete-tree" && this.#matches(key)) this.#keys.delete(key);
+    if (action === "purge" && this.#isSelected(key)) this.purged.push({ key, recurse: false });
+    if (action === "purge-tree" && this.#isKnown(key, true))
+      this.purged.push({ key, recurse: true });
+    if (action !== "delete-tree" && this.#isKnown(key)) this.#keys.delete(key);
     let count = 0;
     for (const entry of before) {
       yield;
@@ -94,17 +102,20 @@ export class PastKeys {
     return count;
   }
 
-  #matches(key: string): boolean {
-    return this.#options.recurse ? key.startsWith(this.#options.key) : key === this.#options.key;
+  #isKnown(key: string, isPrefix = false): boolean {
+    if (!selectsKey(this.#options, key)) return false;
+    return !this.purged.some((purge) => selectsKey(purge, key, isPrefix));
   }
 
-  #isSelected(key: string): boolean {
-    return this.#matches(key) && this.#options.isVisible(key);
+  #isSelected(key: string, isPrefix = false): boolean {
+    return this.#isKnown(key, isPrefix) && this.#options.isVisible(key);
   }
-}
 
-function isStart({ action }: KeyEvent): boolean {
-  return action === "start" || action === "purge";
+  /** Returns whether all selected keys are unknown before an event. */
+  #isStart({ action, key }: KeyEvent): boolean {
+    if (action === "purge") return !this.#options.recurse && key === this.#options.key;
+    return action === "start" || (action === "purge-tree" && this.#options.key.startsWith(key));
+  }
 }
 
 /** Adds a deletion of `count` keys, or extends the last version if that is the same deletion. */
@@ -119,7 +130,7 @@ function addTreeDeletion(versions: KeyVersion[], event: KeyEvent, count: number)
 
 function createTooOldError({ action, key, index, timeMs }: KeyEvent): KvorumError {
   const time = timeMs === 0 ? "" : ` (${formatGoJsonTime(timeMs)})`;
-  const reason = action === "purge" ? ", because of a purge" : "";
+  const reason = action === "start" ? "" : ", because of a purge";
   return new KvorumError(
     "conflict",
     `The history of ${quoteGoBytes(key)} reaches back only to index ${index}${time}${reason}`,

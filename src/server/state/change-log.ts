@@ -2,7 +2,13 @@ import { assert } from "../../lib/util/assert.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import type { FrozenTree } from "../../lib/util/collections/cow-tree.ts";
 import { Listeners } from "../../lib/util/listeners.ts";
-import type { InstanceWithChecks, KvEntry, ServiceInstance } from "../../model/index.ts";
+import type {
+  InstanceWithChecks,
+  KeySelection,
+  KvEntry,
+  ServiceInstance,
+} from "../../model/index.ts";
+import { selectsKey } from "../../model/index.ts";
 import { MAX_CHANGE_LOG_BYTES, MAX_CHANGE_LOG_LENGTH } from "./limits.ts";
 import type { WriteStamp } from "./write-stamp.ts";
 
@@ -30,7 +36,12 @@ interface InstanceChange {
   readonly after: InstanceWithChecks | undefined;
 }
 
-export type Change = KeyChange | TreeChange | InstanceChange;
+/** A purge, or the remainder of a key's change that a later purge has erased. */
+interface PurgeChange extends KeySelection {
+  readonly kind: "purge" | "erased";
+}
+
+export type Change = KeyChange | TreeChange | InstanceChange | PurgeChange;
 
 interface CommittedCommand {
   readonly index: number;
@@ -104,6 +115,7 @@ export class ChangeLog {
     for (let at = skipped; at < changes.length; at++) {
       if (this.#end - this.#start === MAX_CHANGE_LOG_LENGTH) this.#dropOldest();
       const change = changes[at] as Change;
+      if (change.kind === "purge") this.#erase(change);
       const isPlain = change.kind === "key" && change.cause === undefined;
       const slot = this.#end++ % MAX_CHANGE_LOG_LENGTH;
       this.#indexes[slot] = index;
@@ -167,6 +179,15 @@ export class ChangeLog {
     return { kind: "key", key: ((after ?? before) as KvEntry).key, before, after };
   }
 
+  /** Erases the changes of purged keys. Deleted trees stay whole, so history must filter them. */
+  #erase(purged: KeySelection): void {
+    for (let position = this.#start; position < this.#end; position++) {
+      const change = this.get(position);
+      if (change.kind !== "key" || !selectsKey(purged, change.key)) continue;
+      this.#replace(position, { kind: "erased", key: change.key, recurse: false });
+    }
+  }
+
   #read<T>(ring: readonly T[], position: number): T {
     assert(position >= this.#start && position < this.#end, "the position is in the change log");
     return ring[position % MAX_CHANGE_LOG_LENGTH] as T;
@@ -175,9 +196,13 @@ export class ChangeLog {
   #dropOldest(): void {
     this.#floor = this.getIndex(this.#start);
     this.#floorTimeMs = this.getStamp(this.#start).timeMs;
-    const slot = this.#start++ % MAX_CHANGE_LOG_LENGTH;
+    this.#replace(this.#start++, undefined);
+  }
+
+  #replace(position: number, change: Change | undefined): void {
+    const slot = position % MAX_CHANGE_LOG_LENGTH;
     this.#before[slot] = undefined;
     this.#after[slot] = undefined;
-    this.#others[slot] = undefined;
+    this.#others[slot] = change;
   }
 }

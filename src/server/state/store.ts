@@ -477,7 +477,6 @@ export class StateStore implements TableReadContext {
 
   #commit(tx: WriteTx): void {
     tx.commit(this.hub);
-    if (tx.clearsChangeLog) this.changes.restartAt(tx.index, tx.stamp.timeMs);
     if (tx.changes.length === 0) return;
     this.changes.append(tx, this.#commandBytes);
     if (this.changes.progressIndex === tx.index) this.hub.changedTopic(WATCH_TOPICS.changeLog);

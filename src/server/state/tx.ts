@@ -28,7 +28,6 @@ export class WriteTx {
   /** The entries that this command adds to the change log. */
   readonly changes: Change[] = [];
   touchedInstances: Map<string, ServiceInstance> | undefined;
-  clearsChangeLog = false;
   readonly #topics = new Set<string>();
   #deferred: Steps[] | undefined;
   /** Identifies the scans of a node's services that this command need not repeat. */

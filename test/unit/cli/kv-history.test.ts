@@ -167,6 +167,32 @@ describe("history and undo [slow]", () => {
     assert.ok(!(await readAll()).includes(btoa("hunter2")));
   });
 
+  it("lists and restores the other keys after a purge, and names the purged ones", async () => {
+    const names = ["flags/api", "flags/api_url", "flags/dir/x"];
+    let index = 0;
+    for (const name of names) index = await put(name, "old");
+    for (const name of names) await put(name, "new");
+    for (const name of ["flags/api", "flags/dir/"]) await print(`kv purge-history ${name}`);
+    assert.match(await print("kv history flags/"), /purge +\S+ +flags\/api .*api_url +"old"/s);
+    await assert.rejects(client.history.list("flags/", index), { status: 409 });
+    await assert.rejects(client.history.get("flags/api", index), { status: 409 });
+    assert.equal(await print(`kv get -at=${index} flags/api_url`), "old\n");
+    const { code, err } = await run(`kv restore -at=${index} -yes flags/`);
+    assert.match(err, /purged: keys under flags\/dir\/\n.*purged: flags\/api\n/);
+    assert.equal(code, 2);
+    const { value: pairs } = await client.kv.list("flags/");
+    assert.equal(pairs.map(({ value }) => value).join(), "new,old,new");
+  });
+
+  it("accepts an age in days and a time with a space", async () => {
+    // Such a point precedes either the key or the history.
+    for (const at of ["1d", "1d12h", "2026-01-02 03:04:05+00:00"])
+      await client.history.get("ready", at).then(
+        (pair) => assert.equal(pair, undefined),
+        (error: unknown) => assert.match(String(error), /reaches back only/),
+      );
+  });
+
   it("bounds durable history by the quota, by size and by age, and refuses no write", async () => {
     const waitForSize = (maxBytes: number) =>
       until(`history fits ${maxBytes} bytes`, async () =>
@@ -187,7 +213,7 @@ describe("history and undo [slow]", () => {
   });
 
   it("refuses a point that is invalid or in the future", async () => {
-    for (const at of ["", "yesterday", "999999", "2999-01-01T00:00:00Z"])
+    for (const at of ["", "-5s", "yesterday", "999999", "2999-01-01T00:00:00Z"])
       assert.match((await run(`kv get -at=${at} ready`)).err, /Invalid point|in the future/);
   });
 

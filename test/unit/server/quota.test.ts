@@ -167,7 +167,7 @@ const AT_QUOTA: {
     refused: [{ prefix: key("a/"), limits: { maxAgeMs: 1, maxBytes: 1 } }],
   },
   "history.trim": { admitted: [{ prefix: key("a/"), upTo: 1 }] },
-  "history.purge": { admitted: [{ prefix: key("a/") }] },
+  "history.purge": { admitted: [{ key: key("a/"), recurse: true }] },
   restore: { admitted: [{ step: "begin", id: "r" }] },
   "version.raise": { admitted: [{ version: 2 }] },
 };

@@ -2,7 +2,8 @@ import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { getPrefixRangeEnd } from "../../../lib/util/collections/cow-tree.ts";
 import { quoteGoBytes } from "../../../lib/util/encoding/go-quote.ts";
 import { byteStringSchema, integerSchema, optional, record } from "../../../lib/util/schema.ts";
-import { type RetentionLimits, retentionLimitsSchema } from "../../../model/index.ts";
+import type { KeySelection, RetentionLimits } from "../../../model/index.ts";
+import { keySelectionSchema, retentionLimitsSchema, selectsKey } from "../../../model/index.ts";
 import { defineCommand, wrapVoidCommand } from "../command.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import type { Restore } from "../restore/context.ts";
@@ -10,18 +11,17 @@ import type { Steps } from "../steps.ts";
 import type { StateTables } from "../tables/tables.ts";
 import type { WriteTx } from "../tx.ts";
 import { ENTRY_COPY_COST, iterateUnder, listOverlappingRules } from "./record.ts";
-import { buildHistoryId, type HistoryRow } from "./tables.ts";
+import type { HistoryRow } from "./tables.ts";
 
 /** The leader checks every rule several times a second. */
 const MAX_RETENTION_RULES = 256;
 
-interface PurgeCommand {
+interface RetainCommand {
   readonly prefix: ByteString;
-}
-interface RetainCommand extends PurgeCommand {
   readonly limits?: RetentionLimits | undefined;
 }
-interface TrimCommand extends PurgeCommand {
+interface TrimCommand {
+  readonly prefix: ByteString;
   readonly upTo: number;
 }
 
@@ -44,10 +44,10 @@ export const HISTORY_COMMANDS = {
   "history.purge": defineCommand({
     number: 32,
     since: 7,
-    body: record<PurgeCommand>({ prefix: byteStringSchema }),
-    apply: wrapVoidCommand((tx, body: PurgeCommand) => {
-      tx.clearsChangeLog = true;
-      tx.defer(purge(tx, body));
+    body: keySelectionSchema,
+    apply: wrapVoidCommand((tx, body: KeySelection) => {
+      tx.changes.push({ kind: "purge", ...body });
+      tx.defer(purge(tx.tables, body));
     }),
   }),
 };
@@ -103,20 +103,19 @@ function* trim(tables: StateTables, { prefix, upTo }: TrimCommand): Steps {
     tables.retention.put({ ...rule, startIndex: last.index, startTimeMs: last.timeMs });
 }
 
-/** Deletes the versions under a prefix, and leaves a marker at which reads of those keys stop. */
-function* purge({ tables, index, stamp }: WriteTx, { prefix }: PurgeCommand): Steps {
+/** Deletes the durable versions of the selected keys. */
+function* purge(tables: StateTables, purged: KeySelection): Steps {
   const { history } = tables;
-  for (const rule of listOverlappingRules(tables, prefix)) {
-    if (rule.prefix.startsWith(prefix)) history.rows.deletePrefix(rule.prefix);
+  for (const rule of listOverlappingRules(tables, purged.key)) {
+    if (selectsKey(purged, rule.prefix, true)) history.rows.deletePrefix(rule.prefix);
     for (const row of iterateUnder(history.rows.freeze(), rule.prefix)) {
-      const before = row.before.filter(({ key }) => !key.startsWith(prefix));
-      const isPurged = row.key.startsWith(prefix);
+      const before = row.before.filter(({ key }) => !selectsKey(purged, key));
+      const isPrefix = row.action === "delete-tree" || row.action === "purge-tree";
+      const isPurged = selectsKey(purged, row.key, isPrefix);
       if (isPurged) history.remove(row.id);
       else if (before.length < row.before.length) history.put({ ...row, before });
       yield (isPurged ? 1 : ENTRY_COPY_COST) + row.before.length * ENTRY_COPY_COST;
     }
-    const id = buildHistoryId(rule.prefix, index, 0);
-    history.put({ id, index, ...stamp, action: "purge", key: prefix, before: [] });
   }
 }
 

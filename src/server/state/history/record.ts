@@ -1,6 +1,6 @@
 import { getPrefixRangeEnd, type TreeView } from "../../../lib/util/collections/cow-tree.ts";
 import type { KeyEvent, KvEntry, RetentionRule } from "../../../model/index.ts";
-import type { Change } from "../change-log.ts";
+import type { Change, KeyChange } from "../change-log.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "../limits.ts";
 import { measureKvEntry } from "../size.ts";
 import type { Steps } from "../steps.ts";
@@ -11,8 +11,6 @@ import { buildHistoryId, type UndoRecord } from "./tables.ts";
 
 /** Copying a reference to an entry costs about a tenth of changing a row. */
 export const ENTRY_COPY_COST = 0.1;
-
-type KeyChange = Extract<Change, { readonly kind: "key" | "tree" }>;
 
 /** Returns the rule whose prefix starts `key`. */
 export function findRule({ retention }: StateTables, key: string): RetentionRule | undefined {
@@ -35,7 +33,7 @@ export function* iterateUnder<Row>(tree: TreeView<Row>, prefix: string): Generat
 
 /** Describes how to undo a change. Of a deleted tree, it includes the entries under `prefix`. */
 export function toUndoRecord(
-  change: KeyChange,
+  change: Exclude<Change, { readonly kind: "instance" }>,
   index: number,
   { timeMs, writer }: WriteStamp,
   prefix: string,
@@ -44,11 +42,17 @@ export function toUndoRecord(
     const before = iterateUnder(change.before, prefix);
     return { index, timeMs, writer, action: "delete-tree", key: change.prefix, before };
   }
+  if (change.kind !== "key") {
+    // A read that began before a purge learns of it from the erased changes, without its writer.
+    const stamp = { timeMs, writer: change.kind === "purge" ? writer : "" };
+    const action = change.recurse ? "purge-tree" : "purge";
+    return { index, ...stamp, action, key: change.key, before: [] };
+  }
   const before = change.before === undefined ? [] : [change.before];
   return { index, timeMs, writer, action: getAction(change), key: change.key, before };
 }
 
-function getAction({ before, after, cause }: KeyChange & { kind: "key" }): KeyEvent["action"] {
+function getAction({ before, after, cause }: KeyChange): KeyEvent["action"] {
   if (cause === "expiry") return "expire";
   if (cause === "session") return after === undefined ? "session-delete" : "session-unlock";
   if (after === undefined) return "delete";
@@ -62,9 +66,9 @@ export function* recordHistory({ tables, changes, index, stamp }: WriteTx): Step
   for (const change of changes) {
     if (change.kind === "instance") continue;
     const isTree = change.kind === "tree";
-    const rules = isTree
-      ? listOverlappingRules(tables, change.prefix)
-      : [findRule(tables, change.key)];
+    const key = isTree ? change.prefix : change.key;
+    const isPrefix = isTree || (change.kind === "purge" && change.recurse);
+    const rules = isPrefix ? listOverlappingRules(tables, key) : [findRule(tables, key)];
     for (const rule of rules) {
       if (rule === undefined) continue;
       const undo = toUndoRecord(change, index, stamp, rule.prefix);

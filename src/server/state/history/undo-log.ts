@@ -6,10 +6,7 @@ import type { UndoRecord } from "./tables.ts";
 
 export interface UndoLog {
   readonly isDurable: boolean;
-  /**
-   * All changes of the selected keys, and some of other keys, newest first. The last record has the
-   * action `start` or `purge`.
-   */
+  /** All changes of the selected keys and some of others, newest first, and then a `start`. */
   readonly records: Iterable<UndoRecord>;
 }
 
@@ -27,19 +24,11 @@ export function openUndoLog(
     return { isDurable: false, records: readRecent(changes, changes.end, selection) };
   const rows = iterateUnder(tables.history.rows.freeze(), rule.prefix);
   const start = buildStart(selection, rule.startIndex, rule.startTimeMs);
-  return { isDurable: true, records: readDurable(rows, start, selection) };
+  return { isDurable: true, records: readDurable(rows, start) };
 }
 
-function* readDurable(
-  rows: Iterable<UndoRecord>,
-  start: UndoRecord,
-  { key, recurse }: KeySelection,
-): Generator<UndoRecord> {
-  for (const row of rows) {
-    if (row.action !== "purge") yield row;
-    else if (key.startsWith(row.key) || (recurse && row.key.startsWith(key)))
-      return yield { ...row, key };
-  }
+function* readDurable(rows: Iterable<UndoRecord>, start: UndoRecord): Generator<UndoRecord> {
+  yield* rows;
   yield start;
 }
 

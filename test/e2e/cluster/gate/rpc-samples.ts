@@ -172,7 +172,12 @@ export function buildRpcSample(
       durationMs: 0,
       spec: { type: "webhook", url: "", delayMs: 0, severity: "warning", uiUrl: "" },
     }),
-    ...(method.startsWith("History") && { recurse: false, at: undefined, writes: [] }),
+    ...(method.startsWith("History") && {
+      recurse: false,
+      partial: false,
+      at: undefined,
+      writes: [],
+    }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Internal.Overview" && { service: "", workloads: true }),

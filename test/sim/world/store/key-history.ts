@@ -79,6 +79,11 @@ async function checkUndo(api: Api): Promise<void> {
   assert.deepEqual(await api.put("kv-history/restore/undo/", writes), { Conflicts: ["undo/b"] });
   const values = ["old", "new"].map((value) => Buffer.from(value).toString("base64"));
   await api.expect("kv/undo/?recurse", "*.Value", values);
-  await api.delete("kv-history/versions/undo/");
+  await api.delete("kv-history/versions/undo/a");
   await api.expectStatus(409, "GET", past);
+  const purged = { PurgedBase64: btoa("undo/a"), Recurse: false };
+  assert.deepEqual(await api.get(`${past}&partial`), [purged, entries[1]]);
+  await api.expect("kv-history/versions/undo/a", "*.Action", ["purge"]);
+  await api.delete(versions);
+  await api.expectStatus(409, "GET", `${past}&partial`);
 }

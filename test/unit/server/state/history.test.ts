@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { KvWriteOp } from "../../../../src/model/index.ts";
+import type { KvWriteOp, MethodRequest } from "../../../../src/model/index.ts";
+import { readChanges } from "../../../../src/server/endpoints/changes.ts";
 import { type AbsolutePoint, PastKeys } from "../../../../src/server/history/past-keys.ts";
 import { encodeCommand, getEntryLogVersion } from "../../../../src/server/state/index.ts";
 import { NO_STAMP, readStamp } from "../../../../src/server/state/write-stamp.ts";
@@ -103,7 +104,7 @@ describe("the history of keys", () => {
     for (const value of ["1", "2", "3"]) harness.set("a", value);
     const reading = open(harness, "a").listEntries({ index: 1 });
     reading.next();
-    harness.run("history.purge", { prefix: key("a") });
+    harness.store.changes.restartAt(4);
     assert.throws(() => finish(reading), /reaches back only to index 4/);
   });
 
@@ -130,15 +131,62 @@ describe("the history of keys", () => {
     for (let at = 0; at < 3_000; at++) harness.set(`a/b/${at}`);
     const { index } = harness;
     harness.write({ verb: "delete-tree", prefix: key("") });
-    const purge = encodeCommand({ type: "history.purge", body: { prefix: key("a/secret") } });
+    const body = { key: key("a/secret"), recurse: false };
+    const purge = encodeCommand({ type: "history.purge", body });
     harness.store.applyPart(++harness.index, purge);
     assert.ok(harness.store.isApplying);
     harness.store.apply(harness.index, purge);
     assert.ok(!Buffer.concat([...harness.store.snapshot().chunks()]).includes("hunter2"));
-    for (const prefix of ["", "a/", "a/secret"])
-      assert.throws(() => listAt(harness, prefix, { index }), /reaches back only/);
-    assert.equal(listAt(harness, "a/b/", { index }).length, 3_000);
+    assert.equal(listAt(harness, "a/", { index }).length, 3_000);
     assert.equal(listVersions(harness, "a/b/")[0]?.count, 3_000);
+  });
+
+  it("reports a key that is purged while a read runs", () => {
+    const harness = new StoreHarness();
+    for (const value of ["1", "2", "3"]) harness.set("a", value);
+    const past = open(harness, "");
+    const purged = { key: key("a"), recurse: false };
+    harness.run("history.purge", purged);
+    assert.deepEqual(finish(past.listEntries({ index: 1 })), []);
+    assert.deepEqual(past.purged, [purged]);
+  });
+
+  for (const modes of [[false], [true], [true, false], [false, true]])
+    it(`purges only the selected keys, with recurse ${modes.join(" and then ")}`, async () => {
+      const harness = createDurable();
+      for (const name of ["a/1", "a/x2"]) harness.set(name, "kept");
+      harness.set("a/x", "hunter2");
+      const { index } = harness;
+      harness.write({ verb: "delete-tree", prefix: key("a/x") });
+      for (const recurse of modes) harness.run("history.purge", { key: key("a/x"), recurse });
+      const reloaded = await reload(harness);
+      for (const each of [harness, reloaded]) {
+        const past = open(each, "a/");
+        const keys = finish(past.listEntries({ index })).map((entry) => entry.key);
+        assert.deepEqual(keys, modes.includes(true) ? ["a/1"] : ["a/1", "a/x2"]);
+        assert.equal(past.purged.at(-1)?.recurse, modes.includes(true));
+      }
+      const [recent, durable] = [harness, reloaded].map((each) =>
+        listVersions(each, "a/").slice(0, -1),
+      );
+      assert.deepEqual(recent, durable);
+      assert.ok(!Buffer.concat([...harness.store.snapshot().chunks()]).includes("hunter2"));
+    });
+
+  it("resets only the streams that would replay a purged change", () => {
+    const harness = createDurable();
+    for (const name of ["a/secret", "a/other"]) harness.set(name, "1");
+    harness.run("history.purge", { key: key("a/secret"), recurse: false });
+    const resume = (prefix: string, after: number): string | number => {
+      const request = {
+        subject: { kind: "kv", prefix },
+        after,
+        options: {},
+      } as MethodRequest<"Changes.Read">;
+      const { value } = readChanges(harness.store, request, undefined, undefined);
+      return value.reset ?? value.events.length;
+    };
+    assert.deepEqual([resume("a/", 1), resume("a/", 2), resume("a/o", 1)], ["too-old", 1, 1]);
   });
 
   it("starts after the last trimmed change, and does not count toward the quota", async () => {

@@ -64,7 +64,7 @@ export const keyHistoryRoutes: readonly Route[] = [
     parameters: [...SELECTION, queryParam("limit", "integer", "Maximum number of rows")],
     body: NO_BODY,
     responses: {
-      200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags or Count. A complete list ends with the Action `start` or `purge`",
+      200: "Rows with Index, Time, Writer, Action, Key, and Value and Flags or Count. A complete list ends with the Action `start`, or with a `purge` or `purge-tree` of all selected keys",
     },
     async handle(call, context) {
       const request = { ...parseSelection(call), limit: parseLimitParam(call) };
@@ -75,12 +75,12 @@ export const keyHistoryRoutes: readonly Route[] = [
   {
     method: "DELETE",
     path: "/v1/kv-history/versions/*key",
-    description: "Purge the durable history of a prefix, and all recent history",
-    parameters: PREFIX,
+    description: "Purge the history of a key or prefix",
+    parameters: SELECTION,
     body: NO_BODY,
     responses: { 200: "`true`" },
     async handle(call, context) {
-      await callLeader(call, context, "History.Purge", { prefix: call.rest });
+      await callLeader(call, context, "History.Purge", parseSelection(call));
       return TRUE_RESPONSE;
     },
   },
@@ -91,15 +91,17 @@ export const keyHistoryRoutes: readonly Route[] = [
     parameters: [
       ...SELECTION,
       queryParam("at", "text", "An index, an RFC 3339 time, an age such as `10m`, or `now`"),
+      queryParam("partial", "presence", "Name purged keys in rows with PurgedBase64 and Recurse"),
     ],
     body: NO_BODY,
     responses: {
       200: "A list of entries, which may be empty. An expiring key also has ExpiresAfterMs, and one that is not UTF-8 has KeyBase64",
       400: "`at` is missing, invalid or in the future",
-      409: "The history does not reach back that far",
+      409: "The history does not reach back that far, or without `partial`, a key was purged since",
     },
     async handle(call, context) {
-      const request = { ...parseSelection(call), at: parsePoint(call.query.get("at")) };
+      const at = parsePoint(call.query.get("at"));
+      const request = { ...parseSelection(call), at, partial: call.query.has("partial") };
       const rows = await callLeader(call, context, "History.Entries", request);
       return respondWithList(context, rows, { writeRow: writeEntry }, []);
     },
@@ -219,10 +221,12 @@ function parseSelection({ rest: key, query }: HttpApiRequest): KeySelection {
 function parsePoint(text: string): HistoryPoint | undefined {
   if (text.toLowerCase() === "now") return undefined;
   if (/^\d{1,15}$/.test(text)) return { kind: "index", value: Number(text) };
-  const timeMs = parseRfc3339Time(text.toUpperCase());
+  const timeMs = parseRfc3339Time(text.toUpperCase().replace(" ", "T"));
   if (timeMs !== undefined) return { kind: "time", value: timeMs };
   const problem = `Invalid point "${text}": expected an index, a time such as 2026-11-20T10:48:30Z, or an age such as 10m`;
-  return { kind: "age", value: Math.round(Math.abs(parseDurationParamMs(text, problem))) };
+  if (text.startsWith("-")) throw new BadRequestError(problem);
+  const age = text.replace(/^([\d.]+)d/, (_, days: string) => `${Number(days) * 24}h`);
+  return { kind: "age", value: Math.round(parseDurationParamMs(age, problem)) };
 }
 
 function parseLimits({ query }: HttpApiRequest): RetentionLimits {
@@ -268,7 +272,9 @@ function decodeWrites(body: JsonValue): readonly KvWriteOp[] {
   }
 }
 
-function writeEntry(entry: KvEntry): string {
+function writeEntry(entry: KvEntry | KeySelection): string {
+  if ("recurse" in entry)
+    return writeJson({ PurgedBase64: byteStringToBase64(entry.key), Recurse: entry.recurse });
   const { key, expiresAfterMs } = entry;
   const isUtf8 = utf8ToByteString(byteStringToUtf8(key)) === key;
   const exactKey = isUtf8 ? "" : `,"KeyBase64":"${byteStringToBase64(key)}"`;

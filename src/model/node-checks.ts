@@ -9,8 +9,24 @@ export const EXTERNAL_NODE_META: Readonly<Record<string, string>> = { "external-
 /** The gossip tag of an agent that runs its share of the external checks. */
 export const EXTERNAL_CHECKER_TAG = "ext_checks";
 
+/** The gossip tag with the accessor ID of an enabled agent's token, which is empty without ACLs. */
+export const EXTERNAL_ACCESSOR_TAG = "ext_accessor";
+
+/** Returns the key by which a check is assigned to an agent. */
+export function getCheckKey({ node, checkId }: Check): string {
+  return JSON.stringify([node, checkId]);
+}
+
 /** Reports whether agents run this check if its node is external. */
 export function isHttpOrTcpCheck({ definition }: Check): boolean {
   if (typeof definition !== "object" || definition === null) return false;
   return "HTTP" in definition || "TCP" in definition;
+}
+
+/** Returns an agent's rendezvous hash for a check. The agent with the highest one runs the check. */
+export function rankAgent(name: string, check: Check): number {
+  let hash = 0;
+  for (const character of `${name}${getCheckKey(check)}`)
+    hash = Math.imul(hash ^ (hash >>> 15) ^ character.charCodeAt(0), 0x9e3779b1);
+  return hash;
 }

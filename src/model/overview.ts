@@ -192,6 +192,8 @@ export interface OverviewNode {
   readonly Server: boolean;
   /** Servers never send `unchecked`, which the UI of an older agent cannot show. The route sets it. */
   readonly Status: "ready" | "down" | "draining" | "paused" | "unchecked";
+  /** The service ID of each external check that no agent runs, or "" for a check of the node. */
+  readonly UncheckedServices?: readonly string[];
   readonly Condition: NodeCondition;
   readonly Capacity: OverviewResources;
   readonly Reserved: OverviewResources;

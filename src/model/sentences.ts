@@ -102,6 +102,8 @@ export const COMPOSED_SENTENCES = {
   "node-state-active": "The node is ready and takes tasks",
   "node-tasks": ["{n} task is here", "{n} tasks are here"],
   "capability-missing": "{what} are unavailable ({text})",
+  "fix-check-not-run":
+    "No agent runs this check, so its status may be wrong. Set enable_external_checks on a running agent, and give each such agent a token (external_checks, or else agent) that may read the node and write the check's service or node",
   "fix-unchecked":
     "Nothing checks this node. It needs the metadata external-node=true, an HTTP or TCP check, and an agent with enable_external_checks whose token may write that check",
   "fix-no-leader":

@@ -19,4 +19,6 @@ export interface Member {
   readonly bootstrap: boolean;
   /** Set while the member runs its share of the external checks. */
   readonly runsExternalChecks?: true;
+  /** The token with which the member follows the external checks, if it does. */
+  readonly checkAccessorId?: string | undefined;
 }

@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import type { GossipService } from "../../cluster/gossip/index.ts";
 import { type Logger, RecurringTask, TimeSlicer } from "../../lib/platform/index.ts";
 import { crashOnBug } from "../../lib/util/assert.ts";
@@ -7,17 +6,20 @@ import { getErrorMessage } from "../../lib/util/errors.ts";
 import {
   type Check,
   DEFAULT_READ_OPTIONS,
+  EXTERNAL_ACCESSOR_TAG,
   EXTERNAL_CHECKER_TAG,
   EXTERNAL_NODE_META,
+  getCheckKey,
   isHttpOrTcpCheck,
+  rankAgent,
 } from "../../model/index.ts";
 import { ExternalCheck, type ExternalCheckOptions } from "./check.ts";
 
 /** Limits the load on the leader, because a change of any check ends the blocking query. */
 const READ_PAUSE_MS = 1_000;
 const RETRY_DELAY_MS = 3_000;
-/** Also the time until a change of the token's permissions is noticed. */
-const READ_WAIT_MS = 30_000;
+/** Also the time until a change of the token or its permissions is noticed. */
+const READ_WAIT_MS = 3_000;
 /** How long the other agents cover this one's share after it has failed to write a result. */
 const WITHDRAWAL_MS = 60_000;
 const WRITE_SLOTS = { count: 32, maxWaitMs: 10_000 };
@@ -26,6 +28,7 @@ interface ExternalCheckerOptions extends Omit<ExternalCheckOptions, "writeSlots"
   readonly nodeName: string;
   readonly lan: GossipService | undefined;
   readonly logger: Logger;
+  readonly hasAcls: boolean;
 }
 
 /** Runs this agent's share of the checks of external nodes. */
@@ -38,6 +41,7 @@ export class ExternalChecker implements Disposable {
   #rows: readonly Check[] = [];
   /** The index of `#rows`, or 0 if the last read failed. */
   #index = 0;
+  #accessorId = "";
   #withdrawnUntil = 0;
   #cancelRead: (() => void) | undefined;
   #isStopped = false;
@@ -76,6 +80,11 @@ export class ExternalChecker implements Disposable {
   }
 
   async #read(): Promise<void> {
+    if (this.#options.hasAcls) {
+      const self = { datacenter: "", options: DEFAULT_READ_OPTIONS };
+      this.#accessorId = (await this.#options.backend.call("Acl.Resolve", self)).value.accessorId;
+      if (this.#isStopped) return;
+    }
     const options = { ...DEFAULT_READ_OPTIONS, minIndex: this.#index, maxWaitMs: READ_WAIT_MS };
     const request = { state: "any", nodeMeta: EXTERNAL_NODE_META, near: "", options };
     const { value, meta } = await this.#options.backend.call("Health.State", request, (cancel) => {
@@ -98,9 +107,9 @@ export class ExternalChecker implements Disposable {
     for (const row of this.#rows) {
       yield;
       if (this.#isStopped) return;
-      const key = JSON.stringify([row.node, row.checkId]);
-      const ownRank = rankAgent(nodeName, key);
-      if (peers.some(({ name }) => rankAgent(name, key) > ownRank)) continue;
+      const key = getCheckKey(row);
+      const ownRank = rankAgent(nodeName, row);
+      if (peers.some(({ name }) => rankAgent(name, row) > ownRank)) continue;
       obsolete.delete(key);
       if (this.#running.get(key)?.update(row) !== true) this.#restart(key, row);
     }
@@ -130,7 +139,7 @@ export class ExternalChecker implements Disposable {
     this.#advertise();
   }
 
-  /** Tells the other agents whether they can leave this agent's share to it. */
+  /** Tells the agents whether this one runs its share, and the servers which token it uses. */
   #advertise(): void {
     const { lan, clock } = this.#options;
     if (lan === undefined || lan.stopped || lan.localMember().status !== "alive") return;
@@ -138,7 +147,11 @@ export class ExternalChecker implements Disposable {
     const canRead = this.#index > 0 && this.#rows.length > 0;
     const isWorking = canRead && clock.now() >= this.#withdrawnUntil;
     const tags = new Map(lan.localMember().tags);
-    if (tags.has(EXTERNAL_CHECKER_TAG) === isWorking) return;
+    const accessorId = this.#index > 0 ? this.#accessorId : undefined;
+    const isSameToken = tags.get(EXTERNAL_ACCESSOR_TAG) === accessorId;
+    if (isSameToken && tags.has(EXTERNAL_CHECKER_TAG) === isWorking) return;
+    if (accessorId === undefined) tags.delete(EXTERNAL_ACCESSOR_TAG);
+    else tags.set(EXTERNAL_ACCESSOR_TAG, accessorId);
     if (isWorking) tags.set(EXTERNAL_CHECKER_TAG, "1");
     else tags.delete(EXTERNAL_CHECKER_TAG);
     lan.setTags(tags);
@@ -147,9 +160,4 @@ export class ExternalChecker implements Disposable {
   #warn(message: string, { node, checkId: check }: Check, error: unknown): void {
     this.#options.logger.warn(message, { node, check, error: getErrorMessage(error) });
   }
-}
-
-/** Returns an agent's rendezvous hash for a check. The agent with the highest one runs the check. */
-function rankAgent(name: string, checkKey: string): string {
-  return createHash("sha256").update(`${checkKey}${name}`).digest("hex");
 }

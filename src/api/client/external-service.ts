@@ -1,5 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import { warnOfUnknownFields } from "./arguments.ts";
+import type { CallOptions, Client } from "./client.ts";
 
 /** A service on a machine that has no agent. */
 export interface ExternalService {
@@ -27,11 +28,19 @@ export interface ExternalService {
 
 const FIELDS = ["Name", "Address", "Port", "Node", "ID", "Tags", "Check"];
 
-/** Builds the body for `/v1/catalog/register`. Throws `BadRequestError` if a field is missing. */
-export function buildExternalRegistration(service: ExternalService): {
-  readonly Node: string;
-  readonly [field: string]: unknown;
-} {
+interface StoredCheck extends Record<"CheckID" | "Status" | "Output", string> {
+  readonly Definition?: ExternalService["Check"];
+}
+
+/**
+ * Registers the service and returns its node's name. A check whose target is unchanged keeps its
+ * result. Throws `BadRequestError` if a field is missing.
+ */
+export async function registerExternalService(
+  client: Client,
+  service: ExternalService,
+  options: CallOptions = {},
+): Promise<string> {
   warnOfUnknownFields("An external service", service, FIELDS);
   const { Name, Address, Port, Tags, Check = {} } = service;
   if (!Name || !Address || !(Port >= 1 && Port <= 65_535))
@@ -42,11 +51,20 @@ export function buildExternalRegistration(service: ExternalService): {
   const endpoint = Address.includes(":") ? `[${Address}]:${Port}` : `${Address}:${Port}`;
   const TCP = Check.HTTP ? undefined : Check.TCP || endpoint;
   const Definition = { ...Check, TCP, Interval: Check.Interval || "10s" };
-  return {
-    Node: service.Node || `external-${Address.replace(/[^a-z0-9]/gi, "-")}`,
+  const Node = service.Node || `external-${Address.replace(/[^a-z0-9]/gi, "-")}`;
+  const CheckID = `service:${ID}`;
+  const { body } = await client.ask("GET", `/v1/health/node/${encodeURIComponent(Node)}`, options);
+  const checks = JSON.parse(body.toString("utf8")) as readonly StoredCheck[];
+  const stored = checks.find((check) => check.CheckID === CheckID);
+  const target = stored?.Definition?.HTTP || stored?.Definition?.TCP;
+  const kept = target === (Check.HTTP || TCP) && { Status: stored?.Status, Output: stored?.Output };
+  const registration = JSON.stringify({
+    Node,
     Address,
     NodeMeta: { "external-node": "true" },
     Service: { ID, Service: Name, Address, Port, Tags },
-    Check: { CheckID: `service:${ID}`, Name: `Service '${Name}' check`, ServiceID: ID, Definition },
-  };
+    Check: { CheckID, Name: `Service '${Name}' check`, ServiceID: ID, Definition, ...kept },
+  });
+  await client.ask("PUT", "/v1/catalog/register", { ...options, body: registration });
+  return Node;
 }

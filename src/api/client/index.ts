@@ -33,7 +33,7 @@ export {
   TransportError,
 } from "./errors.ts";
 export { callExpiryRoute } from "./expiry.ts";
-export { buildExternalRegistration, type ExternalService } from "./external-service.ts";
+export { type ExternalService, registerExternalService } from "./external-service.ts";
 export {
   HistoryClient,
   type HistoryPoint,

@@ -1,6 +1,6 @@
 import type { Client } from "../../api/client/index.ts";
 import { formatAddress } from "../../lib/platform/index.ts";
-import { type ClusterOverview, explain } from "../../model/index.ts";
+import { type ClusterOverview, explain, type OverviewNode } from "../../model/index.ts";
 
 const MAX_INSTANCES = 50;
 /** From the worst to the best. */
@@ -40,10 +40,9 @@ export async function explainCatalogService(
   const found = (await readJson<readonly ServiceHealth[]>(client, path)) ?? [];
   if (found.length === 0) return undefined;
   const overview = await readJson<ClusterOverview>(client, "/v1/internal/ui/overview");
-  const unchecked = overview?.Nodes.filter(({ Condition }) => Condition === "unchecked");
-  const uncheckedNames = new Set(unchecked?.map(({ Name }) => Name));
+  const nodes = new Map(overview?.Nodes.map((node) => [node.Name, node]));
   const instances = found
-    .map((each) => explainInstance(each, uncheckedNames.has(each.Node.Node)))
+    .map((each) => explainInstance(each, nodes.get(each.Node.Node)))
     .sort((a, b) => STATUSES.indexOf(a.status) - STATUSES.indexOf(b.status));
   const passing = instances.filter(({ status }) => status === "passing").length;
   return {
@@ -70,8 +69,10 @@ export function formatCatalogExplanation(explanation: CatalogExplanation): reado
 
 function explainInstance(
   { Node, Service, Checks }: ServiceHealth,
-  isUnchecked: boolean,
+  node: OverviewNode | undefined,
 ): InstanceExplanation {
+  const isNotRun = node?.UncheckedServices?.some((id) => id === "" || id === Service.ID);
+  const isUnchecked = isNotRun || node?.Condition === "unchecked";
   const failing = Checks.filter(({ Status }) => Status !== "passing");
   const worst = failing.find(({ Status }) => Status === "critical") ?? failing[0];
   return {
@@ -82,7 +83,7 @@ function explainInstance(
     reasons: failing.map(
       ({ Name, Output, Notes }) => `${Name}: ${Output.trim() || Notes || "no output"}`,
     ),
-    remedies: isUnchecked ? [explain("fix-unchecked").Text] : [],
+    remedies: isUnchecked ? [explain(isNotRun ? "fix-check-not-run" : "fix-unchecked").Text] : [],
   };
 }
 

@@ -1,4 +1,4 @@
-import { buildExternalRegistration } from "../../api/client/index.ts";
+import { registerExternalService } from "../../api/client/index.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
 import type { Command } from "../command.ts";
 import { failCommand, formatTooManyArgsError, withApiClient } from "../command-helpers.ts";
@@ -21,7 +21,7 @@ export const catalogRegisterCommand: Command = {
     if (flags.rest.length > 0) return failCommand(terminal, formatTooManyArgsError(flags, "0"));
     const errorPrefix = "Error registering service";
     return withApiClient({ flags, terminal, errorPrefix }, async (client) => {
-      const registration = buildExternalRegistration({
+      const node = await registerExternalService(client, {
         Name: flags.string("name"),
         Address: flags.string("address"),
         Port: flags.int("port", 0),
@@ -30,8 +30,7 @@ export const catalogRegisterCommand: Command = {
         Tags: flags.strings("tag"),
         Check: { HTTP: flags.string("http"), Interval: flags.string("interval") },
       });
-      await client.ask("PUT", "/v1/catalog/register", { body: JSON.stringify(registration) });
-      terminal.print(`Registered service ${flags.string("name")} on node ${registration.Node}`);
+      terminal.print(`Registered service ${flags.string("name")} on node ${node}`);
       return 0;
     });
   },

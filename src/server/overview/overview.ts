@@ -4,11 +4,13 @@ import { filterInSteps, mapInSteps } from "../../lib/util/steps.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import {
   applyProblems,
+  type CatalogNode,
   type Check,
   type ClusterOverview,
   type ClusterProblem,
   explain,
   getCaller,
+  getCheckKey,
   getProblemId,
   isHttpOrTcpCheck,
   isMaintenanceCheck,
@@ -37,7 +39,7 @@ import { isQuotaProblem, listQuotaProblems } from "../quota/problems.ts";
 import { type IndexedResult, PageScan, type StateStore } from "../state/index.ts";
 import { fetchLeaderProblems, listLeaderProblems } from "./leader-problems.ts";
 import { selectTenantWorkloads } from "./tenant-overview.ts";
-import { createCheckedNodeTest } from "./unchecked-nodes.ts";
+import { createRunningCheckTest, isEsmCheck, isExternalNode } from "./unchecked-nodes.ts";
 
 const NO_WORKLOADS: WorkloadSummary = {
   problems: [],
@@ -191,7 +193,7 @@ async function inspectCluster(
   const slices = new TimeSlicer(context.platform.clock);
   const view = context.state.freeze();
   const failing = await slices.drive(listFailingChecks(view, canRead));
-  const agents = await slices.drive(
+  const { agents, unattended } = await slices.drive(
     listAgentNodes(context, view, { scheduled: scheduled.nodes, failing, canRead }),
   );
   const nodes = await slices.drive(
@@ -200,7 +202,7 @@ async function inspectCluster(
   // Omit the failing checks of tasks, because the orchestrator already reports those failures in
   // more detail.
   const checkProblems = await slices.drive(
-    groupFailingChecks(failing, nodes, { omitsTasks: summary !== undefined }),
+    groupFailingChecks(failing, unattended, nodes, { omitsTasks: summary !== undefined }),
   );
   const quotaProblems = otherProblems.filter(isQuotaProblem);
   const found = [
@@ -399,51 +401,72 @@ interface AgentNodeQuery {
   readonly canRead: CanRead;
 }
 
-/** Returns the readable catalog nodes that are not managed by the orchestrator. */
+/** Returns the readable catalog nodes outside the orchestrator, and the checks that no agent runs. */
 function* listAgentNodes(
   context: ServerContext,
   view: StateStore,
   { scheduled, failing, canRead }: AgentNodeQuery,
-): Generator<void, readonly OverviewNode[]> {
+): Generator<void, { agents: readonly OverviewNode[]; unattended: readonly Check[] }> {
   const known = new Set(scheduled.map(({ Name }) => Name));
   const servers = new Set(context.raft.status().configuration.servers.map(({ name }) => name));
   const down = new Set(
     failing.filter(({ checkId }) => checkId === SERF_CHECK_ID).map(({ node }) => node),
   );
-  const isChecked = createCheckedNodeTest(context, view);
+  const alive = context.members.members().filter(({ status }) => status === "alive");
+  const members = new Set(alive.map(({ name }) => name));
+  const isRunning = createRunningCheckTest(context);
   // Only the checks of external nodes have a definition in the catalog.
   const degraded = new Set(failing.filter(isHttpOrTcpCheck).map(({ node }) => node));
-  const nodes: OverviewNode[] = [];
+  const rows: CatalogNode[] = [];
   yield* visitRows(
     (scan) => view.catalog.nodes({}, undefined, scan),
-    (row) => {
-      const { node } = row;
-      if (known.has(node) || !canRead("node", node)) return;
-      const Status = down.has(node) ? "down" : "ready";
-      const health = Status === "ready" && degraded.has(node) ? "degraded" : Status;
-      nodes.push({
-        Name: node,
-        ID: "",
-        Server: servers.has(node),
-        Status,
-        Condition: isChecked(row) ? health : "unchecked",
-        Capacity: NO_RESOURCES,
-        Reserved: NO_RESOURCES,
-        TaskCount: 0,
-        Tasks: [],
-      });
-    },
+    (row) => !known.has(row.node) && canRead("node", row.node) && rows.push(row),
   );
-  return nodes;
+  const esmChecks: Check[] = [];
+  if (rows.some(isExternalNode))
+    yield* visitRows(
+      (scan) => view.health.state("passing", {}, undefined, scan),
+      (check) => isEsmCheck(check) && esmChecks.push(check),
+    );
+  const hasEsm = esmChecks.length > 0;
+  const agents: OverviewNode[] = [];
+  const unattended: Check[] = [];
+  for (const row of rows) {
+    yield;
+    const { node } = row;
+    const checks = isExternalNode(row) ? view.health.node(node).value : [];
+    const runnable = hasEsm ? checks : checks.filter(isHttpOrTcpCheck);
+    const idle = hasEsm ? [] : yield* filterInSteps(runnable, (check) => !isRunning(check));
+    const shown = idle.filter(({ serviceName }) => !serviceName || canRead("service", serviceName));
+    unattended.push(...shown);
+    const hasAgent = members.has(node) || view.health.findCheck(node, SERF_CHECK_ID) !== undefined;
+    const Status = down.has(node) ? "down" : "ready";
+    const isDegraded = degraded.has(node) || shown.length > 0;
+    const health = Status === "ready" && isDegraded ? "degraded" : Status;
+    agents.push({
+      Name: node,
+      ID: "",
+      Server: servers.has(node),
+      Status,
+      Condition: hasAgent || idle.length < runnable.length ? health : "unchecked",
+      ...(shown.length > 0 && { UncheckedServices: shown.map(({ serviceId }) => serviceId) }),
+      Capacity: NO_RESOURCES,
+      Reserved: NO_RESOURCES,
+      TaskCount: 0,
+      Tasks: [],
+    });
+  }
+  return { agents, unattended };
 }
 
 /**
  * Returns one problem per service or node with failing checks. The service checks of a node that is
  * down are effects of that, so that they do not count as resolved. Skips other checks of absent
- * nodes.
+ * nodes. A check that no agent runs counts as failing.
  */
 function* groupFailingChecks(
   checks: readonly Check[],
+  unattended: readonly Check[],
   nodes: readonly OverviewNode[],
   { omitsTasks }: { readonly omitsTasks: boolean },
 ): Generator<void, readonly ClusterProblem[]> {
@@ -451,7 +474,8 @@ function* groupFailingChecks(
   const down = new Set(nodes.filter(isDown).map(({ Name }) => Name));
   const unchecked = new Set(nodes.filter(isUnchecked).map(({ Name }) => Name));
   const groups = new Map<string, ClusterProblem>();
-  for (const check of checks) {
+  const unattendedKeys = new Set(unattended.map(getCheckKey));
+  for (const check of [...checks, ...unattended.filter(({ status }) => status === "passing")]) {
     yield;
     const { node, serviceName, name } = check;
     const isEffect = down.has(node) && serviceName !== "";
@@ -461,7 +485,11 @@ function* groupFailingChecks(
     const group = groups.get(key);
     const isNeverRun = unchecked.has(node) && isHttpOrTcpCheck(check);
     const remedy = isNeverRun && { Remedies: [explain("fix-unchecked")] };
-    const problem = { ...buildCheckProblem(check), ...cause, ...remedy };
+    const notRun = unattendedKeys.has(getCheckKey(check)) && {
+      Message: "",
+      Remedies: [explain("fix-check-not-run")],
+    };
+    const problem = { ...buildCheckProblem(check), ...cause, ...remedy, ...notRun };
     const worst = group === undefined || compareProblems(problem, group) < 0 ? problem : group;
     groups.set(key, { ...worst, Count: (group?.Count ?? 0) + 1 });
   }

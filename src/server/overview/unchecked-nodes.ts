@@ -1,31 +1,38 @@
-import {
-  type CatalogNode,
-  EXTERNAL_NODE_META,
-  isHttpOrTcpCheck,
-  SERF_CHECK_ID,
-} from "../../model/index.ts";
+import { type CatalogNode, type Check, EXTERNAL_NODE_META, rankAgent } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
-import type { StateStore } from "../state/index.ts";
 
-/** The service that consul-esm registers, for sites that still run it. */
-const ESM_SERVICE = "consul-esm";
+export function isExternalNode({ meta }: CatalogNode): boolean {
+  return Object.entries(EXTERNAL_NODE_META).every(([key, value]) => meta?.[key] === value);
+}
 
-/** Returns a function that reports whether gossip or an external check watches a node. */
-export function createCheckedNodeTest(
-  { members, settings }: ServerContext,
-  { health }: StateStore,
-): (node: CatalogNode) => boolean {
+/** Recognizes consul-esm's own check, also if its service has been renamed. */
+export function isEsmCheck({ serviceName, name }: Check): boolean {
+  return serviceName === "consul-esm" || name === "Consul External Service Monitor Alive";
+}
+
+/** Returns a function that reports whether an external check is assigned to an authorized agent. */
+export function createRunningCheckTest(context: ServerContext): (check: Check) => boolean {
+  const { members, settings } = context;
+  if (!members.pooled) return () => settings.runsExternalChecks === true;
   const alive = members.members().filter(({ status }) => status === "alive");
-  const agents = new Set(alive.map(({ name }) => name));
-  const hasChecker = members.pooled
-    ? alive.some(({ runsExternalChecks }) => runsExternalChecks)
-    : settings.runsExternalChecks === true;
-  const hasEsm = health.checks(ESM_SERVICE, {}).value.some(({ status }) => status === "passing");
-  const externalMeta = Object.entries(EXTERNAL_NODE_META);
-  return ({ node, meta }) => {
-    if (agents.has(node) || health.findCheck(node, SERF_CHECK_ID) !== undefined) return true;
-    if (!externalMeta.every(([key, value]) => meta?.[key] === value)) return false;
-    const checks = health.node(node).value;
-    return (hasEsm && checks.length > 0) || (hasChecker && checks.some(isHttpOrTcpCheck));
+  const enabled = alive.filter(({ checkAccessorId }) => checkAccessorId !== undefined);
+  const working = alive.filter(({ runsExternalChecks }) => runsExternalChecks);
+  return (check) => {
+    const topRank = Math.max(...working.map(({ name }) => rankAgent(name, check)));
+    return enabled
+      .filter(({ name }) => rankAgent(name, check) >= topRank)
+      .some(({ checkAccessorId = "" }) => mayRunCheck(context, checkAccessorId, check));
   };
+}
+
+function mayRunCheck({ access, state }: ServerContext, accessorId: string, check: Check): boolean {
+  if (!access.settings.enabled || accessorId === "") return true;
+  const token = state.acl.get("aclTokens", accessorId).value;
+  if (token === undefined || access.tokens.isExpired(token)) return false;
+  const authorizer = access.tokens.authorizer(token.secretId);
+  const { node, serviceName } = check;
+  if (serviceName === "") return authorizer.allows("node", node, "write");
+  return (
+    authorizer.allows("node", node, "read") && authorizer.allows("service", serviceName, "write")
+  );
 }

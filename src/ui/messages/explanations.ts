@@ -183,6 +183,10 @@ export const EXPLANATION_MESSAGES: Readonly<Record<SentenceCode, Translation>> =
   "node-state-active": { ru: "Узел готов и принимает задачи", zh: "节点已就绪并接受任务" },
   "node-tasks": { ru: "задач на нём: {n}", zh: "此处有 {n} 个任务" },
   "capability-missing": { ru: "недоступны {what} ({text})", zh: "{what}不可用（{text}）" },
+  "fix-check-not-run": {
+    ru: "Ни один агент не выполняет эту проверку, поэтому её статус может быть неверным. Включите enable_external_checks на работающем агенте и выдайте каждому такому агенту токен (external_checks или agent) с правом чтения узла и записи сервиса или узла проверки",
+    zh: "没有代理运行此检查，因此其状态可能有误。请在运行中的代理上启用 enable_external_checks，并为每个此类代理提供可读取该节点且可写入该检查所属服务或节点的令牌（external_checks 或 agent）",
+  },
   "fix-unchecked": {
     ru: "Этот узел не проверяется. Нужны метаданные external-node=true, проверка HTTP или TCP и агент с enable_external_checks, токен которого может записывать эту проверку",
     zh: "此节点未被检查。它需要元数据 external-node=true、HTTP 或 TCP 检查，以及启用了 enable_external_checks 且令牌可写入该检查的代理",

@@ -59,7 +59,7 @@ describe("an external service", { timeout: 200_000 }, () => {
       /db on node external-127-0-0-1/,
     );
     assert.match((await run("status", server)).out, /enable_external_checks.*1 unchecked/s);
-    assert.match((await run("why db", server)).out, /Nothing checks this node/);
+    assert.match((await run("why db", server)).out, /No agent runs this check/);
     client.start([`-retry-join=${server.address}`, "-enable-external-checks"]);
     await client.waitForHttp();
     await until("db is in DNS", async () => (await resolve("db"))?.length === 1);

@@ -15,6 +15,7 @@ describe("DNS on a client agent", () => {
       ));
 });
 
+const NodeMeta = { "external-node": "true" };
 const IDS = Array.from({ length: 8 }, (_, at) => `db-${at}`);
 
 /** One server, and two clients that check the services of an external node. */
@@ -58,12 +59,12 @@ class Site {
   }
 }
 
-function register(api: Api, id: string, definition: object): Promise<unknown> {
+function register(api: Api, id: string, definition: object, Service = "db"): Promise<unknown> {
   return api.put("catalog/register", {
     Node: "a-host",
     Address: "10.9.9.9",
-    NodeMeta: { "external-node": "true" },
-    Service: { ID: id, Service: "db" },
+    NodeMeta,
+    Service: { ID: id, Service },
     Check: { CheckID: id, ServiceID: id, Definition: { Interval: "1s", ...definition } },
   });
 }
@@ -72,7 +73,66 @@ function findCheck(world: AgentWorld, id: string): Check | undefined {
   return world.leader()?.server?.state.health.findCheck("a-host", id);
 }
 
+const OVERVIEW = "internal/ui/overview";
+const WITHOUT_DB = 'node_prefix "" { policy = "write" } service "cache" { policy = "write" }';
+const WITH_DB = `${WITHOUT_DB} service "db" { policy = "write" }`;
+
+/** Gives both clients a token with a new policy, which has the given name. */
+async function setTokens(api: Api, type: string, policy: string, rules: string): Promise<void> {
+  const { token: Token } = await api.withRules(policy, rules);
+  for (const agent of api.world.agents.slice(1)) {
+    const { status } = await agent.http("PUT", `/v1/agent/token/${type}`, { body: { Token } });
+    assert.equal(status, 200);
+  }
+}
+
 describe("external checks", () => {
+  for (const type of ["agent", "external_checks"])
+    it(`resume within seconds after the ${type} token is replaced [slow]`, () => {
+      const site = new Site();
+      return site.run(async (world, api) => {
+        await setTokens(api, type, "without", WITHOUT_DB);
+        await world.scheduler.sleep(65_000);
+        await setTokens(api, type, "with", WITH_DB);
+        await site.setHealth(world, false, 8_000);
+      });
+    });
+
+  it("are a problem while the agents' policy omits their service [slow]", () => {
+    const site = new Site();
+    return site.run(async (world, api) => {
+      await register(api, "db-cache", { TCP: "db-cache:80" }, "cache");
+      await api.put("catalog/register", { Node: "bare", Address: "10.9.9.7", NodeMeta });
+      await setTokens(api, "agent", "checks", WITH_DB);
+      await api.expect(OVERVIEW, "Problems", [], 8_000);
+      const policy = `acl/policy/${await api.get("acl/policy/name/checks", "ID")}`;
+      for (const Rules of [`${WITHOUT_DB} service "db" { policy = "read" }`, WITHOUT_DB]) {
+        await api.put(policy, { Name: "checks", Rules });
+        await world.scheduler.sleep(8_000);
+        await api.expect(OVERVIEW, "Problems.*.Service", ["db"]);
+        await api.expect(OVERVIEW, "Nodes.0.UncheckedServices", IDS);
+        assert.match(`${await api.get(OVERVIEW, "Problems.0.Remedies.0.Text")}`, /token/);
+      }
+      await api.put(policy, { Name: "checks", Rules: WITH_DB });
+      await api.expect(OVERVIEW, "Problems", [], 8_000);
+      await site.setHealth(world, false, 8_000);
+    });
+  });
+
+  it("are no problem while consul-esm runs, under any service name [slow]", () =>
+    new Site().run(async (_, api) => {
+      await setTokens(api, "agent", "without", WITHOUT_DB);
+      await api.expect(OVERVIEW, "Problems.*.Service", ["db"], 8_000);
+      const Name = "Consul External Service Monitor Alive";
+      await api.put("catalog/register", {
+        Node: "monitor",
+        Address: "10.9.9.7",
+        Service: { Service: "monitor" },
+        Check: { Name, ServiceID: "monitor", Status: "passing" },
+      });
+      await api.expect(OVERVIEW, "Problems", []);
+    }));
+
   it("run on one enabled agent each, without scripts, and write only changes [slow]", () => {
     const site = new Site();
     return site.run(async (world, api) => {

@@ -94,6 +94,7 @@ export function createServerConfig(
         replication: "",
         dns: "",
         configFileRegistration: "",
+        externalChecks: "",
       },
     },
     bindAddr: "127.0.0.1",
@@ -144,7 +145,6 @@ export function createServerConfig(
     },
     agent: {
       externalChecks: false,
-      externalChecksToken: "",
       checkUpdateIntervalMs: 300_000,
       checkOutputMaxBytes: 0,
       discardCheckOutput: false,

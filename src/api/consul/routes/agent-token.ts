@@ -14,7 +14,7 @@ export const agentTokenRoutes: readonly Route[] = [
     parameters: [
       pathParam(
         "name",
-        "default, agent, agent_recovery, replication, dns or config_file_service_registration",
+        "default, agent, agent_recovery, replication, dns, external_checks or config_file_service_registration",
       ),
     ],
     body: createJsonBodyRule("Token"),

@@ -33,6 +33,7 @@ const AGENT_TOKEN_TYPES = new Map([
   ...["default", "agent", "replication", "dns", "config_file_service_registration"].map(
     (name) => [name, name] as const,
   ),
+  ["external_checks", "external_checks"],
   ...["recovery", "agent_recovery", "master", "agent_master"].map(
     (name) => [name, "agent_master"] as const,
   ),
@@ -40,7 +41,7 @@ const AGENT_TOKEN_TYPES = new Map([
 
 export const setAgentTokenCommand: Command = {
   usage: "acl set-agent-token [options] TYPE TOKEN",
-  help: "Sets one of an agent's ACL tokens. The token is lost on restart unless acl.enable_token_persistence is set. TYPE is default\n(requests without a token), agent (the agent's internal operations), recovery (access to the agent while no server is\navailable), replication, dns or config_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
+  help: "Sets one of an agent's ACL tokens. The token is lost on restart unless acl.enable_token_persistence is set. TYPE is default\n(requests without a token), agent (the agent's internal operations), recovery (access to the agent while no server is\navailable), replication, dns, external_checks or config_file_service_registration. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
   api: ACL_API_FLAGS,
   async run(flags, terminal) {
     const [kind = "", token] = flags.rest;

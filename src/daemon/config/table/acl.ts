@@ -107,6 +107,11 @@ export const ACL_TOKEN_SETTINGS = {
     "Token that registers the services and checks of configuration files that have none. Defaults to `acl.tokens.default`.",
     { later: true },
   ),
+  externalChecks: stringSetting(
+    "acl.tokens.external_checks",
+    "Token that reads and writes the checks of external services. Defaults to the agent token.",
+    { own: true, secret: true },
+  ),
   replication: stringSetting(
     "acl.tokens.replication",
     "Token that servers present to the primary datacenter for `acl.enable_token_replication`. Requires `acl:write`.",

@@ -317,11 +317,6 @@ export const AGENT_SETTINGS = {
     "Runs a share of the HTTP and TCP checks of external services, which have no agent.",
     { flag: "enable-external-checks", own: true },
   ),
-  externalChecksToken: stringSetting(
-    "acl.tokens.external_checks",
-    "Token that reads and writes the checks of external services. Defaults to the agent token.",
-    { own: true, secret: true },
-  ),
   remotePrograms: boolSetting(
     "enable_script_checks",
     "Allows script checks, including those registered through the HTTP API.",

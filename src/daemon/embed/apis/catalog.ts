@@ -1,8 +1,8 @@
 import {
-  buildExternalRegistration,
   type Client,
   type ExternalService,
   type Indexed,
+  registerExternalService,
 } from "../../../api/client/index.ts";
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type ReadOptions, type RequestOptions, read, write } from "./request.ts";
@@ -81,9 +81,9 @@ export class CatalogApi {
    * Registers a service that the agents with `enable_external_checks` check. Returns its node's name.
    */
   async registerExternal(service: ExternalService, options: RequestOptions = {}): Promise<string> {
-    const body = buildExternalRegistration(service);
-    await write(this.#client, { path: "/v1/catalog/register", body }, options);
-    return body.Node;
+    const { signal, timeoutMs } = options;
+    const limits = { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) };
+    return registerExternalService(this.#client, service, limits);
   }
 
   /** Removes a service or a check, or the whole node if neither is named. */

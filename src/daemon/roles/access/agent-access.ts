@@ -212,6 +212,7 @@ const TOKEN_NAMES: Readonly<Record<string, keyof AgentTokens>> = {
   agent_master: "agentMaster",
   agent_recovery: "agentMaster",
   dns: "dns",
+  external_checks: "externalChecks",
   config_file_service_registration: "configFileRegistration",
   acl_agent_master_token: "agentMaster",
   replication: "replication",

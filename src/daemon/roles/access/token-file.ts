@@ -11,6 +11,7 @@ const FIELDS = {
   agentMaster: "agent_master",
   replication: "replication",
   dns: "dns",
+  externalChecks: "external_checks",
   configFileRegistration: "config_file_service_registration",
 } as const;
 

@@ -8,7 +8,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { asNodeId } from "../../../lib/util/ids.ts";
 import { memoizeByObject } from "../../../lib/util/memoize.ts";
 import type { JournalPayload } from "../../../model/index.ts";
-import { EXTERNAL_CHECKER_TAG } from "../../../model/index.ts";
+import { EXTERNAL_ACCESSOR_TAG, EXTERNAL_CHECKER_TAG } from "../../../model/index.ts";
 import type { LanPoolMember, MemberSource, SuspectedMember } from "../../../server/index.ts";
 import { broadcastSyncRequest } from "../announcements.ts";
 import { MEMBERS_CACHE_TTL_MS } from "../limits.ts";
@@ -161,6 +161,7 @@ export function toLanPoolMember(
     expect: server?.expect ?? 0,
     bootstrap: server?.bootstrap ?? false,
     ...(tags.has(EXTERNAL_CHECKER_TAG) && { runsExternalChecks: true }),
+    ...(tags.has(EXTERNAL_ACCESSOR_TAG) && { checkAccessorId: tags.get(EXTERNAL_ACCESSOR_TAG) }),
   };
 }
 

@@ -4,6 +4,7 @@ import {
   excuseDependents,
   hasServiceFailed,
   listServiceStates,
+  printObstacles,
   type ServiceState,
 } from "../../../src/cli/docker/compose/wait.ts";
 import type { NamespaceContents } from "../../../src/model/workload/index.ts";
@@ -22,6 +23,18 @@ it("compose up fails on repeated exits only if the last one happens while it wai
     listServiceStates(now, ["db"], before).some((state) => hasServiceFailed(state, [], "ready"));
   assert.equal(hasFailedSince(now), false);
   assert.equal(hasFailedSince(toContents(createTask(2, "running"))), true);
+});
+
+it("compose up --wait says once why a service is blocked", () => {
+  const states = [
+    { row: { spec: { Name: "db" } }, state: "blocked", detail: "confirm the restore" },
+    { row: { spec: { Name: "app" } }, state: "pending", detail: "" },
+  ] as unknown as ServiceState[];
+  const lines: string[] = [];
+  const printed = new Set<string>();
+  for (let poll = 0; poll < 2; poll++)
+    printObstacles({ error: (line) => void lines.push(line) }, states, printed);
+  assert.deepEqual(lines, ["Service db is waiting: confirm the restore"]);
 });
 
 it("compose up names the dependency of an unhealthy service, and waits for its next check", () => {

@@ -169,7 +169,21 @@ export async function waitForServices(
         );
       return hasTimedOut ? 1 : 0;
     }
+    if (now - lastActive >= BLOCKED_GRACE_MS) printObstacles(terminal, waiting, printedProgress);
     await sleepUnlessAborted(POLL_INTERVAL_MS);
+  }
+}
+
+/** Prints why services are blocked, except for the lines in `printed`, and adds them to it. */
+export function printObstacles(
+  terminal: Pick<Terminal, "error">,
+  states: readonly ServiceState[],
+  printed: Set<string>,
+): void {
+  for (const { row, detail } of states.filter(({ state }) => state === "blocked")) {
+    const line = `Service ${row.spec.Name} is waiting: ${detail}`;
+    if (!printed.has(line)) terminal.error(line);
+    printed.add(line);
   }
 }
 

@@ -176,8 +176,11 @@ export function describeFailedRestore(row: VolumeRow): string {
   if (recovery !== undefined && row.hold?.reason !== RESTORE_HOLD_REASONS.failed) {
     const remedy = `to use its files as they are, run: kvorum volume confirm ${reference}`;
     const { hook, error = "its restore did not finish" } = recovery;
+    const retry = recovery.error
+      ? "another backup with --force --backup ID"
+      : "it again with --force";
     return hook === undefined
-      ? `the tasks and backups of volume ${reference} wait, because ${error}; restore it again with --force, or ${remedy} (with --hook, its label ${BACKUP_LABELS.restore} runs first)`
+      ? `the tasks and backups of volume ${reference} wait, because ${error}; restore ${retry}, or ${remedy} (with --hook, its label ${BACKUP_LABELS.restore} runs first)`
       : `volume ${reference} waits for its restore hook, which runs when a task is about to start; ${remedy}`;
   }
   return `volume ${reference} was not restored with the other volumes of its tasks, so they stay stopped; repeat the restore, or to start them on mixed data, run: kvorum volume cancel ${reference}`;

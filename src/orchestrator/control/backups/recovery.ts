@@ -34,12 +34,15 @@ export function beginRecovery(
   if (task?.nodeId !== nodeId || task.desiredState !== "running") return WAIT;
   if (row.binding?.nodeId !== nodeId) return WAIT;
   if (!listVolumeTasks(view, row).some(({ id }) => id === taskId)) return { kind: "start" };
-  const { id = "", hook } = row.backup?.recovery ?? {};
-  if (hook === undefined || row.hold !== undefined) return WAIT;
+  const { id = "", hook: recorded } = row.backup?.recovery ?? {};
+  if (recorded === undefined || row.hold !== undefined) return WAIT;
   const name = container ?? getContainerName(task.spec.ContainerSpec ?? {});
   const mounting = listMountingContainers(task, row);
   if (!mounting.includes(name)) return { kind: "start" };
   if (!canRunHook || name !== mounting[0] || !isChosenForHook(tx, task, row)) return WAIT;
+  // Editing the label withdraws the approval of the recorded hook, and approves its successor.
+  const isRefused = findHookRefusal(view, task, BACKUP_LABELS.restore, recorded) !== undefined;
+  const hook = isRefused ? (findCurrentHook(tx, row) ?? recorded) : recorded;
   const error = findHookRefusal(view, task, BACKUP_LABELS.restore, hook);
   // The write also keeps a deposed leader from ordering a hook that has already run.
   putRecovery(tx, row, error ? { id, error } : { id, hook, attempt: { taskId, at: tx.now } });

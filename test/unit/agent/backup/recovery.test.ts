@@ -86,6 +86,21 @@ describe("a restored volume [slow]", () => {
     await backUpAndRestore(fixture);
     assert.deepEqual(await beginHook(fixture), { kind: "wait" });
     assert.match(String(fixture.row.backup?.recovery?.error), /host privileges/);
+    await assert.rejects(fixture.request("backup"), /restore another backup/);
+  });
+
+  it("runs the current hook if a container with host privileges approves only that", async () => {
+    await using fixture = await Fixture.create(HOOK, [{ ...bind("/etc"), Target: "/etc" }]);
+    const { swarm } = fixture;
+    const id = swarm.view.idOf("services", "db") ?? "";
+    const { TaskTemplate } = swarm.service(id).spec;
+    const ContainerSpec = { ...TaskTemplate.ContainerSpec, Labels: HOOK };
+    swarm.setService(id, { TaskTemplate: { ...TaskTemplate, ContainerSpec } });
+    await fixture.request("backup");
+    fixture.onTransfer = async () => swarm.counts.clear();
+    Object.assign(fixture.backups[0] ?? {}, { restoreHook: "recorded" });
+    await fixture.request("restore", { replaces: true });
+    assert.match(JSON.stringify(await beginHook(fixture)), /"hook":"load"/);
   });
 
   it("refuses another volume's hook, and takes the backup of an earlier version", async () => {

@@ -9,7 +9,7 @@ import {
   readError,
   readMessage,
 } from "../../model/index.ts";
-import { isTaskReady, type TaskRow } from "../../model/workload/index.ts";
+import { isTaskReady, normalizeMountPath, type TaskRow } from "../../model/workload/index.ts";
 import { isTaskScheduled } from "./placement/node-loads.ts";
 
 /** How long a new task may take to pull its image, start and become ready before it is reported. */
@@ -21,8 +21,16 @@ export const BRIEF_WAIT_MS = 30_000;
 export function isSlowToStart(task: TaskRow, now: number): boolean {
   const { status, reason, createdAt, notBefore = 0 } = task;
   if (!isTaskScheduled(task) || status.state === "running") return false;
+  // Only an operator can bring a directory back, so a grace period would hide the outage.
+  if (findMissingDirectory(task) !== undefined) return true;
   const since = Math.max(notBefore, reason?.kind === "placed" ? reason.at : createdAt);
   return now - since >= (status.error === "" ? TASK_STARTUP_GRACE_PERIOD_MS : BRIEF_WAIT_MS);
+}
+
+/** Returns the path of the bind mount that a task's node has reported missing, if any. */
+export function findMissingDirectory({ status }: TaskRow): string | undefined {
+  const reason = findPart(readError(status), "directory-missing");
+  return reason && normalizeMountPath(String(reason.Params?.["text"]));
 }
 
 /** Explains why a task that is being stopped has not started, if it is overdue. */

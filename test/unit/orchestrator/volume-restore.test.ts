@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { runAllSteps } from "../../../src/lib/util/steps.ts";
+import { encodeError, explain as explainCode } from "../../../src/model/index.ts";
 import { getVolumeLocalName } from "../../../src/model/workload/index.ts";
 import { listRows } from "../../../src/orchestrator/control/index.ts";
+import { summarizeWorkloads } from "../../../src/orchestrator/overview/summary.ts";
 import { omitStoreMetadata } from "../../../src/orchestrator/plan/index.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
 import {
+  bind,
   buildClaimContainer,
   buildStatefulSet,
   CLAIM_SPEC,
@@ -148,6 +152,21 @@ describe("a volume with backups", () => {
       { table: "volumes", seen: undefined, put: { ...omitStoreMetadata(row), backup } },
     ]);
   }
+
+  it("is offered for a missing directory, which is a problem at once", async () => {
+    await using swarm = await VolumeSwarm.create();
+    await swarm.deploy("db", { project: "shop", mounts: [bind("/srv/data")] });
+    await swarm.run(500);
+    const [task = assert.fail()] = listRows(swarm.view.tasks);
+    const error = encodeError(explainCode("directory-missing", { text: "/srv/data", node: "h1" }));
+    const status = { ...task.status, state: "preparing", ...error } as const;
+    swarm.write([{ table: "tasks", seen: undefined, put: { ...omitStoreMetadata(task), status } }]);
+    const getProblem = () =>
+      runAllSteps(summarizeWorkloads(swarm.view, swarm.clock.wall())).problems[0];
+    assert.deepEqual([getProblem()?.Severity, getProblem()?.Remedies], ["critical", undefined]);
+    recordBackup(swarm);
+    assert.match(getProblem()?.Remedies?.[0]?.Text ?? "", /kvorum volume restore \/srv\/data@h/);
+  });
 
   it("keeps its series when an earlier snapshot is restored", async () => {
     await using swarm = await VolumeSwarm.create();

@@ -7,6 +7,7 @@ import {
   listSlotStorage,
   type ServiceRow,
   type TaskRow,
+  toVolumeNodeRef,
   type VolumeNodeRef,
   type VolumeRow,
 } from "../../../model/workload/index.ts";
@@ -16,6 +17,7 @@ import type { NodeLoadTracker } from "../placement/node-loads.ts";
 import { needsScheduling } from "../placement/place.ts";
 import { toSchedulingState } from "../placement/task-requirements.ts";
 import { getSlotKey, groupBySlot, type SlotKey, type SlotTaskList } from "../service-tasks.ts";
+import { findMissingDirectory } from "../slow-start.ts";
 import { isTaskTerminal, shouldTaskRun } from "../states.ts";
 import { VolumeRegistry } from "../volumes/volume-objects.ts";
 import { locateTaskData } from "../volumes/volume-placement.ts";
@@ -43,7 +45,7 @@ export class VolumeBindingExplainer {
     };
     let isNeeded = false;
     for (const task of tasks) {
-      isNeeded ||= mayWait(task);
+      isNeeded ||= mayWait(task) || findMissingDirectory(task) !== undefined;
       yield;
     }
     if (!isNeeded) return;
@@ -59,8 +61,9 @@ export class VolumeBindingExplainer {
     if (service === undefined || !shouldTaskRun(task) || isTaskTerminal(task)) return undefined;
     if (!needsScheduling(task)) {
       const node = nodes.get(task.nodeId);
-      if (!isTaskNodeUnreachable(task, node) || !requiresLocalVolumeNode(service, task))
-        return undefined;
+      if (!isTaskNodeUnreachable(task, node))
+        return this.#suggestDirectoryRestore(task, toVolumeNodeRef(task.nodeId, node));
+      if (!requiresLocalVolumeNode(service, task)) return undefined;
       return [suggestRelease(service, task, node?.description?.Hostname ?? task.nodeId)];
     }
     if (!usesVolumes(service, task)) return undefined;
@@ -76,6 +79,12 @@ export class VolumeBindingExplainer {
         : suggestSchedulingFixes(task, [host], toSchedulingState(this.#view, nodeLoads))),
       ...this.#suggestOtherNode(service, task, data.node, host?.node.status.state === "ready"),
     ];
+  }
+
+  #suggestDirectoryRestore(task: TaskRow, node: VolumeNodeRef): readonly Explanation[] | undefined {
+    const path = findMissingDirectory(task);
+    const row = path === undefined ? undefined : this.#registry.findPlace(path, node)?.row;
+    return row?.backup?.savedAt === undefined ? undefined : [suggestRestore([row])];
   }
 
   #suggestOtherNode(
@@ -103,7 +112,7 @@ export class VolumeBindingExplainer {
     if (!isReachable && rows[0] !== undefined) {
       remedies.push(explain("fix-power-off", { node: node.hostname }));
       const backedUp = rows.filter(({ backup }) => backup?.savedAt !== undefined);
-      if (backedUp.length > 0) remedies.push(suggestRestore(backedUp));
+      if (backedUp.length > 0) remedies.push(suggestRestore(backedUp, "--node NODE"));
       const copies = this.#describeOtherCopies(rows[0], node);
       const command = `kvorum volume adopt --node NODE ${names}`;
       remedies.push(
@@ -153,12 +162,12 @@ function suggestRelease({ spec }: ServiceRow, { slot }: TaskRow, hostname: strin
   });
 }
 
-function suggestRestore(rows: readonly VolumeRow[]): Explanation {
-  const names = rows.map(formatVolumeReference).join(" ");
+function suggestRestore(rows: readonly VolumeRow[], ...flags: string[]): Explanation {
+  const args = [...flags, ...rows.map(formatVolumeReference)].join(" ");
   const savedAt = Math.min(...rows.map(({ backup }) => backup?.savedAt ?? 0));
   return explain("fix-restore-since", {
     // biome-ignore lint/style/noRestrictedGlobals: converts a time without reading the clock
     text: new Date(savedAt).toISOString(),
-    command: `kvorum volume restore --node NODE ${names}`,
+    command: `kvorum volume restore ${args}`,
   });
 }

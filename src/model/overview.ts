@@ -175,7 +175,7 @@ export interface ReportedProblem extends ClusterProblem {
 /** An update or rollback that has not finished. */
 export interface Rollout {
   readonly Service: string;
-  readonly State: "updating" | "awaiting-promotion" | "rolling-back";
+  readonly State: "updating" | "paused" | "awaiting-promotion" | "rolling-back";
   readonly StartedAt: number;
   readonly Desired: number;
   /** Ready tasks of the new version. */

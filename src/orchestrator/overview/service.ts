@@ -42,6 +42,7 @@ import {
   isTaskScheduled,
   isTaskTerminal,
   isUnreadyAcrossStops,
+  isUpdatePausedByUser,
   needsScheduling,
   shouldTaskRun,
   TASK_STARTUP_GRACE_PERIOD_MS,
@@ -153,7 +154,10 @@ function listServiceProblems(state: ServiceState): readonly ClusterProblem[] {
       findInterruptedStart(state) ??
       findMissingAccount(state));
   const cause = knownCause ?? symptom;
-  const update = findFailedUpdate(state, cause) ?? findStalledUpdate(state.view, state.service);
+  const update =
+    findFailedUpdate(state, cause) ??
+    findPausedRollout(state) ??
+    findStalledUpdate(state.view, state.service);
   const isEffect =
     update !== undefined && cause !== undefined && update.Code !== "update-rolled-back";
   return [
@@ -448,6 +452,20 @@ function findFailedUpdate(
     : undefined;
 }
 
+/** Finds a rollout that a user has paused with unready tasks. It has no deadline to exceed. */
+function findPausedRollout(state: ServiceState): ClusterProblem | undefined {
+  const { view, service, active, ready, desired } = state;
+  const unready = Math.max(desired, active.length) - ready;
+  if (unready === 0 || !isUpdatePausedByUser(view, service)) return undefined;
+  const task = active.find((each) => !isTaskReady(each));
+  const reasons = [explain("update-is-paused"), ...(task ? describeContainers(task) : [])];
+  return buildServiceProblem(state, "update-paused", {
+    ...toProblemText(joinExplanations(reasons)),
+    ...(task && { task }),
+    Count: unready,
+  });
+}
+
 const ROLLOUT_STATES: Readonly<Record<string, Rollout["State"]>> = {
   updating: "updating",
   rollback_started: "rolling-back",
@@ -463,7 +481,7 @@ function getRollout(state: ServiceState): Rollout | undefined {
   const current = state.running.filter(state.isCurrent);
   return {
     Service: spec.Name,
-    State,
+    State: isUpdatePausedByUser(state.view, state.service) ? "paused" : State,
     StartedAt: status.startedAt,
     Desired: state.desired,
     Updated: current.filter(isTaskReady).length,

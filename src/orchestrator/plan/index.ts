@@ -58,6 +58,7 @@ export {
 } from "./updates/revisions.ts";
 export { haveSameWorkload, isScaling } from "./updates/spec-changes.ts";
 export { TaskSpecMatcher } from "./updates/spec-matcher.ts";
+export { isUpdatePausedByUser } from "./updates/update-status.ts";
 export { isAbsentFromNode } from "./volumes/volume-inventories.ts";
 export { findSlotVolumeNode, isLeftBehindBy, isStateful, usesVolumes } from "./volumes/volumes.ts";
 export { suggestRemedies } from "./why/advisor.ts";

@@ -23,6 +23,7 @@ import type { Behaviour } from "./support/fake-node.ts";
 import type { FakeSwarm } from "./support/fake-swarm.ts";
 import {
   createSwarm,
+  explain,
   listActive,
   replicas,
   SECOND,
@@ -322,6 +323,31 @@ describe("the workload summary", () => {
     await deploy("web:3");
     assert.deepEqual(listCodes(swarm), []);
   });
+
+  for (const type of ["RollingUpdate", "Recreate"])
+    it(`reports a paused ${type} rollout while a pod is not ready [slow]`, async () => {
+      const starts: Behaviour["starts"] = ({ spec }) => spec.ContainerSpec?.Image !== "web:2";
+      await using swarm = await KubeSwarm.start({ behaviour: { starts } });
+      const deploy = async (image: string, paused: boolean): Promise<void> => {
+        swarm.apply("Deployment", "web", buildWorkload(image, { paused, strategy: { type } }));
+        await swarm.run(2_000);
+      };
+      await deploy("web:1", false);
+      await deploy("web:1", true);
+      assert.deepEqual([listCodes(swarm), summarize(swarm).rollouts], [[], []]);
+      await deploy("web:2", false);
+      await deploy("web:2", true);
+      const severity = type === "Recreate" ? "critical" : "warning";
+      assert.deepEqual(listCodes(swarm), [`web update-paused ${severity}`]);
+      assert.equal(summarize(swarm).rollouts[0]?.State, "paused");
+      const id = swarm.view.idOf("services", "web") ?? "";
+      assert.match(explain(swarm, id), /the update is paused/);
+      for (const task of listActive(swarm, id)) {
+        const status = { ...task.status, state: "running", ready: true } as const;
+        await swarm.context.report([{ taskId: task.id, seen: task.modifyIndex, status }]);
+      }
+      assert.deepEqual(listCodes(swarm), []);
+    });
 
   it("lists a Deployment under both of its names until its new version is ready [slow]", async () => {
     const starts: Behaviour["starts"] = ({ spec }) => spec.ContainerSpec?.Image === "good";

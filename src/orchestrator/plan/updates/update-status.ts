@@ -1,5 +1,6 @@
-import { encodeMessage, explain } from "../../../model/index.ts";
+import { encodeMessage, explain, getResource } from "../../../model/index.ts";
 import type { ServiceRow } from "../../../model/workload/index.ts";
+import type { WorkloadStateView } from "../../../server/state/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { createUpdateStatus } from "./revisions.ts";
 
@@ -11,6 +12,15 @@ export function isUpdating({ updateStatus }: ServiceRow): boolean {
 /** Reports whether a failure or its canaries have paused an update or a rollback. */
 export function isUpdatePaused({ updateStatus }: ServiceRow): boolean {
   return updateStatus?.state === "paused" || updateStatus?.state === "rollback_paused";
+}
+
+/** Reports whether a user has paused an unfinished update, which its status does not record. */
+export function isUpdatePausedByUser(view: WorkloadStateView, service: ServiceRow): boolean {
+  if (!isUpdating(service)) return false;
+  const { Owner, Namespace, UpdateConfig } = service.spec;
+  if (Owner?.Kind !== "Deployment") return UpdateConfig?.Paused === true;
+  const deployment = getResource(view.resources, "Deployment", Namespace, Owner.Name)?.object;
+  return deployment?.spec.paused === true;
 }
 
 /** Records the start of an update, unless one is in progress. */

@@ -20,6 +20,7 @@ import type { WorkloadStateView } from "../../../server/state/index.ts";
 import { MAX_TASKS_IN_EXPLANATION } from "../limits.ts";
 import { needsScheduling } from "../placement/place.ts";
 import { isRunning, isTaskLive, isTaskTerminal, shouldTaskRun } from "../states.ts";
+import { isUpdatePausedByUser } from "../updates/update-status.ts";
 import { suggestRemedies } from "./advisor.ts";
 import { describeTask } from "./describe-task.ts";
 import { listServiceBlockers } from "./waiting.ts";
@@ -190,12 +191,13 @@ function summarizeService(
     }
   };
   const reason = readError(waiting[0]?.status) ?? explain("tasks-unscheduled");
+  const isPaused = isUpdatePausedByUser(view, service);
   const isUpdating = updateStatus !== undefined && updateStatus.completedAt === undefined;
   return joinExplanations([
     describeCounts(),
     lost > 0 && explain("tasks-unreachable", { n: lost }),
     waiting.length > 0 && explain("tasks-pending", { n: waiting.length, reason }),
-    isUpdating && readMessage(updateStatus),
+    isUpdating && (isPaused ? explain("update-is-paused") : readMessage(updateStatus)),
     ...obstacles,
   ]);
 }

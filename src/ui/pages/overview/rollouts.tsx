@@ -5,6 +5,7 @@ import { ServiceLink } from "./service-link.tsx";
 
 const STATE_NAMES = {
   updating: "rolloutUpdating",
+  paused: "deployPaused",
   "awaiting-promotion": "rolloutAwaitsPromotion",
   "rolling-back": "deployRollback",
 } as const satisfies Record<Rollout["State"], MessageKey>;

@@ -31,7 +31,7 @@ function buildDeployment(release: "good" | "bad"): object {
   return { apiVersion: "apps/v1", kind: "Deployment", metadata: { name: "web" }, spec };
 }
 
-describe("a stuck and paused rollout", { timeout: 400_000 }, () => {
+describe("a stuck and paused rollout", () => {
   for (const build of KUBERNETES_BUILDS)
     it(`of ${build} keeps its processes and its revisions through an upgrade`, async (t) => {
       if (KUBECTL === undefined) return cannotRun(t, "kubectl (rollout upgrade)");

@@ -61,6 +61,7 @@ const FIELDS = {
 
 const OVERRIDES: { readonly [M in MethodName]?: object } = {
   "Txn.Read": { ops: [{ kind: "kv", op: { verb: "get-tree", prefix: "k/" } }] },
+  "Changes.Read": { subject: { kind: "kv", prefix: "k/" }, after: 1 },
   "History.Versions": { key: "k/", recurse: true },
   "History.Entries": { key: "k/", recurse: true },
   "Health.State": { state: "any" },

@@ -151,6 +151,10 @@ describe("with many claims [slow]", () => {
     "Backup.Begin": () => swarm.control("Backup.Begin", getJob()),
     "Backup.Renew": () => swarm.control("Backup.Renew", { ...getJob(), holds: false }),
     "Backup.Finish": () => swarm.control("Backup.Finish", { ...getJob(), result: {} }),
+    "Backup.BeginRecovery": () =>
+      swarm.control("Backup.BeginRecovery", { ...getJob(), taskId: "task", canRunHook: true }),
+    "Backup.FinishRecovery": () => swarm.control("Backup.FinishRecovery", { ...getJob(), id: "" }),
+    "Backup.Confirm": () => swarm.control("Backup.Confirm", { ...getJob(), runsHook: true }),
     "Volume.Adopt": () =>
       swarm.control("Volume.Adopt", { targets: ["other"], node: "h1", empty: true }),
     "Volume.Remove": () => swarm.control("Volume.Remove", { target: "unknown@h1" }),

@@ -28,7 +28,10 @@ export function labelControllerChange(
   if ("delete" in change || neutralIds.has(change.put.id)) return NEUTRAL_WRITE;
   if (isProgress(view, change)) return NEUTRAL_WRITE;
   const kind = change.table === "resources" ? change.put.object.kind : change.table;
-  return labelUpkeep("workloads", findRowNamespace(change.table, change.put) ?? "", kind);
+  // The new objects of a rollout must not use up the room that existing ones need to stay current.
+  const isEdit = change.table === "resources" && view.resources.get(change.put.id) !== undefined;
+  const purpose = isEdit ? "edits" : "workloads";
+  return labelUpkeep(purpose, findRowNamespace(change.table, change.put) ?? "", kind);
 }
 
 export function labelClientChange(

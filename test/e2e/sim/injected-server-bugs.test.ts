@@ -6,6 +6,7 @@ import type {
   MethodResponse,
   RpcBackend,
 } from "../../../src/model/index.ts";
+import { getCommandOffset } from "../../../src/server/state/write-stamp.ts";
 import { runInSandbox, type WorldModules } from "../../sim/sandbox/sandbox.ts";
 import { planPlainCluster } from "../../sim/scenarios/scenario.ts";
 import type { AgentWorld } from "../../sim/world/world.ts";
@@ -50,8 +51,10 @@ function editCommands(edit: (command: string, isFirstServer: boolean) => string)
     const { apply } = StateStore.prototype;
     StateStore.prototype.apply = function (index, data) {
       const isFirstServer = world.getAgent(0).server?.state === this;
-      const command = edit(Buffer.from(data).toString("latin1"), isFirstServer);
-      return apply.call(this, index, Buffer.from(command, "latin1"));
+      const offset = getCommandOffset(data);
+      const text = Buffer.from(data).toString("latin1");
+      const edited = text.slice(0, offset) + edit(text.slice(offset), isFirstServer);
+      return apply.call(this, index, Buffer.from(edited, "latin1"));
     };
   };
 }

@@ -13,6 +13,8 @@ export const SESSION_LOCKS = [
 const STEPS = ["acquire", "acquire", "acquire", "renew", "renew", "release"] as const;
 /** Without a destroy, the session expires. */
 const ENDINGS = [[], ["destroy"], ["destroy", "acquire"], ["release", "destroy"]] as const;
+/** Keeps a session for longer than it could last without renewals, which is twice its TTL. */
+const KEEPALIVE: readonly "renew"[] = Array(6).fill("renew");
 const JOIN_POLL_MS = 50;
 const JOIN_TIMEOUT_MS = 30_000;
 const MEMBER_ALIVE = 1;
@@ -39,13 +41,14 @@ export async function contendWithSession(recorder: Recorder, client: string): Pr
   const session: Session = { ...lock, id, ttlMs: SESSION_TTL_MS, calls };
   recorder.history.sessions.push(session);
   const steps = Array.from({ length: 1 + random.int(6) }, () => random.pick(STEPS));
-  for (const verb of [...steps, ...random.pick(ENDINGS)]) {
+  const isLongLived = random.chance(0.1);
+  for (const verb of [...(isLongLived ? KEEPALIVE : steps), ...random.pick(ENDINGS)]) {
     const isOnKey = verb === "acquire" || verb === "release";
     const path = isOnKey ? `/v1/kv/${lock.key}?${verb}=${id}` : `/v1/session/${verb}/${id}`;
     const { call } = await recorder.send({ client }, "PUT", path);
     calls.push({ ...call, verb });
     if (call.outcome === "unknown") break;
-    await recorder.pause(2);
+    await (isLongLived ? recorder.target.sleep(SESSION_TTL_MS / 2) : recorder.pause(2));
   }
   await readHolder(recorder, client, lock.key);
 }

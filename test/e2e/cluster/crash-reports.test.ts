@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { it } from "node:test";
+import { Cluster } from "../../support/cluster.ts";
+import { until } from "../../support/until.ts";
+
+it("notifies of a crash with its exit code and last log lines", { timeout: 180_000 }, async (t) => {
+  const messages: string[] = [];
+  const webhook = createServer(async (request, response) => {
+    messages.push(await text(request));
+    response.end();
+  });
+  await once(webhook.listen(0, "127.0.0.1"), "listening");
+  t.after(() => void webhook.close());
+  const config = { engine: "none", enable_process_tasks: true };
+  await using cluster = await Cluster.form({ servers: 1, config });
+  const { api } = await cluster.leader();
+  const send = (method: "PUT" | "POST", path: string, body: object): Promise<boolean> =>
+    until(`${path} succeeds`, async () => {
+      const response = await api.request(method, path, { body: JSON.stringify(body) });
+      assert.ok(response.status < 300, String(response.body));
+      return true;
+    });
+
+  const URL = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/`;
+  await send("PUT", "/v1/notify/receiver/ops", { Type: "webhook", URL, Delay: "1s" });
+  await send("POST", "/v1/engine/services/create", {
+    Name: "app",
+    TaskTemplate: {
+      ContainerSpec: { Image: "process", Command: ["sh", "-c", "echo no database >&2; exit 3"] },
+      RestartPolicy: { Condition: "none" },
+    },
+  });
+  const message = await until("the crash is reported", () =>
+    messages.find((each) => each.includes("exit code 3")),
+  );
+  assert.match(message, /"Log: no database"/);
+});

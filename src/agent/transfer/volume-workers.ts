@@ -255,7 +255,11 @@ export class VolumeWorkerLauncher {
     };
     const id = await this.#createContainer({ ...(await this.prepare()), HostConfig });
     const start = { method: "POST", path: `/containers/${id}/start` };
-    await this.#options.engine.request(start).finally(() => this.#removeContainer(id));
+    try {
+      await this.#options.engine.request(start);
+    } finally {
+      await this.#removeContainer(id);
+    }
   }
 
   async #createContainer(body: JsonObject): Promise<string> {

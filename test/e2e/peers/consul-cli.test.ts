@@ -75,15 +75,20 @@ for (const { agent, program, lines } of [
           line.map((word) => substitutePlaceholders(word, { name, address, directory }));
         const theirs = await runConsul(words("P1"), env);
         const ours = await kvorum(words("P2"), { env });
-        const withoutAdvice = { ...ours, err: ours.err.replace(NO_AGENT_ADVICE, "") };
-        assert.deepEqual(normalizeOutcome(withoutAdvice), normalizeOutcome(theirs));
+        // A connection error quotes the URL, with which an export also asks for lifetimes.
+        const err = ours.err.replace(NO_AGENT_ADVICE, "").replace("?expiry=&", "?");
+        assert.deepEqual(normalizeOutcome({ ...ours, err }), normalizeOutcome(theirs));
       });
     }
   });
 }
 
-/** Maps each command to the flag that Consul added to it after 1.8.7. */
-const LATER_FLAGS: Readonly<Record<string, string>> = { watch: "  -filter=<string>" };
+/** The flags that Kvorum, or a Consul after 1.8.7, adds to each command. */
+const ADDED_FLAGS: Readonly<Record<string, readonly string[]>> = {
+  "kv get": ["-after=<string>", "-at=<string>", "-limit=<uint>"],
+  "kv put": ["-detailed", "-expires-after=<string>"],
+  watch: ["-filter=<string>"],
+};
 
 /** Kvorum's own flags, which none of these commands has in Consul. */
 const OWN_FLAGS = ["  -context=<name>", "  -format=<string>"];
@@ -99,7 +104,7 @@ describe("command help compared with Consul's", () => {
         code,
         ...out
           .split("\n")
-          .filter((line) => line.startsWith("  -") && line !== LATER_FLAGS[command])
+          .filter((line) => line.startsWith("  -") && !ADDED_FLAGS[command]?.includes(line.trim()))
           .filter((line) => !OWN_FLAGS.includes(line)),
       ];
       assert.deepEqual(extractFlags(await kvorum(argv)), extractFlags(await runConsul(argv, {})));

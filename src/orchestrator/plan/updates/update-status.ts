@@ -1,5 +1,5 @@
 import { encodeMessage, explain, getResource } from "../../../model/index.ts";
-import type { ServiceRow } from "../../../model/workload/index.ts";
+import { getServiceView, type ServiceRow } from "../../../model/workload/index.ts";
 import type { WorkloadStateView } from "../../../server/state/index.ts";
 import type { ServiceDraft } from "../draft.ts";
 import { createUpdateStatus } from "./revisions.ts";
@@ -17,8 +17,8 @@ export function isUpdatePaused({ updateStatus }: ServiceRow): boolean {
 /** Reports whether a user has paused an unfinished update, which its status does not record. */
 export function isUpdatePausedByUser(view: WorkloadStateView, service: ServiceRow): boolean {
   if (!isUpdating(service)) return false;
-  const { Owner, Namespace, UpdateConfig } = service.spec;
-  if (Owner?.Kind !== "Deployment") return UpdateConfig?.Paused === true;
+  const { Owner, Namespace } = service.spec;
+  if (Owner?.Kind !== "Deployment") return getServiceView(service.spec).update.isPaused;
   const deployment = getResource(view.resources, "Deployment", Namespace, Owner.Name)?.object;
   return deployment?.spec.paused === true;
 }

@@ -423,7 +423,8 @@ function* listAgentNodes(
     (row) => !known.has(row.node) && canRead("node", row.node) && rows.push(row),
   );
   const esmChecks: Check[] = [];
-  if (rows.some(isExternalNode))
+  const external = yield* filterInSteps(rows, isExternalNode);
+  if (external.length > 0)
     yield* visitRows(
       (scan) => view.health.state("passing", {}, undefined, scan),
       (check) => isEsmCheck(check) && esmChecks.push(check),

@@ -52,7 +52,7 @@ describe("the defaults of a front end", () => {
       Deployment: "replicated | budget +1 -0 | in-place | always",
       StatefulSet: "replicated | budget +0 -1 | in-place | always",
       DaemonSet: "global | budget +0 -1 | in-place | always",
-      ReplicaSet: "replicated | batches of 1, stop-first, continue, manual | in-place | always",
+      ReplicaSet: "replicated | batches of 1, start-first, continue, manual | in-place | always",
       Job: "replicated-job | batches of 1, stop-first, pause | in-place | on-failure",
       Pod: "replicated | budget +0 -Infinity, recreate | in-place | never",
     });

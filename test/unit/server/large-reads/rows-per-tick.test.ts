@@ -63,7 +63,7 @@ const OVERRIDES: { readonly [M in MethodName]?: object } = {
   "Txn.Read": { ops: [{ kind: "kv", op: { verb: "get-tree", prefix: "k/" } }] },
   "Changes.Read": { subject: { kind: "kv", prefix: "k/" }, after: 1 },
   "History.Versions": { key: "k/", recurse: true },
-  "History.Entries": { key: "k/", recurse: true },
+  "History.Entries": { key: "k/", recurse: true, partial: false },
   "Health.State": { state: "any" },
   "Health.Instances": { order: "node" },
   "Query.Execute": { source: fill("near ip agent datacenter", "") },

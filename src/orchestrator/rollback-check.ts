@@ -12,7 +12,7 @@ import { findService } from "./control/references.ts";
 import { rollBackService } from "./plan/index.ts";
 
 const POLL_INTERVAL_MS = 100;
-/** A rollback proceeds if some nodes have not answered by then. It stops no task while it waits. */
+/** Timeout for asking the nodes for an image. The rollback proceeds if it expires. */
 const SEARCH_TIMEOUT_MS = 4_000;
 
 /** Returns the refusal of a rollback whose built image or files no reachable node has any more. */

@@ -124,7 +124,7 @@ export class LastAnswers {
     });
   }
 
-  /** Gives a waiting lookup its last result, if that is still usable. */
+  /** Resolves a pending lookup with its cached result, unless that has expired. */
   #fallBack(waiter: Waiter): void {
     if (!this.#waiters.delete(waiter)) return;
     this.#failedAt.set(waiter.lookup.datacenter, this.#options.clock.now());

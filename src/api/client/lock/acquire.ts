@@ -80,7 +80,7 @@ async function createClaim(environment: LockEnvironment, request: LockRequest): 
     // Consul's clients take a semaphore slot without a lock delay. Against them only the TTL
     // protects a holder, so a failed node check must not end its session.
     ...(limit === 1 ? { behavior: "release" } : { behavior: "delete", checks: [] }),
-    // After a crash of the host, a failed node check would start the lock delay anew.
+    // After a crash of the host, a failed node check would restart the lock delay.
     ...(needsRenewal && { isLease: true, checks: [], renewEveryMs: leaseMs / 4 }),
   };
   const session = await RenewingSession.create(environment, definition, signal);

@@ -120,7 +120,7 @@ function* purge(tables: StateTables, purged: KeySelection): Steps {
 }
 
 /**
- * Starts the history anew in a restored state. The backup's history lacks the writes that the
+ * Resets the history in a restored state. The backup's history lacks the writes that the
  * restore discards, and may have values that were purged since.
  */
 export function* restartHistory({ restored, index, timeMs = 0 }: Restore): Steps {

@@ -26,7 +26,7 @@ interface ExpireCommand {
 }
 
 export const KV_EXPIRY_COMMANDS = {
-  /** Advances the clock. Returns the command's index, or 0 if its reading is outdated. */
+  /** Advances the expiry clock and deletes due keys. Returns its index, or 0 for a stale time. */
   "kv.expire": defineCommand({
     number: 25,
     since: 7,

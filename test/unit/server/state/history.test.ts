@@ -209,7 +209,7 @@ describe("the history of keys", () => {
     assert.equal(finish(open(harness, "a/", false).listEntries({ index: 3 }))[0]?.value, "1");
   });
 
-  it("refuses a rule that overlaps another", () => {
+  it("refuses retention rules with overlapping prefixes", () => {
     for (const prefix of ["", "a", "a/b"])
       assert.equal(
         createDurable().run("history.retain", { prefix: key(prefix), limits }).kind,

@@ -7,7 +7,7 @@
 // installed program; `none` excludes it.
 //
 // With --page, a fixed selection runs beside Consul with default settings, and the results replace
-// the generated parts of docs/benchmarks.md and README.md.
+// the generated parts of docs/reference/benchmarks.md and README.md.
 //
 // Sections (see bench/README.md): rates, costs, keys, streams, waiting, locks, failover, start,
 // gossip, million, expiry, pressure, migration,

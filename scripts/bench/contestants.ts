@@ -23,8 +23,8 @@ export interface BenchContext {
   readonly figures: BenchResults;
   readonly loader: Loader;
   /**
-   * Whether this run generates docs/benchmarks.md. If so, servers use their default settings and
-   * each section runs fewer workloads.
+   * Whether this run generates docs/reference/benchmarks.md. If so, servers use their default
+   * settings and each section runs fewer workloads.
    */
   readonly page: boolean;
   readonly rounds: number;

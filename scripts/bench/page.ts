@@ -1,4 +1,4 @@
-// Generates the results in docs/benchmarks.md and the headline table in README.md.
+// Generates the results in docs/reference/benchmarks.md and the headline table in README.md.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
@@ -106,7 +106,7 @@ export class ResultsPage {
   /** Writes the results so far to both files. Does nothing if there are no results yet. */
   write(): void {
     if (this.#run.figures.all().length === 0) return;
-    replaceGenerated("docs/benchmarks.md", this.#renderResults());
+    replaceGenerated("docs/reference/benchmarks.md", this.#renderResults());
     replaceGenerated("README.md", this.#renderHeadlines());
   }
 

@@ -1,4 +1,5 @@
-// Generates the reference in docs/library.md from the declarations of the client's classes.
+// Generates the reference in docs/reference/library.md from the declarations of the client's
+// classes.
 import { readFileSync } from "node:fs";
 import ts from "typescript";
 import { cell, table } from "./markdown.ts";

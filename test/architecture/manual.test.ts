@@ -12,17 +12,17 @@ import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
 import { assertGeneratedBlock, assertGeneratedSection } from "./golden.ts";
 
 describe("the manual", () => {
-  it("documents every command in docs/cli.md, matching its help text", async () =>
-    assertGeneratedSection("docs/cli.md", await cliPage()));
+  it("documents every command in docs/reference/cli.md, matching its help text", async () =>
+    assertGeneratedSection("docs/reference/cli.md", await cliPage()));
 
-  it("lists the classes of writes in docs/limits.md", () =>
-    assertGeneratedBlock("docs/limits.md", "write-classes", quotaTable()));
+  it("lists the classes of writes in docs/reference/limits.md", () =>
+    assertGeneratedBlock("docs/reference/limits.md", "write-classes", quotaTable()));
 
-  it("documents every setting in docs/configuration.md", () =>
-    assertGeneratedSection("docs/configuration.md", settingsPage()));
+  it("documents every setting in docs/reference/configuration.md", () =>
+    assertGeneratedSection("docs/reference/configuration.md", settingsPage()));
 
-  it("documents every call of the library in docs/library.md", () =>
-    assertGeneratedSection("docs/library.md", libraryPage()));
+  it("documents every call of the library in docs/reference/library.md", () =>
+    assertGeneratedSection("docs/reference/library.md", libraryPage()));
 
   it("describes every setting that has an effect", () => {
     assert.deepEqual(
@@ -33,8 +33,8 @@ describe("the manual", () => {
     );
   });
 
-  it("documents every queue level in docs/limits.md", () =>
-    assertGeneratedBlock("docs/limits.md", "overload", formatOverloadTable()));
+  it("documents every queue level in docs/reference/limits.md", () =>
+    assertGeneratedBlock("docs/reference/limits.md", "overload", formatOverloadTable()));
 
   it("has no broken links", () => {
     assert.deepEqual(

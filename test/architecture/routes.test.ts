@@ -7,8 +7,8 @@ import { HTTP_API_ROUTES } from "../../src/api/consul/routes/index.ts";
 import { assertGeneratedSection } from "./golden.ts";
 
 describe("the HTTP API routes", () => {
-  it("match the generated reference in docs/http-api.md", () => {
-    assertGeneratedSection("docs/http-api.md", renderPage(HTTP_API_ROUTES));
+  it("match the generated reference in docs/reference/http-api.md", () => {
+    assertGeneratedSection("docs/reference/http-api.md", renderPage(HTTP_API_ROUTES));
   });
 
   it("all have a documented purpose, responses and parameters", () => {

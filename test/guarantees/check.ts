@@ -19,7 +19,7 @@ import {
 import { Evidence, type Rule } from "./rules/rule.ts";
 import { checkWatchersEndCurrent, checkWatchersSleep, checkWatchersWake } from "./rules/watches.ts";
 
-/** The rules, each named after its section of docs/guarantees.md. */
+/** The rules, each named after its section of docs/reference/guarantees.md. */
 const RULES = {
   "writes/values": checkValuesWereWritten,
   "writes/linearizable": checkKeysAreLinearizable,

@@ -1,4 +1,4 @@
-// Runs the shell blocks of docs/tutorial.md against three agents on loopback addresses, and
+// Runs the shell blocks of docs/guides/tutorial.md against three agents on loopback addresses, and
 // compares their output with the document. This test simulates apt, systemd and power failures. The
 // real package and its unit files are tested in test/e2e/package.
 import assert from "node:assert/strict";
@@ -144,7 +144,7 @@ class Host {
 
 describe("the tutorial", { timeout: 340_000 }, () => {
   const directory = createTempDirectory("tutorial");
-  const sections = readProjectFile("docs/tutorial.md").split(/^## /m);
+  const sections = readProjectFile("docs/guides/tutorial.md").split(/^## /m);
   let hosts: readonly Host[] = [];
   let network = "";
   let initOutput = "";

@@ -1,4 +1,4 @@
-// The recipes of docs/backup.md, as written, with real databases under updates.
+// The recipes of docs/reference/backup.md, as written, with real databases under updates.
 import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -173,6 +173,6 @@ describe("a docker compose user on Kvorum", { timeout: 900_000 }, () => {
 
 /** Returns a block of commands from the manual's page on moving. */
 function readManualBlock(index: number): string {
-  const page = readFileSync(join(import.meta.dirname, "../../../docs/moving.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../../docs/guides/moving.md"), "utf8");
   return [...page.matchAll(/```sh\n(.*?)```/gs)][index]?.[1] ?? assert.fail(`no block ${index}`);
 }

@@ -1,5 +1,5 @@
-// The life of a database, from docker compose to a restore onto new machines as docs/backup.md
-// describes it. The steps depend on each other.
+// The life of a database, from docker compose to a restore onto new machines as
+// docs/reference/backup.md describes it. The steps depend on each other.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";

@@ -8,7 +8,7 @@ import { createTempDirectory, RunningProgram, removeDirectory } from "../../supp
 import { findCurrentProgram, findPeerProgram, PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-// Follows docs/migration.md. The namespace has only a loopback interface.
+// Follows docs/guides/migration.md. The namespace has only a loopback interface.
 
 const CONSUL = findPeerProgram("usr/bin/consul") ?? "consul-1.8.7-from-scripts/peers";
 const VAULT = findCurrentProgram("vault") ?? "vault-from-scripts/peers";

@@ -87,7 +87,7 @@ const NAMED = [
 /**
  * All settings: those of Consul 1.8.7 and later, and Kvorum's own. This table
  * drives parsing, defaults, flags, `validate`, startup warnings, reload, `agent/self` and
- * `docs/configuration.md`.
+ * `docs/reference/configuration.md`.
  */
 export const ALL_SETTINGS: readonly SettingDefinition[] = NAMED.flatMap((entry) =>
   entry.legacyKey === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.legacyKey)],

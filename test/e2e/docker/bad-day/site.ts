@@ -20,7 +20,10 @@ export const PGBENCH_SUMS = `select (select sum(abalance) from pgbench_accounts)
 
 /** Returns the Compose file under a heading of the manual's page on backups. */
 export function readRecipe(heading: string): string {
-  const page = readFileSync(join(import.meta.dirname, "../../../../docs/backup.md"), "utf8");
+  const page = readFileSync(
+    join(import.meta.dirname, "../../../../docs/reference/backup.md"),
+    "utf8",
+  );
   const [, text] = new RegExp(`#### ${heading}\\n+\`\`\`yaml\\n([^\`]+)`).exec(page) ?? [];
   return text ?? assert.fail(`the manual has no recipe for ${heading}`);
 }

@@ -50,8 +50,8 @@ function waitForReplicas(
 }
 
 /**
- * One run of a scenario. The differences that docs/compose.md lists are the only ones that it
- * tolerates, and a comment names each where it is handled.
+ * One run of a scenario. The differences that docs/reference/compose.md lists are the only ones
+ * that it tolerates, and a comment names each where it is handled.
  */
 export class Comparison {
   readonly #name: string;

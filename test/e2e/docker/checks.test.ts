@@ -8,9 +8,9 @@ import { createTempDirectory, removeDirectory } from "../../support/processes.ts
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
-import { buildBusyboxArchive, Daemon, missingForDocker } from "./daemon.ts";
+import { buildBusyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 
-const missing = missingForDocker();
+const missing = missingForEngine();
 
 interface CheckResult {
   readonly Status: string;
@@ -65,7 +65,6 @@ describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
       ...place,
       name: "h1",
       directory: join(directory, "h1"),
-      store: `${place.address}:8500`,
     });
     try {
       agent.start();

@@ -8,7 +8,12 @@ import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
+import {
+  buildBusyboxArchive,
+  engineProgram,
+  missingForEngine,
+  oldEngineProgram,
+} from "./daemon.ts";
 import { Host } from "./host.ts";
 
 const DOCKERFILE = "FROM base\nCOPY version /www/version\n";
@@ -59,10 +64,8 @@ describe("deliveries between three hosts", { timeout: 600_000 }, () => {
     await buildBusyboxArchive(archive);
     hosts = network.hosts.map((each, at) => {
       const name = `h${at + 1}`;
-      const stores = process.env["KVORUM_TEST_CONTAINERD_HOSTS"]?.includes(name)
-        ? ["--feature=containerd-snapshotter=true"]
-        : [];
-      const engineCommand = [engineProgram(), ...stores];
+      // Images pass from the containerd image store to the classic one, and back.
+      const engineCommand = [name === "h2" ? oldEngineProgram() : engineProgram()];
       return new Host({ ...each, name, directory: join(directory, name), engineCommand });
     });
     await Promise.all(hosts.map((each) => each.start()));

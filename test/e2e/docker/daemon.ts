@@ -7,6 +7,7 @@ import {
   rmdirSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -14,7 +15,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { findMissingNetworkRequirement } from "../../support/network.ts";
 import { RunningProgram } from "../../support/processes.ts";
-import { findPeerProgram } from "../../support/programs.ts";
+import { findCurrentProgram, findPeerProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 const DOCKERD = "usr/sbin/dockerd";
@@ -24,7 +25,6 @@ const BUSYBOX = "/bin/busybox";
  * Timeout of one docker command. Allows for ten containers starting concurrently on a slow machine.
  */
 const DOCKER_TIMEOUT_MS = 120_000;
-/** The busybox applets that tests run inside containers. */
 
 /**
  * Returns the missing prerequisite for running Docker daemons with a cluster store, or `undefined`.
@@ -43,13 +43,23 @@ export function missingForDocker(): string | undefined {
 export function missingForEngine(): string | undefined {
   const network = findMissingNetworkRequirement();
   if (network !== undefined) return network;
-  if (!existsSync(engineProgram())) return "dockerd";
+  if (!existsSync(engineProgram())) return "dockerd, from scripts/peers";
   return existsSync(BUSYBOX) ? undefined : "busybox-static, for an image";
 }
 
-/** Returns the dockerd that test hosts run. `KVORUM_TEST_ENGINE` selects another version. */
+/**
+ * Returns the dockerd that test hosts run, by default a current one with the containerd image
+ * store. `KVORUM_TEST_ENGINE` is either `old` or the path of another dockerd.
+ */
 export function engineProgram(): string {
-  return process.env["KVORUM_TEST_ENGINE"] ?? findPeerProgram(DOCKERD) ?? `/${DOCKERD}`;
+  const selected = process.env["KVORUM_TEST_ENGINE"];
+  if (selected === "old") return oldEngineProgram();
+  return selected || (findCurrentProgram("engine", "dockerd") ?? "");
+}
+
+/** Returns dockerd 20.10, which has the classic image store. */
+export function oldEngineProgram(): string {
+  return findPeerProgram(DOCKERD) ?? `/${DOCKERD}`;
 }
 
 /**
@@ -103,7 +113,7 @@ export class Daemon implements AsyncDisposable {
     rmSync(join(directory, "x"), { recursive: true, force: true });
     const daemon = [
       ...[
-        engineProgram(),
+        store === undefined ? engineProgram() : oldEngineProgram(),
         "--data-root",
         join(directory, "d"),
         "--exec-root",
@@ -117,8 +127,18 @@ export class Daemon implements AsyncDisposable {
       ...storeOptions(store, address),
       ...(plainRegistries === undefined ? [] : ["--insecure-registry", plainRegistries]),
     ];
-    const prepare =
-      'hostname "$0" && mount --make-rprivate / && mount -t tmpfs tmpfs /run && rm -f "$1" && shift && exec "$@"';
+    rmSync(join(directory, "x.pid"), { force: true });
+    // The host is its own name server, so the lookups of a pull never leave the test network.
+    const resolverFile = join(directory, "resolv.conf");
+    writeFileSync(resolverFile, `nameserver ${address}\n`);
+    const prepare = [
+      'hostname "$0"',
+      "mount --make-rprivate /",
+      'mount --bind "$1" /etc/resolv.conf',
+      "mount -t tmpfs tmpfs /run",
+      "shift",
+      'exec "$@"',
+    ].join(" && ");
     this.#program = new RunningProgram({
       command: "unshare",
       args: [
@@ -132,7 +152,7 @@ export class Daemon implements AsyncDisposable {
         "-c",
         prepare,
         name,
-        join(directory, "x.pid"),
+        resolverFile,
         ...daemon,
       ],
       logFile: join(directory, "log"),

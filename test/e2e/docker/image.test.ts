@@ -10,9 +10,9 @@ import { Network } from "../../support/network.ts";
 import { createTempDirectory, removeDirectory } from "../../support/processes.ts";
 import { findPeerProgram } from "../../support/programs.ts";
 import { buildBaseImageArchive, missingForBaseImage } from "./base-image.ts";
-import { Daemon, missingForDocker } from "./daemon.ts";
+import { Daemon, missingForEngine } from "./daemon.ts";
 
-const missing = missingForDocker() ?? missingForBaseImage();
+const missing = missingForEngine() ?? missingForBaseImage();
 
 /**
  * Creates a build context whose first stage copies the local build, because tests have no registry

@@ -70,19 +70,21 @@ function onlyCommands(commands) {
   };
 }
 
-/**
- * Leaves out the large libraries for ACME, SMTP and custom resources, which only an agent loads,
- * from its own bundle.
- */
-const withoutAgentLibraries = {
-  name: "without-agent-libraries",
-  setup(builder) {
-    builder.onResolve(
-      { filter: /^\.\/(acme\/|email\.ts$)|\/schemas\/(cel|extensions|values)\.ts$/ },
-      ({ kind }) => (kind === "dynamic-import" ? { external: true } : undefined),
-    );
-  },
-};
+/** Replaces the file whose path matches `filter`, which also leaves out what only it imports. */
+function replaceFile(filter, contents) {
+  return {
+    name: "replace-file",
+    setup: (builder) => builder.onLoad({ filter }, () => ({ contents })),
+  };
+}
+
+/** An agent runs from its own bundle. The bundle of all commands needs only its flags and help. */
+const withoutAgent = replaceFile(
+  /\/src\/daemon\/lifecycle\/start\.ts$/,
+  'export function startAgentProcess() { throw new Error("This bundle cannot run an agent"); }',
+);
+/** `acme-client` exports a deprecated interface to the large `node-forge`, but never calls it. */
+const withoutForge = replaceFile(/\/acme-client\/src\/crypto\/forge\.js$/, "");
 
 const options = {
   absWorkingDir: root,
@@ -93,6 +95,8 @@ const options = {
   sourcemap: true,
   sourcesContent: false,
   external: EXTERNAL_PACKAGES,
+  // Several packages have their own version of this large table. Use the top-level one for all.
+  alias: { "mime-db": "mime-db" },
   logLevel: "warning",
   metafile: true,
   write: false,
@@ -122,11 +126,12 @@ const esmBanner = {
   js: 'import { createRequire as __createRequire } from "node:module"; const require = __createRequire(import.meta.url);',
 };
 const [agent, cli, quick, library, worker, passwordWorker, ...helpers] = await Promise.all([
-  buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"])] }),
+  buildAgentBundle({ ...options, plugins: [onlyCommands(["agent"]), withoutForge] }),
   build({
     ...cliOptions,
     entryPoints: { cli: "src/cli/main.ts" },
-    plugins: [withoutAgentLibraries],
+    plugins: [withoutAgent, directImports()],
+    minifySyntax: true,
   }),
   build({
     ...cliOptions,
@@ -139,6 +144,10 @@ const [agent, cli, quick, library, worker, passwordWorker, ...helpers] = await P
     format: "esm",
     splitting: true,
     banner: esmBanner,
+    plugins: [withoutForge],
+    minifySyntax: true,
+    minifyWhitespace: true,
+    lineLimit: 120,
   }),
   build({
     ...options,
@@ -215,11 +224,9 @@ exports.main = (argv) => {
 `,
 );
 put("index.js", files.get("index.js"));
-const inputs = Object.keys({
-  ...cli.metafile.inputs,
-  ...library.metafile.inputs,
-  ...passwordWorker.metafile.inputs,
-});
+const inputs = [cli, library, worker, passwordWorker, ...helpers].flatMap(({ metafile }) =>
+  Object.keys(metafile.inputs),
+);
 putFile(
   join(dist, NOTICES),
   noticesOf(root, [...inputs, ...(await buildUi(root))], [KUBERNETES_NOTICE]),

@@ -4,11 +4,13 @@
 //     node OPTIONS compile.mjs BUNDLE COMMAND...
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
+import { deflateSync } from "node:zlib";
 import { load } from "../dist/load.cjs";
 import { openChunks } from "../dist/load-chunks.cjs";
 import { putFile } from "./put-file.mjs";
 
 const [name, ...commands] = process.argv.slice(2);
+const terminal = { env: {}, write() {}, print() {}, error() {} };
 const createCache = name.endsWith(".chunks") ? await runChunks() : await runCommands();
 // V8 accepts a cache only under the flags that were set when it was created.
 for (const flag of ["--hash-seed=0", "--min-semi-space-size=0", "--max-semi-space-size=0"])
@@ -17,24 +19,32 @@ putFile(join(import.meta.dirname, "..", "dist", `${name}.v8`), createCache());
 
 async function runCommands() {
   const { exports: cli, script } = load(name);
-  const terminal = { env: {}, write() {}, print() {}, error() {} };
   for (const command of commands) await cli.runCli([command, "-help"], terminal);
   return () => script.createCachedData();
 }
 
-/** Runs every chunk of the agent's bundle. Its cache has the same layout as the bundle. */
+/**
+ * Runs every chunk of the agent's bundle. Its cache has the same layout as the bundle. The parts
+ * that an agent does not need at startup are compressed, which keeps the package small.
+ */
 async function runChunks() {
   const scripts = [];
   const { importChunk, count } = openChunks(name, (id, script) => {
     scripts[id] = script;
   });
+  await (await importChunk(0)).runCli(["agent", "-help"], terminal);
+  const startupScripts = new Set(scripts);
   for (let id = 0; id < count; id++) await importChunk(id);
   return () => {
-    const parts = scripts.map((script) => script.createCachedData());
+    const parts = scripts.map((script) =>
+      startupScripts.has(script)
+        ? script.createCachedData()
+        : deflateSync(script.createCachedData()),
+    );
     let end = 0;
-    const index = parts.map(({ length }) => {
+    const index = parts.map(({ length }, id) => {
       end += length;
-      return { offset: end - length, length };
+      return { offset: end - length, length, compressed: !startupScripts.has(scripts[id]) };
     });
     return Buffer.concat([Buffer.from(`//${JSON.stringify(index)}\n`), ...parts]);
   };

@@ -28,13 +28,14 @@ export function directImports() {
     return found;
   }
   function rewrite(path) {
-    return readFileSync(path, "utf8").replace(INDEX_IMPORT, (_, list, from) => {
+    return readFileSync(path, "utf8").replace(INDEX_IMPORT, (statement, list, from) => {
       const index = join(dirname(path), from);
       const imports = parseNames(list).map(([name, alias]) => {
         const origin = listExports(index).get(name) ?? { path: index, name };
         return `import { ${origin.name} as ${alias} } from ${JSON.stringify(origin.path)};`;
       });
-      return imports.join("\n");
+      // Keep the line numbers, for source maps.
+      return imports.join("") + statement.replace(/[^\n]/g, "");
     });
   }
   return {

@@ -8,7 +8,7 @@ const { pathToFileURL } = require("node:url");
 const { Script } = require("node:vm");
 
 /** Upper bound for the length of the index line of a bundle or a code cache. */
-const MAX_INDEX_BYTES = 32_768;
+const MAX_INDEX_BYTES = 65_536;
 /** How long an import may evaluate chunks before it lets other work run. */
 const SLICE_NS = 5_000_000n;
 
@@ -62,7 +62,8 @@ function openChunks(name, onCompiled = () => undefined) {
 }
 
 /**
- * Opens a file whose first line is `//` and a JSON list with the offset and length of each part.
+ * Opens a file whose first line is `//` and a JSON list with the offset and length of each part,
+ * and whether it is compressed.
  */
 function openIndexed(path) {
   const fd = openSync(path, "r");
@@ -73,7 +74,11 @@ function openIndexed(path) {
   const head = readAt(0, MAX_INDEX_BYTES);
   const start = head.indexOf("\n") + 1;
   const index = JSON.parse(head.toString("utf8", "//".length, start));
-  return { index, read: (id) => readAt(start + index[id].offset, index[id].length) };
+  const read = (id) => {
+    const bytes = readAt(start + index[id].offset, index[id].length);
+    return index[id].compressed ? require("node:zlib").inflateSync(bytes) : bytes;
+  };
+  return { index, read };
 }
 
 function openCache(path) {

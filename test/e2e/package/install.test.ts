@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
@@ -13,6 +20,7 @@ import { until } from "../../support/until.ts";
 import { LocalRegistry } from "./registry.ts";
 
 const run = promisify(execFile);
+const MAX_INSTALLED_MIB = 47;
 /** The strictest compiler options, which also check the packages' type declarations. */
 const STRICT = {
   target: "es2022",
@@ -75,14 +83,25 @@ describe("the npm package installed in an empty directory", () => {
         assert(`node_modules/${name}` in packages, `${name} is missing`);
       for (const name of Object.keys(devDependencies))
         assert(!(`node_modules/${name}` in packages), `${name} is installed`);
-      assert.match(
-        readFileSync(join(directory, "node_modules/kvorum/dist/licenses.txt"), "utf8"),
-        /^koa [\d.]+ \(MIT\)$/m,
+      const licenses = readFileSync(
+        join(directory, "node_modules/kvorum/dist/licenses.txt"),
+        "utf8",
       );
+      for (const name of ["koa", "acme-client", "bcryptjs", "@xterm/xterm", "@codemirror/view"])
+        assert.match(licenses, new RegExp(`^${name} [\\d.]+ \\(`, "m"));
       const alerts = join(directory, "node_modules/kvorum/packaging/prometheus/alerts.yml");
       assert.match(readFileSync(alerts, "utf8"), /alert: KvorumNoLeader/);
     },
   );
+
+  packageTest(`takes at most ${MAX_INSTALLED_MIB} MiB with its dependencies`, async () => {
+    const modules = join(directory, "node_modules");
+    const files = readdirSync(modules, { recursive: true, encoding: "utf8" })
+      .map((path) => lstatSync(join(modules, path)))
+      .filter((stats) => stats.isFile());
+    const mib = files.reduce((sum, { size }) => sum + size, 0) / 2 ** 20;
+    assert(mib <= MAX_INSTALLED_MIB, `The installation takes ${mib.toFixed(1)} MiB`);
+  });
 
   packageTest("runs an agent and queries it with the CLI", async () => {
     const address = `${await freeLoopback()}.1`;

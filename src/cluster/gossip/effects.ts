@@ -76,6 +76,8 @@ export class GossipEffectExecutor implements GossipDriverHooks {
 
   stalled(ms: number): void {
     this.#deps.metrics.stalls.add(1);
+    // A stall cannot affect a pool without other members, as while a single agent starts.
+    if (this.#getInternals().engine.gossip.size < 2) return;
     this.#deps.rateLog.warn(
       "stall",
       "Event loop was blocked; not counting it against other members",

@@ -7,6 +7,7 @@ import {
   startGossip,
   WAN_TIMING,
 } from "../../../../../src/cluster/gossip/index.ts";
+import type { Logger } from "../../../../../src/lib/platform/index.ts";
 import { SimProcess } from "../../../../sim/engine/process.ts";
 import { SimRandom } from "../../../../sim/engine/random.ts";
 import { Scheduler } from "../../../../sim/engine/scheduler.ts";
@@ -27,6 +28,7 @@ class World {
   readonly internet: SimInternet;
   readonly processes: SimProcess[] = [];
   readonly pools = new Map<number, GossipService>();
+  readonly warnings: string[] = [];
   readonly #images = new Map<number, FileImage>();
   readonly #timing: GossipTiming;
 
@@ -48,12 +50,18 @@ class World {
     const image = this.#images.get(at) ?? new FileImage();
     this.#images.set(at, image);
     const host = `10.0.0.${at + 1}`;
+    const log = simLog(this.scheduler, process);
+    const logger: Logger = {
+      ...log.logger,
+      named: () => logger,
+      warn: (message) => void this.warnings.push(message),
+    };
     const platform = {
       clock: process,
       random: this.random.fork(`n${at}`),
       network: this.internet.network(process, host),
       files: new SimFiles(image, new SimDisk(this.random.fork(`disk ${at}`), NO_FAULTS), process),
-      log: simLog(this.scheduler, process),
+      log: { ...log, logger },
       metrics: NO_METRICS,
     };
     const settings = {
@@ -102,6 +110,21 @@ async function createConvergedWorld(seed: number, timing = LAN_TIMING): Promise<
 }
 
 describe("gossip pools on a simulated platform", () => {
+  it("warn about a stall only if the pool has other members", async () => {
+    const world = new World(1, LAN_TIMING);
+    for (const at of [0, 1]) world.start(at);
+    await world.until("both have started", 5_000, () => world.pools.size === 2);
+    world.processes[0]?.stall(60_000);
+    await world.scheduler.run(61_000);
+    assert.equal(world.warnings.join(), "");
+
+    void world.pools.get(1)?.join(["10.0.0.1"]);
+    await world.until("they have joined", 30_000, () => world.allSee(1, "alive"));
+    world.processes[0]?.stall(2_000);
+    await world.scheduler.run(3_000);
+    assert.match(world.warnings.join(), /Event loop was blocked/);
+  });
+
   for (const seed of [1, 2, 3]) {
     it(`converge, tolerate a stall and readmit a killed member from its snapshot, seed=${seed} [slow]`, async () => {
       const world = await createConvergedWorld(seed);

@@ -40,11 +40,16 @@ export interface LoadResult {
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+  readonly p999Ms: number;
   readonly errors: number;
 }
 
-/** Number of prebuilt requests that each connection cycles through. */
-const PREPARED = 64;
+const KEYS_PER_CONNECTION = 64;
+/**
+ * Number of prebuilt requests that each connection cycles through. Each key alternates between two
+ * values, because a write that changes nothing is cheaper.
+ */
+const PREPARED = 2 * KEYS_PER_CONNECTION;
 
 async function run(job: LoadJob): Promise<LoadResult> {
   if (typeof job.operation === "object" && "http2" in job.operation)
@@ -54,7 +59,7 @@ async function run(job: LoadJob): Promise<LoadResult> {
   let stopAt = Number.POSITIVE_INFINITY;
   const loops = Array.from({ length: job.connections }, (_, at) => {
     const requests = Array.from({ length: PREPARED }, (_, turn) =>
-      requestFor(job, (at * PREPARED + turn) % job.keys),
+      requestFor(job, (at * KEYS_PER_CONNECTION + (turn % KEYS_PER_CONNECTION)) % job.keys),
     );
     return {
       requests,
@@ -129,6 +134,7 @@ function summarize(latencies: number[], errors: number, elapsedSeconds: number):
     perSecond: latencies.length / elapsedSeconds,
     p50Ms: at(0.5),
     p99Ms: at(0.99),
+    p999Ms: at(0.999),
     errors,
   };
 }
@@ -155,7 +161,6 @@ function requestFor(job: LoadJob, key: number): Buffer {
     return Buffer.from(requests[key % requests.length] ?? "", "base64");
   }
   const path = `/v1/kv/${keyName("load", key)}${job.query === "" ? "" : `?${job.query}`}`;
-  // Vary the value, because a write that changes nothing is a no-op.
   return job.operation === "get"
     ? requestBytes("GET", path)
     : requestBytes("PUT", path, randomValue(job.valueBytes));

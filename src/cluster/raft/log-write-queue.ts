@@ -1,7 +1,6 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
 import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { LogIndex, NodeId } from "../../lib/util/ids.ts";
-import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type { HardState, PersistEffect, RaftLogEntry, RaftMessage } from "./core/index.ts";
 import type { RaftLog } from "./interfaces.ts";
 import { MAX_WRITE_BATCH_BYTES } from "./limits.ts";
@@ -66,8 +65,18 @@ export class LogWriteQueue {
     if (last?.kind === "write" && last.bytes < MAX_WRITE_BATCH_BYTES) {
       merge(last, effect);
       last.bytes += bytes;
-    } else
-      this.#jobs.push({ ...V8_SPREAD_WORKAROUND, ...effect, kind: "write", own: false, bytes });
+    } else {
+      const { sequence, hardState, truncateFrom, entries } = effect;
+      this.#jobs.push({
+        kind: "write",
+        sequence,
+        hardState,
+        truncateFrom,
+        entries,
+        own: false,
+        bytes,
+      });
+    }
     this.#kick();
   }
 

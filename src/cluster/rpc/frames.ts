@@ -123,7 +123,8 @@ export class FrameReader {
     this.#buffered.add(bytes);
     if (this.#buffered.size < this.#needed) return;
     const joined = this.#buffered.take();
-    this.#buffered.add(joined.subarray(this.#readFrames(joined)));
+    const consumed = this.#readFrames(joined);
+    if (consumed < joined.length) this.#buffered.add(joined.subarray(consumed));
   }
 
   /** Emits all complete frames and returns the number of bytes consumed. */

@@ -2,7 +2,6 @@ import { MAX_LOG_COMPACTION_BYTES } from "../../lib/platform/index.ts";
 import { assert, crashOnBug } from "../../lib/util/assert.ts";
 import { getErrorMessage, KvorumError } from "../../lib/util/errors.ts";
 import { asLogIndex, asTerm, type LogIndex } from "../../lib/util/ids.ts";
-import { V8_SPREAD_WORKAROUND } from "../../lib/util/stable-shape.ts";
 import type {
   LogWriteBatch,
   PersistedRaftState,
@@ -26,6 +25,8 @@ import { encodeSegments, getSegmentAad, getSegmentLastIndex, type LogSegment } f
 type Operation =
   | { readonly type: "put"; readonly key: Buffer; readonly value: Buffer }
   | { readonly type: "del"; readonly key: Buffer };
+
+type HeadChanges = { readonly [Field in keyof LogMetadata]?: LogMetadata[Field] | undefined };
 
 const EMPTY_HEAD: LogMetadata = {
   sequence: 0,
@@ -210,13 +211,7 @@ export class LevelDbRaftLog implements RaftLog {
       lastCrc = segment.crcs.at(-1) ?? lastCrc;
     }
     const lastIndex = asLogIndex(from - 1 + batch.entries.length);
-    await this.#commit(operations, {
-      ...V8_SPREAD_WORKAROUND,
-      ...this.#head,
-      hardState: batch.hardState ?? this.#head.hardState,
-      lastIndex,
-      lastCrc,
-    });
+    await this.#commit(operations, { hardState: batch.hardState, lastIndex, lastCrc });
     if (newest !== undefined && getSegmentLastIndex(newest) >= from)
       newest.crcs.length = from - newest.first;
     this.#liveBytes += sumSegmentBytes(added) - sumSegmentBytes(truncated);
@@ -240,8 +235,6 @@ export class LevelDbRaftLog implements RaftLog {
     for (const { first } of this.#segments.slice(0, count))
       operations.push({ type: "del", key: encodeLogEntryKey(first) });
     await this.#commit(operations, {
-      ...V8_SPREAD_WORKAROUND,
-      ...this.#head,
       compactedTo: asLogIndex(Math.max(compactedTo, this.#head.compactedTo)),
       lastIndex: asLogIndex(Math.max(compactedTo, this.#head.lastIndex)),
     });
@@ -278,7 +271,7 @@ export class LevelDbRaftLog implements RaftLog {
         value: cipher.seal(getSegmentAad(first), plain),
       };
     });
-    await this.#commit(operations, this.#head);
+    await this.#commit(operations, {});
     for (const segment of slice) segment.keyNumber = current;
     return slice.length === others.length;
   }
@@ -340,11 +333,13 @@ export class LevelDbRaftLog implements RaftLog {
     return segment !== undefined && getSegmentLastIndex(segment) <= index;
   }
 
-  async #commit(operations: Operation[], next: Omit<LogMetadata, "sequence">): Promise<void> {
+  async #commit(operations: Operation[], changes: HeadChanges): Promise<void> {
     const head: LogMetadata = {
-      ...V8_SPREAD_WORKAROUND,
-      ...next,
       sequence: this.#head.sequence + 1,
+      hardState: changes.hardState ?? this.#head.hardState,
+      lastIndex: changes.lastIndex ?? this.#head.lastIndex,
+      lastCrc: changes.lastCrc ?? this.#head.lastCrc,
+      compactedTo: changes.compactedTo ?? this.#head.compactedTo,
     };
     operations.push({
       type: "put",
@@ -367,7 +362,7 @@ export class LevelDbRaftLog implements RaftLog {
 
   /** Runs operations one at a time, in FIFO order. */
   #exclusive<T>(work: () => Promise<T>): Promise<T> {
-    const run = async (): Promise<T> => {
+    const run = (): Promise<T> => {
       assert(this.#state !== "opened", "a log is loaded before it is written");
       if (this.#state === "failed")
         throw new KvorumError(
@@ -376,7 +371,7 @@ export class LevelDbRaftLog implements RaftLog {
         );
       if (this.#state === "closed")
         throw new KvorumError("unavailable", "Cannot write the raft log: it is closed");
-      return await work();
+      return work();
     };
     const result = this.#queue.then(run, run);
     this.#queue = result.catch(() => {}); // the caller receives the error

@@ -12,9 +12,9 @@ export type ByteString = Brand<string, "ByteString">;
 export const EMPTY_BYTES = "" as ByteString;
 
 export function bytesToByteString(bytes: Uint8Array): ByteString {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString(
-    "latin1",
-  ) as ByteString;
+  const buffer =
+    bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return buffer.toString("latin1") as ByteString;
 }
 
 export function byteStringToBytes(text: ByteString): Buffer {

@@ -79,10 +79,12 @@ export function isVersionDependentCommand(type: CommandType): boolean {
 /** Returns the log version that a log entry requires, or 0 if its command is unknown. */
 export function getEntryLogVersion(data: Uint8Array): number {
   const offset = getCommandOffset(data);
-  if (offset > 0) return Math.max(STAMP_LOG_VERSION, getEntryLogVersion(data.subarray(offset)));
-  const type = COMMAND_TYPES_BY_NUMBER.get(data[0] ?? 0);
-  if (type !== "version.raise") return type === undefined ? 0 : getCommandLogVersion(type);
-  return raiseVersionCommandSchema(decodeMsgpack(data.subarray(1)), type).version;
+  const stampVersion = offset > 0 ? STAMP_LOG_VERSION : 0;
+  const type = COMMAND_TYPES_BY_NUMBER.get(data[offset] ?? 0);
+  if (type === undefined) return stampVersion;
+  if (type !== "version.raise") return Math.max(stampVersion, getCommandLogVersion(type));
+  const { version } = raiseVersionCommandSchema(decodeMsgpack(data.subarray(offset + 1)), type);
+  return Math.max(stampVersion, version);
 }
 
 /**

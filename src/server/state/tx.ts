@@ -28,7 +28,7 @@ export class WriteTx {
   /** The entries that this command adds to the change log. */
   readonly changes: Change[] = [];
   touchedInstances: Map<string, ServiceInstance> | undefined;
-  readonly #topics = new Set<string>();
+  #topics: Set<string> | undefined;
   #deferred: Steps[] | undefined;
   /** Identifies the scans of a node's services that this command need not repeat. */
   serviceScans: Set<string> | undefined;
@@ -69,6 +69,7 @@ export class WriteTx {
 
   /** Marks a topic as changed. Returns false if this command has already marked it. */
   changedTopic(topic: string): boolean {
+    this.#topics ??= new Set();
     const { size } = this.#topics;
     return this.#topics.add(topic).size > size;
   }
@@ -110,12 +111,12 @@ export class WriteTx {
 
   commit(hub: WatchHub): void {
     // A woken query that finds its index unchanged waits again, so waking all of them is safe.
-    if (this.changes.length + this.#topics.size > MAX_NOTIFICATIONS_PER_COMMAND)
+    if (this.changes.length + (this.#topics?.size ?? 0) > MAX_NOTIFICATIONS_PER_COMMAND)
       return hub.invalidateAll();
     for (const change of this.changes) {
       if (change.kind === "key") hub.changedKey(change.key);
       else if (change.kind === "tree") hub.changedUnder(change.prefix);
     }
-    for (const topic of this.#topics) hub.changedTopic(topic);
+    if (this.#topics !== undefined) for (const topic of this.#topics) hub.changedTopic(topic);
   }
 }

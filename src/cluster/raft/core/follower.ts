@@ -69,7 +69,9 @@ function store(state: RaftCoreState, entries: readonly RaftLogEntry[]): void {
 
 /** Copies a command out of the received chunk, which the log would otherwise keep in memory. */
 function detachFromMessage(entry: RaftLogEntry): RaftLogEntry {
-  return entry.kind === "command" ? { ...entry, data: ENTRY_ARENA.retain(entry.data) } : entry;
+  if (entry.kind !== "command") return entry;
+  const { term, index, data } = entry;
+  return { kind: "command", term, index, data: ENTRY_ARENA.retain(data) };
 }
 
 /**

@@ -3,11 +3,9 @@ import type { ByteString } from "../../../lib/util/byte-string.ts";
 import {
   bytesSchema,
   integerSchema,
-  list,
   stringSchema,
   throwSchemaError,
   uint64Schema,
-  unknownSchema,
 } from "../../../lib/util/schema.ts";
 import type { KvWriteOp } from "../../../model/index.ts";
 
@@ -42,35 +40,40 @@ export function packKvWrite(write: KvWriteOp): readonly unknown[] {
 
 /** Decodes a packed KV write from the log. Throws if it is malformed. */
 export function unpackKvWrite(body: unknown): KvWriteOp {
-  const cells = list(unknownSchema)(body, "kv.write");
-  // keys are always written as byte strings
+  const cells: unknown[] = Array.isArray(body) ? body : throwSchemaError("a list", "kv.write");
+  // Keys are always written as byte strings.
   const key = stringSchema(cells[1], "kv.write.key") as ByteString;
-  const put = () => ({
-    key,
-    value: bytesSchema(cells[2], "kv.write.value"),
-    flags: uint64Schema(cells[3], "kv.write.flags"),
-  });
   switch (cells[0]) {
-    case 1:
-      return { verb: "set", ...put() };
-    case 2:
-      return { verb: "cas", ...put(), index: integerSchema(cells[4], "kv.write.index") };
-    case 3:
-      return { verb: "lock", ...put(), session: stringSchema(cells[4], "kv.write.session") };
-    case 4:
-      return { verb: "unlock", ...put(), session: stringSchema(cells[4], "kv.write.session") };
     case 5:
       return { verb: "delete", key };
     case 6:
       return { verb: "delete-cas", key, index: integerSchema(cells[2], "kv.write.index") };
     case 7:
       return { verb: "delete-tree", prefix: key };
+    default:
+      return unpackPut(key, cells);
+  }
+}
+
+function unpackPut(key: ByteString, cells: readonly unknown[]): KvWriteOp {
+  const value = bytesSchema(cells[2], "kv.write.value");
+  const flags = uint64Schema(cells[3], "kv.write.flags");
+  switch (cells[0]) {
+    case 1:
+      return { verb: "set", key, value, flags };
+    case 2:
+      return { verb: "cas", key, value, flags, index: integerSchema(cells[4], "kv.write.index") };
+    case 3:
+    case 4: {
+      const session = stringSchema(cells[4], "kv.write.session");
+      return { verb: cells[0] === 3 ? "lock" : "unlock", key, value, flags, session };
+    }
     case 8:
     case 9: {
       const expiresAfterMs = integerSchema(cells[4], "kv.write.expiresAfterMs");
-      if (cells[0] === 8) return { verb: "set", ...put(), expiresAfterMs };
+      if (cells[0] === 8) return { verb: "set", key, value, flags, expiresAfterMs };
       const index = integerSchema(cells[5], "kv.write.index");
-      return { verb: "cas", ...put(), expiresAfterMs, index };
+      return { verb: "cas", key, value, flags, expiresAfterMs, index };
     }
     default:
       return throwSchemaError("a verb", "kv.write.verb");

@@ -13,7 +13,7 @@ const DATA_FORMATS: Readonly<Record<string, number>> = {
   "0.3.2": 6,
   "0.3.3": 6,
   "0.3.4": 6,
-  "0.4.0": 8,
+  "0.4.0": 9,
 };
 
 describe("the version", () => {

@@ -20,6 +20,7 @@ const COMMITS = {
   "format-5": "ff3a4c75",
   "format-6": "3768e214",
   "format-7": "2fee36ae",
+  "format-8": "733f0922",
 } as const;
 export type OldBuild = keyof typeof COMMITS;
 
@@ -31,6 +32,7 @@ export const OLD_BUILDS: readonly OldBuild[] = [
   "format-5",
   "format-6",
   "format-7",
+  "format-8",
 ];
 /** The earlier builds that include an orchestrator. */
 export const ORCHESTRATOR_BUILDS: readonly OldBuild[] = [

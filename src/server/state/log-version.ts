@@ -10,7 +10,8 @@
  * - 5: custom resources, webhooks, service account tokens, and notifications.
  * - 6: indexes that cover compacted KV tombstones and moved checks; lock delays in snapshots.
  * - 7: expiring keys, key history, and the state of rollouts, moves and restored volumes.
+ * - 8: admission policies, the gates of pods, resource quotas, and endpoints that users write.
  *
  * A command declares its version with `since`; a field declares it in `field-versions.ts`.
  */
-export const LOG_VERSION = 7;
+export const LOG_VERSION = 8;

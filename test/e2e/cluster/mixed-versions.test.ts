@@ -37,6 +37,7 @@ const UNCHANGED_FORMATS = {
   "format-5": 5,
   "format-6": 6,
   "format-7": 7,
+  "format-8": 8,
 };
 const UPGRADE_REQUIRED = /runs an older version of Kvorum/;
 

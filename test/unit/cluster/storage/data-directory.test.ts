@@ -73,11 +73,11 @@ describe("openDataDirectory", () => {
 
   it("rejects a newer format", async () => {
     await using bench = await StorageFixture.create();
-    await writeFile(join(bench.directory, "format.json"), '{"version":9}');
+    await writeFile(join(bench.directory, "format.json"), '{"version":99}');
 
     await assert.rejects(openDataDirectory(bench), {
       code: "disk",
-      message: /: format 9 is newer than 8\. Run the newer version/,
+      message: /: format 99 is newer than 9\. Run the newer version/,
     });
     await writeFile(join(bench.directory, "format.json"), '{"version":1}');
     await using _data = await openDataDirectory(bench); // the failed open released the lock
